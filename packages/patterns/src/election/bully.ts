@@ -1,16 +1,19 @@
 /**
- * The bully: the living member with the highest name leads.
+ * The bully algorithm: the live member with the highest name is the leader.
  *
- * Garcia-Molina, "Elections in a Distributed Computing System", IEEE Transactions on Computers 1982, section III. O(N²) messages at worst. It assumes that
- * messages arrive in time; in a partition each side has a leader, so leadership is advisory. Differs: a leader canvasses again from time to time, and so
- * does whoever has not heard its leader for long; so that after a partition, or the loss of any message, all follow one again.
+ * Garcia-Molina, "Elections in a Distributed Computing System", IEEE Transactions on Computers 1982, section III. O(N²)
+ * messages in the worst case. It assumes timely delivery. In a network partition each side elects a leader, so
+ * leadership is advisory.
  *
- *     following --suspect, long silence--> canvassing --no answer--> leading --from time to time--> canvassing
- *         ^                                   | answer                  |
- *         | coordinator                       v                         | coordinator from above
- *         +-------------------------------- waiting --silence--> canvassing
+ * Unlike in the paper, the leader repeats the election periodically, and so does a member that has not heard from its
+ * leader for a long time. All members therefore agree again after a partition or a lost message.
  *
- * Pure. Names order as strings do.
+ *     following --suspect, long silence--> electing --no answer--> leading --periodically--> electing
+ *         ^                                   | answer                |
+ *         | coordinator                       v                       | coordinator from a higher member
+ *         +-------------------------------- waiting --timeout--> electing
+ *
+ * The class does no I/O. Names are compared as strings.
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -20,11 +23,14 @@ import type { AdvisoryLeadership, Election } from './leadership.ts';
 export interface BullyOptions {
   readonly self: string;
   readonly members: readonly string[];
-  /** For an answer: above one round trip. */
+  /** How long to wait for an `answer` message. Must exceed one round trip. */
   readonly answerMs: number;
-  /** For the coordinator's word after an answer: above `answerMs` and one more message. */
+  /** How long to wait for `coordinator` after an answer. Must exceed `answerMs` plus one message delay. */
   readonly coordinatorMs: number;
-  /** How often a leader canvasses again. 20 times `coordinatorMs` by default. Who has not heard a leader for three times as long does so, too. */
+  /**
+   * The interval at which the leader repeats the election. A follower starts one after three intervals without hearing
+   * from the leader. Default: 20 times `coordinatorMs`.
+   */
   readonly repeatMs?: number;
 }
 
@@ -46,7 +52,7 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
   readonly #repeatMs: number;
   #phase: 'settled' | 'canvassing' | 'waiting' = 'settled';
   #dueAt: Instant = Instant.of(0);
-  /** Whether the time for answers has begun anew, because this process had stood still. */
+  /** Whether the wait for answers was already extended because this process had been paused. */
   #renewed = false;
   #known: AdvisoryLeadership | undefined;
 
@@ -92,7 +98,8 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
     const { answerMs } = this.#options;
     if (this.#phase === 'settled') return this.#ask(now, out);
     if (this.#phase === 'waiting') return this.#canvass(now, out);
-    // So late that we had stood still: answers may wait unread. Once, or who is always late would never lead.
+    // A very late tick means that this process was paused, and answers may be unread. Wait again, but only once, or a
+    // process that is always late would never lead.
     if (this.#renewed || now - this.#dueAt <= answerMs) return this.#lead(now, out);
     this.#renewed = true;
     this.#dueAt = Instant.add(now, answerMs);
@@ -111,7 +118,7 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
         return;
       case 'answer':
         if (from <= this.#options.self) return;
-        // It came when we led already: is there somebody above us?
+        // A higher member answered after this one became the leader, so hold another election.
         if (this.#phase === 'settled' && this.#known?.leader === this.#options.self) return this.#ask(now, out);
         if (this.#phase !== 'canvassing') return;
         this.#phase = 'waiting';
@@ -133,7 +140,7 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
     this.#ask(now, out);
   }
 
-  /** Whoever leads does so until there is an outcome. */
+  /** Starts an election. The current leader stays in place until it ends. */
   #ask(now: Instant, out: BullyEffect[]): void {
     if (this.#higher.length === 0) return this.#lead(now, out);
     this.#phase = 'canvassing';

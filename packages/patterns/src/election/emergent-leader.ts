@@ -1,21 +1,29 @@
 /**
- * Emergent leader: the oldest member leads. When it falls silent, the next oldest takes over, once a majority of the last known membership lets it.
+ * Emergent leader: the oldest member is the leader. If it is suspected, the next oldest takes over with the votes of a
+ * majority of the last known membership.
  *
- * Joshi, "Patterns of Distributed Systems", 2023, chapter "Emergent Leader". The chapter leaves open what happens when views differ; here a view is what
- * Raft's configuration is (Ongaro, dissertation 2014, chapter 4): each member lets in one claimant per generation, and none whose view is older than its
- * own; a view takes one change at a time, each acknowledged by a majority of it; and the first of a generation changes nobody. So majorities
- * of any two views in use overlap, and a generation has one leader: it is a fencing token, and leadership is safe.
+ * Joshi, "Patterns of Distributed Systems", 2023, "Emergent Leader". That chapter leaves open what happens when
+ * membership views differ. Here a view works like a Raft configuration (Ongaro, dissertation 2014, chapter 4):
  *
- * An identity is one run of a process: a restart joins anew, as the youngest. That is why promises need no disk. If a majority is gone for good,
- * nobody leads; an operator founds a new membership.
+ * - A member votes for one candidate per generation, and for none whose view is older than its own.
+ * - A view changes by one member at a time, and a majority acknowledges each change.
+ * - The first view of a generation changes no members.
  *
- *     following --the older ones are suspected--> claiming --majority--> leading --majority suspected, or a higher generation--> following
+ * The majorities of any two views in use therefore overlap, and each generation has one leader. The generation is a
+ * fencing token, so leadership is safe.
  *
- * Suspicions may be false, and any message may be lost: so a leader repeats its view now and then, a claim that was outbid is made anew, and who hears
- * no leader for long asks all. Whoever was left out by mistake comes in again as the youngest. A claimant promises its generation to itself only with the
- * votes of the others, and claims at most once per `retryMs`: one that wrongly suspects the leader does not disturb it.
+ * A member's identity is one run of a process. A restarted process joins as a new, youngest member, so votes need not
+ * be persisted. If a majority is lost permanently there is no leader, and an operator must found a new membership.
  *
- * Pure. O(members) per message.
+ *     following --all older members suspected--> claiming --majority--> leading
+ *     leading --majority suspected, or a higher generation--> following
+ *
+ * Suspicions may be false and messages may be lost. The leader therefore resends its view periodically, a preempted
+ * claim is retried, and a member that hears from no leader for a long time asks all others. A member removed by mistake
+ * rejoins as the youngest. A candidate promises its own generation only once it has a majority, and claims at most once
+ * per `retryMs`, so a false suspicion does not disrupt the leader.
+ *
+ * The class does no I/O. O(members) per message.
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -26,22 +34,27 @@ import { type Election, FencingToken, type SafeLeadership } from './leadership.t
 
 export interface EmergentLeaderOptions {
   readonly self: string;
-  /** The founding members, oldest first, the same for all of them; undefined for who joins later. */
+  /**
+   * The founding members, oldest first. All founders must pass the same list. Omit it for a member that joins later.
+   */
   readonly founders?: readonly string[];
-  /** How long a claim or a view may go unanswered before it is sent again. */
+  /** How long to wait for responses before resending a claim or a view. */
   readonly retryMs: number;
 }
 
-/** In times of `retryMs`: how often a leader repeats a view that all have, and how long others wait for one, without a leader and with one. */
+/**
+ * Intervals in multiples of `retryMs`: how often the leader resends an acknowledged view, and how long a follower waits
+ * before asking for the leader, when it knows none and when it knows one.
+ */
 const REPEAT = 10;
 const LOST = 10;
 const SILENT = 30;
-/** Opinions of members, and who wants to join. Names are never used again, so the oldest say nothing any more. */
+/** The limit on suspected and joining members. Names are never reused, so the oldest entries are safe to evict. */
 const MAX_NAMES = 10_000;
 
 type Role =
   | { readonly kind: 'following' }
-  /** `outbid`: somebody has promised this generation, or a higher one, to another. */
+  /** `outbid`: a member has promised this generation, or a higher one, to another candidate. */
   | { readonly kind: 'claiming'; readonly generation: number; readonly votes: Set<string>; outbid: boolean }
   | { readonly kind: 'leading'; readonly acks: Set<string>; committed: boolean; confirmed: boolean };
 
@@ -49,15 +62,15 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
   readonly #self: string;
   readonly #retryMs: number;
   #view: MemberView;
-  /** Highest generation promised. */
+  /** The highest generation promised. */
   #promised = 0;
-  /** Highest generation heard of. */
+  /** The highest generation seen. */
   #seen = 0;
-  /** No claim of our own before: another one that we let in has its time. */
+  /** The earliest time for this member's next claim. It gives a candidate that this member voted for time to win. */
   #claimAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
-  /** Our turn, once `claimAt` has come. */
+  /** Whether this member is next in line, and is waiting for `#claimAt`. */
   #isPatient = false;
-  /** The last claim let in: at most one per generation. */
+  /** The last vote granted. There is at most one per generation. */
   #granted: { readonly generation: number; readonly to: string } | undefined;
   #role: Role = { kind: 'following' };
   #leader: string | undefined;
@@ -70,7 +83,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
   constructor(options: EmergentLeaderOptions) {
     const founders = options.founders ?? [];
     assert(options.retryMs > 0 && Number.isFinite(options.retryMs), 'retryMs must be above 0 and finite');
-    // One who is named twice would be two of a majority.
+    // A duplicate would be counted twice towards a majority.
     assert(new Set(founders).size === founders.length, `founders must be distinct, not ${founders.join(', ')}`);
     this.#self = options.self;
     this.#retryMs = options.retryMs;
@@ -97,7 +110,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     return this.#view.members.length > 1 ? Instant.add(this.#retryAt, (REPEAT - 1) * this.#retryMs) : undefined;
   }
 
-  /** Whether all who can be reached have the view: a majority is enough to go on, not to stop sending it. */
+  /** Whether every unsuspected member has acknowledged the view. A majority commits it, but the rest still need it. */
   #everywhere(acks: ReadonlySet<string>): boolean {
     return this.#view.members.every((member) => acks.has(member) || this.#suspected.has(member));
   }
@@ -126,7 +139,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     this.#act(now, out);
   }
 
-  /** Looks at all the state and does the next thing. */
+  /** Takes the next action that the current state calls for. Runs after every input. */
   #act(now: Instant, out: EmergentLeaderEffect[]): void {
     const { members } = this.#view;
     const reachable = members.filter((member) => member === this.#self || !this.#suspected.has(member));
@@ -192,7 +205,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
         if (from === this.#leader) this.#leader = undefined;
         return;
       case 'lost':
-        // Who asks for the leader is none.
+        // A member that is looking for the leader is not the leader.
         if (from === this.#leader) this.#leader = undefined;
         return this.#found(from, out);
     }
@@ -204,7 +217,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     return at >= 0 && at < members.indexOf(this.#self);
   }
 
-  /** Who leads has the answer; the others say how far they know. */
+  /** Responds to a member that is looking for the leader. A non-leader reports its own generation and view. */
   #found(from: string, out: EmergentLeaderEffect[]): void {
     const view = this.#view;
     if (this.#role.kind !== 'leading')
@@ -221,9 +234,9 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     const newer = compareViews(view, this.#view) > 0;
     this.#seen = Math.max(generation, this.#seen);
     if (this.#role.kind === 'claiming' && generation >= this.#role.generation) this.#role.outbid = true;
-    // A leader below what others have promised is none any more for them.
+    // Step down only if the sender has a newer view, or has promised a higher generation than this leader's.
     if (!newer && (this.#role.kind !== 'leading' || generation <= this.#promised)) return;
-    // To know of a newer view is not to acknowledge it: that counts only for the leader that published it.
+    // Adopt the newer view without acknowledging it. Acknowledgements go only to the leader that published a view.
     if (newer) this.#adopt(view);
     this.#follow(undefined, now, out);
   }
@@ -241,7 +254,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     const grant = (): void => {
       out.push({ kind: 'send', to: from, message: { kind: 'grant', generation: claim.generation } });
     };
-    // Asked again: the first grant was lost.
+    // The claim was resent because the first grant was lost.
     if (
       claim.generation === this.#promised &&
       claim.generation === this.#granted?.generation &&
@@ -249,9 +262,9 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     )
       return grant();
     if (claim.generation <= this.#promised) return refuse();
-    // Two claim at a time: the younger yields.
+    // Of two concurrent candidates, the younger one yields.
     if (this.#role.kind === 'claiming' && !this.#isOlder(from)) return refuse();
-    // Whoever hears its leader lets nobody else in. But that it lives does not mean that it leads.
+    // Leader stickiness: ignore the claim while the leader is not suspected. It may have stepped down, so ask it.
     if (this.#leader !== undefined && this.#leader !== from && !this.#suspected.has(this.#leader)) {
       if (this.#leader !== this.#self) out.push({ kind: 'send', to: this.#leader, message: { kind: 'asked' } });
       return;
@@ -260,7 +273,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     this.#promised = claim.generation;
     this.#claimAt = Instant.add(now, this.#retryMs);
     this.#follow(undefined, now, out);
-    // The claimant lacks the latest membership: it must not decide by an old one.
+    // Refuse a candidate with a stale view, which would count the wrong majority.
     if (older) return refuse();
     this.#granted = { generation: claim.generation, to: from };
     grant();
@@ -274,7 +287,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
     this.#promised = generation;
     this.#role = { kind: 'leading', acks: new Set(), committed: false, confirmed: false };
     this.#leader = this.#self;
-    // The first view of a generation changes nobody: only after it is everywhere may members come and go.
+    // The first view of a generation changes no members. Changes may follow once it is committed.
     this.#publish(members, now, out);
   }
 
@@ -347,7 +360,7 @@ function compareViews(a: Omit<MemberView, 'members'>, b: Omit<MemberView, 'membe
   return a.generation - b.generation || a.version - b.version;
 }
 
-/** What is no whole number could neither be exceeded nor compared: no later claim would ever be let in. */
+/** Validates a message's numbers. A generation of NaN or infinity could never be exceeded by a later claim. */
 function expectNumbers(message: EmergentMessage): void {
   const isSafe = Number.isSafeInteger;
   if ('generation' in message) assert(isSafe(message.generation), 'generation must be a safe integer');

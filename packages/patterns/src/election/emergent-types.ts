@@ -1,8 +1,8 @@
 import type { SafeLeadership } from './leadership.ts';
 
-/** Who belongs, oldest first. Ordered by generation, then version. */
+/** A membership view, oldest member first. Views are ordered by generation, then by version. */
 export interface MemberView {
-  /** Of the leader that published it; 0 for the founding one. */
+  /** The generation of the leader that published this view, or 0 for the founding view. */
   readonly generation: number;
   readonly version: number;
   readonly members: readonly string[];
@@ -16,19 +16,22 @@ export type EmergentMessage =
       readonly viewVersion: number;
     }
   | { readonly kind: 'grant'; readonly generation: number }
-  /** A higher generation has been promised, or a newer view is known: `view`. */
+  /** The sender has promised a higher generation, or has a newer view. */
   | { readonly kind: 'refused'; readonly generation: number; readonly view: MemberView }
-  /** To whom one holds for the leader: is it still? If not, `resigned`. */
+  /** `asked` checks whether the presumed leader still leads. If not, it responds with `resigned`. */
   | { readonly kind: 'asked' | 'resigned' }
-  /** From a member that has not heard a leader for long: who leads, and am I still a member? If not, let me in again. */
+  /**
+   * The sender has not heard from a leader for a long time. It asks for the current view, and to rejoin if it was
+   * removed.
+   */
   | { readonly kind: 'lost' }
   | { readonly kind: 'view'; readonly view: MemberView }
   | { readonly kind: 'accepted'; readonly generation: number; readonly version: number };
 
 export type EmergentLeaderInput =
-  /** The failure detector's opinion. Nobody is suspected at first. */
+  /** A report from the failure detector. Initially no member is suspected. */
   | { readonly kind: 'suspect' | 'trust'; readonly member: string }
-  /** Somebody asks to be let in; the leader adds it as the youngest. An identity is never reused. */
+  /** A process asks to join, and the leader adds it as the youngest member. Its name must never have been used. */
   | { readonly kind: 'join'; readonly member: string }
   | { readonly kind: 'message'; readonly from: string; readonly message: EmergentMessage }
   | { readonly kind: 'tick' };

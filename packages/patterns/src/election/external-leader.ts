@@ -1,13 +1,18 @@
 /**
- * A leader held in an external service (etcd, ZooKeeper, Consul, a lease object of Kubernetes), behind the same interface.
+ * Adapts an election held in an external service (etcd, ZooKeeper, Consul, a Kubernetes lease) to the `Election`
+ * interface.
  *
- * The service's own recipe runs in the driver; this kernel decides what may be believed when. Rules that the recipes' users get wrong:
- * - a restarted process may find its old candidacy still there, under its own name: say which one is ours (`entered`), or give each run a name of its own;
- * - the token is what the service orders by (etcd: create revision; ZooKeeper: czxid; Kubernetes: lease transitions), and it is the *service* that gives it;
- * - while the session is in doubt nobody acts: a lost connection is not a lost session, but we cannot know;
- * - a session that the service has declared over never comes back: the next one has to campaign anew, and what was asked during the old one says nothing of it.
+ * The driver runs the service's own recipe, and this kernel decides when it is safe to act as the leader. It enforces
+ * the rules that users of those recipes often get wrong:
  *
- * Safe. Pure. O(1).
+ * - A restarted process may find its previous candidacy under its own name. Identify the current one with `entered`, or
+ *   give each run a unique name.
+ * - The fencing token must come from the service, and be the value that it orders by (etcd: create revision; ZooKeeper:
+ *   czxid; Kubernetes: lease transitions).
+ * - The leader stops acting while its session is in doubt, because a lost connection may hide an expired session.
+ * - An expired session never returns. The next one must campaign again, and ignore responses to earlier requests.
+ *
+ * Leadership is safe. The class does no I/O. O(1).
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -16,23 +21,27 @@ import { type Election, FencingToken, type SafeLeadership } from './leadership.t
 
 export interface ExternalLeaderOptions {
   readonly self: string;
-  /** How long the service keeps a session it does not hear from. */
+  /** The session timeout in the service. */
   readonly sessionMs: number;
-  /** How long before that we stop. */
+  /** How long before the session could expire this member stops acting as the leader. */
   readonly marginMs: number;
 }
 
 export type ExternalLeaderInput =
   | { readonly kind: 'stand' | 'resign' }
-  /** The service has taken our candidacy, under this token. Any other one of our name is then of a run before this one. Lasts until we campaign again. */
+  /**
+   * The service registered this member's candidacy under `token`. Until the next campaign, any other candidacy with the
+   * same name belongs to an earlier run.
+   */
   | { readonly kind: 'entered'; readonly token: number }
-  /** A keep-alive that was sent at `sentAt` has been answered. */
+  /** The service acknowledged a keep-alive that was sent at `sentAt`. */
   | { readonly kind: 'kept-alive'; readonly sentAt: Instant }
-  /** The service says the session is over. */
+  /** The service reports that the session has expired. */
   | { readonly kind: 'session-expired' }
   /**
-   * What the service says: who leads, since which revision. Undefined: nobody. `sentAt`: when it was asked. Without it, a leadership of ours that was
-   * given up or has expired is not believed again before an answer from then can no longer come, which is `sessionMs` later.
+   * The leader and its token according to the service, or undefined if there is none. `sentAt` is when the request was
+   * sent. Without it, a leadership of this member that has ended is not accepted again for `sessionMs`, after which no
+   * stale response can arrive.
    */
   | {
       readonly kind: 'observed';
@@ -51,15 +60,15 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
   readonly #options: ExternalLeaderOptions;
   #standing = false;
   #known: SafeLeadership | undefined;
-  /** Whether `leader` was told of our own leadership, and `lost` not yet. */
+  /** This member's leadership, between its `leader` and `lost` effects. */
   #acting: SafeLeadership | undefined;
   #validUntil: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   #entered: number | undefined;
-  /** The session began then, or later. */
+  /** A lower bound on the start of the current session. */
   #sessionFrom = Number.NEGATIVE_INFINITY;
-  /** When the last observation was asked for. */
+  /** When the request for the latest observation was sent. */
   #observedAt = Number.NEGATIVE_INFINITY;
-  /** Of our candidacies that are over for good: the last token, and since when. */
+  /** The highest token of this member's ended candidacies, and when the last one ended. */
   #over = { token: Number.NEGATIVE_INFINITY, at: Number.NEGATIVE_INFINITY };
 
   constructor(options: ExternalLeaderOptions) {
@@ -118,14 +127,16 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
 
   #keep(sentAt: Instant, now: Instant): void {
     assert(Number.isFinite(sentAt), 'sentAt must be a finite number of milliseconds');
-    // Sent in the session before this one.
+    // Ignore a keep-alive from the previous session.
     if (sentAt < this.#sessionFrom) return;
-    // An instant of another clock, ahead of this one, must not prolong it.
+    // Cap `sentAt` at `now`, so that a timestamp from a clock that is ahead cannot extend the session.
     const until = Math.min(sentAt, now) + this.#options.sessionMs - this.#options.marginMs;
     this.#validUntil = Instant.of(Math.max(this.#validUntil, until));
   }
 
-  /** Our candidacy is over, and a leadership that came of it does not come back, also when we have not heard of it yet. */
+  /**
+   * Ends this member's candidacy. A leadership that resulted from it is ignored from now on, even if not yet observed.
+   */
   #end(at: Instant): void {
     const known = this.#known?.leader === this.#options.self ? this.#known : undefined;
     const { token } = this.#over;
@@ -141,11 +152,11 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
       this.#observedAt = Math.min(sentAt, now);
     }
     if (leader?.member === this.#options.self) {
-      // Asked during a candidacy that is over. Without the time of the question, and when both were at one instant, the token tells.
+      // Ignore a response about an ended candidacy. If `sentAt` is missing or ties, decide by the token.
       if (sentAt !== undefined && sentAt < this.#over.at) return;
       if (leader.token <= this.#over.token && (sentAt ?? now - this.#options.sessionMs) <= this.#over.at) return;
     }
-    // Answers may overtake each other; without the time of the question only the token tells: an older leadership is no news.
+    // Responses may be reordered. Without `sentAt`, recognise a stale one by its lower token.
     if (sentAt === undefined && leader !== undefined && this.#known !== undefined && leader.token < this.#known.token)
       return;
     this.#known =

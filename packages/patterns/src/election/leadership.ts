@@ -1,16 +1,16 @@
 /**
- * What it means to lead, in types. A *safe* leadership carries a fencing token: a number that no other leadership has and that grows from one to the
- * next, so that what a deposed leader still sends can be refused. An *advisory* one carries none: two may believe in it at once, and nothing
- * that takes a token accepts it.
+ * The types common to all elections. A *safe* leadership carries a fencing token, which is unique and increases with
+ * each leader, so that a resource can reject requests from a deposed one. An *advisory* leadership has no token. Two
+ * members may hold it at the same time, and APIs that need a token do not accept it.
  *
  * Kleppmann, "How to do distributed locking", 2016 (fencing); Burrows, Chubby, OSDI 2006, section 2.4 (sequencers).
  */
 import { assert, type Brand, type Instant } from '../base/index.ts';
 
-/** Only kernels whose elections rest on a quorum or an atomic store make one. */
+/** A fencing token. Only elections backed by a quorum or a linearizable store issue one. */
 export type FencingToken = Brand<number, 'FencingToken'>;
 export const FencingToken: {
-  /** `RangeError` unless it is a safe integer: beyond 2^53 two tokens could be one number, and nothing is below what is not a number. */
+  /** Throws `RangeError` unless `token` is a safe integer. Larger values could collide, and NaN has no order. */
   of(token: number): FencingToken;
 } = {
   of: (token) => {
@@ -32,22 +32,24 @@ export interface AdvisoryLeadership {
 
 export type Leadership = SafeLeadership | AdvisoryLeadership;
 
-/** Every way to elect, seen from one member. */
+/** The interface common to all election algorithms, from the view of one member. */
 export interface Election<Kind extends Leadership, Input, Effect> {
-  /** Who leads, as far as is known here. May be of the past. */
+  /** The last known leader. It may be out of date. */
   readonly known: Kind | undefined;
-  /** This member's own leadership, if it may act on it now. Ask again before each act. */
+  /** Returns this member's own leadership if it is valid at `now`. Call it again before each action. */
   held(now: Instant): Kind | undefined;
   readonly deadline: Instant | undefined;
   step(input: Input, now: Instant, out: Effect[]): void;
 }
 
-/** The guard of a resource: refuses every token below the highest it has seen. Keep `highest` with the resource, as durable as it. */
+/**
+ * Guards a resource by rejecting every token below the highest one seen. Store `highest` as durably as the resource.
+ */
 export class FencedResource {
   #highest: number;
 
   constructor(highest: number = Number.NEGATIVE_INFINITY) {
-    // Nothing is at or above what is not a number: nobody would ever be admitted.
+    // NaN would make `admit` reject every token.
     assert(!Number.isNaN(Number(highest)), 'highest must be a number');
     this.#highest = Number(highest);
   }
@@ -57,9 +59,9 @@ export class FencedResource {
   }
 
   admit(token: FencingToken): boolean {
-    // Headers and databases hand numbers over as text, of which '10' is below '9'.
+    // Tokens often arrive as strings from headers or databases, where '10' would compare below '9'.
     const number = Number(token);
-    // Written so that what is not a number is refused, too.
+    // The negated comparison also rejects NaN.
     if (!(number >= this.#highest)) return false;
     this.#highest = number;
     return true;

@@ -1,18 +1,19 @@
 /**
- * Election by lease: whoever holds the lease of an atomic store leads, until it lets it run out.
+ * Leader election by lease: the holder of a lease in a linearizable store is the leader until the lease expires.
  *
- * Gray and Cheriton, "Leases", SOSP 1989; Burrows, Chubby, OSDI 2006. Safe: the store gives each grant a token that grows. The holder counts from
- * *before* its request was sent, on its own monotonic clock, and stops `marginMs` early; so it has stopped before the store lets another in, as
- * long as the two clocks run at rates that differ by less than marginMs / ttlMs. A pause of the process can outlast all that: check `held(now)`
- * before each act, and let the resource check the token.
+ * Gray and Cheriton, "Leases", SOSP 1989; Burrows, Chubby, OSDI 2006. Leadership is safe, because the store issues an
+ * increasing token with each grant. The holder measures the lease on its own monotonic clock from *before* it sent the
+ * request, and stops `marginMs` early. It has therefore stopped before the store grants the lease again, provided that
+ * their clock rates differ by less than marginMs / ttlMs. A process pause can still outlast the lease, so check
+ * `held(now)` before each action, and have the resource check the token.
  *
- * A store may be slower than `retryMs`: each answer is judged by when its own question was sent, also when others were asked since.
+ * The store may be slower than `retryMs`. Each response is measured from its own request, even if later ones were sent.
  *
- *     idle --stand--> asking --granted--> leading --renewals unanswered until the end--> asking
+ *     idle --stand--> acquiring --granted--> leading --lease expires without a renewal--> acquiring
  *                       | ^ refused, failed       | resign
  *                       +-+ (retryMs), free       v  idle
  *
- * Pure. O(1).
+ * The class does no I/O. O(1).
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -22,58 +23,59 @@ import { type Election, FencingToken, type SafeLeadership } from './leadership.t
 export interface LeaseElectionOptions {
   readonly self: string;
   readonly ttlMs: number;
-  /** How long before the end of the lease its holder stops. A tenth of the ttl or more. */
+  /** How long before the lease expires its holder stops acting. Use at least a tenth of `ttlMs`. */
   readonly marginMs: number;
-  /** How often it is renewed. At most a third of the ttl, so that two renewals may be lost. */
+  /** The renewal interval. At most a third of `ttlMs`, so that two renewals can be lost. */
   readonly renewMs: number;
-  /** How long to wait after a refusal, or for an answer. */
+  /** How long to wait for a response, or after a refusal, before trying to acquire the lease again. */
   readonly retryMs: number;
 }
 
 export type LeaseElectionInput =
   | { readonly kind: 'stand' }
   | { readonly kind: 'resign' }
-  /** Answers carry the `id` of the request. `token`: higher than that of every grant before to anybody; unchanged by a renewal. */
+  /** The store granted request `id`. `token` must exceed that of every earlier grant; a renewal does not change it. */
   | {
       readonly kind: 'granted';
       readonly id: number;
       readonly token: number;
-      /** How much of the lease has passed by now, where the store may count it from before the request. */
+      /** How much of the lease has already elapsed, for stores that may start it before the request was sent. */
       readonly ageMs?: number;
     }
   | {
       readonly kind: 'refused';
       readonly id: number;
       readonly holder?: { readonly leader: string; readonly token: number };
-      /** How long to wait before asking again, when the store knows better than `retryMs`. */
+      /** How long to wait before retrying, if the store provides a hint. Default: `retryMs`. */
       readonly retryAfterMs?: number;
     }
   /**
-   * Nobody knows whether it was done: the connection was lost, say. Takes nothing away, and is asked again after `retryAfterMs`, by default `retryMs`. A store
-   * that gave the lease and lost only the answer should know its holder again, or that one waits for the end of its own lease.
+   * The request's outcome is unknown, for example after a lost connection. A held lease stays valid, and the request is
+   * retried after `retryAfterMs` (default `retryMs`). If only the response was lost, the store should recognise its
+   * holder on the retry. Otherwise the holder has to wait for its own lease to expire.
    */
   | { readonly kind: 'failed'; readonly id: number; readonly retryAfterMs?: number }
-  /** A hint: the lease may be free, so that it is worth asking now. */
+  /** A hint that the lease may be free, which triggers an immediate attempt to acquire it. */
   | { readonly kind: 'free' }
   | { readonly kind: 'tick' };
 
 export type LeaseElectionEffect =
-  /** Take the lease if nobody has it. */
+  /** Acquire the lease if it is free. */
   | { readonly kind: 'acquire'; readonly id: number; readonly ttlMs: number }
-  /** Prolong it, if it is still the one with this token. */
+  /** Renew the lease if it still has this token. */
   | { readonly kind: 'renew'; readonly id: number; readonly ttlMs: number; readonly token: FencingToken }
   | { readonly kind: 'release'; readonly token: FencingToken }
   | { readonly kind: 'leader'; readonly leadership: SafeLeadership }
-  /** Stop acting. `held` has said so from that instant on already. */
+  /** Stop acting as the leader. `held` returns undefined from the moment of expiry, even before this effect. */
   | { readonly kind: 'lost'; readonly leadership: SafeLeadership };
 
 interface Question {
   readonly sentAt: Instant;
-  /** Of the lease to prolong; undefined when a new one was asked for. */
+  /** The token of the lease being renewed, or undefined for an `acquire`. */
   readonly token: FencingToken | undefined;
 }
 
-/** Questions that may still be answered in time. Beyond it the oldest is given up. */
+/** The maximum number of pending requests. Beyond it, the oldest is abandoned. */
 const MAX_OPEN = 1000;
 
 export class LeaseElection implements Election<SafeLeadership, LeaseElectionInput, LeaseElectionEffect> {
@@ -85,11 +87,11 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
   #askAt: Instant = Instant.of(0);
   readonly #open = new Map<number, Question>();
   #id = 0;
-  /** The last question has neither been answered nor failed. */
+  /** Whether the latest request is still waiting for a refusal or failure. */
   #isAsking = false;
-  /** `free` came while a question was under way, whose answer may be older. */
+  /** Whether `free` arrived while a request was in flight. The response may predate the hint, so retry immediately. */
   #isHinted = false;
-  /** The last question whose answer said who leads: what was asked before it is older news. */
+  /** The id of the latest request whose response named the leader. Responses to earlier requests are stale. */
   #toldBy = 0;
 
   constructor(options: LeaseElectionOptions) {
@@ -160,9 +162,9 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     const token = FencingToken.of(input.token);
     const question = this.#open.get(id);
     this.#open.delete(id);
-    // A grant we no longer wait for must not stay behind and lock everybody out.
+    // Release a grant that arrives after resigning, or it would block the other candidates until it expires.
     if (!this.#standing) return void out.push({ kind: 'release', token });
-    // A renewal of a leadership that is over does not bring it back.
+    // A late renewal must not revive a leadership that has ended.
     if (question === undefined || (question.token !== undefined && question.token !== this.#mine?.token)) return;
     const { self, ttlMs, marginMs, renewMs } = this.#options;
     const validUntil = Instant.add(Instant.of(Math.min(question.sentAt, now - ageMs)), ttlMs - marginMs);
@@ -181,7 +183,7 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
   }
 
   #fail({ id, retryAfterMs }: LeaseElectionInput & { kind: 'failed' }, now: Instant): void {
-    // An answer that comes all the same still counts.
+    // Keep the request pending, so that a late response still counts.
     const question = this.#open.get(id);
     if (id === this.#id && question?.token === this.#mine?.token) this.#askAgain(now, retryAfterMs);
   }
@@ -197,7 +199,7 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     const { id, holder, retryAfterMs } = input;
     const token = holder === undefined ? undefined : FencingToken.of(holder.token);
     const question = this.#open.get(id);
-    // What was asked for before we led is refused because we lead; and a leadership that is over is not lost again.
+    // Ignore a refusal of a request from before the current leadership started, or from one that has ended.
     if (question === undefined || question.token !== this.#mine?.token) return void this.#open.delete(id);
     this.#open.delete(id);
     this.#lose(out);
@@ -205,7 +207,8 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     if (holder === undefined || token === undefined || id < this.#toldBy) return;
     this.#toldBy = id;
     if (token === this.#known?.token) return;
-    // Under our name, but not ours: of a run before this one, or of a grant whose answer was lost. Nobody leads by it.
+    // A lease under this member's name that it does not hold is from an earlier run, or from a grant whose response was
+    // lost. No process is acting as the leader under it.
     this.#known = holder.leader === this.#options.self ? undefined : { safety: 'safe', leader: holder.leader, token };
     if (this.#known !== undefined) out.push({ kind: 'leader', leadership: this.#known });
   }

@@ -1,12 +1,16 @@
 /**
- * Election on a ring: the highest name that travels around meets its owner, who then leads.
+ * Ring election. Candidates' names travel around the ring, and the member whose own name returns, the highest, becomes
+ * the leader.
  *
- * Chang and Roberts, "An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes", CACM 22(5), 1979: N(N + 1)/2
- * messages at worst, N·(1 + 1/2 + … + 1/N) on average, then N to announce. Differs: a member that cannot be reached is stepped over, and with it goes
- * its candidacy; an election that does not end is started again; and a leader stands again from time to time, as does whoever has not heard of one
- * for long, so that two rings that a partition had closed become one. Advisory: until then each has a leader.
+ * Chang and Roberts, "An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes",
+ * CACM 22(5), 1979. It takes N(N + 1)/2 messages in the worst case and N·(1 + 1/2 + … + 1/N) on average, plus N to
+ * announce the result.
  *
- * Pure. O(1) per message.
+ * Unlike in the paper, an unreachable member is skipped and its candidacy dropped, and a stalled election is restarted.
+ * The leader also repeats the election periodically, as does a member that has seen none for a long time, so that the
+ * rings of a healed partition merge. Until then each has its own leader, so leadership is advisory.
+ *
+ * The class does no I/O. O(1) per message.
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -15,11 +19,14 @@ import type { AdvisoryLeadership, Election } from './leadership.ts';
 
 export interface RingElectionOptions {
   readonly self: string;
-  /** The ring, in order; the same for all. */
+  /** The members in ring order. All members must pass the same list. */
   readonly ring: readonly string[];
-  /** An election that has not ended by then starts again. Above two rounds of the ring. */
+  /** The timeout after which an election is restarted. Must exceed two trips around the ring. */
   readonly electionMs: number;
-  /** How often a leader stands again. 10 times `electionMs` by default. Who has not heard of an election for three times as long does so, too. */
+  /**
+   * The interval at which the leader repeats the election. A follower starts one after three intervals without seeing
+   * any. Default: 10 times `electionMs`.
+   */
   readonly repeatMs?: number;
 }
 
@@ -30,7 +37,7 @@ export type RingMessage =
 export type RingElectionInput =
   | { readonly kind: 'elect' }
   | { readonly kind: 'message'; readonly from: string; readonly message: RingMessage }
-  /** `message` could not be given to `member`. */
+  /** `message` could not be delivered to `member`. */
   | { readonly kind: 'unreachable'; readonly member: string; readonly message: RingMessage }
   | { readonly kind: 'tick' };
 
@@ -41,9 +48,9 @@ export type RingElectionEffect =
 export class RingElection implements Election<AdvisoryLeadership, RingElectionInput, RingElectionEffect> {
   readonly #options: RingElectionOptions;
   readonly #repeatMs: number;
-  /** When the election under way is given up. */
+  /** When the current election times out. */
   #endsAt: Instant | undefined;
-  /** Names passed on in this election, and when. */
+  /** The candidates forwarded in this election, and when. */
   readonly #passed = new Map<string, Instant>();
   #repeatAt: Instant = Instant.of(0);
   #known: AdvisoryLeadership | undefined;
@@ -81,7 +88,7 @@ export class RingElection implements Election<AdvisoryLeadership, RingElectionIn
       case 'unreachable':
         return this.#unreachable(input.member, input.message, now, out);
       case 'tick':
-        // A leader goes on leading while it asks whether somebody higher is there.
+        // The leader stays in place while it checks for a higher member.
         if (this.deadline !== undefined && now >= this.deadline) this.#pass(this.#options.self, now, out);
     }
   }
@@ -94,14 +101,14 @@ export class RingElection implements Election<AdvisoryLeadership, RingElectionIn
   #candidate(candidate: string, now: Instant, out: RingElectionEffect[]): void {
     const { self, ring } = this.#options;
     if (candidate === self) {
-      // It has been all the way around.
+      // This member's own name has travelled around the whole ring.
       if (this.#endsAt !== undefined) this.#win(now, out);
       return;
     }
-    // A name that nobody has would go around for ever.
+    // The name of a non-member would circulate forever.
     if (!ring.includes(candidate)) return;
     if (candidate > self) return this.#pass(candidate, now, out);
-    // We are higher: our own name goes on in its place, once.
+    // This member is higher, so it sends its own name instead, once per election.
     if (this.#endsAt === undefined) this.#stand(now, out);
     else if (!this.#passed.has(self)) this.#pass(self, now, out);
   }
@@ -109,9 +116,9 @@ export class RingElection implements Election<AdvisoryLeadership, RingElectionIn
   #pass(candidate: string, now: Instant, out: RingElectionEffect[]): void {
     const { self, electionMs } = this.#options;
     const passedAt = this.#passed.get(candidate);
-    // Repeated on its way: with each hop there would be more of them. Who stands again does so later.
+    // Drop a duplicate, or copies would multiply at each hop. A real retry comes later than this.
     if (passedAt !== undefined && now - passedAt < electionMs / 2) return;
-    // Another's name that comes by again does not prolong the election: it may be one that never ends.
+    // Seeing another member's name again must not extend the timeout, or a stalled election would never restart.
     if (this.#endsAt === undefined || passedAt === undefined || candidate === self)
       this.#endsAt = Instant.add(now, electionMs);
     this.#passed.set(candidate, now);
@@ -128,12 +135,12 @@ export class RingElection implements Election<AdvisoryLeadership, RingElectionIn
   #elected(leader: string, now: Instant, out: RingElectionEffect[]): void {
     const { self, ring } = this.#options;
     if (leader === self || !ring.includes(leader)) return;
-    // It was elected without us.
+    // A lower member was elected while this one was skipped, so start a new election.
     if (leader < self) {
       if (this.#endsAt === undefined) this.#stand(now, out);
       return;
     }
-    // It has been here: its owner has died meanwhile, or it was repeated.
+    // The announcement has been here before: it was duplicated, or its leader died before removing it.
     if (this.#endsAt === undefined && this.#known?.leader === leader) return;
     this.#settle(leader, Instant.add(now, 3 * this.#repeatMs), out);
     this.#sendAfter(self, { kind: 'elected', leader }, now, out);
@@ -150,15 +157,15 @@ export class RingElection implements Election<AdvisoryLeadership, RingElectionIn
 
   #unreachable(member: string, message: RingMessage, now: Instant, out: RingElectionEffect[]): void {
     const named = message.kind === 'election' ? message.candidate : message.leader;
-    // The election that it belongs to is over.
+    // The message belongs to an election that has ended.
     if (message.kind === 'election' && this.#endsAt === undefined) return;
     if (named !== member) return this.#sendAfter(member, message, now, out);
-    // The one that it is about is not there to take it: this election has no winner.
+    // The unreachable member is the candidate or leader itself, so this election has no winner. Start another.
     if (this.#known?.leader === member) this.#known = undefined;
     this.#pass(this.#options.self, now, out);
   }
 
-  /** To the one after `member`; if that is ourselves, nobody else is there. */
+  /** Sends to the successor of `member`. If that is this member, all others are unreachable. */
   #sendAfter(member: string, message: RingMessage, now: Instant, out: RingElectionEffect[]): void {
     const { self } = this.#options;
     const to = this.#next(member);

@@ -1,11 +1,12 @@
 /**
- * Items by the time at which they are due, earliest first: a binary heap. Removal is lazy: mark the item, and it is skipped; when most are marked, they are swept out.
- * So that an item may be changed and added again after it was removed, the heap keeps the times itself.
+ * An item of a `DeadlineHeap`, a binary min-heap ordered by deadline. Removal is lazy: a removed item is marked `gone`
+ * and skipped, and the heap is rebuilt when most items are. The heap copies each deadline, so that a removed item can
+ * be changed and added again.
  */
 import { assert } from '../base/index.ts';
 
 export interface Due {
-  /** As it is when the item is added. */
+  /** The deadline. It is read once, when the item is added. */
   dueAt: number;
   gone: boolean;
 }
@@ -14,11 +15,11 @@ const SWEEP_MIN = 64;
 
 export class DeadlineHeap<T extends Due> {
   #items: T[] = [];
-  /** When each is due. */
+  /** The deadline of each item, parallel to `#items`. */
   #times: number[] = [];
   #gone = 0;
 
-  /** Items, those that were removed but not swept out included. */
+  /** The number of items, including removed ones that have not been swept yet. */
   get size(): number {
     return this.#items.length;
   }
@@ -32,11 +33,11 @@ export class DeadlineHeap<T extends Due> {
     return this.#items[0];
   }
 
-  /** O(log n); O(n) for an item that was removed before. */
+  /** Adds an item. O(log n), or O(n) if it was removed before. */
   add(item: T): void {
     assert(!Number.isNaN(item.dueAt), 'dueAt must be a number');
     if (item.gone) {
-      // It may still be here, marked.
+      // The heap may still hold the item's old entry, which clearing `gone` would revive.
       this.#sweep();
       item.gone = false;
     }
@@ -45,14 +46,14 @@ export class DeadlineHeap<T extends Due> {
     this.#rise(this.#items.length - 1);
   }
 
-  /** Takes the earliest item out. O(log n). */
+  /** Removes and returns the earliest item. O(log n). */
   take(): T | undefined {
     const { earliest } = this;
     if (earliest !== undefined) this.#pop();
     return earliest;
   }
 
-  /** The item must be in the heap. O(1) amortised. */
+  /** Removes an item, which must be in the heap. Amortised O(1). */
   remove(item: T): void {
     if (item.gone) return;
     item.gone = true;

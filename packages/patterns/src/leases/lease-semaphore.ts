@@ -1,43 +1,52 @@
 /**
- * One process's side of a semaphore whose permits are leases, one each: which to ask for, for whom, and when again. Semaphores: Dijkstra 1965. Leases: Gray and
- * Cheriton 1989. That no more than `size` hold it is the promise of whoever grants the leases; here each lease that is granted goes to one caller, or back.
+ * One process's client for a distributed semaphore in which each permit is a lease (Dijkstra 1965; Gray and Cheriton
+ * 1989). It decides which permits to request, for which callers, and when to retry. The lease store enforces the limit
+ * of `size` holders. Every granted lease is either given to one caller or released.
  *
- *       want           refused: the next permit       all refused             granted to the line, and it is the first
- *     -------> trying ---------------------> trying -------------> in line -----------------------------------------> admit
+ *       want           refused: the next permit       all refused            granted, and it is first in the queue
+ *     -------> trying ---------------------> trying -------------> queued -------------------------------------> admit
  *                 +-- granted: admit                  (or turn-away)
  *
- * A caller tries each permit once, beginning where it says; no more than `size` do so at a time. The line, in the order in which they came, waits for all permits with one question each, however long it is, and nobody who comes
- * later tries past it. A permit whose question failed is asked for again when the line has another first, or at `again`; when all have failed, so has the first.
+ * A caller tries each permit once, starting at the one that it names. At most `size` callers try at a time. Callers
+ * that get none join a FIFO queue, which later callers cannot overtake. The queue shares one waiting request per
+ * permit, however long it is. A failed request is retried when the head of the queue changes, or on `again`. If the
+ * requests for all permits fail, the caller at the head fails.
  *
- * Pure: no clock, no randomness. The driver answers each `ask` in the end, also one that was withdrawn; what it says of it after that is ignored.
+ * The class has no clock or randomness. The driver must eventually respond to every `ask`, even a withdrawn one.
+ * Further responses to the same `ask` are ignored.
  */
 
 export interface LeaseSemaphoreOptions {
-  /** Permits 0 to size − 1. */
+  /** The number of permits. They are numbered from 0. */
   readonly size: number;
 }
 
-/** `C`: whatever tells callers apart. */
+/** An input of the semaphore. `C` is any value that identifies a caller. */
 export type LeaseSemaphoreInput<C> =
-  /** `first`: the permit to try first; random, so that not all meet at one. `waits`: false to be turned away when all are taken. */
+  /**
+   * A caller wants a permit. Choose `first`, the permit to try first, at random to spread the load. If `waits` is
+   * false, the caller is turned away when all permits are taken.
+   */
   | { readonly kind: 'want'; readonly caller: C; readonly first: number; readonly waits: boolean }
-  /** It does not want one any more. */
+  /** The caller cancels its request. */
   | { readonly kind: 'leave'; readonly caller: C }
-  /** Some time after a failure, whose permit may be the only one that becomes free. */
+  /**
+   * Retries the failed requests. Send it some time after a failure, whose permit may be the only one to become free.
+   */
   | { readonly kind: 'again' }
-  /** The answer to an `ask`. */
+  /** The response to an `ask`. */
   | { readonly kind: 'granted' | 'refused' | 'failed'; readonly id: number };
 
 export type LeaseSemaphoreEffect<C> =
-  /** Take the lease of that permit. `waits`: when it is held, by this process or another, answer once it is free. */
+  /** Acquire this permit's lease. If `waits` is set and any process holds it, respond once it becomes free. */
   | { readonly kind: 'ask'; readonly id: number; readonly permit: number; readonly waits: boolean }
-  /** Stop asking. */
+  /** Cancel this `ask`. */
   | { readonly kind: 'withdraw'; readonly id: number }
-  /** The lease that was just granted is the caller's, to renew and to give back. */
+  /** Give the lease just granted to this caller, which must renew and release it. */
   | { readonly kind: 'admit'; readonly id: number; readonly caller: C }
-  /** Nobody wants the lease that was just granted. */
+  /** Release the lease just granted, because no caller wants it any more. */
   | { readonly kind: 'release'; readonly id: number }
-  /** `turn-away`: all are taken, or asked for by others. `fail`: for the reason of the answer that just came. */
+  /** `turn-away`: all permits are held or requested by others. `fail`: reject with the error of the latest response. */
   | { readonly kind: 'turn-away' | 'fail'; readonly caller: C };
 
 interface Attempt<C> {
@@ -52,15 +61,18 @@ type Question<C> = Attempt<C> | { readonly kind: 'line'; readonly permit: number
 
 export class LeaseSemaphore<C> {
   readonly #size: number;
-  /** Those that have not been answered, by id. */
+  /** The pending requests, by id. */
   readonly #questions = new Map<number, Question<C>>();
-  /** The question of each caller that is trying. */
+  /** The request id of each caller that is trying permits. */
   readonly #trying = new Map<C, number>();
-  /** In the order in which they came; those who are not trying are the line. As many as the driver lets call at a time. */
+  /**
+   * The callers willing to wait, in order of arrival. Those not in `#trying` form the queue. The driver bounds its
+   * size.
+   */
   readonly #waiting = new Set<C>();
-  /** The line's question for each permit. Invariant: empty just when the line is. */
+  /** The id of the queue's waiting request for each permit. Invariant: empty exactly when the queue is. */
   readonly #standing = new Map<number, number>();
-  /** Permits whose question has failed since the line has this first, whether or not they were asked for again. */
+  /** The permits whose request has failed since the head of the queue last changed, even if retried since. */
   readonly #failed = new Set<number>();
   #lastId = 0;
 
@@ -69,7 +81,7 @@ export class LeaseSemaphore<C> {
     this.#size = size;
   }
 
-  /** Advances the machine, in O(size). Effects are appended to `out`, in the order they must run. */
+  /** Handles one input in O(size), and appends its effects to `out` in the order in which they must run. */
   step(input: LeaseSemaphoreInput<C>, out: LeaseSemaphoreEffect<C>[]): void {
     switch (input.kind) {
       case 'want':
@@ -100,7 +112,7 @@ export class LeaseSemaphore<C> {
     else if (this.#standing.size === 0) this.#stand(out);
   }
 
-  /** Of the line. */
+  /** The caller at the head of the queue. */
   get #first(): { readonly caller: C } | undefined {
     for (const caller of this.#waiting) if (!this.#trying.has(caller)) return { caller };
     return undefined;
@@ -161,7 +173,7 @@ export class LeaseSemaphore<C> {
     this.#stopTrying(caller, out);
   }
 
-  /** Asks for all permits that the line does not wait for yet; or for none, when it is empty. */
+  /** Requests every permit that the queue is not yet waiting for, or withdraws all requests if the queue is empty. */
   #stand(out: LeaseSemaphoreEffect<C>[]): void {
     if (this.#first === undefined) {
       for (const id of this.#standing.values()) this.#withdraw(id, out);

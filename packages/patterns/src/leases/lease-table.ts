@@ -1,42 +1,46 @@
 /**
- * Times leases on the one node that is entitled to (Gray and Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed File
- * Cache Consistency", 1989; Joshi, "Patterns of Distributed Systems", Lease). Which leases exist is replicated and decided elsewhere; how much time is left of each is
- * known here only, on this node's monotonic clock, and is lost with it.
+ * Tracks lease expiry on the leader (Gray and Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed
+ * File Cache Consistency", 1989; Joshi, "Patterns of Distributed Systems", Lease). The replicated state decides which
+ * leases exist. Their remaining time is known only here, on this node's monotonic clock, and is lost if the node fails.
  *
  *                 promote {term, leases}
- *      demoted -------------------------> keeper {term}
+ *      demoted -------------------------> primary {term}
  *         ^                                  |
  *         +----------------------------------+
  *                       demote
  *
- *      a lease, at the keeper:  alive --(time is up)--> expiring --(revoked)--> (gone)
- *                                 ^ |                    | ^
- *                            renew+-+              retry +-+
+ *      a lease, on the primary:  alive --(TTL elapsed)--> expiring --(revoked)--> (gone)
+ *                                  ^ |                     | ^
+ *                             renew+-+               retry +-+
  *
- * Why a lease is never lost too early when the keeper changes, even while two nodes believe to be the keeper:
- * 1. A new keeper gives every lease its full time again, and `extendMs` on top, which covers renewals that the old one granted after it had been deposed
- *    without knowing it yet. `extendMs` is therefore at least as long as a deposed keeper can go on: the election timeout, when it stops by check-quorum.
- * 2. A keeper does not revoke. It emits `expire` with its term, and the replicated state carries that out only while it is still in the
- *    epoch of that term. The epoch is itself raised through the log, before the new keeper is promoted: so an old keeper's late `expire` comes
- *    after it in the log and is void, or before it, and then the new keeper never had that lease.
- * 3. What the table says to `renew` is not an answer to a client yet. Whoever runs it confirms first that this node was still the leader after the
- *    request arrived (a read barrier, which many renewals share).
+ * Three rules ensure that a change of leader never expires a lease early, even while two nodes act as the primary:
  *
- * Pure: no clock, no timers; up to 1 ms late, as the timing wheel is that it keeps them in. Granting, renewal and revocation O(1); expiry O(1) amortised.
+ * 1. A new primary restarts every lease's full TTL, plus `extendMs`. That covers renewals which the old primary granted
+ *    before it noticed that it was deposed. `extendMs` must therefore be at least as long as that can take: the
+ *    election timeout, with check-quorum.
+ * 2. The primary does not revoke leases itself. It emits `expire` with its term, and the replicated state applies that
+ *    only while its lease epoch is still that term. The epoch is raised through the log before the new primary is
+ *    promoted. A late `expire` from the old primary therefore either follows that entry and is ignored, or precedes it,
+ *    in which case the new primary never had the lease.
+ * 3. The result of `renew` must not go straight to the client. The driver first confirms that this node was still the
+ *    leader after the request arrived, with a read barrier that many renewals can share.
+ *
+ * The class has no clock or timers. Its timing wheel makes expiry up to 1 ms late. Granting, renewing and revoking are
+ * O(1), and expiry is amortised O(1).
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectAtLeast, expectFinite, expectTime } from '../base/numbers.ts';
 import { TimingWheel, WheelTimer } from './timing-wheel.ts';
 
 export interface LeaseTableOptions {
-  /** Mass expiry is spread, so that revocations do not crowd out everything else. Default 750. */
+  /** Rate-limits mass expiry, so that revocations do not crowd out other work. Default 750. */
   readonly expiriesPerSecondMax?: number;
-  /** An `expire` that led to nothing is emitted again after this. Default 1,000. */
+  /** How long to wait for `revoked` before emitting `expire` again. Default 1,000. */
   readonly retryMs?: number;
 }
 
 export type LeaseTableInput =
-  /** This node keeps the leases now; `leases` are all there are. */
+  /** Makes this node the primary. `leases` must list all existing leases. */
   | {
       readonly kind: 'promote';
       readonly term: number;
@@ -46,22 +50,24 @@ export type LeaseTableInput =
   | { readonly kind: 'demote' }
   /** The replicated state has a new lease. */
   | { readonly kind: 'granted'; readonly id: number; readonly ttlMs: number }
-  /** The replicated state has this lease no longer. */
+  /** The lease was removed from the replicated state. */
   | { readonly kind: 'revoked'; readonly id: number }
   | { readonly kind: 'renew'; readonly id: number }
   | { readonly kind: 'tick' };
 
 export type LeaseTableEffect =
-  /** Have it revoked, under the condition that leases are still kept in `term`. */
+  /** Revoke the lease through the log, on condition that the lease epoch is still `term`. */
   | { readonly kind: 'expire'; readonly id: number; readonly term: number }
   | { readonly kind: 'renewed'; readonly id: number; readonly ttlMs: number }
-  /** `unknown` and `expired`: the client must take the lease for lost. `demoted`: ask the keeper. */
+  /**
+   * After `unknown` or `expired`, the client must treat the lease as lost. After `demoted`, it should ask the leader.
+   */
   | { readonly kind: 'refused'; readonly id: number; readonly why: 'unknown' | 'expired' | 'demoted' };
 
 class Timed extends WheelTimer {
   readonly id: number;
   readonly ttlMs: number;
-  /** When time is up; `dueAt` may be earlier, because renewals do not move it. */
+  /** When the lease expires. The timer's `dueAt` may be earlier, because renewals do not reschedule it. */
   expiresAt: number;
   expiring = false;
 
@@ -73,16 +79,16 @@ class Timed extends WheelTimer {
   }
 }
 
-/** Expirations that may come at once, as a time's worth of the permitted rate. */
+/** The burst size of the expiry rate limit, as the number of milliseconds' worth of the rate. */
 const BURST_MS = 100;
-/** With more due than permitted, this is how long the next lot is waited for. */
+/** How long to wait before the next batch when the expiry rate limit is reached. */
 const PACE_MS = 50;
 
 export class LeaseTable {
   readonly #ratePerMs: number;
   readonly #retryMs: number;
   readonly #leases = new Map<number, Timed>();
-  /** Undefined: demoted. */
+  /** The term and timers of the primary. Undefined while demoted. */
   #keeping: { readonly term: number; readonly wheel: TimingWheel<Timed> } | undefined;
   #credit: number;
   #creditAt = 0;
@@ -97,7 +103,7 @@ export class LeaseTable {
     this.#credit = this.#creditMax;
   }
 
-  /** The term in which this node keeps the leases, or undefined. */
+  /** The term in which this node is the primary, or undefined. */
   get term(): number | undefined {
     return this.#keeping?.term;
   }
@@ -106,18 +112,18 @@ export class LeaseTable {
     return this.#leases.size;
   }
 
-  /** Timers that wait: one for each lease. */
+  /** The number of running timers, one per lease. */
   get pending(): number {
     return this.#keeping?.wheel.size ?? 0;
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
     const earliest = this.#keeping?.wheel.deadline;
     return earliest === undefined ? undefined : Instant.of(Math.max(earliest, this.#pacedUntil));
   }
 
-  /** How much time is left, at least 0; undefined when this node does not know of such a lease. */
+  /** Returns a lease's remaining time (at least 0), or undefined if this node does not know the lease. */
   remainingMs(id: number, now: Instant): number | undefined {
     const lease = this.#leases.get(id);
     return lease === undefined ? undefined : Math.max(0, lease.expiresAt - now);
@@ -178,7 +184,7 @@ export class LeaseTable {
     if (lease === undefined) return { kind: 'refused', id, why: 'unknown' };
     // Its revocation may be in the log already.
     if (lease.expiring) return { kind: 'refused', id, why: 'expired' };
-    // Never shortens: a promotion may have given more.
+    // Never shorten the lease: a promotion may have extended it beyond its TTL.
     lease.expiresAt = Math.max(lease.expiresAt, now + lease.ttlMs);
     return { kind: 'renewed', id, ttlMs: lease.ttlMs };
   }
@@ -187,7 +193,7 @@ export class LeaseTable {
     if (this.#keeping === undefined) return;
     const { term, wheel } = this.#keeping;
     const earned = (now - this.#creditAt) * this.#ratePerMs;
-    // Without a bound on the rate no time at all earns what is no number.
+    // The comparison also skips NaN, which an infinite rate yields when no time has passed.
     if (earned > 0) this.#credit = Math.min(this.#creditMax, this.#credit + earned);
     this.#creditAt = now;
     this.#pacedUntil = Number.NEGATIVE_INFINITY;

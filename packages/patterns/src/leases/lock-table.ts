@@ -1,34 +1,35 @@
 /**
- * Who holds which lock and who waits for it, in order. Part of a replicated state: a function of the order of its calls and of nothing else.
- * Burrows, "The Chubby Lock Service", OSDI 2006, section 2.4; Kleppmann, "How to do distributed locking", 2016 (fencing); Hunt et al., ZooKeeper,
- * USENIX ATC 2010, section 2.4 (waiting in order, without a herd).
+ * The holders and FIFO wait queues of a set of locks. The state depends only on the order of the calls, so it can be
+ * replicated. Burrows, "The Chubby Lock Service", OSDI 2006, section 2.4; Kleppmann, "How to do distributed locking",
+ * 2016 (fencing); Hunt et al., ZooKeeper, USENIX ATC 2010, section 2.4 (queueing without a thundering herd).
  *
- *     acquire --> held, with a token        (free, or shared with those who hold it, and nobody waits)
- *             --> queued --> held           (when its turn comes: first come, first served)
- *     release, or ended (the owner's lease) --> the next in the queue; of several `shared` in a row all
+ *     acquire --> held, with a token        (if free, or shared with no waiters)
+ *             --> queued --> held           (first come, first served)
+ *     release, or ended (the owner's lease) --> the next waiter, or all consecutive `shared` waiters
  *
- * A lock is held under a lease (`lease-table.ts`), so it ends when its owner falls silent. The owner may not know yet, being paused: what it guards must
- * therefore check the token, which is higher for each later holder (`FencedResource`). Those that hold a lock together have one token.
+ * A lock is held under a lease (`lease-table.ts`), so it is released if its owner stops renewing. A paused owner may
+ * not know that, so the protected resource must check the fencing token (`FencedResource`), which increases with each
+ * holder. Holders that share a lock have the same token.
  *
- * Nobody overtakes: a `shared` request that could join the holders waits all the same behind an `exclusive` one. Asking again changes nothing and is answered
- * again, so requests may be repeated.
+ * No request overtakes another: a `shared` request waits behind an `exclusive` one even if it could join the holders.
+ * Requests are idempotent, so they can be retried.
  *
- * Acquire, release O(1); `ended` O(n log n) for n locks of the owner; a repeated request of one that waits O(queue).
+ * Acquire and release are O(1). `ended` is O(n log n) for an owner with n locks, and a waiter's retry is O(queue).
  */
 import { assert, textKey } from '../base/index.ts';
 import { FencingToken } from '../election/leadership.ts';
 
 export interface LockTableOptions {
-  /** Locks that are held. Default 100,000; beyond, requests are refused. */
+  /** Maximum number of held locks. Further requests are refused. Default 100,000. */
   readonly locksMax?: number;
-  /** Owners that wait for one lock. Default 10,000; beyond, requests are refused. */
+  /** Maximum number of waiters per lock. Further requests are refused. Default 10,000. */
   readonly waitersMax?: number;
 }
 
 export type LockMode = 'exclusive' | 'shared';
 
 export type LockTableInput =
-  /** `owner`: a lease, and who of those that share it. `waits` false: now or not at all. */
+  /** `owner` identifies a lease and one of its users. If `waits` is false, the request is refused instead of queued. */
   | {
       readonly kind: 'acquire';
       readonly key: string;
@@ -36,16 +37,19 @@ export type LockTableInput =
       readonly mode: LockMode;
       readonly waits: boolean;
     }
-  /** Gives it back, or stops waiting. */
+  /** Releases the lock, or leaves its queue. */
   | { readonly kind: 'release'; readonly key: string; readonly owner: string }
-  /** The owner's lease has ended. */
+  /** The owner's lease has ended, which releases all its locks. */
   | { readonly kind: 'ended'; readonly owner: string };
 
 export type LockTableEffect =
   | { readonly kind: 'granted'; readonly key: string; readonly owner: string; readonly token: FencingToken }
-  /** `ahead`: how many wait before it. */
+  /** `ahead` is the number of waiters before this one. */
   | { readonly kind: 'queued'; readonly key: string; readonly owner: string; readonly ahead: number }
-  /** `held`: by another. `other-mode`: it has it, or waits for it, in the other mode; release first. `full`: try again later. */
+  /**
+   * `held`: another owner has the lock. `other-mode`: this owner holds or awaits it in the other mode, and must release
+   * it first. `full`: a limit was reached, so retry later.
+   */
   | {
       readonly kind: 'refused';
       readonly key: string;
@@ -58,7 +62,7 @@ export interface FrozenLock {
   readonly mode: LockMode;
   readonly token: number;
   readonly holders: readonly string[];
-  /** First come first. */
+  /** In queue order. */
   readonly waiters: readonly { readonly owner: string; readonly mode: LockMode }[];
 }
 
@@ -73,7 +77,7 @@ interface Lock {
   token: FencingToken;
   /** Never empty. */
   readonly holders: Set<string>;
-  /** In the order in which they came. Empty unless somebody holds the lock. */
+  /** In order of arrival. */
   readonly waiters: Map<string, LockMode>;
 }
 
@@ -92,7 +96,7 @@ export class LockTable {
     assert(this.#waitersMax >= 0, `waitersMax must be >= 0, not ${this.#waitersMax}`);
   }
 
-  /** Locks that are held. */
+  /** The number of held locks. */
   get size(): number {
     return this.#locks.size;
   }
@@ -126,10 +130,10 @@ export class LockTable {
     return { lastToken: this.#lastToken, locks };
   }
 
-  /** Fills an empty table with what `freeze` gave. */
+  /** Loads a snapshot from `freeze` into an empty table. */
   load({ lastToken, locks }: FrozenLocks): void {
-    assert(this.#lastToken === 0, 'only an empty table is loaded');
-    // A lower one would be given out again, and a former holder's would pass.
+    assert(this.#lastToken === 0, 'only an empty table can be loaded');
+    // A lower `lastToken` would reissue tokens, and a former holder would pass the fencing check.
     for (const { key, token } of locks)
       assert(token <= lastToken, `lastToken must be at least the token of ${key}, ${token}, not ${lastToken}`);
     this.#lastToken = lastToken;
@@ -178,11 +182,14 @@ export class LockTable {
     if (!wasHolder && !lock.waiters.delete(owner)) return;
     this.#unnote(owner, key);
     if (lock.holders.size === 0) this.#passOn(lock, out);
-    // Who waited first may have kept others from joining the holders.
+    // The departed waiter may have been blocking `shared` waiters from joining the holders.
     else if (!wasHolder && lock.mode === 'shared') this.#admitShared(lock, out);
   }
 
-  /** In an order that is the same on every replica, also on one that was loaded from a snapshot: tokens depend on it. */
+  /**
+   * Releases all of an owner's locks in key order. The new tokens depend on the order, so it must be the same on every
+   * replica, including one restored from a snapshot.
+   */
   #endAll(owner: string, out: LockTableEffect[]): void {
     for (const key of [...(this.#keysOf.get(owner) ?? [])].sort()) this.#leave(key, owner, out);
   }

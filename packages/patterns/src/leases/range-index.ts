@@ -1,14 +1,15 @@
 /**
- * Which of many key ranges contain a key. A sorted array with, at the middle of each stretch, the greatest end within the stretch (a static
- * interval tree; Cormen et al., "Introduction to Algorithms", section 14.3), and a short unsorted list of what was added since the array was built.
+ * An index for finding the key ranges that contain a key. It is a static interval tree over a sorted array (Cormen et
+ * al., "Introduction to Algorithms", section 14.3), plus a short unsorted list of the ranges added since the array was
+ * built.
  *
- * Find O(log n + hits + recent), where recent is at most √n or 32; add and remove O(√n) amortised.
+ * Finding is O(log n + hits + recent), where recent is at most max(√n, 32). Adding and removing are amortised O(√n).
  */
 import { assert } from '../base/index.ts';
 
 export interface KeyInterval {
   readonly low: string;
-  /** Exclusive; undefined: to the end. */
+  /** The exclusive upper bound, or undefined for none. */
   readonly high: string | undefined;
 }
 
@@ -16,7 +17,7 @@ const RECENT_MIN = 32;
 
 export class RangeIndex<T extends KeyInterval> {
   #sorted: T[] = [];
-  /** At the middle of each stretch of `#sorted`: the greatest `high` in it; undefined for "to the end". */
+  /** For the subtree rooted at each index of `#sorted`: its greatest `high`, or undefined if unbounded. */
   #highest: (string | undefined)[] = [];
   readonly #recent = new Set<T>();
   readonly #removed = new Set<T>();
@@ -26,13 +27,13 @@ export class RangeIndex<T extends KeyInterval> {
   }
 
   add(interval: T): void {
-    assert(!this.#recent.has(interval), 'an interval is added once');
+    assert(!this.#recent.has(interval), 'an interval must be added only once');
     if (this.#removed.delete(interval)) return;
     this.#recent.add(interval);
     this.#rebuildWhenDue();
   }
 
-  /** The interval must have been added. */
+  /** Removes an interval, which must have been added. */
   remove(interval: T): void {
     if (this.#recent.delete(interval)) return;
     this.#removed.add(interval);

@@ -1,11 +1,11 @@
 /**
- * What changed, in order, from some revision on: the memory of a state watch (Joshi, "Patterns of Distributed Systems",
- * State Watch), so that a watcher that was away can resume, and the order in which old versions are collected.
+ * The log of changes since some revision. It lets a disconnected watcher resume (Joshi, "Patterns of Distributed
+ * Systems", State Watch), and gives the order in which old versions are garbage-collected.
  *
- * Items carry revisions that never fall; several items may share one. Places are absolute: an item keeps its place when older items
- * are dropped. Append O(1), access by place O(1), search by revision O(log n); 16 bytes an item.
+ * Revisions never decrease, and several items may share one. An item's index (`place`) does not change when older items
+ * are dropped. Appending and access by index are O(1), and search by revision is O(log n). Each item takes 16 bytes.
  *
- * Invariant: `first` ≤ every place that can be read < `end`.
+ * Invariant: the readable indexes are those in [`first`, `end`).
  */
 import { assert } from '../base/index.ts';
 
@@ -15,25 +15,25 @@ const WITHIN = CHUNK - 1;
 
 interface Chunk<T> {
   readonly items: (T | undefined)[];
-  /** Sum of all weights appended before and including the item at this place. */
+  /** The running total of weights, up to and including each item. */
   readonly sums: Float64Array;
 }
 
 export class RevisionLog<T extends { readonly revision: number }> {
   #chunks: Chunk<T>[] = [];
-  /** Place of the first item of `#chunks[0]`; a multiple of `CHUNK`. */
+  /** The index of the first item of `#chunks[0]`. A multiple of `CHUNK`. */
   #origin = 0;
   #first = 0;
   #end = 0;
   #sum = 0;
   #droppedSum = 0;
 
-  /** Place of the oldest item kept. */
+  /** The index of the oldest retained item. */
   get first(): number {
     return this.#first;
   }
 
-  /** The place after the newest item. */
+  /** The index after the newest item. */
   get end(): number {
     return this.#end;
   }
@@ -42,7 +42,7 @@ export class RevisionLog<T extends { readonly revision: number }> {
     return this.#end - this.#first;
   }
 
-  /** `weight` is whatever the owner wants summed up over a span of places, such as bytes that a compaction will set free. */
+  /** Appends an item. `weight` is any quantity to sum over ranges, such as the bytes that a compaction would free. */
   append(item: T, weight: number = 0): void {
     const within = this.#end & WITHIN;
     if (within === 0 || this.#chunks.length === 0) {
@@ -58,11 +58,11 @@ export class RevisionLog<T extends { readonly revision: number }> {
   at(place: number): T {
     const offset = place - this.#origin;
     const item = this.#chunks[offset >>> CHUNK_BITS]?.items[offset & WITHIN];
-    assert(item !== undefined && place >= this.#first, 'a place must lie between first and end');
+    assert(item !== undefined && place >= this.#first, 'an index must lie between first and end');
     return item;
   }
 
-  /** The place of the first item whose revision is at least `revision`; `end` when there is none. */
+  /** Returns the index of the first item whose revision is at least `revision`, or `end` if there is none. */
   seek(revision: number): number {
     let low = this.#first;
     let high = this.#end;
@@ -74,14 +74,14 @@ export class RevisionLog<T extends { readonly revision: number }> {
     return low;
   }
 
-  /** The weights of all items before `place`, dropped ones included. */
+  /** Returns the total weight of the items before `place`, including dropped ones. */
   weightBefore(place: number): number {
     if (place <= this.#first) return this.#droppedSum;
     const offset = place - 1 - this.#origin;
     return this.#chunks[offset >>> CHUNK_BITS]!.sums[offset & WITHIN]!;
   }
 
-  /** Forgets the items before `place`. */
+  /** Drops the items before `place`. */
   dropBefore(place: number): void {
     assert(place <= this.#end, 'only what was appended can be dropped');
     if (place <= this.#first) return;

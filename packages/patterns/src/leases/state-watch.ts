@@ -1,19 +1,21 @@
 /**
- * Tells watchers what changed, in order and without gaps, from any revision that is still remembered (Joshi, "Patterns of Distributed Systems",
- * State Watch). Nothing is delivered inside `watch`, `pause`, `resume` or `cancel`, only inside `flush`.
+ * Delivers changes to watchers in order and without gaps, from any revision that has not been compacted (Joshi,
+ * "Patterns of Distributed Systems", State Watch). Notices are delivered only inside `flush`, never inside `watch`,
+ * `pause`, `resume` or `cancel`.
  *
  *               flush               caught up
  *      waiting --------> behind ------------------> synced
  *                        |    ^                        |
- *          paused, or    v    | resumed, or            | paused
- *          from later  resting  its revision came      |
+ *        paused, or a    v    | resumed, or            | paused
+ *     future revision  resting  revision reached       |
  *                        ^-----------------------------+
  *
- * Synced watchers of the same key or range form a group: what happened is gathered once for all of them. A watcher that is paused leaves its
- * group and remembers only the next revision it has to see; when it is resumed it reads from the log, in slices, until it has caught up. So a slow
- * watcher costs nothing and loses nothing, unless the log is compacted beyond the point where it stands: then it is told so.
+ * Synced watchers of the same key or range form a group, whose events are collected once. A paused watcher leaves its
+ * group and keeps only its next revision. When resumed, it reads the log in batches until it has caught up. A slow
+ * watcher therefore needs no buffer and misses nothing, unless the log is compacted past its position, in which case it
+ * is cancelled with `compacted`.
  *
- * Cost of a change: O(log ranges + groups hit + watchers hit). Cost of a watcher: one record.
+ * A change costs O(log ranges + matching groups + matching watchers). A watcher costs one record.
  */
 import { assert } from '../base/index.ts';
 import type { RevisionLog } from './revision-log.ts';
@@ -29,19 +31,19 @@ import {
   type WatchRange,
 } from './watcher.ts';
 
-/** What is watched. Of a revision, either all changes are in the log or none. */
+/** The store being watched. Its log must contain either all changes of a revision or none. */
 export interface WatchSource<E extends { readonly revision: number }> {
   readonly revision: number;
-  /** Changes below this revision may be gone from the log. */
+  /** Changes below this revision may have been removed from the log. */
   readonly compactRevision: number;
   readonly log: RevisionLog<E>;
 }
 
 export interface StateWatchOptions<E> {
   readonly keyOf: (event: E) => string;
-  /** Default 100,000. */
+  /** Maximum number of watchers. Further ones are cancelled with `too-many-watchers`. Default 100,000. */
   readonly watchersMax?: number;
-  /** Changes in one notice, rounded up to a whole revision. Default 1,024. */
+  /** Maximum number of changes in one notice, rounded up to a whole revision. Default 1,024. */
   readonly noticeEventsMax?: number;
 }
 
@@ -52,22 +54,22 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   #source: WatchSource<E>;
   readonly #groups = new WatchGroups<E>();
   #created: Watcher<E>[] = [];
-  /** Have something to read in the log, or to be told about it. */
+  /** The watchers that are catching up from the log. */
   readonly #behind: Watcher<E>[] = [];
-  /** Paused, or waiting for a revision to come. */
+  /** The watchers that are paused, or waiting for a future revision. */
   readonly #resting: Watcher<E>[] = [];
-  /** No watcher that rests unpaused waits for an earlier revision than this. */
+  /** A lower bound on the revisions that unpaused resting watchers are waiting for. */
   #nextDue = Number.POSITIVE_INFINITY;
   #progress: Watcher<E>[] = [];
   #size = 0;
-  /** Of these, those that have not been announced. */
+  /** The number of watchers that have not received `created` yet. */
   #waiting = 0;
-  /** Log place up to which synced watchers have been told, and its revision. */
+  /** The log index, and (below) the revision, up to which synced watchers have been notified. */
   #place: number;
   #told: number;
-  /** Where the next slice of catching up begins, so that all get their turn. */
+  /** The round-robin position among the watchers that are catching up. */
   #turn = 0;
-  /** What watchers threw in this flush. */
+  /** The exceptions that watchers threw during this flush. */
   #failures: unknown[] = [];
 
   constructor(source: WatchSource<E>, options: StateWatchOptions<E>) {
@@ -85,12 +87,12 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     return this.#size;
   }
 
-  /** The revision up to which synced watchers have been told. */
+  /** The revision up to which synced watchers have been notified. */
   get told(): number {
     return this.#told;
   }
 
-  /** Watches from revision `from` on; 0: from the one after the present. */
+  /** Starts a watcher at revision `from`. With 0, it starts after the current revision. */
   watch(range: WatchRange, from: number, deliver: (notice: WatchNotice<E>) => void): Watcher<E> {
     assert(!Number.isNaN(from), 'from must be a revision, not NaN');
     const next = from <= 0 ? this.#source.revision + 1 : from;
@@ -101,13 +103,13 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     return watcher;
   }
 
-  /** Continues with another source that holds the same history, as after taking over a snapshot. */
+  /** Switches to another source with the same history, for example after installing a snapshot. */
   rebase(source: WatchSource<E>): void {
     this.#source = source;
     this.#leaveAllBehind();
   }
 
-  /** Each reads on from the log by itself, or is told that it cannot. */
+  /** Moves all synced watchers to `behind`, where each catches up from the log or is cancelled as `compacted`. */
   #leaveAllBehind(): void {
     for (const group of this.#groups.all()) {
       while (group.watchers.length > 0) this.fallBehind(group.watchers[group.watchers.length - 1]!);
@@ -117,8 +119,10 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   }
 
   /**
-   * Delivers what is due; looks at about `budget` changes for those that are behind. Returns whether it should be called again without
-   * waiting for anything. Throws what a watcher's `deliver` threw, after all others have been told; that watcher is cancelled.
+   * Delivers pending notices, scanning about `budget` changes for watchers that are catching up. Returns true if there
+   * is more work, so that it should be called again.
+   *
+   * A watcher whose `deliver` throws is cancelled, and the exception is rethrown after all others have been notified.
    */
   flush(budget: number = 8192): boolean {
     this.#tellSynced();
@@ -131,13 +135,13 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     return more || this.#created.length > 0;
   }
 
-  /** For watchers. */
+  /** Queues a progress notice. Called by `Watcher`. */
   wantsProgress(watcher: Watcher<E>): void {
     if (!watcher.progressWanted) this.#progress.push(watcher);
     watcher.progressWanted = true;
   }
 
-  /** For watchers. */
+  /** Removes a synced watcher from its group. Called by `Watcher`. */
   fallBehind(watcher: Watcher<E>): void {
     if (watcher.state !== 'synced') return;
     watcher.next = Math.max(watcher.next, this.#told + 1);
@@ -145,14 +149,14 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     this.#enlist(watcher, 'behind');
   }
 
-  /** For watchers. */
+  /** Lets a resting watcher catch up. Called by `Watcher`. */
   wake(watcher: Watcher<E>): void {
     if (watcher.state !== 'resting') return;
     this.#delist(watcher);
     this.#enlist(watcher, 'behind');
   }
 
-  /** For watchers. */
+  /** Cancels a watcher without a notice. Called by `Watcher`. */
   remove(watcher: Watcher<E>): void {
     if (watcher.state === 'canceled') return;
     if (watcher.state === 'synced') this.#groups.leave(watcher);
@@ -162,7 +166,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     this.#size -= 1;
   }
 
-  /** A watcher that throws has missed something, so it hears no more; all others hear what they would have heard. */
+  /** Delivers a notice. A watcher that throws has missed it and is cancelled; the others are unaffected. */
   #tell(watcher: Watcher<E>, notice: WatchNotice<E>): void {
     try {
       watcher.tell(notice);
@@ -179,11 +183,11 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     throw failures.length === 1 ? failures[0] : new AggregateError(failures, 'several watchers threw');
   }
 
-  /** Tells what is new to all groups, a stretch of the log at a time. */
+  /** Delivers new changes to all groups, one batch of the log at a time. */
   #tellSynced(): void {
     const { log } = this.#source;
     while (this.#place < log.end) {
-      // Some of what was to be told next is gone.
+      // Some undelivered changes have been compacted.
       if (this.#place < log.first) return this.#leaveAllBehind();
       const until = this.#stretchEnd(this.#place, this.#noticeEventsMax);
       const hit: WatchGroup<E>[] = [];
@@ -207,7 +211,8 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     const events = group.batch;
     group.batch = [];
     const notice: WatchNotice<E> = { kind: 'events', revision, events };
-    // Backwards, because a watcher may leave while it is told; one that moves into the gap has been told, which `next` shows.
+    // Iterate backwards, because a watcher may leave during delivery. `next` detects one that is swapped into the gap
+    // after it was already notified.
     for (let i = group.watchers.length - 1; i >= 0; i--) {
       const watcher = group.watchers[i];
       if (watcher === undefined || watcher.next > revision) continue;
@@ -216,7 +221,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     }
   }
 
-  /** The place after the last change of the revision in which the stretch has become `events` long. */
+  /** Returns the end of a batch of `events` changes starting at `from`, extended to complete its last revision. */
   #stretchEnd(from: number, events: number): number {
     const { log } = this.#source;
     let until = Math.min(from + events, log.end);
@@ -230,7 +235,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     const { low, high, single } = watcher.range;
     const empty = !single && high !== undefined && low >= high;
     this.#waiting -= 1;
-    // Who came first is let in first.
+    // Count only the watchers announced so far, so that the earliest ones are admitted.
     const refused = this.#size - this.#waiting > this.#watchersMax;
     this.#enlist(watcher, 'behind');
     this.#tell(watcher, { kind: 'created', revision: this.#told });
@@ -244,7 +249,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     this.#tell(watcher, { kind: 'canceled', revision: this.#told, why });
   }
 
-  /** Gives those that are behind a slice each, in turn. Returns whether somebody is still behind. */
+  /** Advances the lagging watchers round-robin, one batch each. Returns whether any is still behind. */
   #catchUp(budget: number): boolean {
     if (this.#nextDue <= this.#told + 1) this.#wakeDue();
     let left = budget;
@@ -252,7 +257,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
       if (this.#turn >= this.#behind.length) this.#turn = 0;
       const watcher = this.#behind[this.#turn]!;
       left -= this.#step(watcher);
-      // Whoever has left the list has been replaced by another.
+      // If the watcher left the list, another has been swapped into its position.
       if (this.#behind[this.#turn] === watcher) this.#turn += 1;
     }
     return this.#behind.length > 0;
@@ -267,7 +272,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     }
   }
 
-  /** One slice for one watcher. Returns about how many changes were looked at, and at least 1. */
+  /** Advances one watcher by one batch. Returns roughly the number of changes scanned, and at least 1. */
   #step(watcher: Watcher<E>): number {
     if (watcher.paused || watcher.next > this.#told + 1) {
       this.#delist(watcher);
@@ -300,7 +305,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     return until - from + 1;
   }
 
-  /** Those who are not caught up yet are answered in a later flush. */
+  /** Sends the requested progress notices. A watcher that has not caught up gets its notice in a later flush. */
   #answerProgress(): void {
     if (this.#progress.length === 0) return;
     const asked = this.#progress;

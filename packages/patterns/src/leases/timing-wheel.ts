@@ -1,12 +1,14 @@
 /**
- * Timers in a hierarchy of wheels: starting and stopping one costs the same however many there are. Varghese, Lauck, "Hashed and Hierarchical Timing Wheels", SOSP 1987,
- * section 6.2 (scheme 7).
+ * A hierarchical timing wheel, in which the cost of starting and stopping a timer does not depend on their number.
+ * Varghese, Lauck, "Hashed and Hierarchical Timing Wheels", SOSP 1987, section 6.2 (scheme 7).
  *
- * Each level has 64 slots; a slot of the lowest is a tick of 1 ms, one of the next is as long as all slots of the level below. A timer is in the level that
- * its distance falls into; when time comes to its slot it moves down, at most once per level, until it is due. What is further away than
- * all levels reach (two years) waits in the topmost and moves on there.
+ * Each level has 64 slots. A slot of the lowest level is one tick of 1 ms, and a slot of each higher level spans the
+ * whole level below. A timer is placed by its remaining time. When its slot is reached it cascades to a lower level, at
+ * most once per level, until it is due. A timer beyond the range of all levels (two years) waits in the top level and
+ * is placed again.
  *
- * Never too early; too late by less than a tick. Start and stop O(1); expiry O(1) amortised, and O(levels) for time that passes without anything.
+ * Timers never fire early, and fire less than one tick late. Starting and stopping are O(1), expiry is amortised O(1),
+ * and skipping idle time is O(levels).
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -14,14 +16,14 @@ import { expectTime } from '../base/numbers.ts';
 const BITS = 6;
 const SLOTS = 1 << BITS;
 const LEVELS = 6;
-/** How many ticks a slot of each level, and one behind the topmost, is long. */
+/** The length of a slot at each level, in ticks. The last element is the span of the whole wheel. */
 const SPAN: readonly number[] = Array.from({ length: LEVELS + 1 }, (_, level) => SLOTS ** level);
-/** More items than this in a slot are not looked through for the earliest. */
+/** The most timers in one slot that are scanned to find the exact earliest deadline. */
 const SCAN_MAX = 64;
 const DUE = -2;
 const NOWHERE = -1;
 
-/** A timer. Extend it, or hold what it is for in `T`. Only the wheel changes its fields. */
+/** A timer. Subclass it to attach data. Only the wheel may change its fields. */
 export class WheelTimer {
   dueAt = 0;
   /** Level × 64 + slot; or `NOWHERE`, or `DUE`. */
@@ -30,7 +32,7 @@ export class WheelTimer {
   after: WheelTimer | undefined = undefined;
 }
 
-/** A list whose head is in the wheel, so that an item leaves without being looked for. */
+/** An intrusive doubly linked list of timers, which makes removal O(1). */
 interface Slot {
   first: WheelTimer | undefined;
   last: WheelTimer | undefined;
@@ -38,7 +40,7 @@ interface Slot {
 
 export class TimingWheel<T extends WheelTimer> {
   readonly #slots: Slot[] = Array.from({ length: LEVELS * SLOTS }, () => ({ first: undefined, last: undefined }));
-  /** Which slots have something: 32 of them in each number, two numbers a level. */
+  /** A bitmap of the non-empty slots, with two 32-bit words per level. */
   readonly #occupied = new Uint32Array(LEVELS * 2);
   readonly #due: Slot = { first: undefined, last: undefined };
   /** Everything up to and including this tick has been moved to `#due`. */
@@ -58,16 +60,16 @@ export class TimingWheel<T extends WheelTimer> {
     return timer.place !== NOWHERE;
   }
 
-  /** Starts a timer that is not waiting. O(1). */
+  /** Starts a timer that is not running. O(1). */
   start(timer: T, dueAt: Instant): void {
-    assert(timer.place === NOWHERE, 'a timer is started once, and again when it was stopped or taken');
+    assert(timer.place === NOWHERE, 'a timer can be started once, and again only after it was stopped or taken');
     assert(!Number.isNaN(dueAt), 'dueAt must be a number');
     timer.dueAt = dueAt;
     this.#size += 1;
     this.#place(timer);
   }
 
-  /** O(1). False when it was not waiting. */
+  /** Stops a timer. Returns false if it was not running. O(1). */
   stop(timer: T): boolean {
     if (timer.place === NOWHERE) return false;
     this.#unlink(timer);
@@ -75,7 +77,7 @@ export class TimingWheel<T extends WheelTimer> {
     return true;
   }
 
-  /** Takes out a timer that is due, earlier ones first. `now` never falls. */
+  /** Removes and returns a timer that is due, earliest first. `now` must not decrease. */
   takeDue(now: Instant): T | undefined {
     expectTime(now);
     if (this.#due.first === undefined) this.#advance(Math.floor(now));
@@ -87,8 +89,8 @@ export class TimingWheel<T extends WheelTimer> {
   }
 
   /**
-   * When `takeDue` is next worth calling; undefined when nothing waits. Exact, but where more than 64 timers are due within one slot of a higher level, or one is
-   * due in more than two years: then it is up to a slot too early, and never too late.
+   * When `takeDue` should next be called, or undefined if no timer is running. It is never late. It can be up to one
+   * slot early if a higher-level slot holds more than 64 timers, or a timer is more than two years away.
    */
   get deadline(): Instant | undefined {
     if (this.#size === 0) return undefined;
@@ -112,7 +114,7 @@ export class TimingWheel<T extends WheelTimer> {
     if (low === 0 && high === 0) return Number.POSITIVE_INFINITY;
     const here = Math.floor(this.#tick / SPAN[level]!);
     const from = here % SLOTS;
-    // The slot that time is in has been emptied; what is in it now is a whole turn away.
+    // The current slot was already emptied, so any timer in it now is a full rotation away.
     const at = nextBit(low, high, (from + 1) % SLOTS);
     const ahead = (at - from + SLOTS) % SLOTS || SLOTS;
     return (here + ahead) * SPAN[level]!;
@@ -126,7 +128,8 @@ export class TimingWheel<T extends WheelTimer> {
     for (let timer = slot.first; timer !== undefined; timer = timer.after) {
       if (++looked > SCAN_MAX) return start;
       const tick = Math.ceil(timer.dueAt);
-      // What is beyond the reach of all levels moves on when this slot begins; others may be due before it, in slots behind this one.
+      // A timer beyond the wheel's range is placed again when this slot starts. Its own deadline cannot be used,
+      // because timers in later slots may be due before it.
       earliest = Math.min(earliest, tick < start + SPAN[level]! ? tick : start);
     }
     return Math.max(start, earliest);
@@ -136,7 +139,7 @@ export class TimingWheel<T extends WheelTimer> {
     while (this.#tick < to && this.#due.first === undefined) {
       let level = 0;
       let next = Number.POSITIVE_INFINITY;
-      // Where slots of several levels begin at once the highest comes first: what moves down may be due in that very tick.
+      // If slots of several levels start at the same tick, take the highest first: its timers may be due in that tick.
       for (let each = 0; each < LEVELS; each++) {
         const start = this.#nextOf(each);
         if (start <= next) [next, level] = [start, each];
@@ -151,7 +154,7 @@ export class TimingWheel<T extends WheelTimer> {
     }
   }
 
-  /** Time has come to a slot: its timers are due, or move down. */
+  /** Cascades a slot that has been reached: each of its timers becomes due or moves to a lower level. */
   #open(level: number, tick: number): void {
     const slot = this.#slots[level * SLOTS + (Math.floor(tick / SPAN[level]!) % SLOTS)]!;
     let timer = slot.first;
@@ -174,7 +177,7 @@ export class TimingWheel<T extends WheelTimer> {
     if (ahead <= 0) return this.#link(this.#due, timer, DUE);
     let level = 0;
     while (level < LEVELS - 1 && ahead >= SPAN[level + 1]!) level += 1;
-    // Beyond the reach of all levels: as far away as possible, to be placed again then.
+    // A timer beyond the wheel's range goes into the farthest slot, and is placed again from there.
     const reach = Math.min(tick, this.#tick + SPAN[LEVELS]! - SPAN[LEVELS - 1]!);
     const at = Math.floor(reach / SPAN[level]!) % SLOTS;
     this.#occupied[level * 2 + (at >> 5)]! |= 1 << (at & 31);
@@ -207,7 +210,7 @@ export class TimingWheel<T extends WheelTimer> {
   }
 }
 
-/** The first set bit of 64 at or after `from`, round and round. One of them is set. */
+/** Returns the first set bit of a 64-bit map at or after `from`, wrapping around. At least one bit must be set. */
 function nextBit(low: number, high: number, from: number): number {
   const words = [low >>> 0, high >>> 0];
   const word = from >> 5;

@@ -1,7 +1,7 @@
 import { RangeIndex } from './range-index.ts';
 import { removeAt, type Watcher, type WatchGroup, type WatchRange } from './watcher.ts';
 
-/** Watchers by what they watch: all of one key, and all of one range, are a group. */
+/** Groups watchers that watch the same key or the same range. */
 export class WatchGroups<E> {
   readonly #keys = new Map<string, WatchGroup<E>>();
   readonly #rangesByName = new Map<string, WatchGroup<E>>();
@@ -12,7 +12,7 @@ export class WatchGroups<E> {
     yield* this.#rangesByName.values();
   }
 
-  /** Calls `visit` for every group whose key or range `key` is in. */
+  /** Calls `visit` for every group whose key or range contains `key`. */
   find(key: string, visit: (group: WatchGroup<E>) => void): void {
     const group = this.#keys.get(key);
     if (group !== undefined) visit(group);
@@ -51,7 +51,7 @@ export class WatchGroups<E> {
   }
 }
 
-/** With its length in front, `low` cannot run over into `high`, whatever characters keys are made of. */
+/** Returns a unique name for a range. The length prefix keeps it unambiguous whatever characters the keys contain. */
 function rangeName({ low, high }: WatchRange): string {
   return high === undefined ? `${low.length}:${low}` : `${low.length}:${low}-${high}`;
 }

@@ -1,5 +1,5 @@
-/** A watcher and what it hears: see `state-watch.ts`. */
-/** The key `low` alone, or the keys from `low` to before `high` (undefined: to the end). */
+/** A watcher and its notices. See `state-watch.ts`. */
+/** The key `low` if `single` is set, or else the keys in [low, high). An undefined `high` means no upper bound. */
 export interface WatchRange {
   readonly low: string;
   readonly high: string | undefined;
@@ -8,10 +8,10 @@ export interface WatchRange {
 
 export type CancelReason = 'compacted' | 'too-many-watchers' | 'empty-range';
 
-/** What a watcher hears: `created` first, `canceled` last. */
+/** A notice to a watcher. `created` is always the first, and `canceled` the last. */
 export type WatchNotice<E> =
   | { readonly kind: 'created'; readonly revision: number }
-  /** All changes of the range up to and including `revision` that were not told before. Shared by all watchers of a group. */
+  /** The range's undelivered changes up to and including `revision`. All watchers of a group share this object. */
   | { readonly kind: 'events'; readonly revision: number; readonly events: readonly E[] }
   | { readonly kind: 'progress'; readonly revision: number }
   | { readonly kind: 'canceled'; readonly revision: number; readonly why: CancelReason };
@@ -19,7 +19,7 @@ export type WatchNotice<E> =
 /** The synced watchers of one key or range. */
 export interface WatchGroup<E> extends WatchRange {
   readonly watchers: Watcher<E>[];
-  /** Changes of the stretch of the log that is being told. */
+  /** The group's changes in the batch that is being delivered. */
   batch: E[];
 }
 
@@ -27,13 +27,16 @@ export class Watcher<E> {
   readonly range: WatchRange;
   readonly #hub: WatcherHost<E>;
   readonly #deliver: (notice: WatchNotice<E>) => void;
-  /** For the hub alone, as all that follows: the first revision not yet told; of a synced watcher, a lower bound. */
+  /**
+   * The first undelivered revision, or a lower bound on it for a synced watcher. This field and the following ones are
+   * for use by `StateWatch` only.
+   */
   next: number;
   state: 'waiting' | 'behind' | 'resting' | 'synced' | 'canceled' = 'waiting';
   paused = false;
   progressWanted = false;
   group: WatchGroup<E> | undefined = undefined;
-  /** Place in the list that belongs to `state`. */
+  /** The watcher's index in the list for its `state`. */
   place = -1;
 
   constructor(hub: WatcherHost<E>, range: WatchRange, next: number, deliver: (notice: WatchNotice<E>) => void) {
@@ -43,12 +46,12 @@ export class Watcher<E> {
     this.#deliver = deliver;
   }
 
-  /** Everything up to and including this revision has been told. */
+  /** All changes up to and including this revision have been delivered. */
   get revision(): number {
     return (this.state === 'synced' ? Math.max(this.next, this.#hub.told + 1) : this.next) - 1;
   }
 
-  /** Asks for a `progress` notice, which comes once everything up to then has been told. */
+  /** Requests a `progress` notice, which is delivered once the watcher has caught up. */
   requestProgress(): void {
     if (this.state !== 'canceled') this.#hub.wantsProgress(this);
   }
@@ -66,18 +69,18 @@ export class Watcher<E> {
     this.#hub.wake(this);
   }
 
-  /** Nothing more is delivered, not even `canceled`. */
+  /** Cancels the watcher. Nothing more is delivered, not even `canceled`. */
   cancel(): void {
     this.#hub.remove(this);
   }
 
-  /** For the hub alone. */
+  /** Delivers a notice. For use by `StateWatch` only. */
   tell(notice: WatchNotice<E>): void {
     this.#deliver(notice);
   }
 }
 
-/** What a watcher needs of its hub. */
+/** The part of `StateWatch` that a watcher calls. */
 export interface WatcherHost<E> {
   readonly told: number;
   wantsProgress(watcher: Watcher<E>): void;
@@ -91,7 +94,7 @@ export function covers(range: WatchRange, key: string): boolean {
   return key >= range.low && (range.high === undefined || key < range.high);
 }
 
-/** Moves the last one into the gap. */
+/** Removes an element in O(1) by moving the last one into its position. */
 export function removeAt<T extends { place: number }>(list: T[], place: number): void {
   const last = list.pop()!;
   if (place >= list.length) return;

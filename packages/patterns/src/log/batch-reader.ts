@@ -3,17 +3,17 @@ import { crc32c } from '../integrity/index.ts';
 import { align8, alignSector, BATCH_MAGIC, DESCRIPTOR_BYTES_MIN, FLAG_SEAL, HEAD, SECTOR_BYTES } from './layout.ts';
 import { countZeroSectors, isZero } from './zero-sectors.ts';
 
-/** What the CRCs and heads of a segment are bound to. */
+/** The segment number and CRC salt, which tie batch headers and checksums to one segment. */
 export interface SegmentIdentity {
   readonly segment: number;
   readonly salt: number;
 }
 
-/** One record as its batch's head describes it. The body is in the segment at [bodyFrom, bodyTo). */
+/** A record as described by its batch header. Its body is at [bodyFrom, bodyTo) in the segment. */
 interface RecordDescriptor {
   readonly kind: number;
   readonly stream: number;
-  /** A view of the segment. */
+  /** The record's metadata, as a view of the segment. */
   readonly note: Uint8Array;
   readonly bodyFrom: number;
   readonly bodyTo: number;
@@ -22,7 +22,7 @@ interface RecordDescriptor {
 
 export interface BatchHead {
   readonly offset: number;
-  /** Where it was read: at `offset`, or at the end of the batch. */
+  /** Where this copy of the header was read: at `offset`, or at the end of the batch. */
   readonly at: number;
   readonly sizeBytes: number;
   readonly headBytes: number;
@@ -34,7 +34,9 @@ export interface BatchHead {
   readonly records: readonly RecordDescriptor[];
 }
 
-/** The fixed part of a head for the batch at `offset`, standing at `at`: its length, or undefined when it is not one. */
+/**
+ * Validates the fixed part of a header at `at` for the batch at `offset`. Returns the header's length, or undefined.
+ */
 export function readHeadBytes(bytes: Uint8Array, at: number, offset: number, of: SegmentIdentity): number | undefined {
   if (at + HEAD.fixedBytes > bytes.length || u32(bytes, at) !== BATCH_MAGIC) return undefined;
   if (u32(bytes, at + HEAD.sector) * SECTOR_BYTES !== offset || u32(bytes, at + HEAD.segment) !== of.segment)
@@ -43,7 +45,7 @@ export function readHeadBytes(bytes: Uint8Array, at: number, offset: number, of:
   return crc === u32(bytes, at + HEAD.fixedCrc) ? u32(bytes, at + HEAD.headBytes) : undefined;
 }
 
-/** The head of the batch at `offset`, standing at `at`; undefined when there is none, or it is damaged. */
+/** Reads the header at `at` for the batch at `offset`. Returns undefined if it is missing or damaged. */
 export function readHead(bytes: Uint8Array, at: number, offset: number, of: SegmentIdentity): BatchHead | undefined {
   const headBytes = readHeadBytes(bytes, at, offset, of);
   if (headBytes === undefined || headBytes < HEAD.fixedBytes + 4 || at + headBytes > bytes.length) return undefined;
@@ -66,7 +68,10 @@ export function readHead(bytes: Uint8Array, at: number, offset: number, of: Segm
   };
 }
 
-/** Under a good CRC a head that contradicts itself is a defect of its writer; it is still not to be believed. */
+/**
+ * Parses a header's record descriptors. Returns undefined if they are inconsistent, which with a valid CRC indicates a
+ * bug in the writer.
+ */
 function readDescriptors(
   bytes: Uint8Array,
   at: number,
@@ -101,7 +106,7 @@ export function bodyIsGood(bytes: Uint8Array, record: RecordDescriptor, of: Segm
   return record.bodyTo <= bytes.length && crc32c(of.salt, bytes, record.bodyFrom, record.bodyTo) === record.bodyCrc;
 }
 
-/** Are there sectors of the batch that were never written, or lost whole? A file that is too short lacks them too. */
+/** Whether whole sectors of the batch are missing: never written, lost, or beyond the end of the file. */
 export function lacksSectors(bytes: Uint8Array, head: BatchHead): boolean {
   const headEnd = head.offset + alignSector(align8(head.headBytes));
   const tailStart = head.offset + head.sizeBytes - alignSector(align8(head.headBytes));

@@ -3,36 +3,37 @@ import { crc32c } from '../integrity/index.ts';
 import { align8, alignSector, BATCH_MAGIC, FLAG_SEAL, HEAD, SECTOR_BYTES } from './layout.ts';
 import { countZeroSectors } from './zero-sectors.ts';
 
-/** Where a batch goes. */
+/** The position of a batch in the log. */
 export interface BatchPosition {
   readonly segment: number;
   readonly salt: number;
-  /** Within the segment; a multiple of `SECTOR_BYTES`. */
+  /** The byte offset within the segment. A multiple of `SECTOR_BYTES`. */
   readonly offset: number;
   readonly sequence: number;
-  /** CRC of the head before this one. */
+  /** The CRC of the previous batch's header. */
   readonly previousCrc: number;
 }
 
 export interface BatchBytes {
-  /** To be written one after the other. Belong to the caller. */
+  /** The buffers to write, in order. The caller owns them. */
   readonly chunks: readonly Uint8Array[];
   /** A multiple of `SECTOR_BYTES`. */
   readonly sizeBytes: number;
-  /** What the next head carries as `previousCrc`. */
+  /** The header's CRC, which the next batch carries as `previousCrc`. */
   readonly crc: number;
 }
 
 const DESCRIPTOR = { bodyBytes: 0, bodyCrc: 4, noteBytes: 8, fixedBytes: 12 } as const;
 const ZEROS: Uint8Array = new Uint8Array(SECTOR_BYTES);
 const FIXED_ZEROS: Uint8Array = new Uint8Array(HEAD.fixedBytes);
-/** Up to here copying a body's part is cheaper than one more element in a gathering write. */
+/** Up to this size, copying part of a body is cheaper than adding a buffer to a vectored write. */
 const COPY_BYTES_MAX = 2048;
 const NOTE_BYTES_MAX = 256;
 
 /**
- * Builds one batch after the other: `begin`, then per record `beginRecord`, the note, `endNote`, the body, `endRecord`; then
- * `finish`. Large parts of bodies are taken by reference and must not change until the batch is written.
+ * Builds batches, one at a time. Call `begin`. For each record, call `beginRecord`, write its metadata (the note), call
+ * `endNote`, write its body, and call `endRecord`. Then call `finish`. Large parts of a body are not copied, and must
+ * not change until the batch is written.
  */
 export class BatchWriter {
   readonly #head: ByteWriter = new ByteWriter(4096);
@@ -46,7 +47,7 @@ export class BatchWriter {
   #bodyBytes = 0;
   #bodyCrc = 0;
 
-  /** Bytes the batch has so far, without its second head and padding. */
+  /** The size of the batch so far, excluding padding and the second copy of its header. */
   get sizeBytes(): number {
     return this.#head.length + this.#bodiesBytes;
   }
@@ -61,7 +62,7 @@ export class BatchWriter {
     this.#head.raw(FIXED_ZEROS);
   }
 
-  /** `kind` is 1 to 255. Returns where to write the note: small, kept twice. */
+  /** Starts a record, and returns the writer for its note: small metadata that is stored twice. `kind` is 1 to 255. */
   beginRecord(kind: number, stream: number): ByteWriter {
     assert(kind >= 1 && kind <= 255, 'the kind of a record must be 1 to 255');
     const head = this.#head;
@@ -73,10 +74,10 @@ export class BatchWriter {
     return head;
   }
 
-  /** Returns where to write the small parts of the body. */
+  /** Ends the note, and returns the writer for the small parts of the body. */
   endNote(): ByteWriter {
     const noteBytes = this.#head.length - this.#noteAt;
-    // A sector of a head is never all zeros, which tells a sector that was lost.
+    // The limit ensures that no header sector is all zeros, so that recovery can recognise a lost one.
     assert(noteBytes <= NOTE_BYTES_MAX, `a note is at most ${NOTE_BYTES_MAX} bytes`);
     this.#head.patchU32(this.#descriptorAt + DESCRIPTOR.noteBytes, noteBytes);
     this.#bodyBytes = 0;
@@ -84,7 +85,7 @@ export class BatchWriter {
     return this.#small;
   }
 
-  /** Appends to the body, behind what has been written to its small parts so far. */
+  /** Appends bytes to the body, after everything written to it so far. */
   bytes(part: Uint8Array): void {
     if (part.length <= COPY_BYTES_MAX) {
       this.#small.raw(part);
@@ -108,7 +109,7 @@ export class BatchWriter {
     return this.#seal(at, 0);
   }
 
-  /** A batch without records that says: all before me was durable. See `recovery.ts`. */
+  /** Finishes a seal: an empty batch which proves that all earlier ones were durable. See `recovery.ts`. */
   finishSeal(at: BatchPosition): BatchBytes {
     assert(this.#records === 0, 'a seal has no records');
     return this.#seal(at, FLAG_SEAL);

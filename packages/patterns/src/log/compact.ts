@@ -1,36 +1,37 @@
 /**
- * What of a log survives a compaction: of each key the last record, where it is; offsets never change. Apache Kafka's rules for tombstones, KIP-534: a tombstone
- * stays for `tombstoneMs` after the first compaction that met it, so that a reader who began before it, at records that it deletes, comes by. So it takes two passes: one
- * that gives it a horizon, and one, after that time, that drops it.
+ * Decides which records survive compaction: the latest one of each key, at its original offset. Tombstones follow
+ * Apache Kafka's KIP-534. A tombstone is kept for `tombstoneMs` after its first compaction, so that a reader that has
+ * seen the deleted value still reaches it. Removal therefore takes two passes: the first sets a delete horizon, and a
+ * later one drops the tombstone after that time.
  */
 import { assert, type WallTime } from '../base/index.ts';
 import type { KeyedRecord, KeyOffsets } from './key-offsets.ts';
 
 export interface CompactableRecord extends KeyedRecord {
-  /** Deletes its key. */
+  /** Whether the record deletes its key. */
   readonly isTombstone: boolean;
-  /** When the tombstone may go; undefined until a compaction has met it. Kept with the record. */
+  /** The tombstone's delete horizon, stored with the record. Undefined until its first compaction. */
   readonly horizon: WallTime | undefined;
 }
 
-/** `horizon`: of a tombstone that stays, to be kept with it. */
+/** The result of compacting one record. A kept tombstone has a `horizon`, which must be stored with it. */
 export type Survival = { readonly kind: 'dropped' } | { readonly kind: 'kept'; readonly horizon: WallTime | undefined };
 
 const DROPPED: Survival = { kind: 'dropped' };
 const KEPT: Survival = { kind: 'kept', horizon: undefined };
 
-/** Of a record before `latest.to`; what lies behind is kept as it is. O(1). */
+/** Decides whether a record survives compaction. Records at or after `latest.to` are always kept unchanged. O(1). */
 export function survival(record: CompactableRecord, latest: KeyOffsets, now: WallTime, tombstoneMs: number): Survival {
   assert(tombstoneMs >= 0, `tombstoneMs must be >= 0, not ${tombstoneMs}`);
   if (record.offset >= latest.to) return { kind: 'kept', horizon: record.horizon };
   if (latest.supersedes(record)) return DROPPED;
   if (!record.isTombstone) return KEPT;
   const horizon = record.horizon ?? ((now + tombstoneMs) as WallTime);
-  // The first pass never drops it, not even with no time to wait: what it deletes may still be in a segment that is read.
+  // Never drop a tombstone in its first pass, even if `tombstoneMs` is 0: the deleted value may still be being read.
   return record.horizon !== undefined && now >= horizon ? DROPPED : { kind: 'kept', horizon };
 }
 
-/** A segment to be compacted, with what it may become at most. */
+/** A segment to be compacted. Its current size and offsets are upper bounds on the result. */
 export interface MergeableSegment {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -38,8 +39,8 @@ export interface MergeableSegment {
 }
 
 /**
- * Neighbours that become one segment, so that compaction does not leave many small ones: as long as they are together at most `sizeBytesMax` and
- * `offsetsMax` offsets. O(segments).
+ * Groups adjacent segments to be merged, so that compaction does not leave many small ones. Each group stays within
+ * `sizeBytesMax` and `offsetsMax`. O(segments).
  */
 export function mergeGroups<S extends MergeableSegment>(
   segments: readonly S[],

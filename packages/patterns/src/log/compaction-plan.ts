@@ -1,37 +1,45 @@
 /**
- * When a log is to be compacted by key, and which part of it. Apache Kafka's rules ("Log Compaction" in its documentation; `LogCleanerManager`; KIP-58 and KIP-354 for the
- * lags).
+ * Decides when to compact a log by key, and which part. It follows Apache Kafka ("Log Compaction" in its documentation;
+ * `LogCleanerManager`; KIP-58 and KIP-354 for the lag limits).
  *
- *     | clean: at most one record per key | dirty: to be compacted            | not yet                     |
+ *     | clean: at most one record per key | dirty: to be compacted            | not yet eligible            |
  *     start                           cleanedTo                              to                           end
  *
- * Not yet: the segment that is written to, what is not on a quorum, and from the first segment on that has a record younger than `minLagMs`. What is
- * compacted are whole segments.
+ * Only whole segments are compacted. The eligible part ends at the first segment that is active, reaches beyond the
+ * high-water mark, or has a record younger than `minLagMs`.
  */
 import { assert, type WallTime } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 import type { SegmentSummary } from './retention.ts';
 
 export interface CompactionOptions {
-  /** How much of the bytes that can be compacted must be dirty before it is worth the work. Default 0.5. */
+  /** The fraction of the eligible bytes that must be dirty to trigger a compaction. Default 0.5. */
   readonly dirtyRatioMin?: number;
-  /** A record stays as it was written for at least so long, so that a reader who is not further behind sees all of them. Default 0. */
+  /** The minimum age of a compacted record. A reader that lags by less sees every record. Default 0. */
   readonly minLagMs?: number;
-  /** Older records are compacted however few they are. The segment that is written to must end within that time too (`segmentMs`). Default: for ever. */
+  /**
+   * Dirty records older than this trigger a compaction regardless of the ratio. Set `segmentMs` no higher, so that the
+   * active segment rolls in time. Default: no limit.
+   */
   readonly maxLagMs?: number;
 }
 
 export interface CompactionPlan {
-  /** Compact the records from here … */
+  /** The first dirty offset. */
   readonly from: number;
-  /** … to before here, and drop from all of the log before `to` what they supersede. */
+  /**
+   * The exclusive end of the dirty range. Records that the range supersedes are dropped from the whole log before it.
+   */
   readonly to: number;
   readonly dirtyRatio: number;
-  /** Undefined: it is not worth it. `horizon`: a tombstone may go. */
+  /** Why to compact, or undefined if it is not needed. `horizon` means that a tombstone is due for removal. */
   readonly why: 'dirty' | 'lag' | 'horizon' | undefined;
 }
 
-/** `cleanedTo`: how far the last compaction came; 0 when there was none. `highWaterMark`: records below are on a quorum. O(segments). */
+/**
+ * Plans a compaction. `cleanedTo` is where the last one ended, or 0. Records below `highWaterMark` are committed.
+ * O(segments).
+ */
 export function planCompaction(
   segments: readonly SegmentSummary[],
   cleanedTo: number,
@@ -45,7 +53,7 @@ export function planCompaction(
   assert(highWaterMark >= Number.NEGATIVE_INFINITY, `highWaterMark must be a number, not ${highWaterMark}`);
   expectTime(now);
   const start = segments[0]?.baseOffset ?? 0;
-  // Retention may have overtaken it, or the log have been truncated and written anew.
+  // `cleanedTo` may be outside the log, after retention or a truncation.
   const end = segments.at(-1)?.endOffset ?? 0;
   const from = cleanedTo < start || cleanedTo > end ? start : cleanedTo;
   let to = from;

@@ -6,22 +6,22 @@ export interface KeyedRecord {
 }
 
 /**
- * The last offset of each key in a stretch of a log, up to where the memory for it ends. Kafka keeps hashes of the keys in their place, 24 bytes each; here
- * they are the keys themselves, and no two are ever taken for one.
+ * The offset map of a compaction: the latest offset of each key in a range of the log. The range ends when the map is
+ * full. Kafka stores a 24-byte entry with a hash of each key. This stores the keys themselves, so they cannot collide.
  */
 export class KeyOffsets {
   readonly #keysMax: number;
   readonly #offsets = new Map<string, number>();
   #to: number;
 
-  /** `from`: the first offset of the stretch. When `keysMax` different keys have come the stretch ends. */
+  /** Creates a map for the range that starts at `from` and holds at most `keysMax` distinct keys. */
   constructor(from: number, keysMax: number) {
     assert(keysMax >= 1, `keysMax must be >= 1, not ${keysMax}`);
     this.#keysMax = keysMax;
     this.#to = from;
   }
 
-  /** All of the stretch that fits, in order, up to before `to`. Look at `to` afterwards. O(records). */
+  /** Builds a map from the records in [from, to), in order. Its own `to` is lower if it filled up. O(records). */
   static of(from: number, to: number, records: Iterable<KeyedRecord>, keysMax: number): KeyOffsets {
     const latest = new KeyOffsets(from, keysMax);
     for (const record of records) if (record.offset >= to || !latest.add(record)) return latest;
@@ -29,7 +29,7 @@ export class KeyOffsets {
     return latest;
   }
 
-  /** The stretch ends before this offset. */
+  /** The exclusive end of the range that the map covers. */
   get to(): number {
     return this.#to;
   }
@@ -38,9 +38,9 @@ export class KeyOffsets {
     return this.#offsets.size;
   }
 
-  /** False when there is no room for its key: the stretch ends before it. */
+  /** Adds a record. Returns false if the map is full, in which case the range ends before this record. */
   add({ offset, key }: KeyedRecord): boolean {
-    assert(offset >= this.#to, 'records come in the order of their offsets');
+    assert(offset >= this.#to, 'records must be added in the order of their offsets');
     if (this.#offsets.size >= this.#keysMax && !this.#offsets.has(key)) {
       this.#to = offset;
       return false;
@@ -50,7 +50,7 @@ export class KeyOffsets {
     return true;
   }
 
-  /** Is there a later record of this key in the stretch? O(1). */
+  /** Whether the range has a later record with the same key. O(1). */
   supersedes({ offset, key }: KeyedRecord): boolean {
     const last = this.#offsets.get(key);
     return last !== undefined && last > offset;

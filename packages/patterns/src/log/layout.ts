@@ -1,39 +1,39 @@
 /**
- * How a segment of the log looks. Everything is little-endian; batches start and end on sectors, so that writing one never
- * rewrites a sector that holds acknowledged bytes of another.
+ * The on-disk format of a log segment. Numbers are little-endian. Batches are sector-aligned, so writing one never
+ * rewrites a sector that holds another's acknowledged bytes.
  *
- *     segment   header (1 sector, its fields twice) | batch | batch | … | zeros
- *     batch     head | body of record 0 | body of record 1 | … | zeros | the head again      (each part 8-byte aligned)
- *     head      fixed part | one descriptor per record | CRC of the head
+ *     segment   segment header (1 sector, fields stored twice) | batch | batch | … | zeros
+ *     batch     header | body of record 0 | body of record 1 | … | zeros | header copy     (each part 8-byte aligned)
+ *     header    fixed part | one descriptor per record | CRC of the header
  *
- * All that is small and precious (terms, votes, indexes) is in the heads, and every head is there twice: one flipped bit
- * loses none of it. Bodies are there once, each under its own CRC. A head carries the CRC of the head before it, across segments too:
- * the CRCs form a chain from record to record, and a missing, stale or misdirected batch breaks it.
+ * Small, critical metadata (terms, votes, indexes) is in the batch header ("head" in the code). It is stored twice, so
+ * one flipped bit loses none of it. Each body is stored once, with its own CRC. Each header includes the CRC of the
+ * previous one, even across segments, so a missing, stale or misdirected batch breaks the chain.
  */
 
-/** What disks write whole or not at all. */
+/** The unit that disks write atomically. */
 export const SECTOR_BYTES: number = 512;
 export const SEGMENT_HEADER_BYTES: number = SECTOR_BYTES;
 export const LOG_FORMAT_VERSION: number = 1;
 
 export const SEGMENT_MAGIC: number = 0x676c_5251;
-/** Many set bits, so that a sector of zeros in which bits have flipped is not taken for a head. */
+/** Has many set bits, so that a zeroed sector with a few flipped bits cannot be mistaken for a header. */
 export const BATCH_MAGIC: number = 0xe7f3_5bd9;
 
-/** Offsets of a head's fixed part. */
+/** The byte offsets of the fields in a batch header's fixed part. */
 export const HEAD = {
   magic: 0,
-  /** Of the rest of the fixed part: tells how long the head is even when the head's later sectors are missing. */
+  /** The CRC of the rest of the fixed part. It validates the header's length even if its later sectors are missing. */
   fixedCrc: 4,
   headBytes: 8,
   sectors: 12,
-  /** Where the batch belongs: sector within the segment, and the segment. */
+  /** The batch's own position: its sector within the segment, and (below) the segment number. */
   sector: 16,
   segment: 20,
   sequenceLow: 24,
   sequenceHigh: 28,
   previousCrc: 32,
-  /** Sectors of bodies that were written as zeros, so that others that are zeros now are known to be missing. */
+  /** The number of body sectors that were written as all zeros. Finding more than that means that some are missing. */
   zeroSectors: 36,
   records: 40,
   flags: 44,
@@ -42,7 +42,7 @@ export const HEAD = {
 
 export const FLAG_SEAL: number = 1;
 
-/** Body length, body CRC, note length, kind, stream (varint), note. */
+/** The minimum size of a record descriptor: body length, body CRC, note length, kind, stream (varint) and note. */
 export const DESCRIPTOR_BYTES_MIN: number = 14;
 
 export function align8(bytes: number): number {

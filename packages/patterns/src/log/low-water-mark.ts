@@ -1,13 +1,14 @@
 /**
- * Which segments of a log that many streams share may go. Joshi, "Patterns of Distributed Systems", Low-Water Mark.
+ * Determines which segments can be deleted from a log that many streams share. Joshi, "Patterns of Distributed
+ * Systems", Low-Water Mark.
  *
- * A segment is needed while it holds an entry that some stream has not released. Segments go from the oldest on, so that those
- * that are left are always a run without gaps, and a missing one can be told from a removed one. All else that a segment holds (terms,
- * votes, marks) is written again at the head of each new segment, so the newest never goes.
+ * A segment is needed while it holds an entry that its stream has not released. Segments are deleted oldest first, so
+ * that the rest stay contiguous and a lost segment can be told from a deleted one. All other state (terms, votes,
+ * marks) is rewritten at the start of each new segment, so the newest is never deleted.
  */
 import { assert } from '../base/index.ts';
 
-/** Some number their entries from 0. */
+/** The released index of a stream that has released nothing. It is −1 because some streams start at index 0. */
 const NOTHING = -1;
 
 export class LowWaterMark {
@@ -15,12 +16,12 @@ export class LowWaterMark {
   readonly #segments: Segment[] = [];
   readonly #released = new Map<number, number>();
 
-  /** A new segment, which from now on is the one written to. */
+  /** Records that a new segment was opened, and is now the active one. */
   opened(segment: number): void {
     this.#segments.push({ segment, runs: new Map() });
   }
 
-  /** An entry of `stream` with this index was written to the newest segment. All its entries with this index or a higher one are void. */
+  /** Records that these entries of `stream` were written to the active segment, replacing any from `firstIndex` on. */
   written(stream: number, firstIndex: number, lastIndex: number): void {
     this.truncated(stream, firstIndex);
     const { runs } = this.#segments[this.#segments.length - 1]!;
@@ -29,26 +30,26 @@ export class LowWaterMark {
     else run.last = lastIndex;
   }
 
-  /** All entries of `stream` from this index on are void. O(segments). */
+  /** Records that the entries of `stream` from `fromIndex` on were truncated. O(segments). */
   truncated(stream: number, fromIndex: number): void {
     for (let i = this.#segments.length - 1; i >= 0; i--) {
       const { runs } = this.#segments[i]!;
       const run = runs.get(stream);
       if (run === undefined) continue;
-      // Entries ascend from segment to segment: older ones hold only lower indexes.
+      // Indexes increase from segment to segment, so older segments are unaffected.
       if (run.last < fromIndex) return;
       if (fromIndex <= run.first) runs.delete(stream);
       else run.last = fromIndex - 1;
     }
   }
 
-  /** `stream` needs nothing up to and including `index` any more. Never falls. */
+  /** Records that `stream` no longer needs its entries up to and including `index`. The mark never decreases. */
   release(stream: number, index: number): void {
     assert(index >= 0, `index must be >= 0, not ${index}`);
     this.#released.set(stream, Math.max(index, this.#released.get(stream) ?? NOTHING));
   }
 
-  /** The oldest segment when it may go. The caller removes it and says so. */
+  /** The oldest segment, if it can be deleted. Call `removed` after deleting it. */
   get removable(): number | undefined {
     const oldest = this.#segments[0];
     if (oldest === undefined || this.#segments.length === 1) return undefined;
@@ -59,7 +60,7 @@ export class LowWaterMark {
     if (this.#segments[0]?.segment === segment) this.#segments.shift();
   }
 
-  /** The streams that keep the oldest segment. */
+  /** The streams that prevent the deletion of the oldest segment. */
   get holders(): readonly number[] {
     const oldest = this.#segments[0];
     return oldest === undefined || this.#segments.length === 1 ? [] : [...this.#holders(oldest)];
@@ -74,6 +75,6 @@ export class LowWaterMark {
 
 interface Segment {
   readonly segment: number;
-  /** Of each stream that has entries in it, the lowest index and the highest. */
+  /** The lowest and highest index of each stream that has entries in this segment. */
   readonly runs: Map<number, { readonly first: number; last: number }>;
 }

@@ -1,6 +1,6 @@
 /**
- * A segmented log in memory that clients read by offset or by time, with retention and compaction: the parts of this folder put together, as a log on a disk would put
- * them. For tests, for simulation, and for small state that need not outlive its process.
+ * An in-memory segmented log with reads by offset or time, retention and compaction. It combines the parts of this
+ * family as an on-disk log would. Use it for tests, simulations, and small state that need not survive a restart.
  */
 import { assert, expectWellFormed, isBytes, textKey, type WallTime } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -17,9 +17,9 @@ export interface MemoryLogOptions {
   readonly roll?: SegmentRollOptions;
   readonly retention?: RetentionPolicy;
   readonly compaction?: CompactionOptions & {
-    /** How long a tombstone stays after the first compaction that met it. Default 24 hours. */
+    /** How long a tombstone is kept after its first compaction. Default 24 hours. */
     readonly tombstoneMs?: number;
-    /** Different keys that one compaction takes in; it ends early when there are more. Default 1,000,000. */
+    /** Maximum number of distinct keys per compaction. A pass ends early if there are more. Default 1,000,000. */
     readonly keysMax?: number;
   };
 }
@@ -29,7 +29,7 @@ const SEGMENT_BYTES_MAX = 1024 ** 3;
 
 export class MemoryLog {
   readonly #options: MemoryLogOptions;
-  /** Never empty; the last is written to. */
+  /** Never empty. The last one is the active segment. */
   readonly #segments: MemorySegment[];
   #highWaterMark = 0;
   #lowWaterMark = Number.POSITIVE_INFINITY;
@@ -41,17 +41,17 @@ export class MemoryLog {
     this.#segments = [new MemorySegment(0, options.index ?? {})];
   }
 
-  /** The first offset that is kept. */
+  /** The first retained offset. */
   get startOffset(): number {
     return this.#segments[0]!.baseOffset;
   }
 
-  /** Of the next record. */
+  /** The offset of the next record. */
   get endOffset(): number {
     return this.#active.endOffset;
   }
 
-  /** Up to where it has been compacted. */
+  /** The offset up to which the log has been compacted. */
   get cleanedTo(): number {
     return this.#cleanedTo;
   }
@@ -60,13 +60,13 @@ export class MemoryLog {
     return this.#segments.map(({ summary }) => summary);
   }
 
-  /** Appends a record and returns its offset. `value` undefined deletes the key. */
+  /** Appends a record and returns its offset. An undefined `value` is a tombstone, which deletes the key. */
   append(
     record: { readonly key: string; readonly value: Uint8Array | undefined; readonly timestamp: WallTime },
     now: WallTime,
   ): number {
     const { value, timestamp } = record;
-    // Compaction keeps one record of each key: two that become the same on the way would cost one of them its value.
+    // Reject keys that UTF-8 would alter. If two became equal, compaction would drop one key's value.
     const key = textKey(record.key);
     expectWellFormed(key, 'a key');
     expectTime(now);
@@ -86,19 +86,19 @@ export class MemoryLog {
     return offset;
   }
 
-  /** Records below are on a quorum: they are what `read` gives, and what may be removed. Never falls. */
+  /** Raises the high-water mark. Only the records below it are committed, and can be read or removed. */
   advance(highWaterMark: number): void {
-    assert(highWaterMark <= this.endOffset, 'only what was appended can be on a quorum');
+    assert(highWaterMark <= this.endOffset, 'only what was appended can be committed');
     this.#highWaterMark = Math.max(this.#highWaterMark, highWaterMark);
   }
 
-  /** Retention keeps records from here on, because somebody needs them. */
+  /** Sets the low-water mark. Retention keeps the records from this offset on. */
   hold(lowWaterMark: number): void {
     assert(lowWaterMark >= Number.NEGATIVE_INFINITY, `lowWaterMark must be a number, not ${lowWaterMark}`);
     this.#lowWaterMark = lowWaterMark;
   }
 
-  /** At most `limit` records from `offset` on, in order. Offsets that were compacted away are left out; below `startOffset` there is nothing. */
+  /** Returns up to `limit` committed records from `offset` on, in order. Compacted and expired offsets are skipped. */
   read(offset: number, limit: number): LogRecord[] {
     const records: LogRecord[] = [];
     for (const segment of this.#segments) {
@@ -111,7 +111,7 @@ export class MemoryLog {
     return records;
   }
 
-  /** The offset of the first record that is as young as `time`; undefined when there is none. */
+  /** Returns the offset of the first record whose timestamp is at least `time`, or undefined if there is none. */
   offsetAt(time: WallTime): number | undefined {
     for (const segment of this.#segments) {
       const offset = segment.offsetAt(time);
@@ -120,7 +120,7 @@ export class MemoryLog {
     return undefined;
   }
 
-  /** Removes what the policy does not keep. */
+  /** Applies the retention policy, and returns the segments that it removed. */
   retain(now: WallTime): ExpiredSegment[] {
     const marks = { highWaterMark: this.#highWaterMark, lowWaterMark: this.#lowWaterMark };
     const expired = expiredSegments(this.segments, this.#options.retention ?? {}, marks, now);
@@ -128,7 +128,7 @@ export class MemoryLog {
     return expired;
   }
 
-  /** Compacts, if that is worth it. */
+  /** Compacts the log if the plan calls for it, and returns the plan. */
   compact(now: WallTime): CompactionPlan {
     const { tombstoneMs = DAY_MS, keysMax = 1_000_000, ...options } = this.#options.compaction ?? {};
     const plan = planCompaction(this.segments, this.#cleanedTo, this.#highWaterMark, now, options);
@@ -136,7 +136,7 @@ export class MemoryLog {
     const latest = KeyOffsets.of(plan.from, plan.to, this.#recordsFrom(plan.from), keysMax);
     const closed = this.#segments.slice(0, -1).filter(({ baseOffset }) => baseOffset < latest.to);
     const groups = mergeGroups(closed, this.#options.roll?.segmentBytesMax ?? SEGMENT_BYTES_MAX);
-    // From the oldest on: what a tombstone deletes is gone before the tombstone is.
+    // Rewrite oldest first, so that a deleted value is removed before its tombstone.
     const compacted = groups.map((group) => this.#rewrite(group, latest, now, tombstoneMs));
     this.#segments.splice(0, closed.length, ...compacted);
     this.#cleanedTo = latest.to;

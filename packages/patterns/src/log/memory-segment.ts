@@ -8,9 +8,9 @@ export interface LogRecord {
   readonly offset: number;
   readonly timestamp: WallTime;
   readonly key: string;
-  /** Undefined: a tombstone. */
+  /** Undefined for a tombstone. */
   readonly value: Uint8Array | undefined;
-  /** Of a tombstone that a compaction has met: when it may go. */
+  /** A tombstone's delete horizon, set by its first compaction. */
   readonly horizon: WallTime | undefined;
 }
 
@@ -18,14 +18,14 @@ const FLAG_VALUE = 1;
 const FLAG_HORIZON = 2;
 const FRAME_HEAD_BYTES = 8;
 
-/** A segment as bytes, with its index: frames of a length, a CRC32C and one record, one after the other. */
+/** An in-memory segment with its index. It is a sequence of frames, each with a length, a CRC32C and one record. */
 export class MemorySegment {
   readonly baseOffset: number;
   readonly #options: SegmentIndexOptions;
   #bytes: Uint8Array = new Uint8Array(256);
   #sizeBytes = 0;
   #endOffset: number;
-  /** After the last record that is still there. */
+  /** The offset after the last record that survived compaction. */
   #recordsEnd: number;
   #firstTimestamp: WallTime | undefined;
   #horizon: WallTime | undefined;
@@ -62,7 +62,7 @@ export class MemorySegment {
     };
   }
 
-  /** The offset of a record never changes; there may be gaps before it. */
+  /** Appends a record at its own offset, which may leave a gap. */
   append(record: LogRecord): void {
     const frame = writeFrame(record);
     this.#reserve(frame.length);
@@ -84,24 +84,24 @@ export class MemorySegment {
       this.#horizon = WallTime.of(Math.min(record.horizon, this.#horizon ?? record.horizon));
   }
 
-  /** The segment goes on to before `offset`, though its last records have been compacted away. */
+  /** Extends the segment's range to `offset` (exclusive), to cover trailing records that compaction removed. */
   endAt(offset: number): void {
     this.#endOffset = Math.max(this.#endOffset, offset);
   }
 
-  /** Records from `offset` on, found by the index. */
+  /** Yields the records from `offset` on, using the index to find the first. */
   *from(offset: number): Generator<LogRecord> {
     for (const { record } of this.#frames(this.#index.positionOf(offset))) if (record.offset >= offset) yield record;
   }
 
-  /** The offset of the first record that is as young as `time`; undefined when there is none. */
+  /** Returns the offset of the first record whose timestamp is at least `time`, or undefined if there is none. */
   offsetAt(time: WallTime): number | undefined {
     if ((this.#index.maxTimestamp ?? Number.NEGATIVE_INFINITY) < time) return undefined;
     for (const { offset, timestamp } of this.from(this.#index.offsetAt(time))) if (timestamp >= time) return offset;
     return undefined;
   }
 
-  /** Takes over an index that was kept, or makes it anew. Says which. */
+  /** Loads a saved index, or rebuilds it if it is damaged or stale. Returns which of the two happened. */
   openIndex(bytes: Uint8Array): 'read' | 'rebuilt' {
     const reading = SegmentIndex.read(bytes, { ...this.summary, endOffset: this.#recordsEnd }, this.#options);
     if (reading.kind === 'read') this.#index = reading.index;
@@ -130,7 +130,7 @@ export class MemorySegment {
   }
 }
 
-/** How long a record is in a segment. */
+/** Returns the encoded size of a record. */
 export function frameBytes(record: LogRecord): number {
   return writeFrame(record).length;
 }

@@ -1,21 +1,22 @@
 /**
- * Reads a segment after a start of any kind and tells what is there, what was never finished and what was lost.
+ * Scans a segment at start-up, and distinguishes valid records, a torn tail and corruption.
  *
- * The writer has one batch in flight, and acknowledges it once it is durable. So of all batches only the last can be
- * unacknowledged, and only in the last segment. What a power failure leaves of it is sector-shaped: each sector was
- * written or was not. Hence:
+ * The writer has one batch in flight, and acknowledges it once it is durable. So only the last batch of the last
+ * segment can be unacknowledged. After a power failure, each of its sectors was either written completely or not at
+ * all. Hence:
  *
- * - damage before a good batch with a later sequence number: that batch was written after this one had been
- *   acknowledged. Corruption.
- * - damage in the last batch of the last segment, where whole sectors are missing: a torn tail, to be cut.
- * - damage there, but all sectors are there: no interrupted write looks like that. Corruption, although nothing proves that the
- *   batch was acknowledged: to be wrong in this direction costs a repair, in the other an acknowledged write.
+ * - Damage followed by a valid batch with a later sequence number is corruption: the damaged batch had been
+ *   acknowledged.
+ * - Damage in the last batch with whole sectors missing is a torn tail, and is truncated.
+ * - Damage in the last batch with all sectors present is corruption, since no interrupted write looks like that. The
+ *   batch may not have been acknowledged, but a false alarm costs only a repair, whereas truncating could lose an
+ *   acknowledged write.
  *
- * A node that has been idle for a moment writes a seal behind its last batch: the proof that it was acknowledged. The next batch
- * overwrites it.
+ * A briefly idle node writes a seal after its last batch, as proof that it was acknowledged. The next batch overwrites
+ * the seal.
  *
- * Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, section 3.3: to tell a crash from corruption is
- * what keeps a local reaction from losing committed data. Pure: a function of the bytes.
+ * Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, section 3.3: distinguishing a
+ * crash from corruption keeps local recovery from losing committed data. The scan is a pure function of the bytes.
  */
 import {
   type BatchHead,
@@ -32,54 +33,57 @@ import { countBits, isZero } from './zero-sectors.ts';
 export interface RecoveredRecord {
   readonly kind: number;
   readonly stream: number;
-  /** A view of the segment, as is `body`. */
+  /** The record's metadata. Like `body`, it is a view of the segment. */
   readonly note: Uint8Array;
   readonly body: Uint8Array;
 }
 
 export interface Damage {
-  /** Within the segment. */
+  /** The byte offset within the segment. */
   readonly offset: number;
   readonly why: string;
-  /** The damaged record, when its batch's head could be read: all but its body can be relied on. Otherwise any stream may have lost records. */
+  /**
+   * The damaged record, if its batch header was readable; only its body is then unreliable. If undefined, any stream
+   * may have lost records.
+   */
   readonly record: RecoveredRecord | undefined;
 }
 
-/** What a scan meets, in the order of the log. */
+/** Receives the records and the damage that a scan finds, in log order. */
 export interface RecoveryVisitor {
   record(record: RecoveredRecord): void;
   damage(damage: Damage): void;
 }
 
 export interface ScanOrder extends SegmentIdentity {
-  /** What the first batch must be, and what it must follow on. */
+  /** The expected sequence number of the first batch, and (below) the CRC that it must chain from. */
   readonly sequence: number;
   readonly previousCrc: number;
-  /** Is it the last segment, the only one that may end in a torn batch? */
+  /** Whether this is the last segment, the only one that may end in a torn batch. */
   readonly last: boolean;
 }
 
 export type Verdict =
   | { readonly kind: 'clean' }
-  /** Cut at `validBytes` and write zeros behind it. */
+  /** The last write was interrupted. Zero the segment from `validBytes` on. */
   | { readonly kind: 'torn' }
-  /** The visitor was told of each place; this is the first. The end may be torn besides. */
+  /** The first damage found; the visitor received all of it. The tail may be torn as well. */
   | { readonly kind: 'corrupt'; readonly offset: number; readonly why: string };
 
 export interface ScanResult {
   readonly verdict: Verdict;
-  /** Where the next batch goes. */
+  /** The offset at which the next batch is written. */
   readonly validBytes: number;
-  /** Behind `validBytes` there is what must be cut before anything is written there. */
+  /** Whether there are leftover bytes after `validBytes`, which must be zeroed before the next write. */
   readonly torn: boolean;
-  /** What the next batch carries. */
+  /** The sequence number of the next batch, and (below) the CRC that it chains from. */
   readonly sequence: number;
   readonly previousCrc: number;
-  /** Heads that were read from their second copy. */
+  /** The number of headers that were recovered from their second copy. */
   readonly healed: number;
 }
 
-/** Fewer set bits than any head has: a sector of zeros in which bits have flipped. */
+/** A sector with at most this many set bits is a zeroed sector with flipped bits. Every header has more. */
 const STRAY_BITS_MAX = 8;
 
 /** Scans a whole segment, its header included. O(bytes). */
@@ -118,18 +122,18 @@ class Scan {
     };
   }
 
-  /** Takes one batch, or finds the end. */
+  /** Consumes one batch. Returns a result only at the end of the segment. */
   #step(): 'clean' | 'torn' | undefined {
     const at = this.#at;
     const head = readHead(this.#bytes, at, at, this.#order) ?? this.#spareHead(at);
-    // A batch from before is no batch here: a write went astray, or never happened.
+    // Treat a stale batch as missing: the write that should have replaced it was misdirected or lost.
     if (head === undefined || head.sequence < this.#sequence) return this.#withoutHead(at);
     return head.seal ? this.#end(head) : this.#take(head);
   }
 
   #end(seal: BatchHead): 'clean' | 'torn' | undefined {
     const behind = seal.offset + seal.sizeBytes;
-    // Behind the seal there may be what is left of the batch that was about to overwrite it.
+    // The seal may be followed by the remains of a batch that was about to overwrite it.
     if (!this.#follows(seal) || this.#later(behind) !== undefined) return this.#withoutHead(seal.offset);
     return isZero(this.#bytes, behind, this.#bytes.length) ? 'clean' : 'torn';
   }
@@ -158,7 +162,7 @@ class Scan {
     return head.sequence === this.#sequence && head.previousCrc === this.#previousCrc;
   }
 
-  /** At `at` there is no head, nor is there its copy. */
+  /** Handles a position at which neither copy of a valid header was found. */
   #withoutHead(at: number): 'clean' | 'torn' | undefined {
     const bytes = this.#bytes;
     const later = this.#later(at + SECTOR_BYTES);
@@ -177,10 +181,10 @@ class Scan {
 
   #looksUnfinished(at: number): boolean {
     const bytes = this.#bytes;
-    // A file that ends inside the first sector.
+    // The file ends inside the batch's first sector.
     if (bytes.length < at + SECTOR_BYTES) return true;
     if (countBits(bytes, at, at + SECTOR_BYTES, STRAY_BITS_MAX + 1) <= STRAY_BITS_MAX) return true;
-    // A head of several sectors of which the first is there.
+    // Check for a multi-sector header whose first sector was written but a later one was not.
     const headBytes = readHeadBytes(bytes, at, at, this.#order);
     if (headBytes === undefined) return false;
     for (let sector = at; sector < at + headBytes; sector += SECTOR_BYTES) {
@@ -189,20 +193,22 @@ class Scan {
     return false;
   }
 
-  /** The second copy of the head of the batch at `at`. */
+  /** Finds the second copy of the header of the batch at `at`. */
   #spareHead(at: number): BatchHead | undefined {
     const bytes = this.#bytes;
     for (let i = at + 8; i + 8 <= bytes.length; i += 8) {
       if (u32(bytes, i) !== BATCH_MAGIC) continue;
       const head = readHead(bytes, i, at, this.#order);
       if (head !== undefined) return head;
-      // Another batch starts here: what precedes it has been searched.
+      // Another batch starts here, so the copy cannot be further on.
       if (i % SECTOR_BYTES === 0 && readHead(bytes, i, i, this.#order) !== undefined) return undefined;
     }
     return undefined;
   }
 
-  /** The first batch at or behind `from` that was written after the one that is expected now, by either copy of its head. */
+  /**
+   * Finds the first batch at or after `from` with a later sequence number than expected, by either copy of its header.
+   */
   #later(from: number): BatchHead | undefined {
     const bytes = this.#bytes;
     for (let at = from; at + HEAD.fixedBytes <= bytes.length; at += 8) {

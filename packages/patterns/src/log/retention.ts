@@ -1,36 +1,37 @@
 /**
- * Which segments of a log are too old, or too much. Apache Kafka's rules (`retention.ms`, `retention.bytes`): whole segments, from the oldest on, never the one that is
- * written to; and by the marks: nothing that is not on a quorum yet, and nothing that somebody still needs.
+ * Retention by age and size, following Apache Kafka (`retention.ms`, `retention.bytes`). Whole segments are removed,
+ * oldest first. The active segment is always kept, as is everything from the high-water or low-water mark on.
  *
- * A segment is as old as its youngest record. A record that claims to be of the future keeps its segment: check timestamps when records come in.
+ * A segment's age is that of its newest record. A record with a future timestamp therefore pins its segment, so
+ * validate timestamps on append.
  */
 import { assert, type WallTime } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
-/** A segment as retention and compaction see it. The last of a list is the one that is written to. */
+/** A segment's metadata, for retention and compaction. The last segment of a list is the active one. */
 export interface SegmentSummary {
   readonly baseOffset: number;
-  /** Of the record after the last. */
+  /** The offset after the last record. */
   readonly endOffset: number;
   readonly sizeBytes: number;
-  /** Of the first record, and of the youngest; undefined when there is none. */
+  /** The timestamp of the first record, and (below) the highest timestamp. Undefined if the segment is empty. */
   readonly firstTimestamp: WallTime | undefined;
   readonly maxTimestamp: WallTime | undefined;
-  /** The earliest time at which a tombstone in it may go; undefined when none waits for that. */
+  /** The earliest delete horizon among the segment's tombstones, if any has one. */
   readonly horizon?: WallTime | undefined;
 }
 
 export interface RetentionPolicy {
-  /** Default: for ever. */
+  /** The maximum age of a segment. Default: no limit. */
   readonly retentionMs?: number;
-  /** The log keeps at least so much, if it has it, and less than a segment more. Default: without bound. */
+  /** The target size. The log keeps at least this much, and less than one segment more. Default: no limit. */
   readonly retentionBytes?: number;
 }
 
 export interface LogMarks {
-  /** Records below are on a quorum. */
+  /** The records below this offset are committed. */
   readonly highWaterMark: number;
-  /** Records below are needed by nobody any more. `Infinity` where nobody says. */
+  /** No reader needs the records below this offset. Use `Infinity` if readers are not tracked. */
   readonly lowWaterMark: number;
 }
 
@@ -39,7 +40,7 @@ export interface ExpiredSegment {
   readonly why: 'age' | 'size';
 }
 
-/** What may be removed, oldest first. O(segments). */
+/** Returns the segments that can be removed, oldest first. O(segments). */
 export function expiredSegments(
   segments: readonly SegmentSummary[],
   policy: RetentionPolicy,
@@ -50,7 +51,7 @@ export function expiredSegments(
   assert(retentionMs >= 0, `retentionMs must be >= 0, not ${retentionMs}`);
   assert(retentionBytes >= 0, `retentionBytes must be >= 0, not ${retentionBytes}`);
   const { highWaterMark, lowWaterMark } = marks;
-  // One that is no number would keep nothing.
+  // Reject NaN, which would disable the protection that the marks give.
   assert(highWaterMark >= Number.NEGATIVE_INFINITY, `highWaterMark must be a number, not ${highWaterMark}`);
   assert(lowWaterMark >= Number.NEGATIVE_INFINITY, `lowWaterMark must be a number, not ${lowWaterMark}`);
   expectTime(now);
@@ -61,7 +62,7 @@ export function expiredSegments(
     if (endOffset > Math.min(highWaterMark, lowWaterMark)) break;
     const isOld = now - (maxTimestamp ?? Number.NEGATIVE_INFINITY) > retentionMs;
     const isTooMuch = left - sizeBytes >= retentionBytes;
-    // A later one that is older stays: the log has no gaps.
+    // Stop here even if a later segment is older, so that the log has no gaps.
     if (!isOld && !isTooMuch) break;
     expired.push({ baseOffset, why: isOld ? 'age' : 'size' });
     left -= sizeBytes;

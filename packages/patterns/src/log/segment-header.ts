@@ -3,15 +3,15 @@ import { crc32c } from '../integrity/index.ts';
 import { LOG_FORMAT_VERSION, SEGMENT_HEADER_BYTES, SEGMENT_MAGIC } from './layout.ts';
 
 export interface SegmentHeader {
-  /** From 1 on, without gaps. */
+  /** The segment number. Segments are numbered consecutively from 1. */
   readonly segment: number;
-  /** Drawn at random: start value of every CRC in the segment, so that nothing a client stores can pass for a record. */
+  /** A random seed for every CRC in the segment, so that client data cannot be mistaken for a record. */
   readonly salt: number;
   readonly clusterId: number;
   readonly nodeId: number;
   /** Sequence number of the first batch. */
   readonly baseSequence: number;
-  /** CRC of the last head of the segment before; 0 for the first. */
+  /** The CRC of the previous segment's last batch header, or 0 for the first segment. */
   readonly previousCrc: number;
 }
 
@@ -45,7 +45,7 @@ export function writeSegmentHeader(header: SegmentHeader): Uint8Array {
   return sector;
 }
 
-/** Either copy will do. */
+/** Reads a segment header from whichever of its two copies is intact. */
 export function readSegmentHeader(bytes: Uint8Array): SegmentHeaderReading {
   const first = readCopy(bytes, 0);
   if (first.kind !== 'damaged') return first;

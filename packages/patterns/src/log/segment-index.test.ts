@@ -82,8 +82,8 @@ describe('the index of a segment', () => {
     expect(() => new SegmentIndex(0, { entriesMax: 0 })).toThrow(/entriesMax/);
     const pairs = new SparseIndex();
     pairs.append(1, 5);
-    expect(() => pairs.append(0, 6)).toThrow(/ascends/);
-    expect(() => pairs.truncate(2)).toThrow(/what it has/);
+    expect(() => pairs.append(0, 6)).toThrow(/must ascend/);
+    expect(() => pairs.truncate(2)).toThrow(/beyond its size/);
   });
 });
 

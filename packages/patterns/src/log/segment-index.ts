@@ -1,46 +1,47 @@
 /**
- * Where in a segment an offset is, and at which offset a time begins: two sparse indexes over one segment. Kreps, Narkhede, Rao, "Kafka: a Distributed
- * Messaging System for Log Processing", NetDB 2011, section 3.1 (sparse offset index); KIP-33 of Apache Kafka (time index).
+ * The two sparse indexes of a segment: from offset to byte position, and from time to offset. Kreps, Narkhede, Rao,
+ * "Kafka: a Distributed Messaging System for Log Processing", NetDB 2011, section 3.1 (offset index); Apache Kafka's
+ * KIP-33 (time index).
  *
- * An index is a guess that saves reading: it names a place that is not behind the one that is looked for, and reading on from there finds it. So it may be
- * thrown away at any time and rebuilt from the segment, and that is done whenever its bytes are damaged or do not belong to the segment as it is.
+ * An index is only a hint. It returns a position at or before the target, from which the reader scans forward. It can
+ * be rebuilt from the segment at any time, and is rebuilt whenever it is damaged or stale.
  *
- * Timestamps may come in any order. An entry of the time index says: everything up to this offset is at most this old.
+ * Timestamps may be in any order. A time index entry means that no record up to its offset has a later timestamp.
  */
 import { assert, ByteReader, BytesError, ByteWriter, type WallTime } from '../base/index.ts';
 import { crc32c } from '../integrity/index.ts';
 import { SparseIndex } from './sparse-index.ts';
 
-/** One batch of records as an index sees it. */
+/** The metadata of one batch of records, for indexing. */
 export interface IndexedBatch {
-  /** Of its first and last record. */
+  /** The offsets of the batch's first and (below) last record. */
   readonly firstOffset: number;
   readonly lastOffset: number;
-  /** The greatest of its records. */
+  /** The highest timestamp in the batch. */
   readonly timestamp: WallTime;
-  /** Of its first byte, within the segment. */
+  /** The batch's byte position within the segment. */
   readonly position: number;
   readonly sizeBytes: number;
 }
 
-/** What an index is written for: it belongs to a segment as long as all of these agree. */
+/** The state of the segment that an index was saved for. The index is valid only while all these fields match. */
 export interface IndexedSegment {
   readonly baseOffset: number;
-  /** Of the record after the last. */
+  /** The offset after the last record. */
   readonly endOffset: number;
   readonly sizeBytes: number;
 }
 
 export interface SegmentIndexOptions {
-  /** A pair for every so many bytes of the segment. Default 4,096. */
+  /** The number of segment bytes between index entries. Default 4,096. */
   readonly intervalBytes?: number;
-  /** Pairs in each of both; then the index is full, and a new segment is due. Default 1 Mi. */
+  /** Maximum number of entries in each index. The segment should roll when it is reached. Default 1 Mi. */
   readonly entriesMax?: number;
 }
 
 export type SegmentIndexReading =
   | { readonly kind: 'read'; readonly index: SegmentIndex }
-  /** Rebuild it. */
+  /** The index must be rebuilt. */
   | { readonly kind: 'damaged' | 'stale'; readonly why: string };
 
 const MAGIC = 0x7864_6e49;
@@ -54,7 +55,7 @@ export class SegmentIndex {
   readonly #entriesMax: number;
   /** First offset of a batch → its position. */
   readonly #offsets = new SparseIndex();
-  /** Timestamp → last offset of a batch up to which nothing is younger. */
+  /** Highest timestamp so far → last offset of the batch. */
   readonly #times = new SparseIndex();
   #sizeBytes = 0;
   #indexedBytes = Number.NEGATIVE_INFINITY;
@@ -70,14 +71,14 @@ export class SegmentIndex {
     assert(this.#entriesMax >= 1, `entriesMax must be >= 1, not ${this.#entriesMax}`);
   }
 
-  /** From all batches of a segment, in order. O(batches). */
+  /** Builds an index from all batches of a segment, in order. O(batches). */
   static rebuild(baseOffset: number, batches: Iterable<IndexedBatch>, options?: SegmentIndexOptions): SegmentIndex {
     const index = new SegmentIndex(baseOffset, options);
     for (const batch of batches) index.append(batch);
     return index;
   }
 
-  /** The index in `bytes`, if it is whole and belongs to the segment as it is. */
+  /** Decodes a saved index, and checks that it is intact and matches the segment. */
   static read(bytes: Uint8Array, segment: IndexedSegment, options?: SegmentIndexOptions): SegmentIndexReading {
     const body = bytes.length - 4;
     if (body < 0 || new ByteReader(bytes, body).u32() !== crc32c(0, bytes, 0, body))
@@ -89,7 +90,7 @@ export class SegmentIndex {
       if (version !== FORMAT_VERSION) return { kind: 'stale', why: `the index has format version ${version}` };
       const [baseOffset, endOffset, sizeBytes] = [r.uint(), r.uint(), r.uint()];
       if (baseOffset !== segment.baseOffset || endOffset !== segment.endOffset || sizeBytes !== segment.sizeBytes)
-        return { kind: 'stale', why: 'the index is of another segment, or of another time' };
+        return { kind: 'stale', why: 'the index belongs to another segment, or to another state of this one' };
       const index = new SegmentIndex(baseOffset, options);
       readPairs(r, index.#offsets);
       readPairs(r, index.#times);
@@ -106,7 +107,7 @@ export class SegmentIndex {
     }
   }
 
-  /** Pairs in the larger of both indexes. */
+  /** The number of entries in the larger of the two indexes. */
   get size(): number {
     return Math.max(this.#offsets.size, this.#times.size);
   }
@@ -120,10 +121,10 @@ export class SegmentIndex {
     return this.#maxTimestamp === Number.NEGATIVE_INFINITY ? undefined : (this.#maxTimestamp as WallTime);
   }
 
-  /** The segment has one more batch. O(1), amortised. */
+  /** Indexes a batch that was appended to the segment. Amortised O(1). */
   append(batch: IndexedBatch): void {
-    assert(batch.firstOffset >= this.#endOffset, 'batches come in the order of their offsets');
-    assert(batch.position >= this.#sizeBytes, 'batches come in the order of their positions');
+    assert(batch.firstOffset >= this.#endOffset, 'batches must be appended in the order of their offsets');
+    assert(batch.position >= this.#sizeBytes, 'batches must be appended in the order of their positions');
     this.#maxTimestamp = Math.max(this.#maxTimestamp, batch.timestamp);
     if (batch.position - this.#indexedBytes >= this.#intervalBytes && !this.isFull) {
       this.#offsets.append(batch.firstOffset, batch.position);
@@ -134,21 +135,21 @@ export class SegmentIndex {
     this.#sizeBytes = batch.position + batch.sizeBytes;
   }
 
-  /** From where to read in order to come to `offset`: a batch starts there, and none before it reaches as far. O(log n). */
+  /** Returns the position of a batch from which to scan for `offset`. No earlier batch contains it. O(log n). */
   positionOf(offset: number): number {
     const count = this.#offsets.countBelow(offset + 1);
     return count === 0 ? 0 : this.#offsets.valueAt(count - 1);
   }
 
-  /** From which offset on to read in order to come to the first record that is as young as `time`, or younger. O(log n). */
+  /** Returns the offset from which to scan for the first record whose timestamp is at least `time`. O(log n). */
   offsetAt(time: WallTime): number {
     const count = this.#times.countBelow(time);
     return count === 0 ? this.baseOffset : this.#times.valueAt(count - 1) + 1;
   }
 
   /**
-   * The segment was cut: it ends before `offset` now, and is `sizeBytes` long. The greatest timestamp may be of what was cut; `rebuild` where that
-   * matters.
+   * Updates the index after the segment was truncated to end before `offset`, at `sizeBytes`. `maxTimestamp` may still
+   * be that of a removed record; use `rebuild` if that matters.
    */
   truncate(offset: number, sizeBytes: number): void {
     let offsets = this.#offsets.countBelow(offset);
@@ -163,7 +164,7 @@ export class SegmentIndex {
     this.#indexedBytes = last < 0 ? Number.NEGATIVE_INFINITY : this.#offsets.valueAt(last);
   }
 
-  /** To be kept with the segment once it is not written to any more. */
+  /** Encodes the index, to be stored with the segment once it is closed. */
   toBytes(): Uint8Array {
     const w = new ByteWriter(64 + this.size * 8);
     w.u32(MAGIC);
@@ -183,7 +184,7 @@ export class SegmentIndex {
   }
 }
 
-/** Differences, as varints: both numbers ascend. Timestamps may be below zero, so the first key is written whole. */
+/** Delta-encodes the entries as varints. Keys are signed, because the first timestamp may be negative. */
 function writePairs(w: ByteWriter, pairs: SparseIndex): void {
   w.uint(pairs.size);
   let [key, value] = [0, 0];

@@ -1,9 +1,12 @@
 import { assert, type WallTime } from '../base/index.ts';
 
 export interface SegmentRollOptions {
-  /** A segment ends before it would become longer; one batch may be longer by itself. Default 1 GiB. */
+  /** The segment rolls before it would exceed this size. A single larger batch gets its own segment. Default 1 GiB. */
   readonly segmentBytesMax?: number;
-  /** A segment that is not empty ends when its first record is so old: so that retention and compaction get at it. Default 7 days. */
+  /**
+   * The segment rolls when its first record reaches this age, so that retention and compaction can process it. Default
+   * 7 days.
+   */
   readonly segmentMs?: number;
 }
 
@@ -20,7 +23,7 @@ export interface ActiveSegment {
 const OFFSETS_MAX = 2 ** 31 - 1;
 const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
 
-/** Does the next batch go into a new segment, and why? Apache Kafka, `LogSegment.shouldRoll`. */
+/** Returns why the next batch must start a new segment, or undefined. Apache Kafka, `LogSegment.shouldRoll`. */
 export function rollReason(
   segment: ActiveSegment,
   batch: { readonly lastOffset: number; readonly sizeBytes: number },
@@ -30,7 +33,7 @@ export function rollReason(
   const { segmentBytesMax = 1024 ** 3, segmentMs = WEEK_MS } = options;
   assert(segmentBytesMax >= 1, `segmentBytesMax must be >= 1, not ${segmentBytesMax}`);
   assert(segmentMs > 0, `segmentMs must be > 0, not ${segmentMs}`);
-  // An empty segment is as good as a new one.
+  // Never roll an empty segment.
   if (segment.startedAt === undefined) return undefined;
   if (segment.sizeBytes + batch.sizeBytes > segmentBytesMax) return 'size';
   if (now - segment.startedAt >= segmentMs) return 'age';

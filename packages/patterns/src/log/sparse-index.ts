@@ -1,8 +1,8 @@
 import { assert } from '../base/index.ts';
 
 /**
- * Pairs of numbers that ascend in both places, found by the first: every so many bytes of a segment one, so that a search reads a short stretch instead of
- * everything. 16 bytes a pair; append O(1) amortised, search O(log n).
+ * A sorted array of (key, value) pairs in which both numbers ascend. With one pair per few kilobytes of a segment, a
+ * lookup scans only a short range. Each pair takes 16 bytes. Appending is amortised O(1), and searching is O(log n).
  */
 export class SparseIndex {
   #pairs: Float64Array = new Float64Array(16);
@@ -20,10 +20,10 @@ export class SparseIndex {
     return this.#pairs[at * 2 + 1]!;
   }
 
-  /** Neither may be below that of the last pair. */
+  /** Appends a pair. Neither number may be below that of the last pair. */
   append(key: number, value: number): void {
     const last = this.#size - 1;
-    assert(last < 0 || (key >= this.keyAt(last) && value >= this.valueAt(last)), 'an index ascends');
+    assert(last < 0 || (key >= this.keyAt(last) && value >= this.valueAt(last)), 'the keys and values of an index must ascend');
     if (this.#size * 2 === this.#pairs.length) {
       const grown = new Float64Array(this.#pairs.length * 2);
       grown.set(this.#pairs);
@@ -34,7 +34,7 @@ export class SparseIndex {
     this.#size += 1;
   }
 
-  /** How many pairs have a key below `key`: the place of the last of them is one less. */
+  /** Returns the number of pairs whose key is below `key`. */
   countBelow(key: number): number {
     let low = 0;
     let high = this.#size;
@@ -48,7 +48,7 @@ export class SparseIndex {
 
   /** Keeps the first `size` pairs. */
   truncate(size: number): void {
-    assert(size >= 0 && size <= this.#size, 'an index is truncated to what it has');
+    assert(size >= 0 && size <= this.#size, 'an index cannot be truncated beyond its size');
     this.#size = size;
   }
 }

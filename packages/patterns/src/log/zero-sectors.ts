@@ -22,14 +22,14 @@ export function countZeroSectors(chunks: readonly Uint8Array[], from: number, to
   return zeros;
 }
 
-/** Are `bytes[from, to)` all zeros? What lies behind the end of `bytes` counts as zeros. */
+/** Whether `bytes[from, to)` is all zeros. Positions beyond the end of `bytes` count as zeros. */
 export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
   const end = Math.min(to, bytes.length);
   for (let i = from; i < end; i++) if (bytes[i] !== 0) return false;
   return true;
 }
 
-/** Set bits in `bytes[from, to)`, counted up to `enough`. */
+/** Counts the set bits in `bytes[from, to)`, stopping once there are `enough`. */
 export function countBits(bytes: Uint8Array, from: number, to: number, enough: number): number {
   let bits = 0;
   const end = Math.min(to, bytes.length);
