@@ -50,10 +50,10 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
   readonly #options: BullyOptions;
   readonly #higher: readonly string[];
   readonly #repeatMs: number;
-  #phase: 'settled' | 'canvassing' | 'waiting' = 'settled';
+  #phase: 'settled' | 'electing' | 'waiting' = 'settled';
   #dueAt: Instant = Instant.of(0);
   /** Whether the wait for answers was already extended because this process had been paused. */
-  #renewed = false;
+  #waitExtended = false;
   #known: AdvisoryLeadership | undefined;
 
   constructor(options: BullyOptions) {
@@ -85,7 +85,7 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
     expectTime(now);
     switch (input.kind) {
       case 'elect':
-        if (this.#phase === 'settled') this.#canvass(now, out);
+        if (this.#phase === 'settled') this.#startElection(now, out);
         return;
       case 'message':
         return this.#message(input.from, input.message, now, out);
@@ -96,12 +96,12 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
 
   #due(now: Instant, out: BullyEffect[]): void {
     const { answerMs } = this.#options;
-    if (this.#phase === 'settled') return this.#ask(now, out);
-    if (this.#phase === 'waiting') return this.#canvass(now, out);
+    if (this.#phase === 'settled') return this.#challengeHigher(now, out);
+    if (this.#phase === 'waiting') return this.#startElection(now, out);
     // A very late tick means that this process was paused, and answers may be unread. Wait again, but only once, or a
     // process that is always late would never lead.
-    if (this.#renewed || now - this.#dueAt <= answerMs) return this.#lead(now, out);
-    this.#renewed = true;
+    if (this.#waitExtended || now - this.#dueAt <= answerMs) return this.#lead(now, out);
+    this.#waitExtended = true;
     this.#dueAt = Instant.add(now, answerMs);
   }
 
@@ -114,13 +114,14 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
           return;
         }
         out.push({ kind: 'send', to: from, message: { kind: 'answer' } });
-        if (this.#phase === 'settled') this.#canvass(now, out);
+        if (this.#phase === 'settled') this.#startElection(now, out);
         return;
       case 'answer':
         if (from <= this.#options.self) return;
         // A higher member answered after this one became the leader, so hold another election.
-        if (this.#phase === 'settled' && this.#known?.leader === this.#options.self) return this.#ask(now, out);
-        if (this.#phase !== 'canvassing') return;
+        if (this.#phase === 'settled' && this.#known?.leader === this.#options.self)
+          return this.#challengeHigher(now, out);
+        if (this.#phase !== 'electing') return;
         this.#phase = 'waiting';
         this.#dueAt = Instant.add(now, this.#options.coordinatorMs);
         return;
@@ -128,23 +129,23 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
         if (from < this.#options.self) {
           if (this.#known?.leader === this.#options.self)
             out.push({ kind: 'send', to: from, message: { kind: 'coordinator' } });
-          else if (this.#phase === 'settled') this.#canvass(now, out);
+          else if (this.#phase === 'settled') this.#startElection(now, out);
           return;
         }
         this.#settle(from, Instant.add(now, 3 * this.#repeatMs), out);
     }
   }
 
-  #canvass(now: Instant, out: BullyEffect[]): void {
+  #startElection(now: Instant, out: BullyEffect[]): void {
     this.#known = undefined;
-    this.#ask(now, out);
+    this.#challengeHigher(now, out);
   }
 
   /** Starts an election. The current leader stays in place until it ends. */
-  #ask(now: Instant, out: BullyEffect[]): void {
+  #challengeHigher(now: Instant, out: BullyEffect[]): void {
     if (this.#higher.length === 0) return this.#lead(now, out);
-    this.#phase = 'canvassing';
-    this.#renewed = false;
+    this.#phase = 'electing';
+    this.#waitExtended = false;
     this.#dueAt = Instant.add(now, this.#options.answerMs);
     for (const to of this.#higher) out.push({ kind: 'send', to, message: { kind: 'election' } });
   }

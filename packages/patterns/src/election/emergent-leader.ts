@@ -46,9 +46,9 @@ export interface EmergentLeaderOptions {
  * Intervals in multiples of `retryMs`: how often the leader resends an acknowledged view, and how long a follower waits
  * before asking for the leader, when it knows none and when it knows one.
  */
-const REPEAT = 10;
-const LOST = 10;
-const SILENT = 30;
+const VIEW_REPEAT_RETRIES = 10;
+const NO_LEADER_RETRIES = 10;
+const SILENT_LEADER_RETRIES = 30;
 /** The limit on suspected and joining members. Names are never reused, so the oldest entries are safe to evict. */
 const MAX_NAMES = 10_000;
 
@@ -69,7 +69,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
   /** The earliest time for this member's next claim. It gives a candidate that this member voted for time to win. */
   #claimAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   /** Whether this member is next in line, and is waiting for `#claimAt`. */
-  #isPatient = false;
+  #isWaitingToClaim = false;
   /** The last vote granted. There is at most one per generation. */
   #granted: { readonly generation: number; readonly to: string } | undefined;
   #role: Role = { kind: 'following' };
@@ -105,19 +105,22 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
 
   get deadline(): Instant | undefined {
     const role = this.#role;
-    if (role.kind === 'following') return this.#isPatient ? this.#claimAt : this.#wasMember ? this.#retryAt : undefined;
-    if (role.kind === 'claiming' || !this.#everywhere(role.acks)) return this.#retryAt;
-    return this.#view.members.length > 1 ? Instant.add(this.#retryAt, (REPEAT - 1) * this.#retryMs) : undefined;
+    if (role.kind === 'following')
+      return this.#isWaitingToClaim ? this.#claimAt : this.#wasMember ? this.#retryAt : undefined;
+    if (role.kind === 'claiming' || !this.#isFullyAcknowledged(role.acks)) return this.#retryAt;
+    return this.#view.members.length > 1
+      ? Instant.add(this.#retryAt, (VIEW_REPEAT_RETRIES - 1) * this.#retryMs)
+      : undefined;
   }
 
   /** Whether every unsuspected member has acknowledged the view. A majority commits it, but the rest still need it. */
-  #everywhere(acks: ReadonlySet<string>): boolean {
+  #isFullyAcknowledged(acks: ReadonlySet<string>): boolean {
     return this.#view.members.every((member) => acks.has(member) || this.#suspected.has(member));
   }
 
   step(input: EmergentLeaderInput, now: Instant, out: EmergentLeaderEffect[]): void {
     expectTime(now);
-    if (this.#retryAt === Number.NEGATIVE_INFINITY) this.#retryAt = Instant.add(now, LOST * this.#retryMs);
+    if (this.#retryAt === Number.NEGATIVE_INFINITY) this.#retryAt = Instant.add(now, NO_LEADER_RETRIES * this.#retryMs);
     switch (input.kind) {
       case 'suspect':
         addBounded(this.#suspected, input.member);
@@ -133,7 +136,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
         this.#message(input.from, input.message, now, out);
         break;
       case 'tick':
-        if (!this.#isPatient && this.deadline !== undefined && now >= this.deadline) this.#retry(now, out);
+        if (!this.#isWaitingToClaim && this.deadline !== undefined && now >= this.deadline) this.#retry(now, out);
         break;
     }
     this.#act(now, out);
@@ -148,30 +151,31 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
       if (!enough || !members.includes(this.#self)) return this.#follow(undefined, now, out);
       return this.#change(now, out);
     }
-    const leaderFine = this.#leader !== undefined && !this.#suspected.has(this.#leader) && this.#leader !== this.#self;
-    const turn = enough && !leaderFine && reachable[0] === this.#self;
-    this.#isPatient = turn && this.#role.kind === 'following' && now < this.#claimAt;
-    if (turn && this.#role.kind === 'following' && !this.#isPatient) this.#claim(now, out);
-    else if (!turn && this.#role.kind === 'claiming') this.#role = { kind: 'following' };
+    const hasLiveLeader =
+      this.#leader !== undefined && !this.#suspected.has(this.#leader) && this.#leader !== this.#self;
+    const isNextInLine = enough && !hasLiveLeader && reachable[0] === this.#self;
+    this.#isWaitingToClaim = isNextInLine && this.#role.kind === 'following' && now < this.#claimAt;
+    if (isNextInLine && this.#role.kind === 'following' && !this.#isWaitingToClaim) this.#claim(now, out);
+    else if (!isNextInLine && this.#role.kind === 'claiming') this.#role = { kind: 'following' };
   }
 
   #claim(now: Instant, out: EmergentLeaderEffect[]): void {
     this.#leader = undefined;
-    this.#bid();
+    this.#newClaim();
     this.#retry(now, out);
     this.#count(now, out);
   }
 
-  #bid(): void {
+  #newClaim(): void {
     this.#seen = Math.max(this.#seen, this.#promised) + 1;
     this.#role = { kind: 'claiming', generation: this.#seen, votes: new Set([this.#self]), outbid: false };
   }
 
   #retry(now: Instant, out: EmergentLeaderEffect[]): void {
     const isFollowing = this.#role.kind === 'following';
-    this.#retryAt = Instant.add(now, (isFollowing ? LOST : 1) * this.#retryMs);
+    this.#retryAt = Instant.add(now, (isFollowing ? NO_LEADER_RETRIES : 1) * this.#retryMs);
     if (!isFollowing) this.#claimAt = this.#retryAt;
-    if (this.#role.kind === 'claiming' && this.#role.outbid) this.#bid();
+    if (this.#role.kind === 'claiming' && this.#role.outbid) this.#newClaim();
     const { generation: viewGeneration, version: viewVersion } = this.#view;
     const message: EmergentMessage =
       this.#role.kind === 'claiming'
@@ -207,7 +211,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
       case 'lost':
         // A member that is looking for the leader is not the leader.
         if (from === this.#leader) this.#leader = undefined;
-        return this.#found(from, out);
+        return this.#respondToLost(from, out);
     }
   }
 
@@ -218,7 +222,7 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
   }
 
   /** Responds to a member that is looking for the leader. A non-leader reports its own generation and view. */
-  #found(from: string, out: EmergentLeaderEffect[]): void {
+  #respondToLost(from: string, out: EmergentLeaderEffect[]): void {
     const view = this.#view;
     if (this.#role.kind !== 'leading')
       out.push({ kind: 'send', to: from, message: { kind: 'refused', generation: this.#promised, view } });
@@ -343,7 +347,10 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
   #follow(leader: string | undefined, now: Instant, out: EmergentLeaderEffect[]): void {
     const mine = this.held(now);
     this.#role = { kind: 'following' };
-    this.#retryAt = Instant.add(now, (leader === undefined ? LOST : SILENT) * this.#retryMs);
+    this.#retryAt = Instant.add(
+      now,
+      (leader === undefined ? NO_LEADER_RETRIES : SILENT_LEADER_RETRIES) * this.#retryMs,
+    );
     this.#leader = leader;
     if (mine !== undefined) out.push({ kind: 'lost', leadership: mine });
     if (leader === undefined) {

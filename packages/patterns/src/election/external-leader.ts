@@ -58,7 +58,7 @@ export type ExternalLeaderEffect =
 
 export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderInput, ExternalLeaderEffect> {
   readonly #options: ExternalLeaderOptions;
-  #standing = false;
+  #isCandidate = false;
   #known: SafeLeadership | undefined;
   /** This member's leadership, between its `leader` and `lost` effects. */
   #acting: SafeLeadership | undefined;
@@ -69,7 +69,7 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
   /** When the request for the latest observation was sent. */
   #observedAt = Number.NEGATIVE_INFINITY;
   /** The highest token of this member's ended candidacies, and when the last one ended. */
-  #over = { token: Number.NEGATIVE_INFINITY, at: Number.NEGATIVE_INFINITY };
+  #ended = { token: Number.NEGATIVE_INFINITY, at: Number.NEGATIVE_INFINITY };
 
   constructor(options: ExternalLeaderOptions) {
     assert(
@@ -96,12 +96,12 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
     expectTime(now);
     switch (input.kind) {
       case 'stand':
-        if (!this.#standing) out.push({ kind: 'campaign' });
-        this.#standing = true;
+        if (!this.#isCandidate) out.push({ kind: 'campaign' });
+        this.#isCandidate = true;
         break;
       case 'resign':
-        if (this.#standing) out.push({ kind: 'withdraw' });
-        this.#standing = false;
+        if (this.#isCandidate) out.push({ kind: 'withdraw' });
+        this.#isCandidate = false;
         this.#end(now);
         break;
       case 'entered':
@@ -114,7 +114,7 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
         this.#validUntil = Instant.of(Number.NEGATIVE_INFINITY);
         this.#sessionFrom = now;
         this.#end(now);
-        if (this.#standing) out.push({ kind: 'campaign' });
+        if (this.#isCandidate) out.push({ kind: 'campaign' });
         break;
       case 'observed':
         this.#observe(input, now);
@@ -139,8 +139,8 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
    */
   #end(at: Instant): void {
     const known = this.#known?.leader === this.#options.self ? this.#known : undefined;
-    const { token } = this.#over;
-    this.#over = { token: Math.max(token, this.#entered ?? token, known?.token ?? token), at };
+    const { token } = this.#ended;
+    this.#ended = { token: Math.max(token, this.#entered ?? token, known?.token ?? token), at };
     this.#entered = undefined;
     if (known !== undefined) this.#known = undefined;
   }
@@ -153,8 +153,8 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
     }
     if (leader?.member === this.#options.self) {
       // Ignore a response about an ended candidacy. If `sentAt` is missing or ties, decide by the token.
-      if (sentAt !== undefined && sentAt < this.#over.at) return;
-      if (leader.token <= this.#over.token && (sentAt ?? now - this.#options.sessionMs) <= this.#over.at) return;
+      if (sentAt !== undefined && sentAt < this.#ended.at) return;
+      if (leader.token <= this.#ended.token && (sentAt ?? now - this.#options.sessionMs) <= this.#ended.at) return;
     }
     // Responses may be reordered. Without `sentAt`, recognise a stale one by its lower token.
     if (sentAt === undefined && leader !== undefined && this.#known !== undefined && leader.token < this.#known.token)
@@ -168,7 +168,7 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
   #settle(now: Instant, out: ExternalLeaderEffect[]): void {
     const isOurs =
       this.#known?.leader === this.#options.self && this.#known.token === (this.#entered ?? this.#known.token);
-    const mine = isOurs && this.#standing && now < this.#validUntil;
+    const mine = isOurs && this.#isCandidate && now < this.#validUntil;
     const next = mine ? this.#known : undefined;
     if (next?.token === this.#acting?.token) return;
     if (this.#acting !== undefined) out.push({ kind: 'lost', leadership: this.#acting });

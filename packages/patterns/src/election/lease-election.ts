@@ -69,7 +69,7 @@ export type LeaseElectionEffect =
   /** Stop acting as the leader. `held` returns undefined from the moment of expiry, even before this effect. */
   | { readonly kind: 'lost'; readonly leadership: SafeLeadership };
 
-interface Question {
+interface PendingRequest {
   readonly sentAt: Instant;
   /** The token of the lease being renewed, or undefined for an `acquire`. */
   readonly token: FencingToken | undefined;
@@ -80,19 +80,19 @@ const MAX_OPEN = 1000;
 
 export class LeaseElection implements Election<SafeLeadership, LeaseElectionInput, LeaseElectionEffect> {
   readonly #options: LeaseElectionOptions;
-  #standing = false;
+  #isCandidate = false;
   #known: SafeLeadership | undefined;
   #mine: SafeLeadership | undefined;
   #validUntil: Instant = Instant.of(Number.NEGATIVE_INFINITY);
-  #askAt: Instant = Instant.of(0);
-  readonly #open = new Map<number, Question>();
+  #requestAt: Instant = Instant.of(0);
+  readonly #open = new Map<number, PendingRequest>();
   #id = 0;
   /** Whether the latest request is still waiting for a refusal or failure. */
-  #isAsking = false;
+  #isRequesting = false;
   /** Whether `free` arrived while a request was in flight. The response may predate the hint, so retry immediately. */
   #isHinted = false;
   /** The id of the latest request whose response named the leader. Responses to earlier requests are stale. */
-  #toldBy = 0;
+  #leaderSeenBy = 0;
 
   constructor(options: LeaseElectionOptions) {
     assert(options.marginMs > 0 && options.marginMs < options.ttlMs, 'marginMs must be above 0 and below ttlMs');
@@ -111,8 +111,8 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
   }
 
   get deadline(): Instant | undefined {
-    if (this.#mine !== undefined) return Instant.of(Math.min(this.#askAt, this.#validUntil));
-    return this.#standing ? this.#askAt : undefined;
+    if (this.#mine !== undefined) return Instant.of(Math.min(this.#requestAt, this.#validUntil));
+    return this.#isCandidate ? this.#requestAt : undefined;
   }
 
   step(input: LeaseElectionInput, now: Instant, out: LeaseElectionEffect[]): void {
@@ -120,9 +120,9 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     this.#expire(now, out);
     switch (input.kind) {
       case 'stand':
-        if (this.#standing) return;
-        this.#standing = true;
-        return this.#ask(now, out);
+        if (this.#isCandidate) return;
+        this.#isCandidate = true;
+        return this.#sendRequest(now, out);
       case 'resign':
         return this.#resign(out);
       case 'granted':
@@ -132,16 +132,16 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
       case 'failed':
         return this.#fail(input, now);
       case 'free':
-        if (!this.#standing || this.#mine !== undefined) return;
-        if (!this.#isAsking) return this.#ask(now, out);
+        if (!this.#isCandidate || this.#mine !== undefined) return;
+        if (!this.#isRequesting) return this.#sendRequest(now, out);
         this.#isHinted = true;
         return;
       case 'tick':
-        if (this.#standing && now >= this.#askAt) this.#ask(now, out);
+        if (this.#isCandidate && now >= this.#requestAt) this.#sendRequest(now, out);
     }
   }
 
-  #ask(now: Instant, out: LeaseElectionEffect[]): void {
+  #sendRequest(now: Instant, out: LeaseElectionEffect[]): void {
     const { ttlMs, marginMs, renewMs, retryMs } = this.#options;
     for (const [id, { sentAt }] of this.#open) {
       if (this.#open.size < MAX_OPEN && now < sentAt + ttlMs - marginMs) break;
@@ -149,8 +149,8 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     }
     this.#id += 1;
     this.#open.set(this.#id, { sentAt: now, token: this.#mine?.token });
-    this.#askAt = Instant.add(now, this.#mine === undefined ? retryMs : renewMs);
-    this.#isAsking = true;
+    this.#requestAt = Instant.add(now, this.#mine === undefined ? retryMs : renewMs);
+    this.#isRequesting = true;
     this.#isHinted = false;
     if (this.#mine === undefined) out.push({ kind: 'acquire', id: this.#id, ttlMs });
     else out.push({ kind: 'renew', id: this.#id, ttlMs, token: this.#mine.token });
@@ -160,14 +160,14 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     const { id, ageMs = 0 } = input;
     expectAtLeast('ageMs', ageMs, 0);
     const token = FencingToken.of(input.token);
-    const question = this.#open.get(id);
+    const request = this.#open.get(id);
     this.#open.delete(id);
     // Release a grant that arrives after resigning, or it would block the other candidates until it expires.
-    if (!this.#standing) return void out.push({ kind: 'release', token });
+    if (!this.#isCandidate) return void out.push({ kind: 'release', token });
     // A late renewal must not revive a leadership that has ended.
-    if (question === undefined || (question.token !== undefined && question.token !== this.#mine?.token)) return;
+    if (request === undefined || (request.token !== undefined && request.token !== this.#mine?.token)) return;
     const { self, ttlMs, marginMs, renewMs } = this.#options;
-    const validUntil = Instant.add(Instant.of(Math.min(question.sentAt, now - ageMs)), ttlMs - marginMs);
+    const validUntil = Instant.add(Instant.of(Math.min(request.sentAt, now - ageMs)), ttlMs - marginMs);
     if (now >= validUntil) return;
     if (this.#mine?.token === token) {
       this.#validUntil = Instant.of(Math.max(this.#validUntil, validUntil));
@@ -176,7 +176,7 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
     if (this.#mine !== undefined && token < this.#mine.token) return;
     this.#lose(out);
     this.#validUntil = validUntil;
-    this.#askAt = Instant.add(question.sentAt, renewMs);
+    this.#requestAt = Instant.add(request.sentAt, renewMs);
     this.#mine = { safety: 'safe', leader: self, token };
     this.#known = this.#mine;
     out.push({ kind: 'leader', leadership: this.#mine });
@@ -184,28 +184,28 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
 
   #fail({ id, retryAfterMs }: LeaseElectionInput & { kind: 'failed' }, now: Instant): void {
     // Keep the request pending, so that a late response still counts.
-    const question = this.#open.get(id);
-    if (id === this.#id && question?.token === this.#mine?.token) this.#askAgain(now, retryAfterMs);
+    const request = this.#open.get(id);
+    if (id === this.#id && request?.token === this.#mine?.token) this.#scheduleRetry(now, retryAfterMs);
   }
 
-  #askAgain(now: Instant, afterMs: number = this.#options.retryMs): void {
+  #scheduleRetry(now: Instant, afterMs: number = this.#options.retryMs): void {
     expectAtLeast('retryAfterMs', afterMs, 0);
-    this.#askAt = this.#isHinted ? now : Instant.add(now, afterMs);
-    this.#isAsking = false;
+    this.#requestAt = this.#isHinted ? now : Instant.add(now, afterMs);
+    this.#isRequesting = false;
     this.#isHinted = false;
   }
 
   #refused(input: LeaseElectionInput & { kind: 'refused' }, now: Instant, out: LeaseElectionEffect[]): void {
     const { id, holder, retryAfterMs } = input;
     const token = holder === undefined ? undefined : FencingToken.of(holder.token);
-    const question = this.#open.get(id);
+    const request = this.#open.get(id);
     // Ignore a refusal of a request from before the current leadership started, or from one that has ended.
-    if (question === undefined || question.token !== this.#mine?.token) return void this.#open.delete(id);
+    if (request === undefined || request.token !== this.#mine?.token) return void this.#open.delete(id);
     this.#open.delete(id);
     this.#lose(out);
-    if (id === this.#id) this.#askAgain(now, retryAfterMs);
-    if (holder === undefined || token === undefined || id < this.#toldBy) return;
-    this.#toldBy = id;
+    if (id === this.#id) this.#scheduleRetry(now, retryAfterMs);
+    if (holder === undefined || token === undefined || id < this.#leaderSeenBy) return;
+    this.#leaderSeenBy = id;
     if (token === this.#known?.token) return;
     // A lease under this member's name that it does not hold is from an earlier run, or from a grant whose response was
     // lost. No process is acting as the leader under it.
@@ -214,7 +214,7 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
   }
 
   #resign(out: LeaseElectionEffect[]): void {
-    this.#standing = false;
+    this.#isCandidate = false;
     if (this.#mine === undefined) return;
     const { token } = this.#mine;
     this.#lose(out);
@@ -224,7 +224,7 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
   #expire(now: Instant, out: LeaseElectionEffect[]): void {
     if (this.#mine === undefined || now < this.#validUntil) return;
     this.#lose(out);
-    this.#askAt = now;
+    this.#requestAt = now;
   }
 
   #lose(out: LeaseElectionEffect[]): void {

@@ -57,12 +57,15 @@ interface Attempt<C> {
   readonly left: number;
 }
 
-type Question<C> = Attempt<C> | { readonly kind: 'line'; readonly permit: number } | { readonly kind: 'withdrawn' };
+type PendingRequest<C> =
+  | Attempt<C>
+  | { readonly kind: 'queue'; readonly permit: number }
+  | { readonly kind: 'withdrawn' };
 
 export class LeaseSemaphore<C> {
   readonly #size: number;
   /** The pending requests, by id. */
-  readonly #questions = new Map<number, Question<C>>();
+  readonly #requests = new Map<number, PendingRequest<C>>();
   /** The request id of each caller that is trying permits. */
   readonly #trying = new Map<C, number>();
   /**
@@ -71,7 +74,7 @@ export class LeaseSemaphore<C> {
    */
   readonly #waiting = new Set<C>();
   /** The id of the queue's waiting request for each permit. Invariant: empty exactly when the queue is. */
-  readonly #standing = new Map<number, number>();
+  readonly #queueRequests = new Map<number, number>();
   /** The permits whose request has failed since the head of the queue last changed, even if retried since. */
   readonly #failed = new Set<number>();
   #lastId = 0;
@@ -89,7 +92,7 @@ export class LeaseSemaphore<C> {
       case 'leave':
         return this.#leave(input.caller, out);
       case 'again':
-        return this.#stand(out);
+        return this.#syncQueueRequests(out);
       case 'granted':
       case 'refused':
       case 'failed':
@@ -102,14 +105,14 @@ export class LeaseSemaphore<C> {
       throw new RangeError(`first must be from 0 to ${this.#size - 1}, not ${first}`);
     if (this.#trying.has(caller) || this.#waiting.has(caller)) return;
     if (waits) this.#waiting.add(caller);
-    if (this.#standing.size === 0 && this.#trying.size < this.#size)
+    if (this.#queueRequests.size === 0 && this.#trying.size < this.#size)
       this.#try({ kind: 'attempt', caller, permit: first, left: this.#size - 1 }, out);
     else this.#stopTrying(caller, out);
   }
 
   #stopTrying(caller: C, out: LeaseSemaphoreEffect<C>[]): void {
     if (!this.#waiting.has(caller)) out.push({ kind: 'turn-away', caller });
-    else if (this.#standing.size === 0) this.#stand(out);
+    else if (this.#queueRequests.size === 0) this.#syncQueueRequests(out);
   }
 
   /** The caller at the head of the queue. */
@@ -120,7 +123,7 @@ export class LeaseSemaphore<C> {
 
   #try(attempt: Attempt<C>, out: LeaseSemaphoreEffect<C>[]): void {
     const id = ++this.#lastId;
-    this.#questions.set(id, attempt);
+    this.#requests.set(id, attempt);
     this.#trying.set(attempt.caller, id);
     out.push({ kind: 'ask', id, permit: attempt.permit, waits: false });
   }
@@ -131,59 +134,59 @@ export class LeaseSemaphore<C> {
     this.#trying.delete(caller);
     this.#waiting.delete(caller);
     if (id !== undefined) this.#withdraw(id, out);
-    else if (wasFirst) this.#moveUp(out);
+    else if (wasFirst) this.#advanceQueue(out);
   }
 
   #withdraw(id: number, out: LeaseSemaphoreEffect<C>[]): void {
-    this.#questions.set(id, { kind: 'withdrawn' });
+    this.#requests.set(id, { kind: 'withdrawn' });
     out.push({ kind: 'withdraw', id });
   }
 
   #answered(answer: 'granted' | 'refused' | 'failed', id: number, out: LeaseSemaphoreEffect<C>[]): void {
-    const question = this.#questions.get(id);
-    if (question === undefined) return;
-    this.#questions.delete(id);
-    if (question.kind === 'withdrawn') {
+    const request = this.#requests.get(id);
+    if (request === undefined) return;
+    this.#requests.delete(id);
+    if (request.kind === 'withdrawn') {
       if (answer === 'granted') out.push({ kind: 'release', id });
       return;
     }
-    if (question.kind === 'attempt') {
-      const { caller } = question;
+    if (request.kind === 'attempt') {
+      const { caller } = request;
       this.#trying.delete(caller);
-      if (answer === 'refused') return this.#goOn(question, out);
+      if (answer === 'refused') return this.#tryNextPermit(request, out);
       this.#waiting.delete(caller);
       return void out.push(answer === 'granted' ? { kind: 'admit', id, caller } : { kind: 'fail', caller });
     }
-    this.#standing.delete(question.permit);
-    if (answer !== 'granted' && this.#failed.add(question.permit).size < this.#size) return;
+    this.#queueRequests.delete(request.permit);
+    if (answer !== 'granted' && this.#failed.add(request.permit).size < this.#size) return;
     const { caller } = this.#first!;
     this.#waiting.delete(caller);
     out.push(answer === 'granted' ? { kind: 'admit', id, caller } : { kind: 'fail', caller });
-    this.#moveUp(out);
+    this.#advanceQueue(out);
   }
 
-  #moveUp(out: LeaseSemaphoreEffect<C>[]): void {
+  #advanceQueue(out: LeaseSemaphoreEffect<C>[]): void {
     this.#failed.clear();
-    this.#stand(out);
+    this.#syncQueueRequests(out);
   }
 
-  #goOn(attempt: Attempt<C>, out: LeaseSemaphoreEffect<C>[]): void {
+  #tryNextPermit(attempt: Attempt<C>, out: LeaseSemaphoreEffect<C>[]): void {
     const { caller, permit, left } = attempt;
     if (left > 0) return this.#try({ ...attempt, permit: (permit + 1) % this.#size, left: left - 1 }, out);
     this.#stopTrying(caller, out);
   }
 
   /** Requests every permit that the queue is not yet waiting for, or withdraws all requests if the queue is empty. */
-  #stand(out: LeaseSemaphoreEffect<C>[]): void {
+  #syncQueueRequests(out: LeaseSemaphoreEffect<C>[]): void {
     if (this.#first === undefined) {
-      for (const id of this.#standing.values()) this.#withdraw(id, out);
-      return this.#standing.clear();
+      for (const id of this.#queueRequests.values()) this.#withdraw(id, out);
+      return this.#queueRequests.clear();
     }
     for (let permit = 0; permit < this.#size; permit++) {
-      if (this.#standing.has(permit)) continue;
+      if (this.#queueRequests.has(permit)) continue;
       const id = ++this.#lastId;
-      this.#questions.set(id, { kind: 'line', permit });
-      this.#standing.set(permit, id);
+      this.#requests.set(id, { kind: 'queue', permit });
+      this.#queueRequests.set(permit, id);
       out.push({ kind: 'ask', id, permit, waits: true });
     }
   }

@@ -64,7 +64,7 @@ export type LeaseTableEffect =
    */
   | { readonly kind: 'refused'; readonly id: number; readonly why: 'unknown' | 'expired' | 'demoted' };
 
-class Timed extends WheelTimer {
+class LeaseTimer extends WheelTimer {
   readonly id: number;
   readonly ttlMs: number;
   /** When the lease expires. The timer's `dueAt` may be earlier, because renewals do not reschedule it. */
@@ -82,17 +82,17 @@ class Timed extends WheelTimer {
 /** The burst size of the expiry rate limit, as the number of milliseconds' worth of the rate. */
 const BURST_MS = 100;
 /** How long to wait before the next batch when the expiry rate limit is reached. */
-const PACE_MS = 50;
+const THROTTLE_MS = 50;
 
 export class LeaseTable {
   readonly #ratePerMs: number;
   readonly #retryMs: number;
-  readonly #leases = new Map<number, Timed>();
+  readonly #leases = new Map<number, LeaseTimer>();
   /** The term and timers of the primary. Undefined while demoted. */
-  #keeping: { readonly term: number; readonly wheel: TimingWheel<Timed> } | undefined;
+  #primary: { readonly term: number; readonly wheel: TimingWheel<LeaseTimer> } | undefined;
   #credit: number;
   #creditAt = 0;
-  #pacedUntil = Number.NEGATIVE_INFINITY;
+  #throttledUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeaseTableOptions = {}) {
     const rate = options.expiriesPerSecondMax ?? 750;
@@ -105,7 +105,7 @@ export class LeaseTable {
 
   /** The term in which this node is the primary, or undefined. */
   get term(): number | undefined {
-    return this.#keeping?.term;
+    return this.#primary?.term;
   }
 
   get size(): number {
@@ -114,13 +114,13 @@ export class LeaseTable {
 
   /** The number of running timers, one per lease. */
   get pending(): number {
-    return this.#keeping?.wheel.size ?? 0;
+    return this.#primary?.wheel.size ?? 0;
   }
 
   /** When the next `tick` is due, or undefined if no timer is running. */
   get deadline(): Instant | undefined {
-    const earliest = this.#keeping?.wheel.deadline;
-    return earliest === undefined ? undefined : Instant.of(Math.max(earliest, this.#pacedUntil));
+    const earliest = this.#primary?.wheel.deadline;
+    return earliest === undefined ? undefined : Instant.of(Math.max(earliest, this.#throttledUntil));
   }
 
   /** Returns a lease's remaining time (at least 0), or undefined if this node does not know the lease. */
@@ -136,7 +136,7 @@ export class LeaseTable {
         expectFinite('term', input.term);
         expectAtLeast('extendMs', input.extendMs, 0);
         this.#demote();
-        this.#keeping = { term: input.term, wheel: new TimingWheel(now) };
+        this.#primary = { term: input.term, wheel: new TimingWheel(now) };
         for (const { id, ttlMs } of input.leases) this.#add(id, ttlMs, now + ttlMs + input.extendMs);
         break;
       case 'demote':
@@ -158,28 +158,28 @@ export class LeaseTable {
   }
 
   #demote(): void {
-    this.#keeping = undefined;
+    this.#primary = undefined;
     this.#leases.clear();
   }
 
   #add(id: number, ttlMs: number, expiresAt: number): void {
-    if (this.#keeping === undefined) return;
+    if (this.#primary === undefined) return;
     assert(ttlMs >= 0 && !Number.isNaN(expiresAt), `the ttlMs of lease ${id} must be >= 0, not ${ttlMs}`);
     this.#remove(id);
-    const lease = new Timed(id, ttlMs, expiresAt);
+    const lease = new LeaseTimer(id, ttlMs, expiresAt);
     this.#leases.set(id, lease);
-    this.#keeping.wheel.start(lease, Instant.of(expiresAt));
+    this.#primary.wheel.start(lease, Instant.of(expiresAt));
   }
 
   #remove(id: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
-    this.#keeping?.wheel.stop(lease);
+    this.#primary?.wheel.stop(lease);
   }
 
   #renew(id: number, now: Instant): LeaseTableEffect {
-    if (this.#keeping === undefined) return { kind: 'refused', id, why: 'demoted' };
+    if (this.#primary === undefined) return { kind: 'refused', id, why: 'demoted' };
     const lease = this.#leases.get(id);
     if (lease === undefined) return { kind: 'refused', id, why: 'unknown' };
     // Its revocation may be in the log already.
@@ -190,13 +190,13 @@ export class LeaseTable {
   }
 
   #expireDue(now: Instant, out: LeaseTableEffect[]): void {
-    if (this.#keeping === undefined) return;
-    const { term, wheel } = this.#keeping;
+    if (this.#primary === undefined) return;
+    const { term, wheel } = this.#primary;
     const earned = (now - this.#creditAt) * this.#ratePerMs;
     // The comparison also skips NaN, which an infinite rate yields when no time has passed.
     if (earned > 0) this.#credit = Math.min(this.#creditMax, this.#credit + earned);
     this.#creditAt = now;
-    this.#pacedUntil = Number.NEGATIVE_INFINITY;
+    this.#throttledUntil = Number.NEGATIVE_INFINITY;
     while (this.#credit >= 1) {
       const next = wheel.takeDue(now);
       if (next === undefined) return;
@@ -209,7 +209,7 @@ export class LeaseTable {
       wheel.start(next, Instant.of(next.expiring ? now + this.#retryMs : next.expiresAt));
     }
     const { deadline } = wheel;
-    if (deadline !== undefined && deadline <= now) this.#pacedUntil = now + PACE_MS;
+    if (deadline !== undefined && deadline <= now) this.#throttledUntil = now + THROTTLE_MS;
   }
 
   get #creditMax(): number {

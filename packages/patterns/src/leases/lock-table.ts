@@ -140,7 +140,7 @@ export class LockTable {
     for (const { key, mode, token, holders, waiters } of locks) {
       const queue = new Map(waiters.map((waiter) => [waiter.owner, waiter.mode]));
       this.#locks.set(key, { key, mode, token: FencingToken.of(token), holders: new Set(holders), waiters: queue });
-      for (const owner of [...holders, ...queue.keys()]) this.#note(owner, key);
+      for (const owner of [...holders, ...queue.keys()]) this.#addToOwner(owner, key);
     }
   }
 
@@ -151,7 +151,7 @@ export class LockTable {
       this.#lastToken += 1;
       const token = FencingToken.of(this.#lastToken);
       this.#locks.set(key, { key, mode, token, holders: new Set([owner]), waiters: new Map() });
-      this.#note(owner, key);
+      this.#addToOwner(owner, key);
       return { kind: 'granted', key, owner, token };
     }
     const has = lock.holders.has(owner) ? lock.mode : lock.waiters.get(owner);
@@ -159,7 +159,7 @@ export class LockTable {
     if (lock.holders.has(owner)) return { kind: 'granted', key, owner, token: lock.token };
     if (lock.mode === 'shared' && mode === 'shared' && lock.waiters.size === 0) {
       lock.holders.add(owner);
-      this.#note(owner, key);
+      this.#addToOwner(owner, key);
       return { kind: 'granted', key, owner, token: lock.token };
     }
     return this.#queue(lock, owner, mode, waits);
@@ -171,7 +171,7 @@ export class LockTable {
     if (!waits) return { kind: 'refused', key, owner, why: 'held' };
     if (waiters.size >= this.#waitersMax) return { kind: 'refused', key, owner, why: 'full' };
     waiters.set(owner, mode);
-    this.#note(owner, key);
+    this.#addToOwner(owner, key);
     return { kind: 'queued', key, owner, ahead: waiters.size - 1 };
   }
 
@@ -180,8 +180,8 @@ export class LockTable {
     if (lock === undefined) return;
     const wasHolder = lock.holders.delete(owner);
     if (!wasHolder && !lock.waiters.delete(owner)) return;
-    this.#unnote(owner, key);
-    if (lock.holders.size === 0) this.#passOn(lock, out);
+    this.#removeFromOwner(owner, key);
+    if (lock.holders.size === 0) this.#grantToNext(lock, out);
     // The departed waiter may have been blocking `shared` waiters from joining the holders.
     else if (!wasHolder && lock.mode === 'shared') this.#admitShared(lock, out);
   }
@@ -194,7 +194,7 @@ export class LockTable {
     for (const key of [...(this.#keysOf.get(owner) ?? [])].sort()) this.#leave(key, owner, out);
   }
 
-  #passOn(lock: Lock, out: LockTableEffect[]): void {
+  #grantToNext(lock: Lock, out: LockTableEffect[]): void {
     const [next] = lock.waiters;
     if (next === undefined) {
       this.#locks.delete(lock.key);
@@ -221,13 +221,13 @@ export class LockTable {
     out.push({ kind: 'granted', key: lock.key, owner, token: lock.token });
   }
 
-  #note(owner: string, key: string): void {
+  #addToOwner(owner: string, key: string): void {
     const keys = this.#keysOf.get(owner);
     if (keys === undefined) this.#keysOf.set(owner, new Set([key]));
     else keys.add(key);
   }
 
-  #unnote(owner: string, key: string): void {
+  #removeFromOwner(owner: string, key: string): void {
     const keys = this.#keysOf.get(owner)!;
     keys.delete(key);
     if (keys.size === 0) this.#keysOf.delete(owner);

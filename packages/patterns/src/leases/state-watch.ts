@@ -106,11 +106,11 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   /** Switches to another source with the same history, for example after installing a snapshot. */
   rebase(source: WatchSource<E>): void {
     this.#source = source;
-    this.#leaveAllBehind();
+    this.#unsyncAll();
   }
 
   /** Moves all synced watchers to `behind`, where each catches up from the log or is cancelled as `compacted`. */
-  #leaveAllBehind(): void {
+  #unsyncAll(): void {
     for (const group of this.#groups.all()) {
       while (group.watchers.length > 0) this.fallBehind(group.watchers[group.watchers.length - 1]!);
     }
@@ -125,7 +125,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
    * A watcher whose `deliver` throws is cancelled, and the exception is rethrown after all others have been notified.
    */
   flush(budget: number = 8192): boolean {
-    this.#tellSynced();
+    this.#notifySynced();
     const created = this.#created;
     this.#created = [];
     for (const watcher of created) this.#announce(watcher);
@@ -184,12 +184,12 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   }
 
   /** Delivers new changes to all groups, one batch of the log at a time. */
-  #tellSynced(): void {
+  #notifySynced(): void {
     const { log } = this.#source;
     while (this.#place < log.end) {
       // Some undelivered changes have been compacted.
-      if (this.#place < log.first) return this.#leaveAllBehind();
-      const until = this.#stretchEnd(this.#place, this.#noticeEventsMax);
+      if (this.#place < log.first) return this.#unsyncAll();
+      const until = this.#batchEnd(this.#place, this.#noticeEventsMax);
       const hit: WatchGroup<E>[] = [];
       const gather = (group: WatchGroup<E>, event: E): void => {
         if (group.batch.length === 0) hit.push(group);
@@ -200,14 +200,14 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
         this.#groups.find(this.#keyOf(event), (group) => gather(group, event));
       }
       const { revision } = log.at(until - 1);
-      for (const group of hit) this.#tellGroup(group, revision);
+      for (const group of hit) this.#notifyGroup(group, revision);
       this.#place = until;
       this.#told = revision;
     }
     this.#told = this.#source.revision;
   }
 
-  #tellGroup(group: WatchGroup<E>, revision: number): void {
+  #notifyGroup(group: WatchGroup<E>, revision: number): void {
     const events = group.batch;
     group.batch = [];
     const notice: WatchNotice<E> = { kind: 'events', revision, events };
@@ -222,7 +222,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   }
 
   /** Returns the end of a batch of `events` changes starting at `from`, extended to complete its last revision. */
-  #stretchEnd(from: number, events: number): number {
+  #batchEnd(from: number, events: number): number {
     const { log } = this.#source;
     let until = Math.min(from + events, log.end);
     const { revision } = log.at(until - 1);
@@ -282,14 +282,14 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     else if (watcher.next === this.#told + 1) {
       this.#delist(watcher);
       this.#join(watcher);
-    } else return this.#readOn(watcher);
+    } else return this.#replayBatch(watcher);
     return 1;
   }
 
-  #readOn(watcher: Watcher<E>): number {
+  #replayBatch(watcher: Watcher<E>): number {
     const { log } = this.#source;
     const from = log.seek(watcher.next);
-    const until = from === log.end ? from : this.#stretchEnd(from, this.#noticeEventsMax);
+    const until = from === log.end ? from : this.#batchEnd(from, this.#noticeEventsMax);
     const events: E[] = [];
     for (let place = from; place < until; place++) {
       const event = log.at(place);

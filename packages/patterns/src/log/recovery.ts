@@ -55,7 +55,7 @@ export interface RecoveryVisitor {
   damage(damage: Damage): void;
 }
 
-export interface ScanOrder extends SegmentIdentity {
+export interface ScanOptions extends SegmentIdentity {
   /** The expected sequence number of the first batch, and (below) the CRC that it must chain from. */
   readonly sequence: number;
   readonly previousCrc: number;
@@ -63,7 +63,7 @@ export interface ScanOrder extends SegmentIdentity {
   readonly last: boolean;
 }
 
-export type Verdict =
+export type ScanOutcome =
   | { readonly kind: 'clean' }
   /** The last write was interrupted. Zero the segment from `validBytes` on. */
   | { readonly kind: 'torn' }
@@ -71,7 +71,7 @@ export type Verdict =
   | { readonly kind: 'corrupt'; readonly offset: number; readonly why: string };
 
 export interface ScanResult {
-  readonly verdict: Verdict;
+  readonly verdict: ScanOutcome;
   /** The offset at which the next batch is written. */
   readonly validBytes: number;
   /** Whether there are leftover bytes after `validBytes`, which must be zeroed before the next write. */
@@ -87,13 +87,13 @@ export interface ScanResult {
 const STRAY_BITS_MAX = 8;
 
 /** Scans a whole segment, its header included. O(bytes). */
-export function scanSegment(bytes: Uint8Array, order: ScanOrder, visitor: RecoveryVisitor): ScanResult {
-  return new Scan(bytes, order, visitor).run();
+export function scanSegment(bytes: Uint8Array, options: ScanOptions, visitor: RecoveryVisitor): ScanResult {
+  return new Scan(bytes, options, visitor).run();
 }
 
 class Scan {
   readonly #bytes: Uint8Array;
-  readonly #order: ScanOrder;
+  readonly #options: ScanOptions;
   readonly #visitor: RecoveryVisitor;
   #at = SEGMENT_HEADER_BYTES;
   #sequence: number;
@@ -101,12 +101,12 @@ class Scan {
   #healed = 0;
   #corrupt: { offset: number; why: string } | undefined;
 
-  constructor(bytes: Uint8Array, order: ScanOrder, visitor: RecoveryVisitor) {
+  constructor(bytes: Uint8Array, options: ScanOptions, visitor: RecoveryVisitor) {
     this.#bytes = bytes;
-    this.#order = order;
+    this.#options = options;
     this.#visitor = visitor;
-    this.#sequence = order.sequence;
-    this.#previousCrc = order.previousCrc;
+    this.#sequence = options.sequence;
+    this.#previousCrc = options.previousCrc;
   }
 
   run(): ScanResult {
@@ -125,7 +125,7 @@ class Scan {
   /** Consumes one batch. Returns a result only at the end of the segment. */
   #step(): 'clean' | 'torn' | undefined {
     const at = this.#at;
-    const head = readHead(this.#bytes, at, at, this.#order) ?? this.#spareHead(at);
+    const head = readHead(this.#bytes, at, at, this.#options) ?? this.#secondHead(at);
     // Treat a stale batch as missing: the write that should have replaced it was misdirected or lost.
     if (head === undefined || head.sequence < this.#sequence) return this.#withoutHead(at);
     return head.seal ? this.#end(head) : this.#take(head);
@@ -139,9 +139,9 @@ class Scan {
   }
 
   #take(head: BatchHead): 'torn' | undefined {
-    const bad = head.records.filter((record) => !bodyIsGood(this.#bytes, record, this.#order));
+    const bad = head.records.filter((record) => !bodyIsGood(this.#bytes, record, this.#options));
     if (bad.length > 0) {
-      const unproven = this.#order.last && this.#later(head.offset + head.sizeBytes) === undefined;
+      const unproven = this.#options.last && this.#later(head.offset + head.sizeBytes) === undefined;
       if (unproven && lacksSectors(this.#bytes, head)) return 'torn';
     }
     if (!this.#follows(head)) this.#lost(head.offset, `the batch there does not follow on batch ${this.#sequence - 1}`);
@@ -174,7 +174,7 @@ class Scan {
       return undefined;
     }
     if (isZero(bytes, at, bytes.length)) return 'clean';
-    if (this.#order.last && this.#looksUnfinished(at)) return 'torn';
+    if (this.#options.last && this.#looksUnfinished(at)) return 'torn';
     this.#lost(at, `batch ${this.#sequence} is unreadable`);
     return 'clean';
   }
@@ -185,7 +185,7 @@ class Scan {
     if (bytes.length < at + SECTOR_BYTES) return true;
     if (countBits(bytes, at, at + SECTOR_BYTES, STRAY_BITS_MAX + 1) <= STRAY_BITS_MAX) return true;
     // Check for a multi-sector header whose first sector was written but a later one was not.
-    const headBytes = readHeadBytes(bytes, at, at, this.#order);
+    const headBytes = readHeadBytes(bytes, at, at, this.#options);
     if (headBytes === undefined) return false;
     for (let sector = at; sector < at + headBytes; sector += SECTOR_BYTES) {
       if (isZero(bytes, sector, sector + SECTOR_BYTES)) return true;
@@ -194,14 +194,14 @@ class Scan {
   }
 
   /** Finds the second copy of the header of the batch at `at`. */
-  #spareHead(at: number): BatchHead | undefined {
+  #secondHead(at: number): BatchHead | undefined {
     const bytes = this.#bytes;
     for (let i = at + 8; i + 8 <= bytes.length; i += 8) {
       if (u32(bytes, i) !== BATCH_MAGIC) continue;
-      const head = readHead(bytes, i, at, this.#order);
+      const head = readHead(bytes, i, at, this.#options);
       if (head !== undefined) return head;
       // Another batch starts here, so the copy cannot be further on.
-      if (i % SECTOR_BYTES === 0 && readHead(bytes, i, i, this.#order) !== undefined) return undefined;
+      if (i % SECTOR_BYTES === 0 && readHead(bytes, i, i, this.#options) !== undefined) return undefined;
     }
     return undefined;
   }
@@ -215,7 +215,7 @@ class Scan {
       if (u32(bytes, at) !== BATCH_MAGIC) continue;
       const offset = u32(bytes, at + HEAD.sector) * SECTOR_BYTES;
       const isInPlace = offset >= from && offset <= at && offset + SECTOR_BYTES <= bytes.length;
-      const head = isInPlace ? readHead(bytes, at, offset, this.#order) : undefined;
+      const head = isInPlace ? readHead(bytes, at, offset, this.#options) : undefined;
       if (head !== undefined && head.sequence > this.#sequence) return head;
     }
     return undefined;

@@ -23,7 +23,10 @@ export class SparseIndex {
   /** Appends a pair. Neither number may be below that of the last pair. */
   append(key: number, value: number): void {
     const last = this.#size - 1;
-    assert(last < 0 || (key >= this.keyAt(last) && value >= this.valueAt(last)), 'the keys and values of an index must ascend');
+    assert(
+      last < 0 || (key >= this.keyAt(last) && value >= this.valueAt(last)),
+      'the keys and values of an index must ascend',
+    );
     if (this.#size * 2 === this.#pairs.length) {
       const grown = new Float64Array(this.#pairs.length * 2);
       grown.set(this.#pairs);

@@ -1,6 +1,9 @@
 import { SECTOR_BYTES } from './layout.ts';
 
-/** How many whole sectors in [from, to) of the concatenated chunks are all zeros. `from` and `to` are multiples of a sector. */
+/**
+ * How many whole sectors in [from, to) of the concatenated chunks are all zeros. `from` and `to` are multiples of a
+ * sector.
+ */
 export function countZeroSectors(chunks: readonly Uint8Array[], from: number, to: number): number {
   let zeros = 0;
   let chunk = 0;

@@ -4,7 +4,7 @@
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
-import { HandoffPace } from '@quorate/patterns/replication';
+import { HandoffThrottle } from '@quorate/patterns/replication';
 import { pause } from '../within.ts';
 import type { Answer } from './line.ts';
 
@@ -23,7 +23,7 @@ const WAIT_MIN_MS = 5;
 export class Pace {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   /** By the other process; forgotten when there are no users. */
-  readonly #rates: Map<string, HandoffPace> = new Map();
+  readonly #rates: Map<string, HandoffThrottle> = new Map();
   #busyUntil: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   #isHurried = false;
 
@@ -49,7 +49,7 @@ export class Pace {
       this.#rates.clear();
       return ask();
     }
-    const rate = this.#rates.get(member) ?? new HandoffPace(RATES);
+    const rate = this.#rates.get(member) ?? new HandoffThrottle(RATES);
     this.#rates.set(member, rate);
     const waitMs = rate.nextAt - now;
     rate.sent(sizeBytes, now);

@@ -39,7 +39,9 @@ export class PaxosRules {
     return quorums.isQuorum(kind, (member) => nodes.includes(member));
   }
 
-  /** Section 2.5: "an acceptor records its intended response in stable storage before actually sending the response". */
+  /**
+   * Section 2.5: "an acceptor records its intended response in stable storage before actually sending the response".
+   */
   answerAfter(ticket: number): number {
     return ticket;
   }
