@@ -19,7 +19,7 @@ function counted(): { readonly controller: AbortController; readonly count: () =
   return { controller, count: () => count };
 }
 
-test('however many wait for a signal, it has one listener, and none when all have gone', () => {
+test('a signal has one event listener however many callers wait, and none once all have left', () => {
   const { controller, count } = counted();
   const listeners = Array.from({ length: 20 }, () => ({ handleEvent: () => {} }));
   for (const listener of listeners) onAbort(controller.signal, listener);
@@ -29,7 +29,7 @@ test('however many wait for a signal, it has one listener, and none when all hav
   expect(count()).toBe(0);
 });
 
-test('all who wait hear of it in order, but for those who have left because of another', () => {
+test('listeners are called in order, except those removed by an earlier one', () => {
   const { signal } = counted().controller;
   const { controller, count } = counted();
   const heard: number[] = [];

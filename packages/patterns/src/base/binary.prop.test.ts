@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter, binaryFromBytes, bytesFromBinary } from './index.ts';
 
-// Long ones, too: without its size a generator that shrinks well hardly makes any.
+// Force long arrays too. By default, the generator rarely produces them.
 const bytes = fc.uint8Array({ maxLength: 600, size: 'max' });
 
 test('bytes to a binary string and back gives the same bytes', () => {

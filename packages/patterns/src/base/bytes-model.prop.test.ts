@@ -1,4 +1,4 @@
-/** The writer against a list of bytes, the reader against the definition of the format. */
+/** Tests the writer against a model (a list of bytes), and the reader against the definition of the format. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, BytesError, ByteWriter, InvariantError } from './index.ts';
@@ -41,7 +41,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
 
 const littleEndian = (value: number): number[] => [0, 8, 16, 24].map((bits) => (value >>> bits) & 0xff);
 
-/** What `record` becomes; undefined when the act is refused and changes nothing. */
+/** Returns the model's record after an operation, or undefined if the operation must be rejected. */
 function expected(record: readonly number[], what: Act): number[] | undefined {
   switch (what.kind) {
     case 'u8':
@@ -102,7 +102,7 @@ function perform(writer: ByteWriter, what: Act): Uint8Array | undefined {
   }
 }
 
-test('a writer is a list of bytes: what it is told is what it hands over, and nobody can change that later', () => {
+test('a writer behaves like a list of bytes, and never changes a record that it has returned', () => {
   fc.assert(
     fc.property(fc.array(act, { maxLength: 60, size: 'max' }), fc.nat(40), (acts, initial) => {
       const writer = new ByteWriter(initial);
@@ -129,7 +129,7 @@ test('a writer is a list of bytes: what it is told is what it hands over, and no
   );
 });
 
-test.each([Number.NaN, 0.5, -1, 2 ** 53])('%d is no uint, and nothing is written', (value) => {
+test.each([Number.NaN, 0.5, -1, 2 ** 53])('%d is rejected as a uint, and nothing is written', (value) => {
   const writer = new ByteWriter();
   expect(() => writer.uint(value)).toThrow(InvariantError);
   expect(writer.length).toBe(0);
@@ -138,7 +138,7 @@ test.each([Number.NaN, 0.5, -1, 2 ** 53])('%d is no uint, and nothing is written
   expect(writer.length).toBe(0);
 });
 
-test('what there is room for is written without another buffer', () => {
+test('writes that fit in the buffer do not reallocate it', () => {
   const writer = new ByteWriter(16);
   writer.reserve(5000);
   writer.u8(1);
@@ -147,7 +147,7 @@ test('what there is room for is written without another buffer', () => {
   expect(writer.take().buffer).toBe(first.buffer);
 });
 
-/** The value and how many bytes it took; undefined for what is no integer of the format. */
+/** Decodes a varint into its value and length, or returns undefined if it is invalid. */
 function read(input: readonly number[]): readonly [value: bigint, bytes: number] | undefined {
   let value = 0n;
   for (const [i, byte] of input.entries()) {
@@ -175,7 +175,7 @@ describe('a reader of a part of its input', () => {
   const input = Uint8Array.of(9, 1, 2, 3, 9);
   const part = (): ByteReader => new ByteReader(input, 1, 4);
 
-  test('sees that part, by whatever way it is read', () => {
+  test('sees only that part, with every read method', () => {
     expect([...part().rest()]).toEqual([1, 2, 3]);
     expect([...part().raw(3)]).toEqual([1, 2, 3]);
     const reader = part();
@@ -186,7 +186,7 @@ describe('a reader of a part of its input', () => {
     expect([...reader.rest()]).toEqual([]);
   });
 
-  test('refuses a byte more, and says where', () => {
+  test('rejects a read beyond its end, and reports the offset', () => {
     expect(() => part().raw(4)).toThrow('truncated: 4 bytes expected, 3 left at byte 1');
     expect(() => part().skip(4)).toThrow(BytesError);
     expect(() => part().binary()).not.toThrow();
@@ -199,12 +199,12 @@ describe('a reader of a part of its input', () => {
     [-1, 2],
     [3, 2],
     [0, 6],
-  ])('is not made from %i to %i', (from, to) => {
+  ])('rejects the range from %i to %i', (from, to) => {
     expect(() => new ByteReader(input, from, to)).toThrow(InvariantError);
   });
 });
 
-test('as many items can follow as there is room for, and not one more', () => {
+test('an item count is accepted only if the items fit in the remaining input', () => {
   const holding = (count: number, bytes: number): ByteReader =>
     new ByteReader(Uint8Array.of(count, ...new Array(bytes)));
   expect(holding(4, 4).count()).toBe(4);
@@ -229,7 +229,7 @@ describe.each([2, 19, 20, 21, 60])('text of %i bytes', (length) => {
   const holding = (...bytes: readonly number[]): ByteReader => new ByteReader(Uint8Array.of(length, ...bytes));
   const a = new Array<number>(length).fill(97);
 
-  test('that is no UTF-8 is refused at its beginning', () => {
+  test('that is not valid UTF-8 is rejected at its start offset', () => {
     expect(() => holding(...a.slice(1), 0x80).text()).toThrow('text is not valid UTF-8 at byte 0');
     expect(() => holding(...a.slice(1), 0xc3).text()).toThrow(BytesError);
   });
@@ -240,7 +240,7 @@ describe.each([2, 19, 20, 21, 60])('text of %i bytes', (length) => {
     expect(new ByteReader(writer.take()).text()).toBe(`\uFEFF${'a'.repeat(length)}`);
   });
 
-  test('has at most the bytes that it may have', () => {
+  test('is limited by maxBytes', () => {
     expect(holding(...a).text(length)).toBe('a'.repeat(length));
     expect(() => holding(...a).text(length - 1)).toThrow(`${length} exceeds the bound of ${length - 1}`);
     expect(() => holding(...a.slice(1)).text()).toThrow('truncated');

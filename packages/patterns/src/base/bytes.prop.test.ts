@@ -72,7 +72,7 @@ test('uintSize is the number of bytes that uint takes', () => {
   );
 });
 
-test('a cut or arbitrary input gives a value or a BytesError, never another error', () => {
+test('truncated or arbitrary input yields a value or a BytesError, never another error', () => {
   const kinds = fc.array(
     fc.constantFrom('u8', 'u32', 'uint', 'int', 'f64', 'boolean', 'bytes', 'text', 'count') as fc.Arbitrary<
       Field['kind'] | 'count'
@@ -114,7 +114,7 @@ test('an integer has one encoding only: what was read, when written again, gives
   );
 });
 
-test('bytes taken from a writer do not change when it writes on', () => {
+test('bytes taken from a writer are unaffected by later writes', () => {
   const writer = new ByteWriter(16);
   writer.text('first');
   const first = writer.take();
@@ -123,7 +123,7 @@ test('bytes taken from a writer do not change when it writes on', () => {
   expect(new ByteReader(writer.take()).remaining).toBe(400);
 });
 
-test('a copy is exactly what was written, does not change when the writer writes on, and leaves the writer empty', () => {
+test('copy returns the record, which later writes do not affect, and empties the writer', () => {
   const writer = new ByteWriter(16);
   writer.text('taken');
   const taken = writer.take();
@@ -136,7 +136,7 @@ test('a copy is exactly what was written, does not change when the writer writes
   expect(new ByteReader(copied).text()).toBe('copied');
 });
 
-test('what a writer lends is what was written, and makes room for what comes next in the same buffer', () => {
+test('lend returns the record, and reuses its memory for the next one', () => {
   const writer = new ByteWriter(16);
   writer.text('taken');
   const taken = writer.take();
@@ -149,7 +149,7 @@ test('what a writer lends is what was written, and makes room for what comes nex
   expect(new ByteReader(taken).text()).toBe('taken');
 });
 
-test('text of any length around the short ones is read as it was written, ASCII or not', () => {
+test('text of any length near the fast-path limits round-trips, ASCII or not', () => {
   for (let length = 0; length < 40; length++)
     for (const letter of ['a', 'é', '漢', '🙂']) {
       const text = letter.repeat(length);
@@ -171,7 +171,7 @@ test('a claimed count or length beyond the input or its bound is refused before 
   expect(() => new ByteReader(input).bytes(1024)).toThrow(/exceeds the bound of 1024 at byte 6/);
 });
 
-test('what is read of a Node.js buffer is plain bytes, of which a slice is a copy', () => {
+test('bytes read from a Node.js Buffer are a plain Uint8Array, whose slice is a copy', () => {
   const buffer = Buffer.from([9, 2, 1, 2]).subarray(1);
   const bytes = new ByteReader(buffer).bytes();
   const copy = bytes.slice();

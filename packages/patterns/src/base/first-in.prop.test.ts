@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FirstIn } from './first-in.ts';
 
-test('it is the one that a search from the beginning finds, whatever comes and goes', () => {
+test('the oldest entry matches a fresh iteration after any insertions and deletions', () => {
   const steps = fc.array(
     fc.tuple(fc.constantFrom('put', 'move', 'drop', 'take', 'look'), fc.integer({ min: 0, max: 5 })),
   );
@@ -29,7 +29,7 @@ test('it is the one that a search from the beginning finds, whatever comes and g
   );
 });
 
-test('values that were replaced where they stand are found after a new beginning', () => {
+test('values replaced in place are found after restart', () => {
   const map = new Map([['a', 1]]);
   const first = new FirstIn(map);
   expect(first.entry).toEqual(['a', 1]);

@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { isBytes } from './index.ts';
 
-test('bytes are known whatever realm they come from, and nothing else is', () => {
+test('isBytes recognises a Uint8Array from any realm, and nothing else', () => {
   expect([new Uint8Array(2), Buffer.from('a'), runInNewContext('new Uint8Array(1)')].map(isBytes)).toEqual([
     true,
     true,

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, test } from 'vitest';
 import { OwnContext } from './own-context.ts';
 
-test('work has neither the context of its caller nor one that other work has entered', async () => {
+test('work sees neither its caller’s async context nor one entered by earlier work', async () => {
   const tenant = new AsyncLocalStorage<string>();
   const context = tenant.run('own', () => new OwnContext());
   const work = async (): Promise<unknown> => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { InvariantError } from './index.ts';
 import { randomBelow, randomBits, randomSample } from './random-choice.ts';
 
-/** All ways in which chance can decide: every number of `parts` equal parts, at every draw. */
+/** Enumerates all random outcomes: each draw takes a value from each of `parts` equal intervals. */
 function every<T>(draws: number, parts: number, choose: (random: () => number) => T): T[] {
   return Array.from({ length: parts ** draws }, (_, way) => {
     let rest = way;
@@ -28,14 +28,14 @@ test('each number below the bound is as likely as any other, and none is beyond'
   expect(() => randomBelow(() => 0, 0)).toThrow(InvariantError);
 });
 
-test('a place in a list is drawn from [0, 1) alone: whatever else a function gives is refused by its name', () => {
+test('randomBelow rejects a random value outside [0, 1), and names the cause', () => {
   for (const drawn of [1, 2 ** 31, -1, Number.NaN])
     expect(() => randomBelow(() => drawn, 3)).toThrow(`random must return numbers from 0 to below 1, not ${drawn}`);
 });
 
 test('each ordered choice of two of four is as likely as any other', () => {
   const items = ['a', 'b', 'c', 'd'] as const;
-  // Four can be first, three second: twelve parts divide into both.
+  // There are four choices for the first item and three for the second, and both divide twelve.
   const counts = counted(every(2, 12, (random) => randomSample(random, items, 2)));
   expect(counts.size).toBe(12);
   expect(new Set(counts.values())).toEqual(new Set([12]));
@@ -50,7 +50,7 @@ test('a sample has no item twice, and no more than there are', () => {
   expect(randomSample(() => 0, [], 2)).toEqual([]);
 });
 
-test('32 random bits come of fractions, and of integers signed or not', () => {
+test('randomBits accepts fractions, and signed or unsigned integers', () => {
   const drawn = [0, 2 ** -33, 0.5, 1 - 2 ** -53, 1, 2 ** 31, 2 ** 32 - 1, -1];
   expect(drawn.map((value) => randomBits(() => value))).toEqual([
     0,

@@ -10,7 +10,11 @@ answer.request = { answer };
 test.each<[string, unknown, string]>([
   ['an error', new Error('no paper'), 'no paper'],
   ['what fetch throws', new TypeError('fetch failed', { cause: refused }), `fetch failed: ${refused.message}`],
-  ['a cause that is named already', new Error(`db: ${refused.message}`, { cause: refused }), `db: ${refused.message}`],
+  [
+    'a cause that the message already includes',
+    new Error(`db: ${refused.message}`, { cause: refused }),
+    `db: ${refused.message}`,
+  ],
   ['several addresses', new AggregateError([refused, new Error('b')]), `${refused.message}, b`],
   ['an error without a message', new TypeError(), 'TypeError'],
   ['only a code', { code: 'ETIMEDOUT' }, 'ETIMEDOUT'],
@@ -18,12 +22,12 @@ test.each<[string, unknown, string]>([
   ['an object that contains itself', answer, '{"status":402}'],
   ['an object with a BigInt', { token: 7n }, '{"token":"7"}'],
   ['a response', new Response(null, { status: 402 }), 'status 402'],
-  ['two within a using', { name: 'SuppressedError', suppressed: 'no paper', error: 'jam' }, 'no paper, then jam'],
+  ['a SuppressedError', { name: 'SuppressedError', suppressed: 'no paper', error: 'jam' }, 'no paper, then jam'],
   ['text', 'no paper', 'no paper'],
   ['nothing', undefined, 'undefined'],
   ['null', null, 'null'],
   ['a symbol', Symbol('s'), 'Symbol(s)'],
-  ['an object that is no text', Object.create(null), 'an object that cannot be shown'],
+  ['an object that cannot be converted to a string', Object.create(null), 'an object that cannot be shown'],
   ['an error that causes itself', itself, 'round'],
 ])('the reason of %s', (_what, thrown, reason) => {
   expect(reasonOf(thrown)).toBe(reason);

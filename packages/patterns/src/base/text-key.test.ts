@@ -3,7 +3,7 @@ import { textKey } from './index.ts';
 
 const of = textKey as (key: unknown, what?: string) => string;
 
-test('text is its own key, and a number its digits', () => {
+test('a string is its own key, and a number becomes its decimal form', () => {
   expect(['', 'a', '7', 7, -0, 1.5, 2 ** 53, 12n].map((key) => of(key))).toEqual([
     '',
     'a',
@@ -16,7 +16,7 @@ test('text is its own key, and a number its digits', () => {
   ]);
 });
 
-test('whatever else would be one and the same key is refused by name', () => {
+test('other values are rejected with the argument’s name', () => {
   for (const key of [undefined, null, true, Number.NaN, Number.POSITIVE_INFINITY, Symbol('s')])
     expect(() => of(key, 'an actor')).toThrow(new TypeError(`an actor must be text or a number, not ${String(key)}`));
   for (const key of [{}, [], new Uint8Array(2)])

@@ -12,7 +12,7 @@ test('an error made without a stack has its message and its class, and no frames
   expect(frames(error)).toBe(0);
 });
 
-test('errors made afterwards have their frames again, also when making one has failed', () => {
+test('later errors have stack traces again, even if creating the error threw', () => {
   expect(frames(new Error('before'))).toBeGreaterThan(0);
   withoutStack(() => new Error('without'));
   expect(frames(new Error('after'))).toBeGreaterThan(0);
@@ -24,7 +24,7 @@ test('errors made afterwards have their frames again, also when making one has f
   expect(frames(new Error('after that'))).toBeGreaterThan(0);
 });
 
-test('where the limit cannot be set, the error is made all the same', ({ onTestFinished }) => {
+test('the error is still created if stackTraceLimit is read-only', ({ onTestFinished }) => {
   Object.defineProperty(Error, 'stackTraceLimit', { writable: false });
   onTestFinished(() => void Object.defineProperty(Error, 'stackTraceLimit', { writable: true }));
   expect(withoutStack(() => new Error('no')).message).toBe('no');

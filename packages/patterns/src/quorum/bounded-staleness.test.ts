@@ -27,7 +27,7 @@ describe('the closed forms', () => {
       ]);
   });
 
-  test('of quorums that intersect never miss', () => {
+  test('give a miss probability of zero for intersecting quorums', () => {
     expect([missProbability(3, 2, 2), missProbability(5, 1, 5), missProbability(4, 3, 2)]).toEqual([0, 0, 0]);
     expect(missProbability(5, 2, 2)).toBeCloseTo(3 / 10, 12);
   });
@@ -48,11 +48,11 @@ describe('the closed forms', () => {
         }
   });
 
-  test('of reads that never go back: as k-freshness with what was written since the last read', () => {
+  test('give monotonic reads as k-freshness over the writes since the last read', () => {
     expect(monotonicReads(3, 1, 1, 4, 2)).toBeCloseTo(kFreshness(3, 1, 1, 3), 12);
   });
 
-  test('refuse quorums that are none', () => {
+  test('reject invalid quorum sizes', () => {
     expect(() => missProbability(3, 4, 1)).toThrow(/read/);
     for (const size of [0, 1.5]) expect(() => missProbability(3, 1, size)).toThrow(/write/);
     expect(() => kFreshness(3, 1, 1, 0)).toThrow(/versions/);
@@ -63,7 +63,7 @@ describe('the closed forms', () => {
 describe('the simulation', () => {
   const rounds = 40_000;
 
-  test('at the moment of the acknowledgement gives the closed form, when reads choose their copies by chance', () => {
+  test('matches the closed form at the moment of acknowledgement, when reads choose replicas at random', () => {
     for (const [copies, read, write] of [
       [3, 1, 1],
       [3, 2, 1],
@@ -76,7 +76,7 @@ describe('the simulation', () => {
     }
   });
 
-  test('gives equation 4 for any time after it', () => {
+  test('matches equation 4 at any later time', () => {
     // One copy acknowledged; each of the other two is reached within t with probability 1 − e^(−t / 10).
     const delays = { write: exponential(10, 3), acknowledge: () => 0, read: () => 0, respond: exponential(1, 4) };
     const staleness = simulateStaleness({ copies: 3, read: 1, write: 1, delays, rounds });
@@ -110,20 +110,20 @@ describe('the simulation', () => {
     expect(simulateStaleness({ copies: 5, read: 3, write: 2, delays, rounds }).visibilityMs(1)).toBeGreaterThan(0);
   });
 
-  test('reports the smallest time within which at least that part of the rounds lies', () => {
+  test('reports quantiles as the smallest time that covers the given fraction of rounds', () => {
     const found = new Staleness(Float64Array.of(30, 0, 20, 10), Float64Array.of(2, 1), Float64Array.of(4));
     expect([0, 0.25, 0.26, 0.5, 0.75, 1].map((part) => found.visibilityMs(part))).toEqual([0, 0, 10, 10, 20, 30]);
     expect([0, 9, 10, 30].map((ms) => found.freshAfter(ms))).toEqual([0.25, 0.25, 0.5, 1]);
     expect([found.readLatencyMs(0.5), found.readLatencyMs(0.51), found.writeLatencyMs(1)]).toEqual([1, 2, 4]);
   });
 
-  test('sees nothing fresh before anything is visible', () => {
+  test('reports no fresh reads before the first write is visible', () => {
     const found = new Staleness(Float64Array.of(5, 6), Float64Array.of(1, 1), Float64Array.of(1, 1));
     expect([4, 5, 6].map((ms) => found.freshAfter(ms))).toEqual([0, 0.5, 1]);
     expect(found.visibilityMs(0)).toBe(5);
   });
 
-  test('takes delays that are made for each round, of copies that differ and some that are not asked', () => {
+  test('accepts per-round delays, with unequal replicas and some that are not queried', () => {
     const away = Number.POSITIVE_INFINITY;
     let round = 0;
     const delays = () => {
@@ -159,7 +159,7 @@ describe('the simulation', () => {
     expect(counts).toEqual({ write: 13, acknowledge: 13, read: 13, respond: 13 });
   });
 
-  test('refuses to run no rounds, and quorums that are none', () => {
+  test('rejects zero rounds and invalid quorum sizes', () => {
     const zero = (): number => 0;
     const delays = { write: zero, acknowledge: zero, read: zero, respond: zero };
     for (const rounds of [0, 1.5])

@@ -176,14 +176,14 @@ describe('a grid', () => {
   });
 });
 
-describe('trying all sets', () => {
+describe('the exhaustive check', () => {
   const always = { members: numbered(3), isQuorum: () => true };
-  test('counts the empty one once, and all members as failed', () => {
+  test('counts the empty set once, and allows all members to fail', () => {
     expect([availability(always, 'read', 0), availability(always, 'read', 1)]).toEqual([1, 1]);
     expect(failuresTolerated(always, 'write')).toBe(3);
   });
 
-  test('is done for up to twenty members', () => {
+  test('supports up to twenty members', () => {
     expect(availability({ members: numbered(20), isQuorum: () => false }, 'read', 0.5)).toBe(0);
   });
 
@@ -194,7 +194,7 @@ describe('trying all sets', () => {
 });
 
 describe('R, W and N', () => {
-  test('guarantee what trying all sets shows, and tolerate as much', () => {
+  test('have the guarantees and fault tolerance that the exhaustive check finds', () => {
     for (let copies = 1; copies <= 6; copies++)
       for (let read = 1; read <= copies; read++)
         for (let write = 1; write <= copies; write++) {
@@ -217,7 +217,7 @@ describe('R, W and N', () => {
     expect(() => checkIntersection(new ReadWriteQuorum(numbered(21), 11, 11))).toThrow(/at most 20/);
   });
 
-  test('are put into words', () => {
+  test('are explained in words', () => {
     expect(describeReadWrite(readWriteFacts(3, 2, 2))).toEqual([
       'A read sees the latest acknowledged write: R + W = 4 is more than N = 3. It may also see one that was never acknowledged, and a later read may not see that again unless reads write back what they found.',
       'Two concurrent writes always meet at some copy, which can tell that they conflict.',
@@ -246,7 +246,7 @@ describe('R, W and N', () => {
     );
   });
 
-  test('refuses numbers that are none', () => {
+  test('reject invalid sizes', () => {
     for (const [copies, read, write] of [
       [0, 1, 1],
       [3, 0, 2],
@@ -270,7 +270,7 @@ describe('a sloppy quorum', () => {
     });
   });
 
-  test('lets the next nodes that are up stand in, each for one, with a hint for whom', () => {
+  test('replaces each down node with the next one that is up, with a hint', () => {
     expect(sloppyQuorum(preference, 3, (node) => !'abd'.includes(node))).toEqual({
       targets: [{ node: 'c' }, { node: 'e', standsInFor: 'a' }, { node: 'f', standsInFor: 'b' }],
       homeNodes: 1,
@@ -278,7 +278,7 @@ describe('a sloppy quorum', () => {
     });
   });
 
-  test('says for whom nobody could be found', () => {
+  test('reports the home nodes that have no fallback', () => {
     expect(sloppyQuorum(preference, 3, (node) => node === 'b' || node === 'f')).toEqual({
       targets: [{ node: 'b' }, { node: 'f', standsInFor: 'a' }],
       homeNodes: 1,
@@ -290,24 +290,24 @@ describe('a sloppy quorum', () => {
   });
 });
 
-test('no quorum takes a member twice, since it would be counted twice', () => {
+test('every quorum system rejects a duplicate member', () => {
   expect(() => new FlexibleQuorum({ members: ['a', 'a', 'b'], prepare: 2, accept: 2 })).toThrow(
     /distinct, got a twice/,
   );
   expect(() => new ReadWriteQuorum(['a', 'b', 'b'], 2, 2)).toThrow(/distinct, got b twice/);
   expect(() => new GridQuorum([1, 2, 1, 3], 2)).toThrow(/distinct, got 1 twice/);
-  // The one that comes again first is named.
+  // The error names the first duplicate.
   expect(() => new ReadWriteQuorum(['a', 'b', 'b', 'a'], 2, 3)).toThrow(/distinct, got b twice/);
 });
 
-test('the least numbers that mean something are taken', () => {
+test('the smallest valid arguments are accepted', () => {
   expect(sloppyQuorum(['a', 'b'], 1, () => true).targets).toEqual([{ node: 'a' }]);
-  // Nothing is written between two reads: only the copies that are asked count.
+  // With no writes between two reads, only the choice of replicas matters.
   expect(monotonicReads(3, 1, 1, 0, 0.5)).toBeCloseTo(1 / 3, 12);
   expect(monotonicReads(3, 1, 1, 0.5, 0.5)).toBeCloseTo(1 - (2 / 3) ** 2, 12);
 });
 
-test('numbers that mean nothing are refused by name', () => {
+test('invalid arguments are rejected by name', () => {
   for (const copies of [0, -1, 1.5, Number.NaN])
     expect(() => sloppyQuorum(['a', 'b'], copies, () => true)).toThrow(/copies must be a positive integer/);
   for (const up of [-0.1, 1.1, Number.NaN])

@@ -1,4 +1,4 @@
-/** Counting quorums against oracles that are too slow and too simple to be wrong. Tiny domains, so that ties happen. */
+/** Tests quorum counting against brute-force oracles. The domains are tiny, so that ties occur. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { committedIndex, jointCommittedIndex, jointVoteResult, type VoteResult, voteResult } from './index.ts';
@@ -9,19 +9,19 @@ const voters = fc.uniqueArray(fc.nat(8), { maxLength: 9 });
 const values = fc.dictionary(fc.nat(8).map(String), fc.nat(6));
 const votes = fc.dictionary(fc.nat(8).map(String), fc.boolean());
 
-/** Every majority there is, as lists of voters. */
+/** Returns all majorities, as lists of voters. */
 function majorities(of: readonly number[]): number[][] {
   const subsets: number[][] = [[]];
   for (const voter of of) for (const subset of [...subsets]) subsets.push([...subset, voter]);
   return subsets.filter((subset) => subset.length > of.length / 2 || of.length === 0);
 }
 
-/** The best that some majority has reached together. */
+/** Returns the highest value that some majority has reached. */
 function slowCommitted(of: readonly number[], valueOf: (voter: number) => number): number {
   return Math.max(...majorities(of).map((majority) => Math.min(...majority.map(valueOf))));
 }
 
-/** Won when some majority said yes; lost when every majority holds somebody who said no. */
+/** A vote is won if some majority voted yes, and lost if every majority contains a no. */
 function slowVote(of: readonly number[], voteOf: (voter: number) => boolean | undefined): VoteResult {
   const all = majorities(of);
   if (all.some((majority) => majority.every((voter) => voteOf(voter) === true))) return 'won';

@@ -13,17 +13,17 @@ describe('the committed index', () => {
     expect(committedIndex(['a', 'b', 'c', 'd', 'e'], valueIn({ a: 9, b: 3, c: 5, d: 8 }))).toBe(5);
   });
 
-  test('counts a voter of whom nothing is known as 0', () => {
+  test('counts a voter with an unknown value as 0', () => {
     expect(committedIndex(['a', 'b', 'c', 'd'], valueIn({ a: 9, b: 9 }))).toBe(0);
   });
 
-  test('of no voters objects to nothing', () => {
+  test('of no voters is infinite', () => {
     expect(committedIndex([], () => 0)).toBe(Number.POSITIVE_INFINITY);
     expect(jointCommittedIndex(['a'], [], () => 4)).toBe(4);
     expect(voteResult([], () => undefined)).toBe('won');
   });
 
-  test('serves for instants too, also before the clock’s zero', () => {
+  test('works for times too, including negative ones', () => {
     const since: Record<string, number> = { a: -5, b: Number.NEGATIVE_INFINITY, c: -1, d: -9 };
     expect(committedIndex(['a', 'b', 'c', 'd'], (voter) => since[voter]!)).toBe(-9);
   });
@@ -37,8 +37,8 @@ describe('the committed index', () => {
   });
 });
 
-describe('a picture of a quorum', () => {
-  test('shows who has reached what, and what follows', () => {
+describe('the description of a quorum', () => {
+  test('shows each voter’s value and the committed index', () => {
     const picture = describeQuorum([1, 2, 10], (voter) => (voter === 10 ? undefined : 8 / voter));
     expect(picture.split('\n')).toEqual([
       '10                       unknown',
@@ -48,7 +48,7 @@ describe('a picture of a quorum', () => {
     ]);
   });
 
-  test('marks those who lag, and shows both halves of a joint quorum', () => {
+  test('marks lagging voters, and shows both halves of a joint quorum', () => {
     const values: Record<string, number> = { a: 5, b: 5, c: 1, d: 2 };
     const picture = describeQuorum(['a', 'b', 'c'], (voter) => values[voter], ['c', 'd', 'a']);
     expect(picture.split('\n')).toEqual([
@@ -64,7 +64,7 @@ describe('a picture of a quorum', () => {
     ]);
   });
 
-  test('counts what is unknown as 0, and shows voters that have reached the same in the order of their names', () => {
+  test('counts an unknown value as 0, and sorts ties by name', () => {
     expect(describeQuorum(['c', 'b', 'a'], (voter) => (voter === 'b' ? 0 : undefined), ['d']).split('\n')).toEqual([
       'incoming',
       `a  ${''.padEnd(20)} unknown`,
@@ -76,7 +76,7 @@ describe('a picture of a quorum', () => {
     ]);
   });
 
-  test('rounds bars, and has none for what lies before the clock’s zero', () => {
+  test('rounds bars, and draws none for negative values', () => {
     const bars = (...values: number[]) =>
       describeQuorum(
         values.map((_, at) => at),

@@ -1,4 +1,7 @@
-/** What tests draw from: the same numbers in every run. Steele, Lea, Flood, "Fast splittable pseudorandom number generators" (SplitMix). */
+/**
+ * A seeded random generator for reproducible tests. Steele, Lea, Flood, "Fast splittable pseudorandom number
+ * generators" (SplitMix).
+ */
 import type { RandomNumber } from '../base/index.ts';
 
 export class SeededRandom {
@@ -33,7 +36,7 @@ export class SeededRandom {
   }
 }
 
-/** From 0 up to, but not including, 1. */
+/** Returns a seeded source of numbers in [0, 1). */
 export function seeded(seed: number): RandomNumber {
   const random = new SeededRandom(seed);
   return () => random.uint32() / 2 ** 32;

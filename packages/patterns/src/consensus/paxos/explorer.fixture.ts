@@ -1,12 +1,12 @@
 /**
- * An explicit-state model checker: visits every state that a small system can reach, nearest first, and checks each. Holzmann, "The Model Checker
- * SPIN", IEEE TSE 1997, for the idea; the network is that of Lamport's specifications of Paxos in TLA+: a set of messages that only grows.
- * Since a message stays in the set, it may arrive any number of times, at any time, in any order, or never: loss, duplication and
- * reordering need no moves of their own.
+ * An explicit-state model checker. It visits every reachable state of a small system breadth-first, and checks each.
+ * See Holzmann, "The Model Checker SPIN", IEEE TSE 1997. As in Lamport's TLA+ specifications of Paxos, the network is a
+ * set of messages that only grows. A message may be delivered any number of times, in any order, or never, so loss,
+ * duplication and reordering need no transitions of their own.
  *
- * A system is made of parts. A part is a deterministic machine that reacts to messages and has moves of its own (a crash, a write that reaches
- * the disk, a client's wish). Its states are given small numbers, and each of its steps is computed once, however many states of the system
- * it is part of: that is what makes real kernels cheap enough to explore.
+ * A system consists of parts. Each is a deterministic state machine that reacts to messages and has spontaneous moves
+ * (a crash, a completed write, a client request). Its states are numbered, and each of its transitions is computed only
+ * once, however many system states include it. That makes real kernels cheap enough to explore.
  */
 
 import { InvariantError } from '../../base/index.ts';
@@ -26,13 +26,15 @@ export interface Machine<Local, Message, Seen> {
   /** Two states are the same if and only if their keys are. */
   key(local: Local): string;
   receive(local: Local, from: number, message: Message): Moved<Local, Message>;
-  /** What it can do by itself, by name. */
+  /** The spontaneous moves possible in this state, by name. */
   moves(local: Local): readonly { readonly name: string; readonly moved: Moved<Local, Message> }[];
-  /** What the checks look at. */
+  /** The part of the state that the checks observe. */
   see(local: Local): Seen;
-  /** Whether the message will change nothing from now on, however often it arrives: such messages are forgotten, which makes states alike. */
+  /**
+   * Whether delivering the message can never change the state again. Such messages are dropped, which merges states.
+   */
   spent?(local: Local, message: Message): boolean;
-  /** Says what is wrong with a step, if anything, besides an `InvariantError`. */
+  /** Describes a violation in one transition, if any. An `InvariantError` is reported separately. */
   checkStep?(before: Local, after: Local): string | undefined;
 }
 
@@ -99,16 +101,16 @@ export interface Envelope<Message> {
 }
 
 export interface System<Message, Seen, Summary> {
-  /** By address: messages to others vanish. */
+  /** The parts by address. Messages to other addresses are dropped. */
   readonly parts: ReadonlyMap<number, Part<Message, Seen>>;
   /** Messages that `summarize` needs are remembered even when they are spent. */
   isEvidence(message: Message): boolean;
-  /** What the checks need to know of what was sent: of all evidence, and of what is not spent. Asked once per set of messages. */
+  /** Summarises the evidence and the unspent messages for the checks. Called once per set of messages. */
   summarize(messages: readonly Envelope<Message>[]): Summary;
-  /** Says what is wrong with a state, if anything. `seen` is in the order of `parts`. */
+  /** Describes a violation in a state, if any. `seen` is in the order of `parts`. */
   check(summary: Summary, seen: readonly Seen[]): string | undefined;
   readonly show: (message: Message) => string;
-  /** More is a failure: the system is not as small as it was meant to be. Default 2,000,000. */
+  /** The exploration fails if the system has more states than this. Default 2,000,000. */
   readonly statesMax?: number;
 }
 
@@ -118,22 +120,25 @@ export interface Explored {
   readonly steps: number;
   /** How many steps away the farthest state is. */
   readonly depth: number;
-  /** What is wrong with the nearest wrong state, and how it is reached; undefined when all is well everywhere. */
+  /** The nearest violation and the trace that reaches it, or undefined if there is none. */
   readonly violation: { readonly what: string; readonly trace: readonly string[] } | undefined;
 }
 
-/** Visits all states, or those up to the first that is wrong. A state of the system is a string: a unit per part, then one per message. */
+/**
+ * Explores all states, stopping at the first violation. A system state is encoded as a string, with one code unit per
+ * part followed by one per message.
+ */
 export function explore<Message, Seen, Summary>(system: System<Message, Seen, Summary>): Explored {
   return new Exploration(system).run();
 }
 
-/** What is known of one part: its steps by local state, and by message received there. */
+/** The cached transitions of one part, by local state and received message. */
 interface Lookup {
   readonly moves: (readonly Step[] | undefined)[];
   readonly receipts: (Step | 'spent' | undefined)[][];
 }
 
-/** Takes steps by their names, as far as they can be taken, and says what is wrong in the end, and where it stopped otherwise. */
+/** Replays named steps as far as possible. Reports any violation at the end, and how many steps were taken. */
 export function follow<Message, Seen, Summary>(
   system: System<Message, Seen, Summary>,
   steps: readonly string[],
@@ -147,7 +152,7 @@ class Exploration<Message, Seen, Summary> {
   readonly #parts: readonly Part<Message, Seen>[];
   readonly #lookups: readonly Lookup[];
   readonly #messages: Envelope<Message>[] = [];
-  /** Of each message: the place of its receiver, -1 without one, and whether it is evidence. */
+  /** For each message: the index of its receiver (-1 if none), and whether it is evidence. */
   readonly #receivers: number[] = [];
   readonly #evidence: boolean[] = [];
   readonly #messageNumbers = new Map<string, number>();
@@ -172,7 +177,7 @@ class Exploration<Message, Seen, Summary> {
     return this.#result();
   }
 
-  /** What was computed of the parts stays. */
+  /** Resets the search, keeping the parts' cached transitions. */
   #start(): void {
     for (const list of [this.#states, this.#cameFrom, this.#cameBy]) list.length = 0;
     this.#known.clear();
@@ -206,7 +211,7 @@ class Exploration<Message, Seen, Summary> {
     return { taken: names.length, wrong: undefined };
   }
 
-  /** All steps out of a state. */
+  /** Expands all transitions from a state. */
   #leave(at: number): void {
     const state = this.#states[at]!;
     const count = this.#parts.length;
@@ -249,7 +254,7 @@ class Exploration<Message, Seen, Summary> {
     if (wrong !== undefined) this.#fail(wrong, this.#trace(this.#states.length - 1));
   }
 
-  /** Forgets what is spent. */
+  /** Drops the spent messages. */
   #alive(locals: string, sent: string): string {
     let alive = '';
     for (let i = 0; i < sent.length; i++) {
@@ -321,7 +326,7 @@ class Exploration<Message, Seen, Summary> {
   }
 }
 
-/** Sets of units, as ascending strings. */
+/** Merges two sets of code units, each encoded as a sorted string. */
 function union(sent: string, more: string): string {
   let all = sent;
   for (let i = 0; i < more.length; i++) {

@@ -1,11 +1,12 @@
 /**
- * A kernel with its disk, as a machine to explore. What the kernel asks to be made durable waits in a queue; "syncs" makes the oldest durable
- * and lets go what waited for it; "crashes" loses memory and queue, and starts again from the disk.
+ * A kernel with its disk, as a state machine for the model checker. Writes wait in a queue. The move "syncs" makes the
+ * oldest durable and releases its messages. The move "crashes" loses the memory and the queue, and restarts from the
+ * disk.
  */
 import type { Machine, Moved, Sent } from './explorer.fixture.ts';
 import type { SendEffect } from './send-effect.ts';
 
-/** Tickets go on from here when the kernel is made again for its next step. */
+/** The ticket from which a kernel continues when it is reconstructed for its next step. */
 interface Ticketed {
   readonly ticket: number;
 }
@@ -14,22 +15,25 @@ type PersistEffect = { readonly kind: 'persist'; readonly ticket: number };
 
 interface HostedKernel<Memory extends Ticketed, Disk, Message, Effect extends { readonly kind: string }, Seen> {
   readonly disk: Disk;
-  /** What a start from this disk gives, after so many crashes. */
+  /** Returns the state after a restart from this disk, given the number of crashes so far. */
   start(disk: Disk, crashes: number): Memory;
   receive(memory: Memory, from: number, message: Message, out: Effect[]): Memory;
-  /** What it can do by itself, besides `syncs` and `crashes`. */
+  /** The kernel's spontaneous moves, besides `syncs` and `crashes`. */
   moves?(memory: Memory): readonly { readonly name: string; readonly run: (out: Effect[]) => Memory }[];
   write(disk: Disk, effect: Extract<Effect, PersistEffect>): Disk;
   see(memory: Memory, disk: Disk): Seen;
-  /** Whether the message will change nothing from now on, a crash included. */
+  /** Whether delivering the message can never change the state again, even after a crash. */
   spent?(memory: Memory, message: Message, disk: Disk): boolean;
   checkStep?(before: { memory: Memory; disk: Disk }, after: { memory: Memory; disk: Disk }): string | undefined;
 }
 
 export interface Hosting {
-  /** `waits`: a write takes its time, and a crash loses what is under way. `at once`: every write is durable as soon as it is asked for. */
+  /**
+   * With `waits`, writes are asynchronous and a crash loses those in flight. With `at once`, they are durable
+   * immediately.
+   */
   readonly disk: 'waits' | 'at once';
-  /** How often it may crash; Infinity for whenever it likes. */
+  /** The maximum number of crashes, or Infinity. */
   readonly crashesMax: number;
 }
 
@@ -82,7 +86,7 @@ export function host<Memory extends Ticketed, Disk, Message, Effect extends { re
   };
 }
 
-/** A message that waits already need not wait twice. */
+/** Queues an effect, unless the same message is already queued. */
 function enqueue<Effect extends { readonly kind: string }>(
   queue: readonly Effect[],
   effects: readonly Effect[],
@@ -94,7 +98,7 @@ function enqueue<Effect extends { readonly kind: string }>(
 
 type Write<Disk, Effect> = (disk: Disk, effect: Extract<Effect, PersistEffect>) => Disk;
 
-/** Sends what stands before the first write in the queue. Messages that wait are behind the write they wait for. */
+/** Sends the messages ahead of the first queued write. Each message is queued after the write that it depends on. */
 function flush<Memory extends Ticketed, Disk, Effect extends { readonly kind: string }>(
   local: Hosted<Memory, Disk, Effect>,
 ): Moved<Hosted<Memory, Disk, Effect>, unknown> {
@@ -117,7 +121,7 @@ function sync<Memory extends Ticketed, Disk, Effect extends { readonly kind: str
   return { local: flushed.local, sent: [...sent, ...flushed.sent] };
 }
 
-/** Tickets count from the end: what happened before the queue makes no difference to what can happen. */
+/** Renumbers tickets relative to the latest, since earlier history does not affect future behaviour. */
 function relative<Memory extends Ticketed, Effect>(memory: Memory, queue: readonly Effect[]): unknown[] {
   const { ticket: last } = memory;
   const shown = queue.map((effect) => {

@@ -1,4 +1,7 @@
-/** A disk in virtual time: takes writes one after the other, holds back what waits for them, and loses what is under way in a crash. */
+/**
+ * A disk in virtual time. It completes writes in order, holds the messages that depend on them, and loses those in
+ * flight in a crash.
+ */
 export class SlowDisk {
   /** Calls its argument after the time that one write takes. */
   readonly #later: (run: () => void) => void;

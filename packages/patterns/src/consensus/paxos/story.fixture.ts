@@ -1,6 +1,6 @@
 /**
- * What an exploration found, as text to read: golden files that show what each rule is there for. `REWRITE=1` in front of the test's command
- * rewrites them; commit only a difference that you can explain.
+ * Formats a counterexample for the golden files that show why each rule is needed. Run the test with `REWRITE=1` to
+ * update them. Commit only differences that you can explain.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
@@ -11,7 +11,7 @@ export function story(title: string, { violation, states }: Explored): string {
   return `# ${title}\n\n${violation.trace.slice(1).join('\n')}\n=> ${violation.what}\n`;
 }
 
-/** That the file tells this story, which begins with its title, as it is told now. */
+/** Asserts that the golden file contains this counterexample, which starts with its title. */
 export function expectGolden(file: string, told: string): void {
   const stories = storiesIn(file);
   const [title] = told.split('\n', 1);
@@ -24,7 +24,7 @@ export function expectGolden(file: string, told: string): void {
   expect(told).toBe(stories[at]);
 }
 
-/** The titles of all stories in a file: one that nobody tells any more must go. */
+/** Returns the titles of all counterexamples in a file, so that a test can detect obsolete ones. */
 export function titlesIn(file: string): string[] {
   return storiesIn(file).map((each) => each.slice('# '.length, each.indexOf('\n')));
 }

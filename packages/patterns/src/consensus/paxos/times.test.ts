@@ -30,7 +30,7 @@ const KERNELS: Readonly<Record<string, (now: Instant) => void>> = {
     new MembershipChange({ proposers: [one] }, growthSteps(majorityConfiguration(1, [one]), two)).step(tick, now, []),
 };
 
-test.each(Object.entries(KERNELS))('%s refuses a time that is none', (_name, stepAt) => {
+test.each(Object.entries(KERNELS))('%s rejects a non-finite time', (_name, stepAt) => {
   stepAt(instants.of(5));
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => stepAt(instants.of(now))).toThrow('now must be a finite number of milliseconds');

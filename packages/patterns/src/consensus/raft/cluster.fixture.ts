@@ -1,6 +1,6 @@
 /**
- * A whole group in one file's worth of virtual time: messages are dropped, doubled, reordered, delayed and cut off, nodes
- * crash and lose what they had not synced, stand still, and get new members. The invariants are checked after every step.
+ * A simulated Raft group in virtual time. Messages are dropped, duplicated, reordered, delayed and partitioned. Nodes
+ * crash and lose unsynced writes, pause, and change membership. The invariants are checked after every step.
  */
 import { Instant } from '../../base/index.ts';
 import { SeededRandom } from '../../testing/random.fixture.ts';
@@ -25,7 +25,7 @@ export interface ClusterOptions {
   readonly spares?: number;
   readonly raft?: Partial<Omit<RaftOptions, 'id' | 'random'>>;
   readonly rules?: RaftRules;
-  /** The first start of founding members is told from no other start with an empty disk. */
+  /** Founding members cannot distinguish their first start from a start on a replaced disk. */
   readonly newDisks?: boolean;
   /** Clocks run up to this fraction faster or slower than true time. */
   readonly clockSkew?: number;
@@ -45,9 +45,9 @@ export class Cluster implements NodeHost {
   readonly invariants: Invariants = new Invariants();
   readonly nodes: Map<NodeId, FixtureNode> = new Map();
   readonly proposed: Map<number, 'proposed' | 'refused'> = new Map();
-  /** How often each kind of thing happened, so that a test can tell that it tested something. */
+  /** Counts of each kind of event, so that a test can verify its own coverage. */
   readonly counts: Map<string, number> = new Map();
-  /** Reads that were answered, by how. */
+  /** The number of completed reads, by result. */
   readonly readResults: { ready: number; failed: number } = { ready: 0, failed: 0 };
   weather: Weather = { ...FAIR };
   now = 0;
@@ -85,7 +85,7 @@ export class Cluster implements NodeHost {
     return [...this.nodes.values()].filter((node) => node.running);
   }
 
-  /** The leader of the highest term, as far as it knows itself. */
+  /** The node that considers itself the leader of the highest term. */
   get leader(): FixtureNode | undefined {
     const leaders = this.running.filter((node) => node.role === 'leader');
     return leaders.sort((a, b) => b.term - a.term)[0];
@@ -95,7 +95,7 @@ export class Cluster implements NodeHost {
     return this.nodes.get(NodeId.of(id))!;
   }
 
-  /** Feeds one input, and checks everything. */
+  /** Delivers one input, and checks the invariants. */
   step(node: FixtureNode, input: RaftInput): void {
     if (!node.running) return;
     this.steps += 1;
@@ -138,17 +138,17 @@ export class Cluster implements NodeHost {
     node.crash(this.random.below(node.disk.waitingCount + 1));
   }
 
-  /** Of a founding member that is down: an empty disk takes the place of its own. */
+  /** Replaces the disk of a stopped founding member with an empty one. */
   replaceDisk(node: FixtureNode): void {
     node.disk.replace(this.#initial);
   }
 
-  /** For a while nothing happens on that node; then everything that waited does, in any order. */
+  /** Pauses a node. Its queued events then run in any order. */
   stall(node: FixtureNode, ms: number): void {
     this.#stalledUntil.set(node.id, this.now + ms);
   }
 
-  /** One direction of one link. */
+  /** Partitions one direction of one link. */
   cut(from: NodeId, to: NodeId): void {
     this.#cut.add(`${from}>${to}`);
   }
@@ -164,8 +164,8 @@ export class Cluster implements NodeHost {
     this.#cut.clear();
   }
 
-  /** Ends all faults and restarts everybody. */
-  calm(): void {
+  /** Ends all faults and restarts all nodes. */
+  endFaults(): void {
     this.heal();
     this.weather = { ...FAIR };
     this.#stalledUntil.clear();
@@ -182,7 +182,7 @@ export class Cluster implements NodeHost {
     this.now = end;
   }
 
-  /** Lets time pass until `done`, at most `ms`. Returns whether it came to that. */
+  /** Advances time until `done` or for at most `ms`, and returns whether `done` became true. */
   runUntil(done: () => boolean, ms: number): boolean {
     const end = this.now + ms;
     while (!done() && this.now < end) this.run(5);
@@ -296,7 +296,7 @@ export class Cluster implements NodeHost {
     });
   }
 
-  /** Something that happens on a node, and so not while it stands still. */
+  /** Schedules an event on a node. It is deferred while the node is paused. */
   #on(id: NodeId, ms: number, run: () => void): void {
     this.#later(ms, () => {
       const stalled = this.#stalledUntil.get(id) ?? 0;

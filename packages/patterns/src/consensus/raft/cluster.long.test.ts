@@ -1,17 +1,17 @@
-/** The stories of `cluster.prop.test.ts`, many more of them and longer. Part of `npm run test:long`. */
+/** More and longer runs of the simulations in `cluster.prop.test.ts`. Part of `npm run test:long`. */
 import { describe, expect, test } from 'vitest';
-import { plots } from './plots.fixture.ts';
-import { tell } from './story.fixture.ts';
+import { scenarios } from './scenarios.fixture.ts';
+import { simulate } from './simulation.fixture.ts';
 
 const SEEDS = 2000;
 
-describe('many long stories', () => {
-  for (const [name, plot] of Object.entries(plots)) {
+describe('many long simulations', () => {
+  for (const [name, scenario] of Object.entries(scenarios)) {
     test(name, () => {
       const failed: string[] = [];
       for (let seed = 1000; seed < 1000 + SEEDS; seed++) {
         try {
-          tell({ ...plot, rounds: 2 * plot.rounds, seed });
+          simulate({ ...scenario, rounds: 2 * scenario.rounds, seed });
         } catch (error) {
           failed.push(`seed ${seed}: ${(error as Error).message}`);
         }

@@ -4,23 +4,23 @@
  *     SEED=123 npx vitest run packages/patterns/src/consensus/raft/cluster.prop.test.ts
  */
 import { describe, expect, test } from 'vitest';
-import { plots } from './plots.fixture.ts';
-import { type Story, tell } from './story.fixture.ts';
+import { scenarios } from './scenarios.fixture.ts';
+import { type Simulation, simulate } from './simulation.fixture.ts';
 
 const SEEDS = 60;
-describe('whatever happens the invariants hold, and once it is calm the group comes together', () => {
-  for (const [name, plot] of Object.entries(plots)) {
+describe('the invariants hold under faults, and the group converges afterwards', () => {
+  for (const [name, scenario] of Object.entries(scenarios)) {
     test(name, () => {
-      for (const seed of seeds()) telling(name, { ...plot, seed });
+      for (const seed of seeds()) telling(name, { ...scenario, seed });
     });
   }
 });
 
-test('the stories have everything in them', () => {
+test('the simulations cover every kind of event', () => {
   const counts = new Map<string, number>();
-  const all = Object.values(plots);
-  for (const [nth, plot] of [...all, ...all, ...all].entries()) {
-    const told = tell({ ...plot, seed: 100 + nth });
+  const all = Object.values(scenarios);
+  for (const [nth, scenario] of [...all, ...all, ...all].entries()) {
+    const told = simulate({ ...scenario, seed: 100 + nth });
     for (const [what, times] of told.counts) counts.set(what, (counts.get(what) ?? 0) + times);
   }
   const wanted = 'append-rejected timeout-now read-ready read-response send-snapshot configuration repaired refused';
@@ -32,9 +32,9 @@ function seeds(): number[] {
   return only === undefined ? Array.from({ length: SEEDS }, (_, at) => at + 1) : [Number(only)];
 }
 
-function telling(name: string, story: Story): void {
+function telling(name: string, story: Simulation): void {
   try {
-    tell(story);
+    simulate(story);
   } catch (error) {
     throw new Error(`${name}, seed ${story.seed}: ${(error as Error).message}`, { cause: error });
   }

@@ -18,16 +18,16 @@ const move = (from: Configuration, voters: number[], learners: number[] = []): s
 };
 
 describe('a change of voters goes through a joint configuration (section 6)', () => {
-  test('also when only one of them changes', () => {
+  test('even when only one voter changes', () => {
     expect(move(of([1, 2, 3]), [4, 3, 2, 1])).toEqual(['{1 2 3 4} leaving {1 2 3}', '{1 2 3 4}']);
   });
-  test('a learner that becomes a voter is one at once', () => {
+  test('a promoted learner is a voter immediately', () => {
     expect(move(of([1, 2], [3]), [1, 2, 3])).toEqual(['{1 2 3} leaving {1 2}', '{1 2 3}']);
   });
-  test('a voter that becomes a learner still counts in the old half until that is left', () => {
+  test('a demoted voter counts in the outgoing half until the joint configuration ends', () => {
     expect(move(of([1, 2, 3]), [1, 2], [3])).toEqual(['{1 2} leaving {1 2 3} next learners {3}', '{1 2} learners {3}']);
   });
-  test('learners come and go without one', () => {
+  test('adding or removing learners needs no joint configuration', () => {
     expect(move(of([1, 2], [3]), [1, 2], [5, 4])[0]).toBe('{1 2} learners {4 5}');
   });
 });
@@ -38,7 +38,7 @@ test('members are the voters of both halves and the learners', () => {
   expect([1, 2, 3, 6].map((id) => isVoter(joint, NodeId.of(id)))).toEqual([true, true, true, false]);
 });
 
-test('a configuration has a voter, and names nobody twice', () => {
+test('a configuration needs a voter, and lists no node twice', () => {
   expect(configurationFault(ids(1, 2), ids(3))).toBeUndefined();
   expect(configurationFault([], ids(3))).toBe('a configuration needs at least one voter');
   expect(configurationFault(ids(1, 1), [])).toBe('a voter is listed twice');
@@ -46,7 +46,7 @@ test('a configuration has a voter, and names nobody twice', () => {
   expect(configurationFault(ids(1, 2), ids(2))).toBe('2 cannot be a voter and a learner');
 });
 
-test('the last configuration in the log is in force, and the one before returns with a truncation', () => {
+test('the latest configuration in the log is in effect, and truncation restores the previous one', () => {
   const log = new ConfigurationLog({ index: 2, term: 1, configuration: of([1]) }, [
     configurationEntry(5, 1, of([1, 2])),
   ]);

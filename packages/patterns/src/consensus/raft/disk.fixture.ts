@@ -1,9 +1,9 @@
-/** What one node's disk holds of its log, and what has been handed to it but is not durable yet. */
+/** A simulated disk: one node's durable log and its pending writes. */
 import type { Configuration, Entry, HardState, RaftEffect, SnapshotMark } from './types.ts';
 
 type Write = Extract<RaftEffect, { kind: 'persist' } | { kind: 'restore' }>;
 
-/** A log as a list of effects makes it: independent of the kernel's own idea. */
+/** A log reconstructed from effects alone, independently of the kernel's state. */
 export class LogImage {
   state: HardState = { term: 0, vote: undefined };
   mark: SnapshotMark;
@@ -47,7 +47,7 @@ export class LogImage {
     if (keepFrom > this.firstIndex) this.entries.splice(0, keepFrom - this.firstIndex);
   }
 
-  /** What recovery does with entries that do not reach the snapshot, or contradict it: none can be committed. */
+  /** Discards entries that end before the snapshot or conflict with it, as recovery does. None of them is committed. */
   recover(): void {
     if (this.entries.length > 0 && this.entries[this.mark.index - this.firstIndex]?.term !== this.mark.term) {
       if (this.firstIndex <= this.mark.index) this.entries = [];
@@ -65,11 +65,11 @@ export class LogImage {
 
 export class FixtureDisk {
   durable: LogImage;
-  /** Nobody can tell whether something was here before. */
+  /** The disk is empty, and may be either new or replaced. */
   isNew = false;
-  /** Of a member that the group begins with, when its driver says so. */
+  /** Whether the driver starts this node as a founding member. */
   founding = false;
-  /** What was on the disk before it was damaged, until that is repaired. */
+  /** The log before the disk was damaged. Kept until the repair completes. */
   lost: LogImage | undefined;
   #waiting: Write[] = [];
 
@@ -86,7 +86,7 @@ export class FixtureDisk {
     this.isNew = false;
   }
 
-  /** An empty one takes its place. */
+  /** Replaces the disk with an empty one. */
   replace(configuration: Configuration): void {
     this.lost = this.durable;
     this.durable = new LogImage(configuration);
@@ -94,13 +94,13 @@ export class FixtureDisk {
     this.founding = true;
   }
 
-  /** Is, or was before the damage, the entry here? */
+  /** Whether the entry is on the disk, or was before the damage. */
   held(index: number, term: number): boolean {
     const has = (log: LogImage): boolean => log.termAt(index) === term || log.mark.index >= index;
     return has(this.durable) || (this.lost !== undefined && has(this.lost));
   }
 
-  /** Loses the last `count` entries, and with them what was written last of term and vote. */
+  /** Loses the last `count` entries, and the latest term and vote. */
   damage(count: number, term: number): void {
     this.lost = this.durable.copy();
     this.durable.entries.splice(Math.max(0, this.durable.entries.length - count));
@@ -126,7 +126,7 @@ export class FixtureDisk {
     return ticket;
   }
 
-  /** Some of what was not synced may have reached the disk all the same, in order. */
+  /** Simulates a crash in which the oldest `survivors` unsynced writes reach the disk. */
   crash(survivors: number): void {
     this.sync(Math.min(survivors, this.#waiting.length));
     this.#waiting = [];

@@ -9,7 +9,7 @@ const write = (disk: Durability, index: number, term: number, count = 1): void =
   disk.close();
 };
 
-test('everything that a step writes is one ticket', () => {
+test('all writes of a step share one ticket', () => {
   const effects: RaftEffect[] = [];
   const disk = new Durability(0);
   disk.state({ term: 1, vote: undefined }, effects);
@@ -20,7 +20,7 @@ test('everything that a step writes is one ticket', () => {
   ]);
 });
 
-test('a ticket answers for all before it', () => {
+test('a persisted ticket covers all earlier ones', () => {
   const disk = new Durability(0);
   write(disk, 1, 1);
   write(disk, 2, 1);
@@ -31,7 +31,7 @@ test('a ticket answers for all before it', () => {
   expect([disk.durableIndex, disk.barrier]).toEqual([3, 0]);
 });
 
-test('the ticket of an entry that was truncated does not answer for the one in its place', () => {
+test('the ticket of a truncated entry does not make its replacement durable', () => {
   const disk = new Durability(0);
   write(disk, 1, 1);
   write(disk, 2, 1, 2);
@@ -43,14 +43,14 @@ test('the ticket of an entry that was truncated does not answer for the one in i
   expect(disk.durableIndex).toBe(3);
 });
 
-test('what was durable is so no longer once it is truncated', () => {
+test('truncation lowers the durable index', () => {
   const disk = new Durability(5);
   disk.truncatedFrom(3);
   write(disk, 3, 2, 4);
   expect(disk.durableIndex).toBe(2);
 });
 
-test('a received snapshot counts once it is durable, whatever was outstanding', () => {
+test('a received snapshot counts once it is durable, regardless of outstanding writes', () => {
   const disk = new Durability(3);
   write(disk, 4, 1, 10);
   const mark = { index: 8, term: 2, configuration: { voters: [], outgoing: [], learners: [], learnersNext: [] } };
@@ -61,7 +61,7 @@ test('a received snapshot counts once it is durable, whatever was outstanding', 
   expect(disk.durableIndex).toBe(8);
 });
 
-test('what the same step writes behind a snapshot is a ticket of its own', () => {
+test('writes after a snapshot in the same step get their own ticket', () => {
   const effects: RaftEffect[] = [];
   const disk = new Durability(0);
   const mark = { index: 8, term: 2, configuration: { voters: [], outgoing: [], learners: [], learnersNext: [] } };
@@ -71,13 +71,13 @@ test('what the same step writes behind a snapshot is a ticket of its own', () =>
   expect(effects.map(({ kind }) => kind)).toEqual(['persist', 'restore', 'persist']);
 });
 
-test('after a restart term and vote are durable, whatever else is written', () => {
+test('after a restart, the term and vote are durable regardless of other writes', () => {
   const disk = new Durability(0);
   write(disk, 1, 1);
   expect([disk.stateBarrier, disk.barrier]).toEqual([0, 1]);
 });
 
-test('term and vote have a barrier of their own, so that confirmations need not wait for entries', () => {
+test('the term and vote have their own barrier, so heartbeat responses need not wait for entries', () => {
   const disk = new Durability(0);
   disk.state({ term: 1, vote: undefined }, out);
   disk.close();
@@ -87,6 +87,6 @@ test('term and vote have a barrier of their own, so that confirmations need not 
   expect([disk.stateBarrier, disk.barrier]).toEqual([0, 2]);
 });
 
-test('a ticket that was never given out is a defect of the driver', () => {
+test('a ticket that was never issued is a driver bug', () => {
   expect(() => new Durability(0).persisted(1)).toThrow('never issued');
 });

@@ -1,4 +1,4 @@
-/** Who of several stands first. */
+/** Which of several nodes campaigns first. */
 import { describe, expect, test } from 'vitest';
 import { Cluster } from './cluster.fixture.ts';
 import { ELECTION_MS, Solo } from './solo.fixture.ts';
@@ -6,25 +6,25 @@ import { NodeId } from './types.ts';
 
 const preVote = { raft: { preVote: true, checkQuorum: true } };
 
-describe('a rival that asks for a pre-vote', () => {
+describe('another pre-candidate', () => {
   const ask = (node: Solo, from: number, last: readonly [number, number] = [0, 0]): string[] =>
     node.requestVote(from, node.status.term + 1, last, { preVote: true });
 
-  test('may try first: who would vote for it waits half an election timeout from then', () => {
+  test('goes first: a node that grants its pre-vote waits half an election timeout', () => {
     const node = new Solo({ term: 4, ...preVote });
     node.now = ELECTION_MS - 10;
     ask(node, 2);
     expect(node.raft.deadline).toBe(node.now + ELECTION_MS / 2);
   });
 
-  test('shortens no wait that is longer', () => {
+  test('does not shorten a longer timeout', () => {
     const node = new Solo({ term: 4, ...preVote });
     node.now = 10;
     ask(node, 2);
     expect(node.raft.deadline).toBe(ELECTION_MS);
   });
 
-  test('may do so once: many rivals keep nobody from standing', () => {
+  test('is yielded to only once, so many rivals cannot block a campaign', () => {
     const node = new Solo({ term: 4, ...preVote });
     node.now = ELECTION_MS - 10;
     ask(node, 2);
@@ -33,7 +33,7 @@ describe('a rival that asks for a pre-vote', () => {
     ask(node, 3);
     ask(node, 2);
     expect(node.raft.deadline).toBe(until);
-    // It has asked in vain by then, and lets another by.
+    // Its own pre-vote has failed by then, so it yields again.
     node.wait(ELECTION_MS / 2);
     node.hear(2, 'vote-response', { term: 4, preVote: true, granted: false });
     node.hear(3, 'vote-response', { term: 4, preVote: true, granted: false });
@@ -42,7 +42,7 @@ describe('a rival that asks for a pre-vote', () => {
     expect(node.raft.deadline).toBe(node.now + ELECTION_MS / 2);
   });
 
-  test('is not waited for when it is refused', () => {
+  test('is not yielded to if its pre-vote is rejected', () => {
     const node = new Solo({ log: [4], ...preVote });
     node.now = ELECTION_MS - 10;
     expect(ask(node, 2)).toEqual(['>2 pre-vote-response t4 no']);
@@ -56,7 +56,7 @@ describe('a rival that asks for a pre-vote', () => {
     ['a log with a later term, though not longer, and a smaller id', 1, [1, 5], false],
   ];
   for (const [what, from, last, goesOn] of table) {
-    test(`with ${what}: a pre-candidate ${goesOn ? 'goes on' : 'goes back'}`, () => {
+    test(`with ${what}: a pre-candidate ${goesOn ? 'continues' : 'reverts to follower'}`, () => {
       const node = new Solo({ id: 2, log: [4], term: 6, ...preVote });
       node.wait(ELECTION_MS);
       expect(node.status.role).toBe('pre-candidate');
@@ -67,7 +67,7 @@ describe('a rival that asks for a pre-vote', () => {
     });
   }
 
-  test('splits no votes: two who lose their leader at once elect one of them at the first attempt', () => {
+  test('does not split the vote: two nodes that lose their leader together elect one on the first attempt', () => {
     let attempts = 0;
     for (let seed = 1; seed <= 60; seed++) {
       const cluster = new Cluster({ seed, voters: 3, raft: { preVote: true, checkQuorum: true } });
@@ -84,7 +84,7 @@ describe('a rival that asks for a pre-vote', () => {
   });
 });
 
-describe('a pre-candidate asks again soon', () => {
+describe('a pre-candidate retries early', () => {
   const asking = (random: number): Solo => {
     const node = new Solo({ term: 4, raft: { preVote: true, checkQuorum: true, random: () => random } });
     node.now = node.raft.deadline!;
@@ -97,7 +97,7 @@ describe('a pre-candidate asks again soon', () => {
     [0, ELECTION_MS / 4],
     [2 ** 32 - 1, ELECTION_MS / 2 - 1],
   ] as const) {
-    test(`after ${waitMs} ms, when nobody has answered`, () => {
+    test(`after ${waitMs} ms, if there is no response`, () => {
       const node = asking(random);
       expect(node.raft.deadline).toBe(node.now + waitMs);
       expect(node.wait(waitMs)).toContain('>2 pre-vote-request t5 log 0@0');
@@ -105,7 +105,7 @@ describe('a pre-candidate asks again soon', () => {
     });
   }
 
-  test('when one peer has refused, but not when a majority has: that knows better', () => {
+  test('after one rejection, but not after a majority has rejected it', () => {
     const node = asking(0);
     const due = node.raft.deadline;
     node.hear(2, 'vote-response', { term: 4, preVote: true, granted: false });
@@ -116,7 +116,7 @@ describe('a pre-candidate asks again soon', () => {
     expect(node.raft.deadline).toBe(node.now + ELECTION_MS);
   });
 
-  test('but takes its time as a candidate', () => {
+  test('but a candidate waits for the full timeout', () => {
     const node = asking(0);
     node.grantPreVote(2);
     expect(node.status.role).toBe('candidate');
@@ -124,7 +124,7 @@ describe('a pre-candidate asks again soon', () => {
   });
 });
 
-describe('a node that has much to apply leaves the others a start of half an election timeout', () => {
+describe('a node with an apply backlog defers its campaign by half an election timeout', () => {
   const behind = (entries: number): Solo => {
     const node = new Solo({ term: 1, ...preVote });
     const terms = Array.from({ length: entries }, () => 1);
@@ -135,7 +135,7 @@ describe('a node that has much to apply leaves the others a start of half an ele
     return node;
   };
 
-  test('when it hears nothing', () => {
+  test('when the election timer fires', () => {
     expect(behind(33).raft.deadline).toBe(10 + 1.5 * ELECTION_MS);
     expect(behind(32).raft.deadline).toBe(10 + ELECTION_MS);
   });
@@ -151,7 +151,7 @@ describe('a node that has much to apply leaves the others a start of half an ele
     }
   });
 
-  test('again, as long as it has not applied it', () => {
+  test('repeatedly while the backlog lasts', () => {
     const node = behind(40);
     node.wait(1.5 * ELECTION_MS);
     expect(node.status.role).toBe('follower');
@@ -161,19 +161,19 @@ describe('a node that has much to apply leaves the others a start of half an ele
     expect(node.status.role).toBe('pre-candidate');
   });
 
-  test('but not for ever: nobody else may have the whole log', () => {
+  test('but not forever, since it may be the only node with the whole log', () => {
     const node = behind(40);
     node.wait(5.5 * ELECTION_MS - 1);
     expect(node.status.role).toBe('follower');
     node.wait(1);
     expect(node.status.role).toBe('pre-candidate');
-    // A leader that is heard begins the count anew.
+    // A message from a leader resets the count.
     node.heartbeat(2, 2, 40);
     node.wait(5.5 * ELECTION_MS - 1);
     expect(node.status.role).toBe('follower');
   });
 
-  test('no longer once it has applied it', () => {
+  test('until it has applied the backlog', () => {
     const node = behind(40);
     node.step({ kind: 'applied', index: 8 });
     node.heartbeat(2, 1, 40);

@@ -5,7 +5,7 @@ import { NodeId } from './types.ts';
 const preVote = { raft: { preVote: true, checkQuorum: true } };
 
 describe('terms (section 5.1)', () => {
-  test('a follower, a candidate and a leader that hear of a higher term adopt it and follow', () => {
+  test('a follower, candidate or leader that sees a higher term adopts it and becomes a follower', () => {
     const candidate = new Solo();
     candidate.step({ kind: 'campaign' });
     for (const node of [new Solo({ term: 1 }), candidate, new Solo().lead()]) {
@@ -14,7 +14,7 @@ describe('terms (section 5.1)', () => {
     }
   });
 
-  test('a request with a stale term is refused with the present one', () => {
+  test('a request with a stale term is rejected with the current term', () => {
     const node = new Solo({ term: 3 });
     expect(node.append(2, 2, [0, 0], [2])).toEqual(['>2 rejected t3 at 0 hint 0@0']);
     expect(node.requestVote(2, 2, [9, 2])).toEqual(['>2 vote-response t3 no']);
@@ -22,7 +22,7 @@ describe('terms (section 5.1)', () => {
     expect(node.status).toMatchObject({ lastIndex: 0, leader: undefined });
   });
 
-  test('an answer with a stale term is ignored', () => {
+  test('a response with a stale term is ignored', () => {
     const node = new Solo({ term: 3, log: [1, 1] }).lead();
     expect(node.hear(2, 'append-accepted', { term: 3, matchIndex: 3 })).toEqual([]);
     expect(node.hear(2, 'append-rejected', { term: 3, rejectedIndex: 2, hintIndex: 0, hintTerm: 0 })).toEqual([]);
@@ -30,7 +30,7 @@ describe('terms (section 5.1)', () => {
     expect(node.status.commitIndex).toBe(0);
   });
 
-  test('a leader learns from an answer that its term is over', () => {
+  test('a leader steps down on a response with a higher term', () => {
     const node = new Solo().lead();
     expect(node.hear(2, 'heartbeat-response', { term: 7, round: 0 })).toEqual([
       'persist #3 term 7',
@@ -44,7 +44,7 @@ describe('elections (section 5.2)', () => {
     expect(new Solo({ term: 3, vote: 1, log: [3] }).status).toMatchObject({ role: 'follower', term: 3, vote: 1 });
   });
 
-  test('a follower that hears from a leader stays one', () => {
+  test('a follower that hears from a leader stays a follower', () => {
     const node = new Solo({ term: 1 });
     for (let beat = 0; beat < 10; beat++) {
       expect(node.wait(ELECTION_MS - 1)).toEqual([]);
@@ -53,7 +53,7 @@ describe('elections (section 5.2)', () => {
     expect(node.status.role).toBe('follower');
   });
 
-  test('silence makes it raise the term, vote for itself and ask all others at once', () => {
+  test('on an election timeout, it increments the term, votes for itself and requests votes in parallel', () => {
     const node = new Solo({ term: 1, log: [1, 1], voters: [1, 2, 3] });
     expect(node.wait(ELECTION_MS)).toEqual([
       'persist #1 term 2 vote 1',
@@ -63,14 +63,14 @@ describe('elections (section 5.2)', () => {
     ]);
   });
 
-  test('its own vote counts, and its question leaves, only once both are on its disk', () => {
+  test('its own vote counts, and its requests are sent, only once the vote is durable', () => {
     const node = new Solo();
     node.step({ kind: 'campaign' });
     expect(node.grant(2)).toEqual([]);
     expect(node.sync()).toContain('leader in term 1');
   });
 
-  test('that what it wrote before is on its disk does not make its vote count', () => {
+  test('an earlier write becoming durable does not count as its own vote', () => {
     const node = new Solo();
     node.append(2, 1, [0, 0], [1]);
     node.step({ kind: 'campaign' });
@@ -87,7 +87,7 @@ describe('elections (section 5.2)', () => {
     [5, 2],
     [7, 3],
   ] as const) {
-    test(`among ${voters} a candidate leads with ${needed} other votes, not with fewer`, () => {
+    test(`among ${voters} voters, a candidate needs exactly ${needed} other votes`, () => {
       const node = new Solo({ voters: Array.from({ length: voters }, (_, at) => at + 1) });
       node.step({ kind: 'campaign' });
       if (needed > 0) node.sync();
@@ -107,7 +107,7 @@ describe('elections (section 5.2)', () => {
     expect(node.status.role).toBe('candidate');
   });
 
-  test('a vote that was given stands, though its doubled question may be refused: the voter’s log may have grown', () => {
+  test('a granted vote stands even if a duplicate request is rejected after the voter’s log has grown', () => {
     const node = new Solo({ voters: [1, 2, 3, 4, 5] });
     node.step({ kind: 'campaign' });
     node.sync();
@@ -135,13 +135,13 @@ describe('elections (section 5.2)', () => {
     expect(node.requestVote(2, 1, [0, 0])).toEqual(['>2 vote-response t1 yes']);
   });
 
-  test('who follows a leader of this term votes for nobody else in it', () => {
+  test('a node that knows the leader of this term grants no vote in it', () => {
     const node = new Solo();
     node.heartbeat(2, 1);
     expect(node.requestVote(3, 1, [5, 1])).toContain('>3 vote-response t1 no after #1');
   });
 
-  test('a vote that is given postpones the own candidacy, one that is refused does not', () => {
+  test('granting a vote resets the election timer, and rejecting one does not', () => {
     const node = new Solo({ log: [1] });
     node.wait(ELECTION_MS - 10);
     node.requestVote(2, 2, [0, 0]);
@@ -158,7 +158,7 @@ describe('elections (section 5.2)', () => {
     expect(node.append(3, 1, [0, 0], [1])).toContain('follower in term 1 under 3');
   });
 
-  test('a candidate whom a majority refuses follows nobody and waits', () => {
+  test('a candidate rejected by a majority becomes a follower without a leader', () => {
     const node = new Solo();
     node.step({ kind: 'campaign' });
     node.sync();
@@ -173,7 +173,7 @@ describe('elections (section 5.2)', () => {
     expect(node.wait(ELECTION_MS)).toContain('>2 vote-request t2 log 0@0 after #2');
   });
 
-  test('who stands for election knows no leader', () => {
+  test('a campaigning node knows no leader', () => {
     for (const raft of [{}, preVote.raft]) {
       const node = new Solo({ term: 1, raft });
       node.heartbeat(2, 1);
@@ -183,25 +183,25 @@ describe('elections (section 5.2)', () => {
     }
   });
 
-  test('a leader that is asked to stand for election, or told to take over, goes on leading', () => {
-    const node = new Solo().reign();
+  test('a leader ignores campaign and timeout-now', () => {
+    const node = new Solo().leadAndReplicate();
     expect(node.step({ kind: 'campaign' })).toEqual([]);
     expect(node.hear(2, 'timeout-now', { term: 1 })).toEqual([]);
     expect(node.status).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test('two leaders of one term are a broken promise: the node stops', () => {
-    expect(() => new Solo().reign().heartbeat(2, 1)).toThrow('both lead term 1');
+  test('two leaders in one term violate an invariant, and the node stops', () => {
+    expect(() => new Solo().leadAndReplicate().heartbeat(2, 1)).toThrow('both lead term 1');
   });
 
-  test('timeouts are drawn evenly from one to two election timeouts', () => {
+  test('timeouts are uniform between one and two election timeouts', () => {
     const deadlines = [0, 2 ** 30, 2 ** 31, 2 ** 32 - 1].map(
       (draw) => new Solo({ raft: { random: () => draw } }).raft.deadline,
     );
     expect(deadlines).toEqual([100, 125, 150, 199]);
   });
 
-  test('are drawn alike from fractions, as Math.random gives them', () => {
+  test('timeouts are the same when the random source returns fractions', () => {
     const deadlines = [0, 2 ** -33, 0.25, 0.5, 1 - 2 ** -32].map(
       (draw) => new Solo({ raft: { random: () => draw } }).raft.deadline,
     );
@@ -221,7 +221,7 @@ describe('elections (section 5.2)', () => {
     ]);
   });
 
-  test('who is no voter never stands', () => {
+  test('a non-voter never campaigns', () => {
     for (const node of [new Solo({ id: 4 }), new Solo({ id: 4, learners: [4] }), new Solo({ voters: [] })]) {
       expect(node.raft.deadline).toBeUndefined();
       expect([...node.step({ kind: 'campaign' }), ...node.step({ kind: 'tick' })]).toEqual([]);
@@ -248,7 +248,7 @@ describe('the election restriction (section 5.4.1)', () => {
 });
 
 describe('pre-vote (thesis 9.6)', () => {
-  test('a pre-candidate asks in its next term, changes nothing, and waits for nobody’s disk', () => {
+  test('a pre-candidate requests its next term, changes no state, and does not wait for the disk', () => {
     const node = new Solo({ term: 4, ...preVote });
     expect(node.wait(ELECTION_MS)).toEqual([
       '>2 pre-vote-request t5 log 0@0',
@@ -257,13 +257,13 @@ describe('pre-vote (thesis 9.6)', () => {
     ]);
   });
 
-  test('it speaks of the log in memory, durable or not: no promise is made', () => {
+  test('the request describes the in-memory log, durable or not', () => {
     const node = new Solo({ term: 1, ...preVote });
     node.append(2, 1, [0, 0], [1]);
     expect(node.wait(ELECTION_MS)).toContain('>3 pre-vote-request t2 log 1@1');
   });
 
-  test('an answer to what it asked in an earlier term does not count', () => {
+  test('a response to a pre-vote from an earlier term does not count', () => {
     const node = new Solo({ term: 4, ...preVote });
     node.wait(ELECTION_MS);
     node.heartbeat(2, 5);
@@ -273,26 +273,26 @@ describe('pre-vote (thesis 9.6)', () => {
     expect(node.grantPreVote(3)).toContain('candidate in term 6');
   });
 
-  test('a majority that would vote lets it stand', () => {
+  test('a majority of pre-votes starts the election', () => {
     const node = new Solo({ term: 4, ...preVote });
     node.wait(ELECTION_MS);
     expect(node.grantPreVote(3)).toContain('>2 vote-request t5 log 0@0 after #1');
   });
 
-  test('granting a pre-vote binds nobody: it raises no term, and two can be granted', () => {
+  test('granting a pre-vote does not change the term, and several can be granted', () => {
     const node = new Solo({ term: 4, ...preVote });
     expect(node.requestVote(2, 5, [0, 0], { preVote: true })).toEqual(['>2 pre-vote-response t5 yes']);
     expect(node.requestVote(3, 5, [0, 0], { preVote: true })).toEqual(['>3 pre-vote-response t5 yes']);
     expect(node.status).toMatchObject({ term: 4, vote: undefined });
   });
 
-  test('it is refused to a candidate with an older log, and to one that would not raise the term', () => {
+  test('it is rejected if the candidate’s log is stale or its term is not higher', () => {
     const node = new Solo({ log: [1, 4], ...preVote });
     expect(node.requestVote(2, 5, [5, 1], { preVote: true })).toEqual(['>2 pre-vote-response t4 no']);
     expect(node.requestVote(2, 4, [5, 4], { preVote: true })).toEqual(['>2 pre-vote-response t4 no']);
   });
 
-  test('it is refused within an election timeout of hearing from a leader', () => {
+  test('it is rejected within an election timeout of hearing from a leader', () => {
     const node = new Solo({ term: 4, raft: { preVote: true, checkQuorum: false } });
     node.heartbeat(3, 4);
     node.now += ELECTION_MS - 1;
@@ -301,14 +301,14 @@ describe('pre-vote (thesis 9.6)', () => {
     expect(node.requestVote(2, 5, [0, 0], { preVote: true })).toEqual(['>2 pre-vote-response t5 yes']);
   });
 
-  test('a node that comes back from a partition does not unseat the leader', () => {
-    const leader = new Solo({ ...preVote }).reign();
+  test('a node that rejoins after a partition does not depose the leader', () => {
+    const leader = new Solo({ ...preVote }).leadAndReplicate();
     leader.confirm(2, 0);
     expect(leader.requestVote(3, 2, [9, 9], { preVote: true })).toEqual(['>3 pre-vote-response t1 no']);
     expect(leader.status).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test('a pre-candidate that was left behind learns the term from a refusal', () => {
+  test('a pre-candidate with a stale term learns the current one from a rejection', () => {
     const node = new Solo({ term: 4, ...preVote });
     node.wait(ELECTION_MS);
     node.hear(2, 'vote-response', { term: 7, preVote: true, granted: false });
@@ -326,30 +326,30 @@ describe('leader stickiness (section 6, thesis 4.2.3)', () => {
     expect(node.requestVote(3, 9, [9, 9])).toContain('>3 vote-response t9 yes after #1');
   });
 
-  test('a transfer is exempt: the leader itself asked for it', () => {
+  test('a leadership transfer is exempt', () => {
     const node = new Solo({ term: 1, raft: { checkQuorum: true } });
     node.heartbeat(2, 1);
     expect(node.requestVote(3, 2, [9, 9], { transfer: true })).toContain('>3 vote-response t2 yes after #1');
   });
 
-  test('a node whose term ran ahead comes back: it tells the leader, which steps down to meet it', () => {
+  test('a node whose term ran ahead rejoins by making the leader step down', () => {
     const ahead = new Solo({ id: 3, term: 6, ...preVote });
     expect(ahead.heartbeat(1, 2)).toEqual(['>1 heartbeat-response t6 round 0']);
     expect(ahead.append(1, 2, [4, 2], [])).toEqual(['>1 rejected t6 at 4 hint 0@0']);
-    const leader = new Solo({ ...preVote }).reign();
+    const leader = new Solo({ ...preVote }).leadAndReplicate();
     expect(leader.hear(3, 'heartbeat-response', { term: 6, round: 0 })).toContain('follower in term 6');
   });
 });
 
 describe('a broken connection to the leader', () => {
-  test('makes a follower ask soon, without waiting for silence', () => {
+  test('makes a follower start a pre-vote early', () => {
     const node = new Solo({ term: 1, ...preVote });
     node.heartbeat(2, 1);
     node.step({ kind: 'unreachable', peer: node.status.leader! });
     expect(node.wait(ELECTION_MS / 2)).toContain('>3 pre-vote-request t2 log 0@0');
   });
 
-  test('is noticed by several: each draws from half an election timeout when to ask', () => {
+  test('starts each follower’s pre-vote at a random time within half an election timeout', () => {
     const node = new Solo({ term: 1, raft: { ...preVote.raft, random: () => 2 ** 31 } });
     node.heartbeat(2, 1);
     node.now = 10;
@@ -357,14 +357,14 @@ describe('a broken connection to the leader', () => {
     expect(node.raft.deadline).toBe(10 + ELECTION_MS / 4);
   });
 
-  test('makes a follower willing to vote for another at once', () => {
+  test('ends a follower’s stickiness immediately', () => {
     const node = new Solo({ term: 1, ...preVote });
     node.heartbeat(2, 1);
     node.step({ kind: 'unreachable', peer: NodeId.of(2) });
     expect(node.requestVote(3, 2, [0, 0], { preVote: true })).toEqual(['>3 pre-vote-response t2 yes']);
   });
 
-  test('is no reason without pre-vote: an election would unseat a leader whom the others still hear', () => {
+  test('is ignored without pre-vote, since an election would depose a leader that others still hear', () => {
     const node = new Solo({ term: 1, raft: { checkQuorum: true } });
     node.heartbeat(2, 1);
     node.step({ kind: 'unreachable', peer: NodeId.of(2) });
@@ -372,7 +372,7 @@ describe('a broken connection to the leader', () => {
     expect(node.wait(ELECTION_MS - 1)).toEqual([]);
   });
 
-  test('is no reason with leases, which rest on the promise to wait', () => {
+  test('is ignored with lease reads, which rely on followers waiting', () => {
     const node = new Solo({ term: 1, raft: { preVote: true, checkQuorum: true, reads: 'lease' } });
     node.heartbeat(2, 1);
     node.step({ kind: 'unreachable', peer: node.status.leader! });
@@ -390,7 +390,7 @@ describe('a stalled event loop', () => {
     expect(node.wait(HEARTBEAT_MS)).toContain('candidate in term 2');
   });
 
-  test('what had been waiting to be read prevents it', () => {
+  test('does not cause an election if queued messages are delivered', () => {
     const node = new Solo({ term: 1 });
     node.heartbeat(2, 1);
     node.now += 5000;
@@ -400,12 +400,12 @@ describe('a stalled event loop', () => {
   });
 });
 
-describe('a node that may not stand for election', () => {
+describe('a node that cannot campaign', () => {
   test.each([
     ['a learner', { id: 4, learners: [4] }],
     ['a removed member', { id: 4 }],
     ['a damaged voter', { damaged: true }],
-  ])('%s forgets a leader that has fallen silent, and stands for nothing', (_who, options) => {
+  ])('%s forgets a silent leader, and starts no election', (_who, options) => {
     const node = new Solo({ term: 1, ...options });
     node.heartbeat(2, 1);
     expect(node.status.leader).toBe(2);

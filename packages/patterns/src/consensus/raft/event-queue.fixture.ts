@@ -1,4 +1,4 @@
-/** What is yet to happen in virtual time: a heap by time, first come, first served among equals. */
+/** The future events of a simulation: a heap ordered by virtual time, FIFO among equal times. */
 interface Event {
   readonly at: number;
   readonly order: number;

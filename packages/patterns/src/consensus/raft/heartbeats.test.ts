@@ -7,9 +7,9 @@ const lease = { raft: { checkQuorum: true, reads: 'lease', clockDriftMs: DRIFT_M
 const read = (node: Solo): string[] => node.step({ kind: 'read', id: 7 });
 const READY = ['read-ready 7 at 1'];
 
-/** A leaseholder after so many rounds, each answered at once by a quorum. */
+/** Returns a leaseholder after `rounds` heartbeat rounds, each confirmed immediately by a quorum. */
 function afterRounds(rounds: number, answering = 2): Solo {
-  const node = new Solo(lease).reign();
+  const node = new Solo(lease).leadAndReplicate();
   for (let round = 1; round <= rounds; round++) {
     node.wait(HEARTBEAT_MS);
     node.confirm(answering, round);
@@ -26,31 +26,28 @@ describe('a lease (thesis 6.4.1)', () => {
     expect(read(node)).toContain('>2 heartbeat t1 commit 1 round 26');
   });
 
-  test.each([1, 10, 25])(
-    'runs from the round that was answered, also when later ones are under way, after %i',
-    (rounds) => {
-      const node = afterRounds(rounds);
-      node.wait(2 * HEARTBEAT_MS);
-      node.confirm(2, rounds + 1);
-      node.now = (rounds + 1) * HEARTBEAT_MS + ELECTION_MS - DRIFT_MS - 1;
-      expect(read(node)).toEqual(READY);
-      node.now += 1;
-      expect(read(node)).toContain(`>2 heartbeat t1 commit 1 round ${rounds + 3}`);
-    },
-  );
+  test.each([1, 10, 25])('runs from the confirmed round even if later ones are in flight, after %i', (rounds) => {
+    const node = afterRounds(rounds);
+    node.wait(2 * HEARTBEAT_MS);
+    node.confirm(2, rounds + 1);
+    node.now = (rounds + 1) * HEARTBEAT_MS + ELECTION_MS - DRIFT_MS - 1;
+    expect(read(node)).toEqual(READY);
+    node.now += 1;
+    expect(read(node)).toContain(`>2 heartbeat t1 commit 1 round ${rounds + 3}`);
+  });
 
-  test('of others is not harmed by an answer that is older than any lease', () => {
+  test('is unaffected by a response that is older than any lease', () => {
     const node = afterRounds(15, 3);
     node.confirm(2, 1);
     expect(read(node)).toEqual(READY);
   });
 
-  test('of an earlier reign is over, and the next reign begins like the first', () => {
+  test('ends with the leadership, and the next term starts without one', () => {
     const node = afterRounds(25);
     node.step({ kind: 'transfer', to: NodeId.of(3) });
     node.heartbeat(2, 5);
     node.now += 2 * ELECTION_MS;
-    node.reign();
+    node.leadAndReplicate();
     expect(read(node)).toContain('>2 heartbeat t6 commit 2 round 1');
     node.confirm(2, 1);
     expect(read(node)).toEqual(['read-ready 7 at 2']);
@@ -62,22 +59,22 @@ describe('a lease (thesis 6.4.1)', () => {
 });
 
 describe('a round', () => {
-  test('that was confirmed stays so, though an answer to an earlier one comes late', () => {
-    const node = new Solo({ voters: [1, 2, 3, 4, 5] }).reign();
+  test('stays confirmed when a response to an earlier one arrives late', () => {
+    const node = new Solo({ voters: [1, 2, 3, 4, 5] }).leadAndReplicate();
     for (const id of [1, 2]) node.step({ kind: 'read', id });
     node.confirm(2, 2);
     node.confirm(2, 1);
     expect(node.confirm(3, 2)).toEqual(['read-ready 1 at 1', 'read-ready 2 at 1']);
   });
 
-  test('is not confirmed by an answer from before it was sent', () => {
-    const node = new Solo().reign();
+  test('is not confirmed by a response from before it was sent', () => {
+    const node = new Solo().leadAndReplicate();
     node.confirm(2, 5);
     expect(read(node)).toEqual(['>2 heartbeat t1 commit 1 round 1', '>3 heartbeat t1 commit 1 round 1']);
   });
 
-  test('is one object for all who are told the same, to be encoded once', () => {
-    const node = new Solo().reign();
+  test('shares one message object between followers with the same commit index', () => {
+    const node = new Solo().leadAndReplicate();
     const effects = node.effectsOf({ kind: 'read', id: 7 });
     const [first, second] = effects.flatMap((effect) => (effect.kind === 'send' ? [effect.message] : []));
     expect(first?.kind).toBe('heartbeat');
@@ -85,10 +82,10 @@ describe('a round', () => {
   });
 });
 
-describe('news of a commit', () => {
-  /** Three entries are with the others; none of them is committed. */
+describe('announcing the commit index', () => {
+  /** Returns a leader that has sent three entries, none of which is committed. */
   function leaderAt(now: number): Solo {
-    const node = new Solo().reign();
+    const node = new Solo().leadAndReplicate();
     node.wait(5);
     node.now = now;
     node.propose('a', 'b', 'c');
@@ -96,13 +93,13 @@ describe('news of a commit', () => {
     return node;
   }
 
-  test('does not put off the next heartbeat', () => {
+  test('does not delay the next heartbeat', () => {
     const node = leaderAt(9.5);
     node.accepted(2, 2);
     expect(node.raft.deadline).toBe(10);
   });
 
-  test('is not put off by further news, and not sent early', () => {
+  test('is neither delayed by further commits nor sent early', () => {
     const node = leaderAt(5.5);
     node.accepted(2, 2);
     node.now = 6;
@@ -112,7 +109,7 @@ describe('news of a commit', () => {
     expect(node.wait(0.5)).toEqual(['>2 heartbeat t1 commit 3 round 0']);
   });
 
-  test('leaves at once when somebody waits for it, for those who have not heard it', () => {
+  test('happens immediately on tell-commit, for the followers that lack it', () => {
     const node = leaderAt(5.5);
     node.accepted(2, 3);
     expect(node.step({ kind: 'tell-commit' })).toEqual(['>2 heartbeat t1 commit 3 round 0']);
@@ -120,12 +117,12 @@ describe('news of a commit', () => {
     expect(node.raft.deadline).toBe(HEARTBEAT_MS);
   });
 
-  test('is nothing that a follower has to tell', () => {
+  test('is ignored on a follower', () => {
     expect(new Solo().step({ kind: 'tell-commit' })).toEqual([]);
   });
 
-  test('is no reason to hurry where there is none', () => {
-    const node = new Solo({ voters: [1, 2, 3, 4, 5] }).reign();
+  test('is not scheduled if the commit index has not advanced', () => {
+    const node = new Solo({ voters: [1, 2, 3, 4, 5] }).leadAndReplicate();
     node.wait(5);
     node.accepted(2, 1);
     expect(node.raft.deadline).toBe(HEARTBEAT_MS);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SeededRandom } from '../../testing/random.fixture.ts';
 import { InflightWindow } from './inflight-window.ts';
 
-test('a window is full at its number of messages, or at its bytes', () => {
+test('a window is full at its message limit or its byte limit', () => {
   const window = new InflightWindow(2, 100);
   window.add(1, 10);
   expect(window.full).toBe(false);
@@ -13,7 +13,7 @@ test('a window is full at its number of messages, or at its bytes', () => {
   expect([window.full, window.count, window.bytes]).toEqual([true, 2, 510]);
 });
 
-test('an acknowledgement frees all before it, and an old one frees nothing', () => {
+test('an acknowledgement frees all earlier messages, and a stale one frees nothing', () => {
   const window = new InflightWindow(10, 1000);
   for (let last = 2; last <= 10; last += 2) window.add(last, 1);
   window.freeTo(7);

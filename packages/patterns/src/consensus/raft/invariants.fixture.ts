@@ -1,6 +1,6 @@
 /**
- * What must hold after every step, whatever happens: figure 3 of the paper, and what the README of this family promises
- * besides. Knows nothing of the kernel but its effects.
+ * The invariants checked after every step: figure 3 of the paper, and the further guarantees in this family's README.
+ * The checks observe only the kernel's effects.
  */
 import { InvariantError } from '../../base/index.ts';
 import { quorumIndex } from './configuration.ts';
@@ -21,11 +21,11 @@ export interface Witness {
 
 export class Invariants {
   readonly #leaders = new Map<number, NodeId>();
-  /** By `index:term`: what the entry is and which term the one before it has. */
+  /** By `index:term`: the entry, and the term of its predecessor. */
   readonly #written = new Map<string, { entry: Entry; previousTerm: number | undefined }>();
-  /** At `index - 1`: what was first handed out there. */
+  /** The first entry committed at each index, stored at `index - 1`. */
   readonly #committed: Entry[] = [];
-  /** Per node and life. */
+  /** Per node, since its last restart. */
   readonly #seen = new Map<NodeId, { term: number; commitIndex: number }>();
 
   get maxCommit(): number {
@@ -83,7 +83,7 @@ export class Invariants {
     }
   }
 
-  /** A node handed entries to its state machine. */
+  /** Checks the entries that a node applied to its state machine. */
   applied(node: Witness, entries: readonly Entry[], everybody: readonly Witness[]): void {
     for (const entry of entries) {
       const known = this.#committed[entry.index - 1];
@@ -95,7 +95,7 @@ export class Invariants {
     }
   }
 
-  /** A read was answered with `index`; when it was asked, `floor` was the highest commit index anywhere. */
+  /** Checks a read index. `floor` is the highest commit index on any node when the read started. */
   read(id: NodeId, index: number, floor: number): void {
     check(index >= floor, `linearizable reads: ${id} may read at ${index}, but ${floor} was committed when it asked`);
   }

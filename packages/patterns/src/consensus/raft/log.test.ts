@@ -9,12 +9,12 @@ const markAt = (index: number, term: number): SnapshotMark => ({ index, term, co
 const logOf = (terms: readonly number[]): RaftLog => new RaftLog(markAt(0, 0), entriesOf(terms));
 
 describe('a log', () => {
-  test('knows the term of every entry, of the one before the first, and of no other', () => {
+  test('knows the term of every entry and of its base, and no other', () => {
     const log = new RaftLog(markAt(3, 2), entriesOf([2, 4], 4));
     expect([2, 3, 4, 5, 6].map((index) => log.termAt(index))).toEqual([undefined, 2, 2, 4, undefined]);
   });
 
-  test('may begin before the snapshot, for slow followers; its first entry then only lends its term', () => {
+  test('may start before the snapshot, in which case its first entry serves only as the base', () => {
     const log = new RaftLog(markAt(3, 2), entriesOf([1, 2, 3], 2));
     expect([log.baseIndex, log.termAt(2), log.lastIndex]).toEqual([2, 1, 4]);
     expect(new RaftLog(markAt(2, 1), entriesOf([1, 1, 2])).baseIndex).toBe(0);
@@ -25,29 +25,29 @@ describe('a log', () => {
     expect([log.baseIndex, log.termAt(4), log.termAt(5), log.lastIndex]).toEqual([5, undefined, 2, 6]);
   });
 
-  test('that begins with the first entry of all knows that there is nothing before it', () => {
+  test('that starts at index 1 has term 0 as its base', () => {
     expect(new RaftLog(markAt(1, 2), entriesOf([2])).termAt(0)).toBe(0);
     expect(new RaftLog(markAt(2, 2), entriesOf([2, 2])).termAt(0)).toBe(0);
   });
 
-  test('gives a part of what it holds, behind a snapshot as well', () => {
+  test('returns slices, also after a snapshot', () => {
     const log = new RaftLog(markAt(3, 1), entriesOf([1, 1, 2, 2], 4));
     expect(log.slice(5, 6).map(({ index }) => index)).toEqual([5, 6]);
   });
 
-  test('cannot lose what it has forgotten', () => {
+  test('cannot truncate compacted entries', () => {
     const log = new RaftLog(markAt(3, 1), entriesOf([1], 4));
     expect(() => log.truncateFrom(3)).toThrow('a compacted entry cannot be truncated');
   });
 
-  test('leaves out what ends before the snapshot or contradicts it', () => {
+  test('discards entries that end before the snapshot or conflict with it', () => {
     expect(new RaftLog(markAt(5, 2), entriesOf([1, 1])).lastIndex).toBe(5);
     expect(new RaftLog(markAt(2, 2), entriesOf([1, 1, 1])).lastIndex).toBe(2);
     expect(new RaftLog(markAt(2, 2), entriesOf([1], 3)).lastIndex).toBe(2);
     expect(new RaftLog(markAt(2, 1), entriesOf([2], 2)).lastTerm).toBe(1);
   });
 
-  test('has no gaps and no falling terms', () => {
+  test('rejects gaps and decreasing terms', () => {
     expect(() => new RaftLog(markAt(0, 0), entriesOf([1], 2))).toThrow('without a gap');
     expect(() => logOf([2]).append(entriesOf([2], 3))).toThrow('does not follow');
     expect(() => logOf([2]).append(entriesOf([1], 2))).toThrow('entry 2@1 does not follow on 1@2');
@@ -63,7 +63,7 @@ describe('a log', () => {
     expect([log.sizeBytes, log.lastIndex, log.lastTerm]).toEqual([0, 9, 3]);
   });
 
-  test('counts 32 bytes for an entry besides its data, and 8 for each place in a configuration', () => {
+  test('counts 32 bytes of overhead per entry, and 8 per member of a configuration', () => {
     const ids = (...numbers: number[]): NodeId[] => numbers.map(NodeId.of);
     const learnersNext = ids(5, 6);
     const all = { voters: ids(1, 2, 3), outgoing: ids(1, 2, 4, 5, 6), learners: ids(7), learnersNext };
@@ -72,7 +72,7 @@ describe('a log', () => {
     expect(entrySizeBytes(configurationEntry(1, 1, all))).toBe(32 + 8 * 11);
   });
 
-  test('cuts runs by bytes, but never below one entry', () => {
+  test('limits a batch by bytes, but to no less than one entry', () => {
     const log = logOf([1, 1, 1, 1]);
     const each = ENTRY_OVERHEAD_BYTES + 2;
     expect([0, each, 2 * each, 2.5 * each, 99 * each].map((bytes) => log.lastWithin(2, bytes))).toEqual([
@@ -80,7 +80,7 @@ describe('a log', () => {
     ]);
   });
 
-  test('compaction keeps entries from a point on, never forgets beyond the snapshot, and never goes back', () => {
+  test('compaction keeps entries from keepFrom, never passes the snapshot, and never goes back', () => {
     const log = logOf([1, 1, 2, 2, 3]);
     log.compact(markAt(4, 2), 3);
     expect([log.baseIndex, log.mark.index, log.termAt(2), log.entryAt(3)?.term]).toEqual([2, 4, 1, 2]);

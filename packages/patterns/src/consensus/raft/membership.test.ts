@@ -22,8 +22,8 @@ function withConfiguration(configuration: Configuration, id = 1): Solo {
 }
 
 describe('joint consensus (section 6)', () => {
-  test('a configuration is in force from the moment it is in the log, committed or not', () => {
-    const leader = new Solo().reign();
+  test('a configuration takes effect when it is appended, committed or not', () => {
+    const leader = new Solo().leadAndReplicate();
     expect(leader.configure([1, 2, 4])).toEqual([
       'proposed 2..2@1',
       'persist #3 [c2@1]',
@@ -35,14 +35,14 @@ describe('joint consensus (section 6)', () => {
     expect(inForce(withConfiguration(joint([4, 5], [1, 2, 3])))).toBe('{4 5} leaving {1 2 3}');
   });
 
-  test('it returns to the one before when its entry is replaced', () => {
+  test('the previous configuration returns when its entry is overwritten', () => {
     const node = withConfiguration(joint([4, 5], [1, 2, 3]));
     expect(node.append(3, 2, [0, 0], [2])).toContain('configuration {1 2 3}');
     expect(inForce(node)).toBe('{1 2 3}');
   });
 
   test('entries are committed by majorities of both configurations', () => {
-    const leader = new Solo().reign();
+    const leader = new Solo().leadAndReplicate();
     leader.configure([1, 4, 5]);
     leader.sync();
     leader.accepted(2, 2);
@@ -62,7 +62,7 @@ describe('joint consensus (section 6)', () => {
     expect(node.status.role).toBe('leader');
   });
 
-  test('an election is lost when one of them is lost', () => {
+  test('an election is lost when either half is lost', () => {
     const node = withConfiguration(joint([1, 4, 5], [1, 2, 3]));
     node.step({ kind: 'campaign' });
     node.sync();
@@ -70,8 +70,8 @@ describe('joint consensus (section 6)', () => {
     expect(node.status.role).toBe('follower');
   });
 
-  test('the leader leaves it by itself once it is committed', () => {
-    const leader = new Solo().reign();
+  test('the leader leaves the joint configuration once it is committed', () => {
+    const leader = new Solo().leadAndReplicate();
     leader.configure([1, 4, 5]);
     leader.sync();
     leader.accepted(2, 2);
@@ -81,30 +81,30 @@ describe('joint consensus (section 6)', () => {
     expect(seen).toContain('persist #4 [c3@1]');
   });
 
-  test('also a group of one grows through one', () => {
-    const leader = new Solo({ voters: [1] }).reign();
+  test('a single-node group also grows through a joint configuration', () => {
+    const leader = new Solo({ voters: [1] }).leadAndReplicate();
     expect(leader.configure([1, 2, 3])).toContain('configuration {1 2 3} leaving {1}');
     leader.sync();
     expect(leader.accepted(2, 2)).toContain('configuration {1 2 3}');
   });
 
-  test('a follower that learns of one keeps no account of the others: it does not lead', () => {
+  test('a follower tracks no progress for the new members', () => {
     expect(withConfiguration(joint([4, 5], [1, 2, 3])).status.progress).toEqual([]);
   });
 
-  test('a new leader that finds one leaves it in its turn', () => {
+  test('a new leader completes an uncommitted joint configuration', () => {
     const node = withConfiguration(joint([1, 4, 5], [1, 2, 3]));
     node.lead();
     node.accepted(2, 2);
     expect(node.accepted(4, 2)).toContain('configuration {1 4 5}');
   });
 
-  test('a new leader whose joint configuration is committed leaves it at once', () => {
+  test('a new leader leaves a committed joint configuration immediately', () => {
     expect(inForce(new Solo({ configuration: joint([1, 4, 5], [1, 2, 3]) }).lead())).toBe('{1 4 5}');
   });
 
   test('one change at a time', () => {
-    const leader = new Solo().reign();
+    const leader = new Solo().leadAndReplicate();
     leader.configure([1, 2, 4]);
     expect(leader.configure([1, 2, 5])).toEqual(['refused: configuration-in-progress under 1']);
     leader.sync();
@@ -117,8 +117,8 @@ describe('joint consensus (section 6)', () => {
     expect(leader.configure([1, 2, 5])[0]).toBe('proposed 4..4@1');
   });
 
-  test('a change that makes no sense is refused', () => {
-    const leader = new Solo().reign();
+  test('an invalid change is refused', () => {
+    const leader = new Solo().leadAndReplicate();
     for (const [voters, learners] of [
       [[], []],
       [[1, 1], []],
@@ -130,7 +130,7 @@ describe('joint consensus (section 6)', () => {
 });
 
 describe('learners (thesis 4.2.1)', () => {
-  test('get the log, and count in nothing', () => {
+  test('receive the log, and count towards no quorum', () => {
     const leader = new Solo({ voters: [1, 2, 3], learners: [4] }).lead();
     expect(leader.status.progress.map(({ id }) => id)).toEqual([2, 3, 4]);
     expect(leader.accepted(4, 1)).toEqual([]);
@@ -139,23 +139,23 @@ describe('learners (thesis 4.2.1)', () => {
   });
 
   test('are added without a joint configuration', () => {
-    const leader = new Solo().reign();
+    const leader = new Solo().leadAndReplicate();
     expect(leader.configure([1, 2, 3], [4])).toContain('configuration {1 2 3} learners {4}');
   });
 
-  test('stand for election once they know that they are voters, committed or not', () => {
+  test('campaign once their promotion is in their log, committed or not', () => {
     const node = withConfiguration(joint([1, 2, 4], [1, 2, 3]), 4);
     expect(node.wait(ELECTION_MS)).toContain('>1 vote-request t2 log 1@1 after #2');
   });
 
-  test('vote when they are asked: the candidate may know that they have been promoted', () => {
+  test('respond to vote requests, since the candidate may know of their promotion', () => {
     expect(new Solo({ id: 4, learners: [4] }).requestVote(2, 1, [0, 0])).toContain('>2 vote-response t1 yes after #1');
   });
 });
 
 describe('a leader that is removed (section 6, thesis 4.2.2)', () => {
   function removed(): Solo {
-    const leader = new Solo().reign();
+    const leader = new Solo().leadAndReplicate();
     leader.configure([2, 3, 4]);
     leader.sync();
     for (const from of [2, 3, 4]) leader.accepted(from, 2);
@@ -164,13 +164,13 @@ describe('a leader that is removed (section 6, thesis 4.2.2)', () => {
     return leader;
   }
 
-  test('goes on leading until the new configuration is committed, without counting itself', () => {
+  test('keeps leading until the new configuration is committed, without counting itself', () => {
     const leader = removed();
     leader.accepted(2, 3);
     expect(leader.status).toMatchObject({ role: 'leader', commitIndex: 2 });
   });
 
-  test('then tells the others, hands over, and follows', () => {
+  test('then announces the commit, transfers leadership, and steps down', () => {
     const leader = removed();
     leader.accepted(2, 3);
     const seen = leader.accepted(3, 3);
@@ -182,9 +182,9 @@ describe('a leader that is removed (section 6, thesis 4.2.2)', () => {
 });
 
 describe('a leader that leaves', () => {
-  /** Of a group that goes on as 2 and 3, with 4 as a learner; only that is not committed yet. */
+  /** Returns a leader whose removal is not yet committed. Nodes 2 and 3 stay as voters, and 4 as a learner. */
   function leaving(options: { inflightMessagesMax?: number } = {}): Solo {
-    const leader = new Solo({ learners: [4], raft: options }).reign();
+    const leader = new Solo({ learners: [4], raft: options }).leadAndReplicate();
     leader.configure([2, 3], [4]);
     leader.sync();
     for (const from of [2, 3, 4]) leader.accepted(from, 2);
@@ -194,7 +194,7 @@ describe('a leader that leaves', () => {
     return leader;
   }
 
-  test('hands over to the voter that has most of its log, not to a learner', () => {
+  test('transfers leadership to the most up-to-date voter, not to a learner', () => {
     const leader = leaving();
     leader.accepted(4, 5);
     leader.accepted(3, 4);
@@ -202,7 +202,7 @@ describe('a leader that leaves', () => {
     expect(told).toEqual(['>3 timeout-now t1']);
   });
 
-  test('feeds nobody any more', () => {
+  test('sends no more append requests', () => {
     const leader = leaving({ inflightMessagesMax: 1 });
     leader.accepted(2, 3);
     const seen = leader.accepted(3, 3);
@@ -212,8 +212,8 @@ describe('a leader that leaves', () => {
 });
 
 describe('nodes that are removed', () => {
-  test('are told of it, and do not disturb the others (thesis 4.2.3)', () => {
-    const leader = new Solo().reign();
+  test('learn of their removal, and do not disrupt the group (thesis 4.2.3)', () => {
+    const leader = new Solo().leadAndReplicate();
     leader.configure([1, 2]);
     leader.sync();
     for (const from of [2, 3]) leader.accepted(from, 2);
@@ -224,7 +224,7 @@ describe('nodes that are removed', () => {
     expect(leader.status.progress.map(({ id }) => id)).toEqual([2]);
   });
 
-  test('stand for election until that is committed: nobody else may have a log that can win (thesis 4.2.2)', () => {
+  test('may campaign until the removal is committed, since no other node may be able to win (thesis 4.2.2)', () => {
     const node = withConfiguration({ ...joint([4], []) });
     expect(node.wait(ELECTION_MS)).toContain('>4 vote-request t2 log 1@1 after #2');
     node.sync();
@@ -233,11 +233,11 @@ describe('nodes that are removed', () => {
     expect(node.status.role).toBe('leader');
   });
 
-  test('but not who was never a voter', () => {
+  test('do not campaign if they were never voters', () => {
     expect(withConfiguration(joint([1, 2], []), 4).wait(ELECTION_MS)).toEqual(['follower in term 1']);
   });
 
-  test('and never after it', () => {
+  test('do not campaign once the removal is committed', () => {
     const node = withConfiguration({ ...joint([4], []) });
     node.heartbeat(2, 1, 1);
     // It only forgets the leader.
@@ -246,7 +246,7 @@ describe('nodes that are removed', () => {
   });
 });
 
-test('a configuration that comes with other entries is in force like one that comes alone', () => {
+test('a configuration takes effect when it arrives in a batch with other entries', () => {
   const node = new Solo({ log: [1] });
   const entries = [...entriesOf([1], 2), configurationEntry(3, 1, joint([1, 2], [1, 2, 3]))];
   node.hear(2, 'append-request', { term: 1, prevIndex: 1, prevTerm: 1, commit: 1, entries });
@@ -256,11 +256,11 @@ test('a configuration that comes with other entries is in force like one that co
 describe('a node that restarts', () => {
   const entries = [configurationEntry(1, 1, joint([1, 2], [])), ...entriesOf([1, 1], 2)];
 
-  test('goes by the last configuration in its log, committed or not', () => {
+  test('uses the latest configuration in its log, committed or not', () => {
     expect(inForce(new Solo({ entries }))).toBe('{1 2}');
   });
 
-  test('knows of a removal that was committed: as leader it feeds the removed no more', () => {
+  test('does not replicate, as leader, to a node whose removal was committed', () => {
     const fed = (node: Solo): number[] => node.lead().status.progress.map(({ id }) => id);
     expect(fed(new Solo({ entries, applied: 0 }))).toEqual([2, 3]);
     expect(fed(new Solo({ entries, applied: 1 }))).toEqual([2]);

@@ -1,4 +1,6 @@
-/** A simulated driver: one Raft node over a simulated disk. The cluster around it delivers and schedules. */
+/**
+ * A simulated driver: one Raft node on a simulated disk. The cluster delivers its messages and schedules its events.
+ */
 import { assert, type Instant } from '../../base/index.ts';
 import { FixtureDisk, LogImage } from './disk.fixture.ts';
 import type { Witness } from './invariants.fixture.ts';
@@ -17,13 +19,13 @@ import type {
   SnapshotMark,
 } from './types.ts';
 
-/** What a node tells the cluster around it. */
+/** The callbacks from a node to its cluster. */
 export interface NodeHost {
-  /** Every effect, before it is carried out. */
+  /** Called for every effect, before it is executed. */
   saw?(node: FixtureNode, effect: RaftEffect): void;
-  /** A message leaves. */
+  /** Called when a message is sent. */
   sent(from: FixtureNode, to: NodeId, message: RaftMessage): void;
-  /** Something waits for a sync. */
+  /** Called when a write is waiting for a sync. */
   writes(node: FixtureNode): void;
   /** Any other effect. */
   effect(node: FixtureNode, effect: RaftEffect): void;
@@ -36,7 +38,7 @@ export class FixtureNode implements Witness {
   raft: Raft | undefined;
   image: LogImage;
   appliedIndex = 0;
-  /** Counts restarts, so that what belongs to an earlier life can be told. */
+  /** Counts restarts, so that events from before a restart can be ignored. */
   life = 0;
   readonly #options: RaftOptions;
   readonly #rules: RaftRules | undefined;
@@ -120,7 +122,7 @@ export class FixtureNode implements Witness {
     if (effects.some(({ kind }) => kind === 'commit')) this.step({ kind: 'applied', index: this.appliedIndex }, now);
   }
 
-  /** Makes the oldest `count` writes durable and lets go what waited for them. */
+  /** Makes the oldest `count` writes durable, and sends the messages that waited for them. */
   sync(now: Instant, count?: number): void {
     const ticket = this.disk.sync(count);
     if (ticket === undefined) return;

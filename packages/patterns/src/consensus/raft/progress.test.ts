@@ -7,21 +7,21 @@ import { NodeId } from './types.ts';
 const progressFrom = (next: number): Progress =>
   new Progress(NodeId.of(2), next, Instant.of(0), settingsOf({ id: NodeId.of(1), random: () => 0 }));
 
-test('in probe the place where the logs meet is sought until it is right before the next entry', () => {
+test('probing continues until the match index is just before next', () => {
   const peer = progressFrom(2);
   expect(peer.needsProbe).toBe(true);
   peer.accepted(1);
   expect([peer.match, peer.next, peer.needsProbe]).toEqual([1, 2, false]);
 });
 
-test('a late acceptance takes nothing back', () => {
+test('a late acknowledgement does not lower the progress', () => {
   const peer = progressFrom(9);
   peer.accepted(5);
   peer.accepted(3);
   expect(peer.match).toBe(5);
 });
 
-test('an acceptance of what was sent in an earlier attempt moves the next entry along', () => {
+test('an acknowledgement from an earlier attempt advances next', () => {
   const peer = progressFrom(3);
   peer.toReplicate();
   peer.sent(3, 40);
@@ -29,7 +29,7 @@ test('an acceptance of what was sent in an earlier attempt moves the next entry 
   expect([peer.match, peer.next]).toEqual([7, 8]);
 });
 
-test('what is known to be held is not tried again, whatever is asked for', () => {
+test('probing never restarts at or below the match index', () => {
   const peer = progressFrom(3);
   peer.accepted(5);
   for (const next of [undefined, 2, 5, 6]) {
@@ -40,7 +40,7 @@ test('what is known to be held is not tried again, whatever is asked for', () =>
   expect(peer.next).toBe(8);
 });
 
-test('whoever leaves the pipeline has nothing in flight any more', () => {
+test('leaving the replicate state clears the in-flight window', () => {
   for (const leave of [(peer: Progress) => peer.toProbe(), (peer: Progress) => peer.toSnapshot()]) {
     const peer = progressFrom(1);
     peer.toReplicate();
@@ -51,6 +51,6 @@ test('whoever leaves the pipeline has nothing in flight any more', () => {
   }
 });
 
-test('nobody is taken for damaged who has not said so', () => {
+test('a follower is not damaged unless it has requested a repair', () => {
   expect(progressFrom(1).damaged).toBe(false);
 });

@@ -4,9 +4,9 @@ import { NodeId } from './types.ts';
 
 const options = { raft: { quiesceAfterMs: 25, checkQuorum: true, preVote: true } };
 
-/** A leader that has said its last words. */
+/** Returns a leader that has quiesced. */
 function quietLeader(): Solo {
-  const node = new Solo(options).reign();
+  const node = new Solo(options).leadAndReplicate();
   node.wait(4 * HEARTBEAT_MS);
   expect(node.status.quiet).toBe(true);
   return node;
@@ -20,8 +20,8 @@ function quietFollower(): Solo {
 }
 
 describe('a leader', () => {
-  test('with nothing outstanding says so in a last heartbeat, and is silent for ever', () => {
-    const node = new Solo(options).reign();
+  test('that is idle sends a final heartbeat, and then none', () => {
+    const node = new Solo(options).leadAndReplicate();
     expect(node.wait(4 * HEARTBEAT_MS).slice(-2)).toEqual([
       '>2 heartbeat t1 commit 1 round 3 quiesce',
       '>3 heartbeat t1 commit 1 round 3 quiesce',
@@ -32,13 +32,13 @@ describe('a leader', () => {
     expect(node.status.role).toBe('leader');
   });
 
-  test('goes on while a follower lacks something, a read waits or a change is under way', () => {
+  test('stays awake while a follower lags, a read is pending or a membership change is in progress', () => {
     const lagging = new Solo(options).lead();
     lagging.accepted(2, 1);
-    const reading = new Solo(options).reign();
+    const reading = new Solo(options).leadAndReplicate();
     reading.wait(1);
     reading.step({ kind: 'read', id: 1 });
-    const changing = new Solo(options).reign();
+    const changing = new Solo(options).leadAndReplicate();
     changing.configure([1, 2]);
     for (const node of [lagging, reading, changing]) {
       const beats = node.wait(ELECTION_MS - 1).filter((line) => line.startsWith('>2 heartbeat'));
@@ -47,8 +47,8 @@ describe('a leader', () => {
     }
   });
 
-  test('goes on while its own disk lacks something that the others have', () => {
-    const node = new Solo(options).reign();
+  test('stays awake while its own writes are not durable', () => {
+    const node = new Solo(options).leadAndReplicate();
     node.propose('a');
     for (const from of [2, 3]) node.accepted(from, 2);
     expect(node.status.commitIndex).toBe(2);
@@ -60,23 +60,23 @@ describe('a leader', () => {
     expect(node.status.quiet).toBe(true);
   });
 
-  test('goes on while leadership is being transferred', () => {
-    const node = new Solo(options).reign();
+  test('stays awake during a leadership transfer', () => {
+    const node = new Solo(options).leadAndReplicate();
     node.step({ kind: 'transfer', to: NodeId.of(2) });
     node.wait(ELECTION_MS - 1);
     expect(node.status.quiet).toBe(false);
   });
 
-  test('goes quiet after the time that is set, counted from the first heartbeat with nothing outstanding', () => {
-    const node = new Solo({ raft: { ...options.raft, quiesceAfterMs: 30 } }).reign();
+  test('quiesces after quiesceAfterMs, counted from the first idle heartbeat', () => {
+    const node = new Solo({ raft: { ...options.raft, quiesceAfterMs: 30 } }).leadAndReplicate();
     node.wait(39);
     expect(node.status.quiet).toBe(false);
     node.wait(1);
     expect(node.status.quiet).toBe(true);
   });
 
-  test('counts anew after what came and went between two heartbeats', () => {
-    const node = new Solo(options).reign();
+  test('restarts the idle period after activity between two heartbeats', () => {
+    const node = new Solo(options).leadAndReplicate();
     node.wait(35);
     node.step({ kind: 'read', id: 1 });
     expect(node.confirm(2, 4)).toEqual(['read-ready 1 at 1']);
@@ -86,24 +86,24 @@ describe('a leader', () => {
     expect(node.status.quiet).toBe(true);
   });
 
-  test('goes quiet when the reads of others were answered, or failed with an earlier reign', () => {
+  test('quiesces once forwarded reads have completed, or failed in an earlier term', () => {
     const answered = new Solo(options).lead();
     for (const from of [2, 3]) answered.hear(from, 'read-request', { term: 1, id: 9 });
     answered.step({ kind: 'read', id: 1 });
     for (const from of [2, 3]) answered.accepted(from, 1);
     expect(answered.confirm(2, 1)).toHaveLength(3);
-    const again = new Solo({ raft: { ...options.raft, preVote: false } }).reign();
+    const again = new Solo({ raft: { ...options.raft, preVote: false } }).leadAndReplicate();
     again.step({ kind: 'read', id: 1 });
     again.heartbeat(2, 5);
     again.now += 2 * ELECTION_MS;
-    again.reign();
+    again.leadAndReplicate();
     for (const node of [answered, again]) {
       node.wait(ELECTION_MS - 1);
       expect(node.status.quiet).toBe(true);
     }
   });
 
-  test('is not quiet as a follower when it is deposed by an answer', () => {
+  test('wakes as a follower when a response deposes it', () => {
     const node = quietLeader();
     expect(node.hear(2, 'heartbeat-response', { term: 9, round: 0 })).toContain('follower in term 9');
     expect(node.status.quiet).toBe(false);
@@ -116,7 +116,7 @@ describe('a leader', () => {
     ['a follower’s read', (node: Solo) => node.hear(2, 'read-request', { term: 1, id: 1 })],
     ['a pre-vote', (node: Solo) => node.requestVote(2, 2, [1, 1], { preVote: true })],
   ] as const) {
-    test(`is woken by ${what}, and sends heartbeats again at once`, () => {
+    test(`is woken by ${what}, and resumes heartbeats immediately`, () => {
       const node = quietLeader();
       node.now += 1000;
       expect(stir(node).slice(0, 2)).toEqual(['>2 heartbeat t1 commit 1 round 4', '>3 heartbeat t1 commit 1 round 4']);
@@ -126,7 +126,7 @@ describe('a leader', () => {
   }
 
   test('has no lease left when it wakes', () => {
-    const node = new Solo({ raft: { ...options.raft, reads: 'lease' } }).reign();
+    const node = new Solo({ raft: { ...options.raft, reads: 'lease' } }).leadAndReplicate();
     for (let beat = 1; beat < 4; beat++) {
       node.wait(HEARTBEAT_MS);
       node.confirm(2, beat);
@@ -139,7 +139,7 @@ describe('a leader', () => {
 });
 
 describe('a follower', () => {
-  test('that has and knows everything stops waiting for its leader', () => {
+  test('that is fully up to date stops its election timer', () => {
     const node = quietFollower();
     expect(node.raft.deadline).toBeUndefined();
   });
@@ -150,13 +150,13 @@ describe('a follower', () => {
     expect(node.step({ kind: 'tick' })).toEqual([]);
   });
 
-  test('that lacks something does not agree', () => {
+  test('that lags does not quiesce', () => {
     const node = new Solo({ term: 1, log: [1, 1], ...options });
     node.hear(2, 'heartbeat', { term: 1, commit: 1, round: 4, quiesce: true });
     expect(node.status.quiet).toBe(false);
   });
 
-  test('woken by anything it waits a whole election timeout, in which it votes for nobody else', () => {
+  test('that wakes waits a full election timeout, during which it grants no vote', () => {
     for (const stir of [
       (node: Solo) => node.step({ kind: 'unreachable', peer: NodeId.of(2) }),
       (node: Solo) => node.propose('a'),
@@ -181,7 +181,7 @@ describe('a follower', () => {
     expect(node.raft.deadline).toBe(node.now + ELECTION_MS);
   });
 
-  test('gives up a read that it had asked for before, if no answer comes', () => {
+  test('times out a read that was pending when it quiesced', () => {
     const node = new Solo({ term: 1, log: [1], ...options });
     node.heartbeat(2, 1, 1);
     node.step({ kind: 'read', id: 7 });
@@ -191,15 +191,15 @@ describe('a follower', () => {
     expect(node.wait(ELECTION_MS)).toEqual(['read-failed 7']);
   });
 
-  test('another node that cannot be reached does not wake it', () => {
+  test('is not woken when a node other than the leader becomes unreachable', () => {
     const node = quietFollower();
     node.step({ kind: 'unreachable', peer: NodeId.of(3) });
     expect(node.status.quiet).toBe(true);
   });
 });
 
-test('without the option nobody is ever quiet by itself, but follows a leader that is', () => {
-  const leader = new Solo({ raft: { checkQuorum: false } }).reign();
+test('without the option, a node never initiates quiescence but follows a leader that does', () => {
+  const leader = new Solo({ raft: { checkQuorum: false } }).leadAndReplicate();
   leader.wait(1e4);
   expect(leader.status.quiet).toBe(false);
   const follower = new Solo({ term: 1, log: [1] });

@@ -1,4 +1,4 @@
-/** The last line of defence: what no input may bring about stops the node, whatever handler gets it wrong. */
+/** The last line of defence: an invariant violation stops the node, whichever handler causes it. */
 import { expect, test } from 'vitest';
 import { Instant } from '../../base/index.ts';
 import { configurationOf } from './cluster.fixture.ts';
@@ -17,17 +17,17 @@ function followerState(): RaftState {
   return new RaftState(settings, new RaftRules(), restart, Instant.of(0));
 }
 
-test('a committed entry is never replaced, the one behind it may be', () => {
+test('a committed entry is never overwritten, but the next one may be', () => {
   expect(() => followerState().truncateFrom(2)).toThrow('entry 2 is committed');
   const raft = followerState();
   raft.truncateFrom(3);
   expect(raft.log.lastIndex).toBe(2);
 });
 
-test('a term never falls', () => {
+test('the term never decreases', () => {
   expect(() => followerState().becomeFollower(1, undefined)).toThrow('must never decrease');
 });
 
-test('nobody leads without having stood for election', () => {
+test('only a candidate can become leader', () => {
   expect(() => followerState().becomeLeader()).toThrow('only a candidate');
 });

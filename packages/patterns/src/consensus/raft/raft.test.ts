@@ -5,7 +5,7 @@ import { ELECTION_MS, HEARTBEAT_MS, Solo } from './solo.fixture.ts';
 import { NodeId } from './types.ts';
 
 describe('a node', () => {
-  test('makes a picture of itself once per step', () => {
+  test('builds its status at most once per step', () => {
     const node = new Solo();
     const before = node.status;
     expect(node.status).toBe(before);
@@ -13,7 +13,7 @@ describe('a node', () => {
     expect(node.status).not.toBe(before);
   });
 
-  test('is told by its state machine how far that is, and takes nothing back', () => {
+  test('tracks the applied index, which never decreases', () => {
     const node = new Solo({ log: [1, 1, 1] });
     node.heartbeat(2, 1, 3);
     node.step({ kind: 'applied', index: 2 });
@@ -22,20 +22,20 @@ describe('a node', () => {
     expect(node.status.appliedIndex).toBe(2);
   });
 
-  test('stops when the state machine claims what was never handed out', () => {
+  test('stops if the state machine applies an uncommitted index', () => {
     const node = new Solo({ log: [1, 1] });
     node.heartbeat(2, 1, 1);
     expect(() => node.step({ kind: 'applied', index: 2 })).toThrow('is beyond the commit index 1');
   });
 });
 
-describe('a reader of another term (section 5.1)', () => {
-  test('that is behind is told the present term, and asks again', () => {
+describe('a read request from another term (section 5.1)', () => {
+  test('fails with the current term if its own is lower', () => {
     const node = new Solo({ term: 3 }).lead();
     expect(node.hear(2, 'read-request', { term: 3, id: 9 })).toEqual(['>2 read-response t4 ask again']);
   });
 
-  test('that is ahead deposes whom it asks, and asks again', () => {
+  test('deposes the leader and fails if its term is higher', () => {
     const node = new Solo({ term: 3 }).lead();
     expect(node.hear(2, 'read-request', { term: 7, id: 9 })).toContain('>2 read-response t7 ask again');
   });
@@ -52,7 +52,7 @@ describe('after a stall', () => {
   test.each([
     ['a heartbeat', (node: Solo) => node.heartbeat(2, 1)],
     ['a snapshot', snapshotOf2],
-  ])('%s that was heard gives the node its grace back for the next', (_what, hear) => {
+  ])('a received %s allows a grace period for the next stall', (_what, hear) => {
     const node = new Solo({ term: 1 });
     node.heartbeat(2, 1);
     for (let stall = 0; stall < 3; stall++) {
@@ -65,7 +65,7 @@ describe('after a stall', () => {
   });
 });
 
-test('a time that is none is refused: after infinity no election would ever be due', () => {
+test('a non-finite time is rejected, since no election would ever be due after it', () => {
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY]) {
     const node = new Solo();
     node.now = now;

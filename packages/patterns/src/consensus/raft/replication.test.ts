@@ -6,7 +6,7 @@ import { NodeId } from './types.ts';
 const progressOf = (node: Solo, id: number) => node.status.progress.find((peer) => peer.id === id);
 
 describe('a leader (section 5.3)', () => {
-  test('begins its term with an empty entry, sent to all at once (section 8)', () => {
+  test('starts its term with a no-op entry, sent to all followers immediately (section 8)', () => {
     const node = new Solo({ log: [1] });
     node.step({ kind: 'campaign' });
     node.sync();
@@ -19,7 +19,7 @@ describe('a leader (section 5.3)', () => {
   });
 
   test('sends a proposal to all in parallel with its own disk (thesis 10.2.1)', () => {
-    const node = new Solo().reign();
+    const node = new Solo().leadAndReplicate();
     expect(node.propose('a', 'b')).toEqual([
       'proposed 2..3@1',
       'persist #3 [2@1 3@1]',
@@ -28,8 +28,8 @@ describe('a leader (section 5.3)', () => {
     ]);
   });
 
-  test('makes one object of a request that says the same to several', () => {
-    const node = new Solo().reign();
+  test('shares one object between identical requests', () => {
+    const node = new Solo().leadAndReplicate();
     const effects = node.effectsOf({ kind: 'propose', id: 1, data: [new Uint8Array(1)] });
     const [first, second] = effects.flatMap((effect) => (effect.kind === 'send' ? [effect.message] : []));
     expect(first).toBe(second);
@@ -42,20 +42,20 @@ describe('a leader (section 5.3)', () => {
   });
 
   test('counts itself only once its own ticket is durable (thesis 10.2.1)', () => {
-    const node = new Solo().reign();
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     expect(node.accepted(2, 2)).toEqual([]);
     expect(node.sync()).toEqual(['commit [2@1]']);
   });
 
-  test('commits without itself when a majority of others is faster', () => {
-    const node = new Solo().reign();
+  test('commits without its own disk if a majority of followers is faster', () => {
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     node.accepted(2, 2);
     expect(node.accepted(3, 2)).toEqual(['commit [2@1]']);
   });
 
-  test('alone in its group commits after its own disk, and not before', () => {
+  test('of a single-node group commits only once the entry is durable', () => {
     const node = new Solo({ voters: [1] });
     node.step({ kind: 'campaign' });
     expect(node.sync()).toEqual(['persist #2 [1@1]', 'leader in term 1']);
@@ -64,29 +64,29 @@ describe('a leader (section 5.3)', () => {
     expect(node.sync()).toEqual(['commit [2@1]']);
   });
 
-  test('tells followers what is committed with the next append request', () => {
-    const node = new Solo().reign();
+  test('sends the commit index with the next append request', () => {
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     node.sync();
     node.accepted(2, 2);
     expect(node.propose('b')).toContain('>3 append t1 prev 2@1 [3@1] commit 2');
   });
 
-  test('tells them in a heartbeat soon after when there is no next request', () => {
-    const node = new Solo().reign();
+  test('sends it in an early heartbeat if there is no next request', () => {
+    const node = new Solo().leadAndReplicate();
     node.now = 0.5;
     node.propose('a');
     node.sync();
     node.accepted(2, 2);
     expect(node.raft.deadline).toBe(1.5);
     expect(node.wait(1)).toEqual(['>2 heartbeat t1 commit 2 round 0']);
-    // The other one is told as soon as it has the entry.
+    // The other follower gets the commit index as soon as it has the entry.
     node.accepted(3, 2);
     expect(node.wait(1)).toEqual(['>3 heartbeat t1 commit 2 round 0']);
   });
 
-  test('never tells a follower of more than that follower is known to hold', () => {
-    const node = new Solo().reign();
+  test('never sends a follower a commit index beyond its match index', () => {
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     node.sync();
     node.accepted(2, 2);
@@ -94,15 +94,15 @@ describe('a leader (section 5.3)', () => {
     expect(beats).toEqual(['>3 heartbeat t1 commit 1 round 1']);
   });
 
-  test('keeps trying to reach a follower that does not answer', () => {
+  test('keeps probing a follower that does not respond', () => {
     const node = new Solo().lead();
     expect(node.wait(ELECTION_MS).filter((line) => line.startsWith('>3 heartbeat')).length).toBe(10);
     node.confirm(3, 0);
     expect(node.confirm(3, 1)).toEqual(['>3 append t1 prev 0@0 [1@1] commit 0']);
   });
 
-  test('is not led on by answers of those who are no members', () => {
-    const node = new Solo().reign();
+  test('ignores responses from non-members', () => {
+    const node = new Solo().leadAndReplicate();
     expect(node.accepted(9, 1)).toEqual([]);
     expect(node.hear(9, 'append-rejected', { term: 1, rejectedIndex: 1, hintIndex: 0, hintTerm: 0 })).toEqual([]);
     expect(node.confirm(9, 0)).toEqual([]);
@@ -110,14 +110,14 @@ describe('a leader (section 5.3)', () => {
     expect(node.step({ kind: 'snapshot-sent', to: NodeId.of(9), index: 1, delivered: true })).toEqual([]);
   });
 
-  test('does not believe that anybody has what it does not have itself', () => {
-    const node = new Solo().reign();
+  test('ignores an acknowledgement beyond the end of its own log', () => {
+    const node = new Solo().leadAndReplicate();
     expect(node.accepted(2, 99)).toEqual([]);
     expect(progressOf(node, 2)?.matchIndex).toBe(1);
   });
 
-  test('sends nothing when it leads again that it had made in an earlier term', () => {
-    const node = new Solo().reign();
+  test('does not reuse a request that it built in an earlier term', () => {
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     expect(node.propose('b')).toContain('>2 append t1 prev 2@1 [3@1] commit 1');
     node.append(2, 2, [1, 1], [2]);
@@ -126,8 +126,8 @@ describe('a leader (section 5.3)', () => {
     expect(node.grant(2)).toContain('>2 append t3 prev 2@2 [3@3] commit 1');
   });
 
-  test('keeps no account of the others when it leads no more', () => {
-    const node = new Solo().reign();
+  test('discards its followers’ progress when it steps down', () => {
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     expect(node.status.progress).toHaveLength(2);
     node.heartbeat(2, 5);
@@ -141,12 +141,12 @@ describe('a leader (section 5.3)', () => {
   });
 });
 
-test('a proposal of nothing is a defect of the caller', () => {
-  expect(() => new Solo().reign().propose()).toThrow('at least one item');
+test('an empty proposal is a caller bug', () => {
+  expect(() => new Solo().leadAndReplicate().propose()).toThrow('at least one item');
 });
 
 describe('what may be committed (section 5.4.2, figure 8)', () => {
-  test('an entry of an older term is not committed by counting replicas, but by one of the own term behind it', () => {
+  test('an entry of an older term is committed not by counting replicas, but by a later entry of the current term', () => {
     const node = new Solo({ log: [1, 2], term: 3, voters: [1, 2, 3, 4, 5] }).lead();
     node.accepted(2, 2);
     expect(node.accepted(3, 2)).not.toContain('commit [1@1 2@2]');
@@ -156,7 +156,7 @@ describe('what may be committed (section 5.4.2, figure 8)', () => {
 });
 
 describe('a follower (section 5.3)', () => {
-  test('appends, and answers behind the ticket that makes the entries durable', () => {
+  test('appends entries, and responds once they are durable', () => {
     const node = new Solo({ term: 1 });
     expect(node.append(2, 1, [0, 0], [1, 1])).toEqual([
       'persist #1 [1@1 2@1]',
@@ -165,26 +165,26 @@ describe('a follower (section 5.3)', () => {
     ]);
   });
 
-  test('refuses entries that do not follow on its log', () => {
+  test('rejects entries whose predecessor does not match its log', () => {
     const node = new Solo({ log: [1, 1] });
     expect(node.append(2, 1, [3, 1], [1])).toContain('>2 rejected t1 at 3 hint 2@1');
     expect(node.append(2, 2, [2, 2], [2])).toContain('>2 rejected t2 at 2 hint 2@1');
     expect(node.status.lastIndex).toBe(2);
   });
 
-  test('replaces what conflicts, with all that follows it', () => {
+  test('overwrites a conflicting entry and all that follow it', () => {
     const node = new Solo({ log: [1, 2, 2, 2] });
     expect(node.append(2, 3, [1, 1], [3])).toContain('persist #1 term 3 [2@3]');
     expect(node.status).toMatchObject({ lastIndex: 2, lastTerm: 3 });
   });
 
-  test('replaces from the first entry that differs, not from where the request begins', () => {
+  test('overwrites from the first conflicting entry, not from the start of the request', () => {
     const node = new Solo({ log: [1, 2, 2, 2] });
     expect(node.append(2, 3, [0, 0], [1, 3, 3])).toContain('persist #1 term 3 [2@3 3@3]');
     expect(node.status).toMatchObject({ lastIndex: 3, lastTerm: 3 });
   });
 
-  test('does not count as durable what replaces durable entries, until it is itself', () => {
+  test('does not count overwriting entries as durable until they are written', () => {
     const node = new Solo({ log: [1, 2, 2] });
     node.append(2, 3, [1, 1], [3, 3]);
     expect(node.status.durableIndex).toBe(1);
@@ -192,14 +192,14 @@ describe('a follower (section 5.3)', () => {
     expect(node.status.durableIndex).toBe(3);
   });
 
-  test('keeps what does not conflict: a late or doubled request takes nothing away', () => {
+  test('keeps non-conflicting entries when a request is late or duplicated', () => {
     const node = new Solo({ log: [1, 1, 1] });
     expect(node.append(2, 1, [0, 0], [1])).toEqual(['>2 accepted t1 match 1', 'follower in term 1 under 2']);
     expect(node.append(2, 1, [1, 1], [])).toEqual(['>2 accepted t1 match 1']);
     expect(node.status.lastIndex).toBe(3);
   });
 
-  test('answers a doubled request behind the disk too, while the first is not durable', () => {
+  test('delays its response to a duplicate request until the first is durable', () => {
     const node = new Solo({ term: 1 });
     node.append(2, 1, [0, 0], [1]);
     expect(node.append(2, 1, [0, 0], [1])).toEqual(['>2 accepted t1 match 1 after #1']);
@@ -207,13 +207,13 @@ describe('a follower (section 5.3)', () => {
     expect(node.append(2, 1, [0, 0], [1])).toEqual(['>2 accepted t1 match 1']);
   });
 
-  test('commits what the leader has committed, but no more than it knows to share', () => {
+  test('commits up to the leader’s commit index, but not beyond the verified prefix', () => {
     const node = new Solo({ log: [1, 1, 1] });
     expect(node.append(2, 1, [0, 0], [1], 3)).toContain('commit [1@1]');
     expect(node.heartbeat(2, 1, 2)).toContain('commit [2@1]');
   });
 
-  test('hands out what is committed before it is durable here', () => {
+  test('emits committed entries before they are durable locally', () => {
     const node = new Solo({ term: 1 });
     const seen = node.append(2, 1, [0, 0], [1], 1);
     expect(seen).toEqual([
@@ -225,13 +225,13 @@ describe('a follower (section 5.3)', () => {
     expect(node.status.durableIndex).toBe(0);
   });
 
-  test('takes only what is new of a request that reaches back before the commit index', () => {
+  test('appends only the new entries of a request that starts before its commit index', () => {
     const node = new Solo({ log: [1, 1, 1], applied: 2 });
     expect(node.append(2, 2, [0, 0], [1, 1, 2])).toContain('persist #1 term 2 [3@2]');
     expect(node.append(2, 2, [0, 0], [1])).toContain('>2 accepted t2 match 2 after #1');
   });
 
-  test('takes what is new also when the request reaches back to what it has forgotten', () => {
+  test('appends the new entries of a request that starts before its snapshot', () => {
     const node = new Solo({ snapshot: { index: 3, term: 1 }, log: [1] });
     expect(node.append(2, 1, [1, 1], [1, 1, 1, 1])).toEqual([
       'persist #1 [5@1]',
@@ -240,7 +240,7 @@ describe('a follower (section 5.3)', () => {
     ]);
   });
 
-  test('commits nothing on the word of a leader that believes in a log which an older copy has replaced', () => {
+  test('commits nothing on the leader’s word after its disk has reverted to an older copy', () => {
     const node = new Solo({ log: [1, 3, 3], term: 6 });
     node.heartbeat(2, 6, 3);
     expect(node.status.commitIndex).toBe(0);
@@ -249,14 +249,14 @@ describe('a follower (section 5.3)', () => {
     );
   });
 
-  test('takes no agreement with an earlier leader for one with the present one', () => {
+  test('does not carry a match with an earlier leader over to the current one', () => {
     const node = new Solo({ log: [1, 1], term: 1 });
     node.append(2, 1, [2, 1], []);
     node.heartbeat(3, 5, 2);
     expect(node.status.commitIndex).toBe(0);
   });
 
-  test('commits after a restart what it has compared, or has from this leader', () => {
+  test('after a restart, commits only entries that are verified or from the current term', () => {
     const node = new Solo({ log: [1, 3, 3, 6], term: 6 });
     node.heartbeat(2, 6, 3);
     expect(node.status.commitIndex).toBe(0);
@@ -274,7 +274,7 @@ describe('a follower (section 5.3)', () => {
   });
 });
 
-describe('finding where two logs meet (section 5.3)', () => {
+describe('log backtracking (section 5.3)', () => {
   test('the follower skips the terms that the leader does not have', () => {
     const follower = new Solo({ log: [1, 2, 2, 2, 2, 2] });
     expect(follower.append(2, 4, [6, 3], [4])).toContain('>2 rejected t4 at 6 hint 6@2');
@@ -289,26 +289,26 @@ describe('finding where two logs meet (section 5.3)', () => {
     ]);
   });
 
-  test('the leader takes one step for one answer: a doubled rejection changes nothing', () => {
+  test('the leader backtracks once per rejection, and ignores a duplicate', () => {
     const leader = new Solo({ log: [1, 3, 3, 3, 3, 3], term: 3 }).lead();
     const rejection = { term: 4, rejectedIndex: 6, hintIndex: 6, hintTerm: 2 };
     expect(leader.hear(2, 'append-rejected', rejection)).toHaveLength(1);
     expect(leader.hear(2, 'append-rejected', rejection)).toEqual([]);
   });
 
-  test('the leader steps back with every rejection, whatever the hint', () => {
+  test('the leader backtracks on every rejection, whatever the hint', () => {
     const leader = new Solo({ log: [1, 3, 3, 3, 3, 3], term: 3 }).lead();
     expect(leader.hear(2, 'append-rejected', { term: 4, rejectedIndex: 6, hintIndex: 9, hintTerm: 4 })).toEqual([
       '>2 append t4 prev 5@3 [6@3 7@4] commit 0',
     ]);
   });
 
-  test('the leader goes on right behind what the follower says it holds, not where it had meant to try', () => {
+  test('the leader resumes after the follower’s acknowledged index, not at its own probe position', () => {
     const leader = new Solo({ log: [1, 1, 1, 1] }).lead();
     expect(leader.accepted(2, 2)).toEqual(['>2 append t2 prev 2@1 [3@1 4@1 5@2] commit 0']);
   });
 
-  test('an answer that was overtaken changes nothing', () => {
+  test('a reordered, stale response changes nothing', () => {
     const leader = new Solo({ log: [1, 1] }).lead();
     leader.accepted(2, 3);
     expect(leader.hear(2, 'append-rejected', { term: 2, rejectedIndex: 2, hintIndex: 0, hintTerm: 0 })).toEqual([]);
@@ -319,7 +319,7 @@ describe('finding where two logs meet (section 5.3)', () => {
 describe('flow control (thesis 10.2.1)', () => {
   const large = ENTRY_OVERHEAD_BYTES + 1;
 
-  test('in probe one request is under way, and the next waits for a sign of life', () => {
+  test('in the probe state, one request is in flight and the next waits for a response', () => {
     const node = new Solo().lead();
     expect(progressOf(node, 2)?.state).toBe('probe');
     expect(node.propose('a').some((line) => line.startsWith('>2'))).toBe(false);
@@ -327,14 +327,14 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(progressOf(node, 2)?.state).toBe('replicate');
   });
 
-  test('in replicate requests follow one another without waiting', () => {
-    const node = new Solo().reign();
+  test('in the replicate state, requests are pipelined', () => {
+    const node = new Solo().leadAndReplicate();
     expect(node.propose('a')).toContain('>2 append t1 prev 1@1 [2@1] commit 1');
     expect(node.propose('b')).toContain('>2 append t1 prev 2@1 [3@1] commit 1');
   });
 
   test('the window is bounded in messages', () => {
-    const node = new Solo({ raft: { inflightMessagesMax: 2 } }).reign();
+    const node = new Solo({ raft: { inflightMessagesMax: 2 } }).leadAndReplicate();
     node.propose('a');
     node.propose('b');
     expect(node.propose('c').some((line) => line.startsWith('>2'))).toBe(false);
@@ -342,7 +342,7 @@ describe('flow control (thesis 10.2.1)', () => {
   });
 
   test('the window is bounded in bytes', () => {
-    const node = new Solo({ raft: { inflightBytesMax: large } }).reign();
+    const node = new Solo({ raft: { inflightBytesMax: large } }).leadAndReplicate();
     node.propose('a');
     expect(progressOf(node, 2)?.inflightBytes).toBe(large);
     expect(node.propose('b', 'c').some((line) => line.startsWith('>2'))).toBe(false);
@@ -350,7 +350,7 @@ describe('flow control (thesis 10.2.1)', () => {
   });
 
   test('a request is bounded in bytes, but holds at least one entry', () => {
-    const node = new Solo({ raft: { appendBytesMax: 2 * large } }).reign();
+    const node = new Solo({ raft: { appendBytesMax: 2 * large } }).leadAndReplicate();
     expect(node.propose('a', 'b', 'c').filter((line) => line.startsWith('>2'))).toEqual([
       '>2 append t1 prev 1@1 [2@1 3@1] commit 1',
       '>2 append t1 prev 3@1 [4@1] commit 1',
@@ -358,37 +358,37 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(node.propose('x'.repeat(1000))).toContain('>2 append t1 prev 4@1 [5@1] commit 1');
   });
 
-  test('a request that got lost is found by the next one, and all is sent again', () => {
-    const node = new Solo().reign();
+  test('a lost request is detected by the next one, and the entries are resent', () => {
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     node.propose('b');
     const answer = node.hear(2, 'append-rejected', { term: 1, rejectedIndex: 2, hintIndex: 1, hintTerm: 1 });
     expect(answer).toEqual(['>2 append t1 prev 1@1 [2@1 3@1] commit 1']);
   });
 
-  test('a last request that got lost, or its answer, is found by heartbeats', () => {
-    const node = new Solo().reign();
+  test('the loss of the last request or its response is detected by heartbeats', () => {
+    const node = new Solo().leadAndReplicate();
     node.propose('a');
     node.confirm(2, 0);
     expect(node.confirm(2, 0)).toEqual(['>2 append t1 prev 2@1 [] commit 1']);
   });
 
-  test('finding out costs no entries, and no place in the window', () => {
-    const node = new Solo({ raft: { inflightMessagesMax: 2 } }).reign();
+  test('that check sends no entries and takes no space in the window', () => {
+    const node = new Solo({ raft: { inflightMessagesMax: 2 } }).leadAndReplicate();
     for (const item of ['a', 'b', 'c']) node.propose(item);
     node.confirm(2, 0);
     expect(node.confirm(2, 0)).toEqual(['>2 append t1 prev 3@1 [] commit 1']);
     expect(node.accepted(2, 2)).toContain('>2 append t1 prev 3@1 [4@1] commit 1');
   });
 
-  test('whoever was out of reach but lacks nothing is not sent anything', () => {
-    const node = new Solo().reign();
+  test('nothing is sent to an up-to-date follower after it was unreachable', () => {
+    const node = new Solo().leadAndReplicate();
     node.step({ kind: 'unreachable', peer: NodeId.of(2) });
     expect(node.confirm(2, 0)).toEqual([]);
   });
 
-  test('an answer to what was sent before it was out of reach is a sign of life, but does not fill the pipeline', () => {
-    const node = new Solo().reign();
+  test('a late response from an unreachable follower counts as contact, but does not resume pipelining', () => {
+    const node = new Solo().leadAndReplicate();
     node.step({ kind: 'unreachable', peer: NodeId.of(2) });
     node.propose('a');
     expect(node.accepted(2, 0)).toEqual(['>2 append t1 prev 1@1 [2@1] commit 1']);
@@ -396,8 +396,8 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(node.propose('b').some((line) => line.startsWith('>2'))).toBe(false);
   });
 
-  test('a request holds all that is new by the time it leaves, also when another follower was sent its beginning', () => {
-    const node = new Solo({ raft: { inflightMessagesMax: 1 } }).reign();
+  test('a request includes all new entries, even if another follower was sent a shorter one', () => {
+    const node = new Solo({ raft: { inflightMessagesMax: 1 } }).leadAndReplicate();
     node.step({ kind: 'unreachable', peer: NodeId.of(3) });
     expect(node.propose('a')).toContain('>2 append t1 prev 1@1 [2@1] commit 1');
     node.propose('b');
@@ -405,14 +405,14 @@ describe('flow control (thesis 10.2.1)', () => {
   });
 
   test('nothing is pipelined to a node that the transport cannot reach', () => {
-    const node = new Solo().reign();
+    const node = new Solo().leadAndReplicate();
     node.step({ kind: 'unreachable', peer: node.status.progress[0]!.id });
     expect(node.propose('a').some((line) => line.startsWith('>2'))).toBe(false);
     expect(node.confirm(2, 0)).toEqual(['>2 append t1 prev 1@1 [2@1] commit 1']);
   });
 
   test('uncommitted entries are bounded: then proposals are refused until something is committed', () => {
-    const node = new Solo({ raft: { uncommittedBytesMax: 2 * large } }).reign();
+    const node = new Solo({ raft: { uncommittedBytesMax: 2 * large } }).leadAndReplicate();
     node.propose('a', 'b');
     expect(node.propose('c')).toEqual(['refused: uncommitted-log-full under 1']);
     node.accepted(2, 2);
@@ -421,7 +421,7 @@ describe('flow control (thesis 10.2.1)', () => {
   });
 
   test('that bound counts the data and 32 bytes for each entry', () => {
-    const node = new Solo({ raft: { uncommittedBytesMax: 200 } }).reign();
+    const node = new Solo({ raft: { uncommittedBytesMax: 200 } }).leadAndReplicate();
     node.propose('a'.repeat(68));
     expect(node.status.uncommittedBytes).toBe(100);
     expect(node.propose('b'.repeat(18), 'b'.repeat(19))).toEqual(['refused: uncommitted-log-full under 1']);
@@ -437,13 +437,13 @@ describe('flow control (thesis 10.2.1)', () => {
   });
 
   test('what alone is larger than the bound is let through when nothing else is outstanding', () => {
-    const node = new Solo({ raft: { uncommittedBytesMax: 10 } }).reign();
+    const node = new Solo({ raft: { uncommittedBytesMax: 10 } }).leadAndReplicate();
     expect(node.propose('x'.repeat(100))[0]).toBe('proposed 2..2@1');
     expect(node.propose('y')).toEqual(['refused: uncommitted-log-full under 1']);
   });
 });
 
-test('only the leader takes proposals, and says who leads', () => {
+test('only the leader accepts proposals, and a refusal names it', () => {
   const node = new Solo();
   expect(node.propose('a')).toEqual(['refused: not-leader']);
   node.heartbeat(2, 1);
@@ -453,14 +453,14 @@ test('only the leader takes proposals, and says who leads', () => {
 
 describe('check-quorum (thesis 6.2)', () => {
   test('a leader that hears no quorum for an election timeout steps down', () => {
-    const node = new Solo({ raft: { checkQuorum: true } }).reign();
+    const node = new Solo({ raft: { checkQuorum: true } }).leadAndReplicate();
     node.wait(ELECTION_MS - 1);
     expect(node.status.role).toBe('leader');
     expect(node.wait(1)).toContain('follower in term 1');
   });
 
-  test('any answer of a quorum keeps it in office', () => {
-    const node = new Solo({ raft: { checkQuorum: true } }).reign();
+  test('any response from a quorum keeps it the leader', () => {
+    const node = new Solo({ raft: { checkQuorum: true } }).leadAndReplicate();
     for (let beat = 1; beat < 50; beat++) {
       node.wait(HEARTBEAT_MS);
       node.confirm(2, beat);
@@ -474,8 +474,8 @@ describe('check-quorum (thesis 6.2)', () => {
       'rejects',
       (node: Solo) => node.hear(2, 'append-rejected', { term: 1, rejectedIndex: 1, hintIndex: 1, hintTerm: 1 }),
     ],
-  ])('who %s what it is sent is in touch, though its answers to heartbeats are lost', (_what, answer) => {
-    const node = new Solo({ raft: { checkQuorum: true } }).reign();
+  ])('a follower that %s entries counts as reachable, even if its heartbeat responses are lost', (_what, answer) => {
+    const node = new Solo({ raft: { checkQuorum: true } }).leadAndReplicate();
     for (let beat = 1; beat < 50; beat++) {
       node.wait(HEARTBEAT_MS);
       answer(node);
@@ -483,8 +483,8 @@ describe('check-quorum (thesis 6.2)', () => {
     expect(node.status.role).toBe('leader');
   });
 
-  test('after its own stall it listens once more before it gives up', () => {
-    const node = new Solo({ raft: { checkQuorum: true } }).reign();
+  test('after its own stall, it waits one more interval before stepping down', () => {
+    const node = new Solo({ raft: { checkQuorum: true } }).leadAndReplicate();
     node.now += 5000;
     expect(node.step({ kind: 'tick' })).toContain('>2 heartbeat t1 commit 1 round 1');
     expect(node.wait(HEARTBEAT_MS)).toContain('follower in term 1');

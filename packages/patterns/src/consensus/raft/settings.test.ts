@@ -7,7 +7,7 @@ const given =
   () =>
     settingsOf({ id: NodeId.of(1), random: () => 0, ...options });
 
-test('everything has a default but the id and the randomness', () => {
+test('every option except id and random has a default', () => {
   expect(given({})()).toMatchObject({
     electionTimeoutMs: 300,
     heartbeatIntervalMs: 60,
@@ -22,7 +22,7 @@ test('everything has a default but the id and the randomness', () => {
   expect(given({ electionTimeoutMs: 1000 })()).toMatchObject({ clockDriftMs: 100, leaseReads: false });
 });
 
-test('what cannot work is refused, with the reason', () => {
+test('invalid options are rejected with the reason', () => {
   expect(given({ electionTimeoutMs: 0 })).toThrow('electionTimeoutMs is 0: it must be above 0');
   expect(given({ appendBytesMax: Number.NaN })).toThrow('appendBytesMax is NaN');
   expect(given({ electionTimeoutMs: Number.POSITIVE_INFINITY })).toThrow('electionTimeoutMs must be finite');

@@ -71,7 +71,7 @@ export function showConfiguration({ voters, outgoing, learners, learnersNext }: 
   return parts.join(' ');
 }
 
-/** `[3@2 4@2 c5@2]`: configurations are marked with a c. Long runs are cut. */
+/** Formats entries as `[3@2 4@2 c5@2]`, where c marks a configuration. Long lists are abbreviated. */
 function showEntries(entries: readonly Entry[]): string {
   if (entries.length === 0) return '';
   const shown = entries.map(({ kind, index, term }) => `${kind === 'configuration' ? 'c' : ''}${index}@${term}`);

@@ -9,7 +9,7 @@ const receive = (node: Solo, term: number, mark: SnapshotMark): string[] =>
   node.step({ kind: 'snapshot-received', from: NodeId.of(2), term, mark });
 const stateOf = (node: Solo, id: number) => node.status.progress.find((peer) => peer.id === id);
 
-/** A leader of term 2 that has forgotten everything up to 4. */
+/** Returns a leader of term 2 that has compacted its log up to index 4. */
 function compacted(): Solo {
   const leader = new Solo({ log: [1, 1, 1, 1] }).lead();
   leader.accepted(2, 5);
@@ -18,20 +18,20 @@ function compacted(): Solo {
 }
 
 describe('compaction (section 7)', () => {
-  test('forgets the log up to the point that is to be kept', () => {
-    const leader = new Solo({ log: [1, 1, 1, 1] }).reign();
+  test('discards the log before keepFrom', () => {
+    const leader = new Solo({ log: [1, 1, 1, 1] }).leadAndReplicate();
     leader.step({ kind: 'compact', mark: markAt(4, 1), keepFrom: 3 });
     expect(leader.status).toMatchObject({ firstIndex: 3, snapshotIndex: 4, lastIndex: 5 });
   });
 
-  test('of what was not handed out is a defect of the driver', () => {
+  test('beyond the commit index is a driver bug', () => {
     const node = new Solo({ log: [1, 1] });
     expect(() => node.step({ kind: 'compact', mark: markAt(1, 1), keepFrom: 1 })).toThrow('ahead of the commit index');
   });
 });
 
 describe('a leader (section 7)', () => {
-  test('has a snapshot sent to a follower whose next entry is forgotten, and then is silent', () => {
+  test('sends a snapshot to a follower whose next entry is compacted, and pauses replication', () => {
     const leader = compacted();
     const hint = { rejectedIndex: 4, hintIndex: 1, hintTerm: 1 };
     expect(leader.hear(3, 'append-rejected', { term: 2, ...hint })).toEqual(['send-snapshot to 3']);
@@ -39,7 +39,7 @@ describe('a leader (section 7)', () => {
     expect(leader.propose('a').some((line) => line.startsWith('>3'))).toBe(false);
   });
 
-  test('goes on behind the snapshot when the follower has it', () => {
+  test('resumes after the snapshot once the follower has it', () => {
     const leader = compacted();
     leader.hear(3, 'append-rejected', { term: 2, rejectedIndex: 4, hintIndex: 1, hintTerm: 1 });
     leader.step({ kind: 'snapshot-sent', to: NodeId.of(3), index: 4, delivered: true });
@@ -47,7 +47,7 @@ describe('a leader (section 7)', () => {
     expect(stateOf(leader, 3)?.state).toBe('replicate');
   });
 
-  test('is silent until then, whatever comes late from the follower', () => {
+  test('stays paused until then, despite late responses from the follower', () => {
     const leader = compacted();
     const rejection = { term: 2, rejectedIndex: 4, hintIndex: 1, hintTerm: 1 };
     leader.hear(3, 'append-rejected', rejection);
@@ -58,7 +58,7 @@ describe('a leader (section 7)', () => {
     expect(stateOf(leader, 3)).toMatchObject({ state: 'snapshot', matchIndex: 1 });
   });
 
-  test('goes on as well when the follower answers before the driver reports', () => {
+  test('also resumes if the follower responds before the driver reports', () => {
     const leader = compacted();
     leader.hear(3, 'append-rejected', { term: 2, rejectedIndex: 4, hintIndex: 1, hintTerm: 1 });
     expect(leader.accepted(3, 4)).toEqual(['>3 append t2 prev 4@1 [5@2] commit 5']);
@@ -66,14 +66,14 @@ describe('a leader (section 7)', () => {
     expect(stateOf(leader, 3)?.state).toBe('replicate');
   });
 
-  test('finds out by heartbeats when the answer is lost', () => {
+  test('detects a lost response by heartbeats', () => {
     const leader = compacted();
     leader.hear(3, 'append-rejected', { term: 2, rejectedIndex: 4, hintIndex: 1, hintTerm: 1 });
     leader.step({ kind: 'snapshot-sent', to: NodeId.of(3), index: 4, delivered: true });
     expect(leader.confirm(3, 0)).toEqual(['>3 append t2 prev 4@1 [5@2] commit 5']);
   });
 
-  test('tries again after a failure, but not before the follower gives a sign of life', () => {
+  test('retries after a failure, but only once the follower responds', () => {
     const leader = compacted();
     leader.hear(3, 'append-rejected', { term: 2, rejectedIndex: 4, hintIndex: 1, hintTerm: 1 });
     expect(leader.step({ kind: 'snapshot-sent', to: NodeId.of(3), index: 4, delivered: false })).toEqual([]);
@@ -82,7 +82,7 @@ describe('a leader (section 7)', () => {
     expect(leader.confirm(3, 0)).toEqual(['send-snapshot to 3']);
   });
 
-  test('waits for a sign of life after a success as well', () => {
+  test('also waits for a response after a successful transfer', () => {
     const leader = compacted();
     leader.hear(3, 'append-rejected', { term: 2, rejectedIndex: 4, hintIndex: 1, hintTerm: 1 });
     leader.step({ kind: 'snapshot-sent', to: NodeId.of(3), index: 4, delivered: true });
@@ -90,32 +90,32 @@ describe('a leader (section 7)', () => {
     expect(leader.propose('a').filter((line) => line.startsWith('>3'))).toEqual([]);
   });
 
-  test('sends one at any time to a follower that answers', () => {
+  test('sends a snapshot at any time to a responsive follower', () => {
     const leader = compacted();
     leader.now = 50 * ELECTION_MS;
     const hint = { rejectedIndex: 4, hintIndex: 1, hintTerm: 1 };
     expect(leader.hear(3, 'append-rejected', { term: 2, ...hint })).toEqual(['send-snapshot to 3']);
   });
 
-  test('sends none to a follower that has been silent for an election timeout, until it stirs', () => {
+  test('sends none to a follower that has been silent for an election timeout, until it responds', () => {
     const leader = compacted();
     leader.step({ kind: 'compact', mark: markAt(5, 2), keepFrom: 6 });
     leader.now = ELECTION_MS;
-    // A request to be repaired is no sign of life that counts; confirmed by the other, it would start the feeding.
+    // A repair request does not count as contact. Once the other follower confirms it, replication would start.
     leader.hear(3, 'repair-request', { term: 2, id: 9 });
     expect(leader.confirm(2, 1)).toEqual(['>3 repair-response t2 up to 5']);
     expect(leader.confirm(3, 1)).toEqual(['send-snapshot to 3']);
   });
 
-  test('takes none itself: it has what is committed', () => {
-    const leader = new Solo({ term: 4 }).reign();
+  test('does not install a snapshot itself, since it has all committed entries', () => {
+    const leader = new Solo({ term: 4 }).leadAndReplicate();
     for (const term of [3, 5]) expect(receive(leader, term, markAt(9, 3))).toEqual([]);
     expect(leader.status).toMatchObject({ role: 'leader', term: 5, lastIndex: 1 });
   });
 });
 
 describe('a follower (section 7, "InstallSnapshot RPC")', () => {
-  test('replaces its state and its log, and answers once that is durable', () => {
+  test('replaces its state and its log, and responds once that is durable', () => {
     const node = new Solo({ log: [1, 1] });
     expect(receive(node, 3, markAt(5, 2))).toEqual([
       'persist #1 term 3',
@@ -141,18 +141,18 @@ describe('a follower (section 7, "InstallSnapshot RPC")', () => {
     expect(node.status.lastIndex).toBe(4);
   });
 
-  test('takes nothing from a snapshot older than what it has committed, and says how far it is', () => {
+  test('ignores a snapshot below its commit index, and responds with that index', () => {
     const node = new Solo({ log: [1, 1, 1], applied: 3 });
     expect(receive(node, 1, markAt(2, 1))).toEqual(['>2 accepted t1 match 3', 'follower in term 1 under 2']);
   });
 
-  test('does not go back to one that is older than its own', () => {
+  test('ignores a snapshot older than its own', () => {
     const node = new Solo({ snapshot: { index: 3, term: 1 }, log: [1] });
     expect(receive(node, 1, markAt(2, 1))).toEqual(['>2 accepted t1 match 3', 'follower in term 1 under 2']);
     expect(node.status).toMatchObject({ lastIndex: 4, snapshotIndex: 3 });
   });
 
-  test('takes one from a leader that has been deposed: what it holds is committed all the same', () => {
+  test('installs a snapshot from a deposed leader, since its content is committed', () => {
     const node = new Solo({ term: 4 });
     expect(receive(node, 3, markAt(5, 2))).toEqual(['restore #1 5@2', 'configuration {1 2 3} committed']);
   });
@@ -165,18 +165,18 @@ describe('a follower (section 7, "InstallSnapshot RPC")', () => {
   });
 });
 
-test('a node that starts from a snapshot takes up the log behind it', () => {
+test('a node that starts from a snapshot continues with the log after it', () => {
   const node = new Solo({ snapshot: { index: 7, term: 3 }, log: [3, 4] });
   expect(node.status).toMatchObject({ commitIndex: 7, appliedIndex: 7, lastIndex: 9, lastTerm: 4, firstIndex: 8 });
   expect(node.heartbeat(2, 4, 9)).toContain('commit [8@3 9@4]');
 });
 
-test('a node whose own state is further than its snapshot is handed only what follows', () => {
+test('a node whose state machine is ahead of its snapshot emits only the later entries', () => {
   const node = new Solo({ snapshot: { index: 2, term: 1 }, log: [1, 1, 1], applied: 4 });
   expect(node.heartbeat(2, 1, 5)).toContain('commit [5@1]');
 });
 
-test('a state machine that does not fit the log is a defect of the driver', () => {
+test('a state machine that is inconsistent with the log is a driver bug', () => {
   expect(() => new Solo({ snapshot: { index: 5, term: 1 }, applied: 4 })).toThrow('start from the snapshot');
   expect(() => new Solo({ log: [1], applied: 2 })).toThrow('ahead of the log');
   expect(() => new Solo({ log: [1, 3], term: 2 })).toThrow('hard state only 2');

@@ -1,4 +1,4 @@
-/** One node, driven by hand: the test plays its disk, its clock and its peers. */
+/** One node driven directly by a test, which acts as its disk, clock and peers. */
 import { Instant } from '../../base/index.ts';
 import { configurationOf } from './cluster.fixture.ts';
 import { Raft } from './raft.ts';
@@ -42,7 +42,7 @@ export class Solo {
   readonly raft: Raft;
   now = 0;
   #ticket = 0;
-  /** Of all steps: a driver may collect them before it carries them out. */
+  /** The effects of all steps, since a driver may batch them before executing them. */
   readonly #effects: RaftEffect[] = [];
 
   /** By default as in the paper: neither pre-vote nor check-quorum, and every timeout is the shortest possible. */
@@ -73,7 +73,7 @@ export class Solo {
     return this.raft.status;
   }
 
-  /** Steps, and shows what came of it. */
+  /** Runs one step, and returns its effects as text. */
   step(input: RaftInput): string[] {
     return this.effectsOf(input).map(showEffect);
   }
@@ -96,7 +96,7 @@ export class Solo {
     });
   }
 
-  /** The disk catches up. */
+  /** Makes all pending writes durable. */
   sync(): string[] {
     return this.step({ kind: 'persisted', ticket: this.#ticket });
   }
@@ -156,7 +156,7 @@ export class Solo {
     return this.hear(from, 'heartbeat-response', { term: this.status.term, round });
   }
 
-  /** Wins an election with everybody's vote; all is durable here, nothing yet elsewhere. */
+  /** Wins an election unanimously. The log is then durable locally, but not yet replicated. */
   lead(): this {
     this.step({ kind: 'campaign' });
     const { configuration, id } = this.status;
@@ -168,8 +168,8 @@ export class Solo {
     return this;
   }
 
-  /** And has everybody accept what it has. */
-  reign(): this {
+  /** Becomes the leader, and replicates its log to all followers. */
+  leadAndReplicate(): this {
     this.lead();
     for (const { id } of this.status.progress) this.accepted(id, this.status.lastIndex);
     return this;

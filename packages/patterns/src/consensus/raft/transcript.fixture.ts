@@ -1,15 +1,15 @@
 /**
- * Plays a transcript: commands and what came of them, as people read them.
+ * Runs a transcript: a text of commands, each followed by its results.
  *
- *     nodes voters=1,2,3 log1=1,1,2     who takes part; the terms of the entries in their logs; and any of
+ *     nodes voters=1,2,3 log1=1,1,2     the members, the terms of the entries in their logs, and any of
  *                                       pre-vote check-quorum quiesce one-by-one (one entry per request)
  *     campaign 1 · propose 1 [count] · read 2 · transfer 1 to=3 · unreachable 1 peer=2
  *     configure 1 voters=1,2,4 learners=5 · compact 1 [keep=2]
- *     deliver [1>2]                     what was under way when this began: one hop
- *     drop [1>2] · cut 1 2 · heal       cut works both ways, and on what is under way too
- *     settle                            deliver until nothing is under way; shows roles, commits and answers only
- *     wait 100                          time passes; timers fire
- *     slow 1 · sync 1 [count]           its disk waits to be told, and makes that many writes durable
+ *     deliver [1>2]                     deliver the messages now in flight: one hop
+ *     drop [1>2] · cut 1 2 · heal       cut partitions both directions, including messages in flight
+ *     settle                            deliver until nothing is in flight; shows only roles, commits and results
+ *     wait 100                          advance time and fire timers
+ *     slow 1 · sync 1 [count]           hold the node's writes; make that many of them durable
  *     stop 1 · start 1 · damage 1 count · log
  */
 import { Instant } from '../../base/index.ts';
@@ -19,7 +19,7 @@ import { showEffect, showMessage } from './show.fixture.ts';
 import { entriesOf } from './solo.fixture.ts';
 import { NodeId, type RaftEffect, type RaftInput, type RaftMessage, type RaftOptions } from './types.ts';
 
-interface UnderWay {
+interface InFlight {
   readonly from: number;
   readonly to: number;
   readonly what: string;
@@ -37,7 +37,7 @@ const NOTABLE = new Set([
   'refused',
 ]);
 
-/** Returns the transcript with what really came of each command. */
+/** Returns the transcript with the actual results of each command. */
 export function play(text: string): string {
   const stage = new Stage();
   return text.replace(/^([a-z].*)\n----\n(?:.+\n)*/gm, (_block, command: string) => {
@@ -50,7 +50,7 @@ class Stage implements NodeHost {
   readonly #nodes = new Map<number, FixtureNode>();
   readonly #slow = new Set<number>();
   readonly #cut = new Set<string>();
-  #underWay: UnderWay[] = [];
+  #inFlight: InFlight[] = [];
   #shown: string[] = [];
   #notableOnly = false;
   #now = 0;
@@ -75,17 +75,17 @@ class Stage implements NodeHost {
       case 'deliver':
         return this.#hop(words[0]);
       case 'drop':
-        this.#underWay = this.#underWay.filter((each) => words[0] !== undefined && linkOf(each) !== words[0]);
+        this.#inFlight = this.#inFlight.filter((each) => words[0] !== undefined && linkOf(each) !== words[0]);
         return;
       case 'cut':
         this.#cut.add(`${words[0]}>${words[1]}`).add(`${words[1]}>${words[0]}`);
-        this.#underWay = this.#underWay.filter((each) => !this.#cut.has(linkOf(each)));
+        this.#inFlight = this.#inFlight.filter((each) => !this.#cut.has(linkOf(each)));
         return;
       case 'heal':
         return this.#cut.clear();
       case 'settle':
         this.#notableOnly = true;
-        while (this.#underWay.length > 0) this.#hop(undefined);
+        while (this.#inFlight.length > 0) this.#hop(undefined);
         return;
       case 'wait':
         return this.#wait(Number(words[0]));
@@ -122,7 +122,7 @@ class Stage implements NodeHost {
       case 'sync':
         return node.sync(this.#instant, words[1] === undefined ? undefined : Number(words[1]));
       case 'stop':
-        this.#underWay = this.#underWay.filter((each) => each.to !== node.id);
+        this.#inFlight = this.#inFlight.filter((each) => each.to !== node.id);
         return node.crash(0);
       case 'start':
         return node.start(this.#instant);
@@ -193,12 +193,12 @@ class Stage implements NodeHost {
   }
 
   #send(from: FixtureNode, to: number, what: string, arrive: () => void): void {
-    if (!this.#cut.has(`${from.id}>${to}`)) this.#underWay.push({ from: from.id, to, what, arrive });
+    if (!this.#cut.has(`${from.id}>${to}`)) this.#inFlight.push({ from: from.id, to, what, arrive });
   }
 
   #hop(link: string | undefined): void {
-    const arriving = this.#underWay.filter((each) => link === undefined || linkOf(each) === link);
-    this.#underWay = this.#underWay.filter((each) => !arriving.includes(each));
+    const arriving = this.#inFlight.filter((each) => link === undefined || linkOf(each) === link);
+    this.#inFlight = this.#inFlight.filter((each) => !arriving.includes(each));
     for (const each of arriving) {
       if (!this.#notableOnly) this.#shown.push(`  ${linkOf(each)} ${each.what}`);
       each.arrive();
@@ -231,7 +231,7 @@ class Stage implements NodeHost {
   }
 }
 
-function linkOf({ from, to }: UnderWay): string {
+function linkOf({ from, to }: InFlight): string {
   return `${from}>${to}`;
 }
 

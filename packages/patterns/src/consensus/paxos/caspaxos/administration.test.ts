@@ -1,4 +1,4 @@
-/** The collector of tombstones and the change of acceptors, by hand. */
+/** Step-by-step tests of garbage collection and membership changes. */
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../../../base/index.ts';
 import { type Ballot, NodeId } from '../ballot.ts';
@@ -34,7 +34,7 @@ function show(effects: readonly (GarbageCollectionEffect | MembershipChangeEffec
   });
 }
 
-describe('a collection of tombstones', () => {
+describe('garbage collection', () => {
   const begin = (): {
     readonly kernel: GarbageCollection;
     readonly step: (input: GarbageCollectionInput, now?: number) => string[];
@@ -53,7 +53,7 @@ describe('a collection of tombstones', () => {
     return { kernel, step };
   };
 
-  test('takes its steps one after the other, each at all of them (section 3.1, step 2)', () => {
+  test('completes each step on all nodes before the next (section 3.1, step 2)', () => {
     const { kernel, step } = begin();
     expect(step({ kind: 'start' })).toEqual(['sweep x', 'sweep y']);
     expect(kernel.deadline).toBeUndefined();
@@ -63,7 +63,7 @@ describe('a collection of tombstones', () => {
       '>2 outdate beyond round 6',
     ]);
     const run = '6.1';
-    // A stranger's age is none of those that are asked for.
+    // The age of a node that is not a proposer is ignored.
     expect(step({ kind: 'message', from: node(9), message: { kind: 'outdated', run, age: 4 } })).toEqual([]);
     expect(step({ kind: 'message', from: node(1), message: { kind: 'outdated', run, age: 3 } })).toEqual([]);
     expect(step({ kind: 'message', from: node(1), message: { kind: 'outdated', run, age: 3 } })).toEqual([]);
@@ -74,7 +74,7 @@ describe('a collection of tombstones', () => {
       '>11 require ages 1:3 2:1',
       '>12 require ages 1:3 2:1',
     ]);
-    // One that answers the wrong question does not count.
+    // A response of the wrong kind does not count.
     expect(step({ kind: 'message', from: node(11), message: { kind: 'erased', run, kept: [] } })).toEqual([]);
     expect(step({ kind: 'message', from: node(12), message: { kind: 'ages-required', run } })).toEqual([]);
     expect(step({ kind: 'tick' }, 1_000)).toEqual(['>11 require ages 1:3 2:1']);
@@ -90,7 +90,7 @@ describe('a collection of tombstones', () => {
     expect(kernel.state.step).toBeUndefined();
   });
 
-  test('takes the first answer to each sweep, and none when that is over', () => {
+  test('uses the first result of each sweep, and ignores results after the sweep step', () => {
     const { step, kernel } = begin();
     step({ kind: 'start' });
     step({ kind: 'swept', key: 'x', ballot: at(7) });
@@ -104,10 +104,10 @@ describe('a collection of tombstones', () => {
     expect(kernel.state.kept).toEqual([]);
   });
 
-  test('goes beyond the highest of its tombstones, and is named after it', () => {
+  test('outdates beyond its highest tombstone, whose ballot is its id', () => {
     const { step } = begin();
     step({ kind: 'start' });
-    // Nothing has been asked of acceptors yet.
+    // No request has been sent to the acceptors yet.
     for (const from of [11, 12])
       expect(step({ kind: 'message', from: node(from), message: { kind: 'erased', run: '2.1', kept: [] } })).toEqual(
         [],
@@ -121,7 +121,7 @@ describe('a collection of tombstones', () => {
     ]);
   });
 
-  test('repeats its questions after half a second by default', () => {
+  test('resends requests after 500 ms by default', () => {
     const kernel = new GarbageCollection(
       { proposers: [node(1)], acceptors: [node(11)], steps: ['outdate'] },
       collectionOf([{ key: 'x', ballot: at(1) }]),
@@ -130,11 +130,11 @@ describe('a collection of tombstones', () => {
     expect(kernel.deadline).toBe(520);
   });
 
-  test('of nothing makes no sense', () => {
+  test('rejects an empty list of tombstones', () => {
     expect(() => collectionOf([])).toThrow(/something to collect/);
   });
 
-  test('leaves out what is in use again, and ends at once when that is all', () => {
+  test('skips registers that are in use again, and ends immediately if none remain', () => {
     const { step } = begin();
     step({ kind: 'start' });
     step({ kind: 'swept', key: 'x', ballot: undefined });
@@ -142,7 +142,7 @@ describe('a collection of tombstones', () => {
   });
 });
 
-describe('a change of acceptors', () => {
+describe('a membership change', () => {
   const change = (
     steps: ConstructorParameters<typeof MembershipChange>[1],
   ): { readonly kernel: MembershipChange; readonly step: (input: MembershipChangeInput, now?: number) => string[] } => {
@@ -158,7 +158,7 @@ describe('a change of acceptors', () => {
     message: { kind: 'configured', version },
   });
 
-  test('has every proposer take a configuration before it goes on, and every register rescanned', () => {
+  test('waits for every proposer to adopt each configuration, and for the rescan', () => {
     const { step } = change(growthSteps(majorityConfiguration(1, [node(11)]), node(12)));
     expect(step({ kind: 'start' })).toEqual([
       '>1 configuration 2: prepare 1 of 11, accept 2 of 11,12',
@@ -182,14 +182,14 @@ describe('a change of acceptors', () => {
     expect(step(configured(2, 3))).toEqual([]);
   });
 
-  test('repeats its question after half a second by default', () => {
+  test('resends its request after 500 ms by default', () => {
     const steps = growthSteps(majorityConfiguration(1, [node(11)]), node(12));
     const kernel = new MembershipChange({ proposers: [node(1)] }, steps);
     kernel.step({ kind: 'start' }, Instant.of(20), []);
     expect(kernel.deadline).toBe(520);
   });
 
-  test('goes on from where it was interrupted', () => {
+  test('resumes from where it was interrupted', () => {
     const first = change(shrinkSteps(majorityConfiguration(1, [node(11), node(12)]), node(11)));
     first.step({ kind: 'start' });
     first.step(configured(1, 2));

@@ -1,4 +1,4 @@
-/** The collector of tombstones and the operator who changes acceptors, as machines of small systems. */
+/** The garbage collector and the membership change, as state machines for the model checker. */
 import { Instant } from '../../../base/index.ts';
 import { NodeId } from '../ballot.ts';
 import type { Machine, Sent } from '../explorer.fixture.ts';

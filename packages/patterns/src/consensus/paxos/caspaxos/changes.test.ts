@@ -1,4 +1,4 @@
-/** What happens to changes when others come between, answers are late, and quorums are not majorities. */
+/** Changes under contention, with late responses, and with flexible quorums. */
 import { describe, expect, test } from 'vitest';
 import { NodeId } from '../ballot.ts';
 import { majorityConfiguration, type RegisterConfiguration } from './configuration.ts';
@@ -25,7 +25,7 @@ function refuse(solo: SoloProposer, key: string, round: number): void {
 }
 
 describe('changes of one register', () => {
-  test('are made in the order in which they came', () => {
+  test('are applied in order of arrival', () => {
     const solo = new SoloProposer(plain);
     for (const token of ['a', 'b', 'c']) solo.change('x', append(token));
     expect(carry(solo, 'x', 1)[0]).toBe('changed to a at 1.1');
@@ -33,7 +33,7 @@ describe('changes of one register', () => {
     expect(carry(solo, 'x', 3, [b(2), 'ab'])[0]).toBe('changed to abc at 3.1');
   });
 
-  test('count while they wait, and no longer when they have ended', () => {
+  test('count towards changesMax while queued, and not after they end', () => {
     const solo = new SoloProposer({ ...plain, changesMax: 3 });
     solo.change('x', append('a'));
     solo.change('x', append('b'));
@@ -44,7 +44,7 @@ describe('changes of one register', () => {
     expect(solo.change('z', append('e'))).toEqual(['failed: busy, not-applied']);
   });
 
-  test('are asked for again only when the one before has ended', () => {
+  test('call their function only after the previous change has ended', () => {
     const solo = new SoloProposer({ roundsPerWrite: 100 });
     solo.change('x', append('a'));
     solo.step({ kind: 'change', id: 70, key: 'x' });
@@ -52,7 +52,7 @@ describe('changes of one register', () => {
   });
 });
 
-describe('answers that are late', () => {
+describe('late responses', () => {
   const second = (): SoloProposer => {
     const solo = new SoloProposer({ ...plain, attemptsMax: 3 });
     solo.change('x', append('a'));
@@ -71,7 +71,7 @@ describe('answers that are late', () => {
     expect(solo.accepted(B, 'x', 2)).toEqual(['changed to a at 2.1']);
   });
 
-  test('do not count as refusals of a later ballot, nor of none', () => {
+  test('do not count as rejections of a later ballot, or when none is in flight', () => {
     const solo = second();
     refuse(solo, 'x', 1);
     expect(solo.due()).toContain('>11 prepare 2.1 after #1');
@@ -83,14 +83,14 @@ describe('answers that are late', () => {
   });
 });
 
-test('one that refuses twice counts once', () => {
+test('a duplicate rejection counts once', () => {
   const solo = new SoloProposer(plain);
   solo.change('x', append('a'));
   for (const from of [A, A]) solo.reject(from, 'x', 1, b(4, 2));
   expect(solo.proposer.image.changes.map(({ refusedBy }) => refusedBy)).toEqual([[A]]);
 });
 
-test('a ballot that one has refused, while the rest are silent, gives way to a higher one', () => {
+test('a ballot with one rejection and no other responses is retried with a higher one', () => {
   const solo = new SoloProposer(plain);
   solo.change('x', append('a'));
   solo.reject(A, 'x', 1, b(4, 2));
@@ -101,24 +101,21 @@ test('a ballot that one has refused, while the rest are silent, gives way to a h
 test.each([
   [10, [20, 35, 57.5]],
   [0, [0, 0, 0]],
-])(
-  'a change waits for a while that grows from the one before with decorrelated jitter, from %d ms on',
-  (baseMs, waits) => {
-    const solo = new SoloProposer({ ...plain, backoff: { baseMs, jitter: { kind: 'decorrelated' } } });
-    for (const key of ['x', 'y']) {
-      solo.change(key, append('a'));
-      const first = solo.proposer.image.rounds.last;
-      const found = waits.map((_, at) => {
-        refuse(solo, key, first + at);
-        const before = solo.now;
-        solo.due();
-        return solo.now - before;
-      });
-      expect(found).toEqual(waits);
-      carry(solo, key, first + waits.length);
-    }
-  },
-);
+])('a change backs off with decorrelated jitter, from %d ms', (baseMs, waits) => {
+  const solo = new SoloProposer({ ...plain, backoff: { baseMs, jitter: { kind: 'decorrelated' } } });
+  for (const key of ['x', 'y']) {
+    solo.change(key, append('a'));
+    const first = solo.proposer.image.rounds.last;
+    const found = waits.map((_, at) => {
+      refuse(solo, key, first + at);
+      const before = solo.now;
+      solo.due();
+      return solo.now - before;
+    });
+    expect(found).toEqual(waits);
+    carry(solo, key, first + waits.length);
+  }
+});
 
 describe('with all for phase 1 and any one for phase 2', () => {
   const configuration: RegisterConfiguration = {
@@ -127,14 +124,14 @@ describe('with all for phase 1 and any one for phase 2', () => {
     accept: { acceptors: ACCEPTORS, quorum: 1 },
   };
 
-  test('one refusal ends phase 1', () => {
+  test('one rejection ends phase 1', () => {
     const solo = new SoloProposer({ ...plain, configuration });
     solo.change('x', append('a'));
     solo.reject(A, 'x', 1, b(4, 2));
     expect(solo.due()).toContain('>11 prepare 5.1 after #1');
   });
 
-  test('two refusals do not end phase 2', () => {
+  test('two rejections do not end phase 2', () => {
     const solo = new SoloProposer({ ...plain, configuration });
     solo.change('x', append('a'));
     for (const from of ACCEPTORS) solo.promise(from, 'x', 1);
@@ -143,14 +140,14 @@ describe('with all for phase 1 and any one for phase 2', () => {
   });
 });
 
-describe('what is to reach everywhere', () => {
+describe('an identity change with reach everywhere', () => {
   const growing: RegisterConfiguration = {
     version: 1,
     prepare: { acceptors: [A, B], quorum: 2 },
     accept: { acceptors: [A, B, C], quorum: 2 },
   };
 
-  test('asks all acceptors of both phases, in both', () => {
+  test('contacts the acceptors of both phases in each phase', () => {
     const solo = new SoloProposer({ ...plain, configuration: growing });
     expect(solo.identity('x', 'everywhere').slice(1)).toEqual([
       '>11 prepare 1.1 after #1',
@@ -165,7 +162,7 @@ describe('what is to reach everywhere', () => {
     ]);
   });
 
-  test('ends with the last acceptance, and with the first refusal', () => {
+  test('succeeds with the last acceptance, and backs off on the first rejection', () => {
     const solo = new SoloProposer(plain);
     solo.identity('x', 'everywhere');
     for (const from of [A, B]) solo.promise(from, 'x', 1);
@@ -177,7 +174,7 @@ describe('what is to reach everywhere', () => {
     expect(solo.accepted(C, 'x', 5)).toEqual(['changed to undefined at 5.1']);
   });
 
-  test('uses no ballot that was promised in advance by fewer', () => {
+  test('does not use a ballot that only a quorum promised in advance', () => {
     const solo = new SoloProposer({ roundsPerWrite: 100 });
     solo.change('x', append('a'));
     carry(solo, 'x', 1);
@@ -185,7 +182,7 @@ describe('what is to reach everywhere', () => {
   });
 });
 
-test('a first ballot is not settled, however many marks it finds', () => {
+test('a first ballot has no earlier outcome to resolve, however many marks it finds', () => {
   const solo = new SoloProposer(plain);
   solo.change('x', append('b'));
   const marks = Array.from({ length: MARKS_MAX }, (_, at) => b(4, 2 + at));
@@ -193,11 +190,11 @@ test('a first ballot is not settled, however many marks it finds', () => {
   expect(solo.promise(B, 'x', 1)).toContain('>11 accept 1.1 "ab" after #1');
 });
 
-describe('another configuration', () => {
+describe('a new configuration', () => {
   const operator = NodeId.of(60);
   const configure = { kind: 'configure', configuration: majorityConfiguration(2, [A, B]) } as const;
 
-  test('voids what was promised in advance in the one before', () => {
+  test('invalidates the ballots prepared under the previous one', () => {
     const solo = new SoloProposer({ roundsPerWrite: 100 });
     solo.change('x', append('a'));
     carry(solo, 'x', 1);
@@ -205,7 +202,7 @@ describe('another configuration', () => {
     expect(solo.change('x', append('b'))).toContain('>11 prepare 3.1 after #2');
   });
 
-  test('does not cut short the wait of a change that was outbid', () => {
+  test('does not shorten the backoff of a preempted change', () => {
     const solo = new SoloProposer(plain);
     solo.change('x', append('a'));
     refuse(solo, 'x', 1);

@@ -18,7 +18,7 @@ const phase: fc.Arbitrary<PhaseMembers> = fc
     fc.record({ acceptors: fc.constant(acceptors), quorum: fc.integer({ min: 1, max: acceptors.length }) }),
   );
 
-test('two phases meet if and only if no two of their quorums are apart, as trying all of them shows', () => {
+test('phasesMeet agrees with an exhaustive check that all quorums intersect', () => {
   fc.assert(
     fc.property(phase, phase, (prepare, accept) => {
       const members = [...new Set([...prepare.acceptors, ...accept.acceptors])];
@@ -51,7 +51,7 @@ const configurations = (before: RegisterConfiguration, steps: readonly Membershi
   ...steps.flatMap((step) => (step.kind === 'configure' ? [step.configuration] : [])),
 ];
 
-describe('while acceptors come and go', () => {
+describe('during a membership change', () => {
   const acceptors = [1, 2, 3, 4, 5, 6, 7].map(NodeId.of);
   const plans = [1, 2, 3, 4, 5, 6].flatMap((count) => {
     const before = majorityConfiguration(10, acceptors.slice(0, count));
@@ -63,7 +63,7 @@ describe('while acceptors come and go', () => {
   });
 
   test.each(plans)(
-    '$what: quorums of a configuration and of the next one meet, in both directions',
+    '$what: the quorums of consecutive configurations intersect, in both directions',
     ({ before, steps }) => {
       const all = configurations(before, steps);
       for (const [at, { prepare, accept, version }] of all.entries()) {
@@ -77,7 +77,7 @@ describe('while acceptors come and go', () => {
   );
 
   test.each(plans)(
-    '$what: the last configuration is one of majorities, from which the next change can begin',
+    '$what: the last configuration is a majority configuration, so the next change can start',
     ({ before, steps }) => {
       const last = configurations(before, steps).at(-1)!;
       expect(last).toEqual(majorityConfiguration(last.version, last.prepare.acceptors));
@@ -108,7 +108,7 @@ describe('while acceptors come and go', () => {
     ]);
   });
 
-  test('a change that makes no sense is refused', () => {
+  test('an invalid change is rejected', () => {
     const one = majorityConfiguration(1, acceptors.slice(0, 1));
     expect(() => growthSteps(one, acceptors[0]!)).toThrow(/is already a member/);
     expect(() => shrinkSteps(one, acceptors[1]!)).toThrow(/is not a member/);

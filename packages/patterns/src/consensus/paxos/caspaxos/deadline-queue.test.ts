@@ -4,7 +4,7 @@ import { DeadlineQueue } from './deadline-queue.ts';
 
 const at = Instant.of;
 
-test('a timetable gives out each key once, when it is due, the earliest first', () => {
+test('a deadline queue returns each due key once, earliest first', () => {
   const deadlines = new DeadlineQueue<string>();
   deadlines.set('late', at(30));
   deadlines.set('early', at(10));
@@ -16,7 +16,7 @@ test('a timetable gives out each key once, when it is due, the earliest first', 
   expect(deadlines.deadline).toBe(30);
 });
 
-test('a key that was given out can be set to the same time again', () => {
+test('a key that was returned can be set to the same time again', () => {
   const deadlines = new DeadlineQueue<string>();
   deadlines.set('x', at(10));
   deadlines.takeDue(at(10));
@@ -24,7 +24,7 @@ test('a key that was given out can be set to the same time again', () => {
   expect(deadlines.takeDue(at(10))).toEqual(['x']);
 });
 
-test('a key that is moved is due at its new time alone, and one that is cleared not at all', () => {
+test('a moved key is due only at its new time, and a cleared key never', () => {
   const deadlines = new DeadlineQueue<string>();
   deadlines.set('x', at(10));
   deadlines.set('x', at(20));

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { settle } from '../../../resilience/world.fixture.ts';
 import { DurableOutbox } from './durable-outbox.ts';
 
-/** An outbox on a disk that is done when told to. */
+/** An outbox whose disk writes complete when the test says so. */
 class Slow {
   readonly batches: (readonly string[])[] = [];
   readonly sent: string[] = [];
@@ -34,7 +34,7 @@ class Slow {
 }
 
 describe('an outbox', () => {
-  test('sends at once what waits for nothing, and what waits for a write once that is durable', async () => {
+  test('sends a message immediately, or once the write that it depends on is durable', async () => {
     const slow = new Slow();
     slow.send(0);
     slow.outbox.persist(1, 'a');
@@ -46,7 +46,7 @@ describe('an outbox', () => {
     expect(slow.sent).toEqual(['after 0', 'after 1', 'again']);
   });
 
-  test('writes one batch at a time, all that has come meanwhile, in order', async () => {
+  test('writes one batch at a time, with all writes queued meanwhile, in order', async () => {
     const slow = new Slow();
     slow.outbox.persist(1, 'a');
     slow.outbox.persist(2, 'b');
@@ -62,7 +62,7 @@ describe('an outbox', () => {
     expect(slow.batches).toEqual([['a', 'b'], ['c'], ['d']]);
   });
 
-  test('holds what waits for a later write until that one is durable, and sends each once, in order', async () => {
+  test('holds a message until its own write is durable, and sends each once, in order', async () => {
     const slow = new Slow();
     slow.outbox.persist(1, 'a');
     slow.send(1, 'first');

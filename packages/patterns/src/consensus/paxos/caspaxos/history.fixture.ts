@@ -1,15 +1,15 @@
 /**
- * A dumb oracle of linearizability for one register of text: tries every order. Herlihy, Wing, "Linearizability", TOPLAS 1990. An operation that did
- * not end may have happened or not; one that ended as not applied must not have.
+ * A brute-force linearizability checker for one string register. Herlihy, Wing, "Linearizability", TOPLAS 1990. An
+ * incomplete operation may or may not have taken effect. One that ended as not applied must not have.
  */
 export type Operation =
-  /** The register's text, then `token`. */
+  /** `append` adds `token` to the register's string. */
   { readonly kind: 'append'; readonly token: string } | { readonly kind: 'delete' } | { readonly kind: 'read' };
 
 export interface Ended {
   readonly op: string;
   readonly operation: Operation;
-  /** What the register was said to hold afterwards; absent while the operation has not ended, or ended as unknown. */
+  /** The reported value after the operation. Absent if it is incomplete or its outcome is unknown. */
   readonly result?: { readonly value: string | undefined } | 'not-applied';
   /** Operations that had ended before this one began. */
   readonly after: readonly string[];

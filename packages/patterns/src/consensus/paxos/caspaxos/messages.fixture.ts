@@ -1,4 +1,4 @@
-/** What the parts of small systems say to each other, what clients are told included. */
+/** The messages of the model-checked systems, including the results returned to clients. */
 import { type Ballot, showBallot } from '../ballot.ts';
 import type {
   CollectorRequest,
@@ -26,7 +26,7 @@ export type Message =
   | Ack
   | { readonly kind: 'write everywhere' }
   | { readonly kind: 'written'; readonly ballot: Ballot | undefined }
-  /** `left`: how many steps of the change are. */
+  /** `left` is the number of remaining steps in the membership change. */
   | { readonly kind: 'rescan' | 'rescanned'; readonly left: number };
 
 export function showRegisterMessage(message: Message): string {

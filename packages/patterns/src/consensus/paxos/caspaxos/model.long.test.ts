@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { soundAndLarge } from './systems.fixture.ts';
 import { exploreRegisters } from './world.fixture.ts';
 
-describe('all states are sound with', () => {
+describe('all states are safe with', () => {
   for (const [what, system, states] of soundAndLarge)
     test(what, { timeout: 600_000 }, () => {
       const explored = exploreRegisters(system);

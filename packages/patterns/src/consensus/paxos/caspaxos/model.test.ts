@@ -1,6 +1,7 @@
 /**
- * Every state of small systems of one register, with real kernels: whatever clients were told, some order of their operations explains it. The numbers of
- * states are asserted, so that a system that has lost its moves does not pass for a sound one. The counterexamples: `testdata/registers.txt`.
+ * Model-checks small single-register systems that run the real kernels: in every state, the clients' history must be
+ * linearizable. State counts are asserted, so that a model that has lost transitions cannot pass by accident. The
+ * counterexamples are in `testdata/registers.txt`.
  */
 import { describe, expect, test } from 'vitest';
 import { type Ballot, sameBallot } from '../ballot.ts';
@@ -10,7 +11,7 @@ import type { RegisterSystem } from './register-system.fixture.ts';
 import { again, growing, ids, readErased, reading, replacing, sound, two, withoutRescan } from './systems.fixture.ts';
 import { exploreRegisters } from './world.fixture.ts';
 
-describe('all states are sound with', () => {
+describe('all states are safe with', () => {
   for (const [what, system, states] of sound)
     test(what, () => {
       const explored = exploreRegisters(system);
@@ -19,7 +20,7 @@ describe('all states are sound with', () => {
     });
 });
 
-/** Whether the change is what nobody has gone on from. */
+/** Whether no later change has built on this one. */
 const isLast = (marks: readonly Ballot[] = [], proposals: readonly Ballot[]): boolean =>
   marks.length > 0 && proposals.some((ballot) => sameBallot(ballot, marks.at(-1)!));
 
@@ -27,24 +28,27 @@ const broken: readonly (readonly [what: string, system: RegisterSystem])[] = [
   ['a proposer that ignores what was accepted', { ...two, rules: { binding: () => undefined } }],
   ['an acceptor that accepts what it promised not to', { ...two, rules: { mayAccept: () => true } }],
   [
-    'an acceptor that answers before its disk',
+    'an acceptor that responds before its write is durable',
     { ...two, acceptorDisks: [{ disk: 'waits', crashesMax: 1 }], rules: { answerAfter: () => 0 } },
   ],
-  ['a change that is applied anew without looking for itself', { ...again, rules: { settlement: () => 'never' } }],
   [
-    'a change that is applied anew though others went on from it',
+    'a change that is applied again without checking for its own mark',
+    { ...again, rules: { settlement: () => 'never' } },
+  ],
+  [
+    'a change that is applied again although others built on it',
     {
       ...again,
       rules: { settlement: (held, _, proposals) => (isLast(held?.marks, proposals) ? 'happened' : 'never') },
     },
   ],
-  ['a read that tells what is not chosen yet', { ...reading, rules: { mayTell: () => true } }],
+  ['a read that returns a value that is not chosen yet', { ...reading, rules: { mayTell: () => true } }],
   [
     'a collection without a sweep',
     { ...readErased, collects: { op: '1a1', steps: ['outdate', 'require-ages', 'erase'] } },
   ],
   [
-    'a read that counts what it was told before an erasure',
+    'a read that counts responses from before an erasure',
     { ...readErased, rules: { readOutlivesErasure: () => true } },
   ],
   ['acceptors that are added without a rescan', withoutRescan(growing)],
@@ -58,14 +62,14 @@ const broken: readonly (readonly [what: string, system: RegisterSystem])[] = [
   ],
 ];
 
-describe('a wrong state is found with', () => {
+describe('a violation is found with', () => {
   for (const [what, system] of broken)
     test(what, () => {
       const explored = exploreRegisters(system);
       expect(explored.violation?.what).toMatch(/not linearizable/);
       expectGolden('registers.txt', story(what, explored));
     });
-  test('each rule that the stories tell of', () => {
+  test('every rule that has a recorded counterexample', () => {
     expect(titlesIn('registers.txt')).toEqual(broken.map(([what]) => what));
   });
 });

@@ -8,7 +8,7 @@ import { ACCEPTORS, SoloProposer } from './solo.fixture.ts';
 
 const image = restartedRegisterProposer(newRegisterProposer(majorityConfiguration(1, ACCEPTORS)));
 
-test('the defaults are those that the options tell of', () => {
+test('the defaults match the documentation', () => {
   const core = new ProposerCore({ self: NodeId.of(1), random: () => 0.5 }, image, new RegisterRules());
   const { resendMs, changeMs, attemptsMax, changesMax, readyMax, oneRoundTrip } = core;
   expect({ resendMs, changeMs, attemptsMax, changesMax, readyMax, oneRoundTrip }).toEqual({
@@ -21,11 +21,11 @@ test('the defaults are those that the options tell of', () => {
   });
   core.takeBallot();
   expect(core.rounds.reserved).toBe(1_000);
-  // Half of 10 ms, doubled each time, and of a second at most.
+  // Half of the backoff, which starts at 10 ms and doubles up to one second.
   expect([1, 2, 3, 20].map((failures) => core.backOffMs(failures, 0))).toEqual([5, 10, 20, 500]);
 });
 
-test('a question is repeated so long after it was asked, from the first step on', () => {
+test('a request is resent after resendMs, starting from the first step', () => {
   for (const resendMs of [100, 30]) {
     const solo = new SoloProposer({ resendMs });
     solo.read('x');

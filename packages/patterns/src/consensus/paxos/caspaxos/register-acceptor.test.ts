@@ -3,7 +3,7 @@ import { NodeId } from '../ballot.ts';
 import { ballotOf as b, SoloAcceptor } from './solo.fixture.ts';
 
 describe('an acceptor of registers', () => {
-  test('keeps promises and values of keys apart (section 3)', () => {
+  test('keeps a separate promise and value for each key (section 3)', () => {
     const solo = new SoloAcceptor();
     expect(solo.prepare('x', b(5))).toEqual(['persist #1 record', '>1 promise 5.1 after #1']);
     expect(solo.prepare('y', b(3, 2))).toEqual(['persist #2 record', '>2 promise 3.2 after #2']);
@@ -17,7 +17,7 @@ describe('an acceptor of registers', () => {
     expect(solo.accept('x', b(2), 'b')).toEqual(['persist #2 record', '>1 accepted 2.1 after #2']);
   });
 
-  test('accepts the same thing twice without lowering what it has promised since', () => {
+  test('acknowledges a duplicate accept without lowering its promise', () => {
     const solo = new SoloAcceptor();
     solo.accept('x', b(1), 'a', { next: b(2) });
     expect(solo.accept('x', b(1), 'a', { next: b(2) })).toEqual(['>1 accepted 1.1 after #1']);
@@ -28,14 +28,14 @@ describe('an acceptor of registers', () => {
     expect(solo.accept('x', b(1), 'a', { next: b(2) })).toEqual(['>1 rejected 1.1: outdated by 7.2']);
   });
 
-  test('answers a query without a promise, but not before what it tells is durable', () => {
+  test('responds to a query without promising, once the reported state is durable', () => {
     const solo = new SoloAcceptor();
     expect(solo.hear(2, { kind: 'query', key: 'x', id: 1 })).toEqual(['>2 queried']);
     solo.accept('x', b(1), 'a');
     expect(solo.hear(2, { kind: 'query', key: 'x', id: 2 })).toEqual(['>2 queried ("a" at 1.1) after #1']);
   });
 
-  test('does not listen to a proposer that is younger than required, nor to old messages of one that has aged (3.1, step 2 c)', () => {
+  test('rejects messages with less than the required age (3.1, step 2 c)', () => {
     const solo = new SoloAcceptor();
     const ages = [[NodeId.of(1), 2]] as const;
     expect(solo.hear(50, { kind: 'require-ages', run: 'r', ages })).toEqual([
@@ -52,7 +52,7 @@ describe('an acceptor of registers', () => {
     expect(solo.prepare('x', b(2), 2)).toEqual(['persist #3 record', '>1 promise 2.1 after #3']);
   });
 
-  test('erases a register that holds the tombstone and nothing later, and says which it kept (3.1, step 2 d)', () => {
+  test('erases a register that holds only the tombstone, and reports those it kept (3.1, step 2 d)', () => {
     const solo = new SoloAcceptor();
     solo.accept('gone', b(3), undefined);
     solo.accept('gone too', b(3), undefined);
@@ -85,7 +85,7 @@ describe('an acceptor of registers', () => {
     ]);
   });
 
-  test('has room for so many registers, and refuses one more while it serves those it has', () => {
+  test('rejects a new register at keysMax, and still serves the existing ones', () => {
     const solo = new SoloAcceptor({ keysMax: 1 });
     solo.accept('x', b(1), 'a');
     expect(solo.prepare('y', b(1))).toEqual(['>1 rejected 1.1: full']);
@@ -93,17 +93,17 @@ describe('an acceptor of registers', () => {
     expect(solo.prepare('x', b(2))).toEqual(['persist #2 record', '>1 promise 2.1 ("a" at 1.1) after #2']);
   });
 
-  test('has room for a million by default', () => {
+  test('holds a million registers by default', () => {
     expect(new SoloAcceptor().acceptor.keysMax).toBe(1_000_000);
   });
 
-  test('counts its tickets on from the one that it is given, when one log serves several', () => {
+  test('continues from the given ticket when several kernels share a log', () => {
     const solo = new SoloAcceptor({ ticket: 7 });
     expect(solo.prepare('x', b(1))).toEqual(['persist #8 record', '>1 promise 1.1 after #8']);
     expect(solo.acceptor.ticket).toBe(8);
   });
 
-  test('goes on from what its disk held', () => {
+  test('resumes from the state on disk', () => {
     const record = { promised: b(4), accepted: { ballot: b(3), value: { value: 'a', marks: [] } } };
     const solo = new SoloAcceptor({}, { records: [['x', record]], ages: [[NodeId.of(1), 1]] });
     expect(solo.prepare('x', b(5))).toEqual(['>1 rejected 5.1: outdated by 4.1']);

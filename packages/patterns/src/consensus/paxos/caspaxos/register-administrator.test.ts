@@ -1,4 +1,4 @@
-/** The administrator alone, whose questions are answered by hand. */
+/** Tests of the administrator alone, with responses supplied by the test. */
 import { describe, expect, test } from 'vitest';
 import { Deferred, FakeTime, settle } from '../../../resilience/world.fixture.ts';
 import { type Ballot, NodeId } from '../ballot.ts';
@@ -25,7 +25,7 @@ class Alone {
     },
   });
 
-  /** What was sent since this was last asked. */
+  /** The messages sent since the last call. */
   get sent(): string[] {
     const sent = this.#sent;
     this.#sent = [];
@@ -34,7 +34,7 @@ class Alone {
 }
 
 describe('a collection', () => {
-  test('asks again those who are silent, with one timer, and with none while it sweeps and when it has ended', async () => {
+  test('resends to unresponsive nodes with one timer, and has none during the sweep or after the end', async () => {
     const it = new Alone();
     const swept = new Deferred<Ballot | undefined>();
     const collected = it.administrator.collect([tombstone], [acceptor], () => swept.promise);
@@ -56,7 +56,7 @@ describe('a collection', () => {
     expect([it.time.pending, it.administrator.isBusy]).toEqual([0, false]);
   });
 
-  test('that was stopped while it waited leaves no timer behind', async () => {
+  test('that is stopped while waiting leaves no timer behind', async () => {
     const it = new Alone();
     const collected = it.administrator.collect([tombstone], [acceptor], async () => b(3));
     await settle();
@@ -66,14 +66,14 @@ describe('a collection', () => {
     expect(it.time.pending).toBe(0);
   });
 
-  test('that was stopped while it sent leaves no timer behind', async () => {
+  test('that is stopped while sending leaves no timer behind', async () => {
     const it = new Alone();
     it.sending = () => it.administrator[Symbol.dispose]();
     await expect(it.administrator.collect([tombstone], [acceptor], async () => b(3))).rejects.toThrow('closed');
     expect(it.time.pending).toBe(0);
   });
 
-  test('does not take the sweep of one that was stopped for its own, and nor does nobody', async () => {
+  test('ignores the late sweep result of a stopped collection, as does an idle administrator', async () => {
     const it = new Alone();
     const [first, second] = [new Deferred<Ballot | undefined>(), new Deferred<Ballot | undefined>()];
     const unhandled: unknown[] = [];

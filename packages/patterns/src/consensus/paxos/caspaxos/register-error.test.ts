@@ -10,13 +10,13 @@ test('an error says what failed, and whether it may have happened', () => {
   );
 });
 
-test('an error has a cause if something else had failed first, and none otherwise', () => {
+test('an error has a cause only if another failure led to it', () => {
   const reason = new Error('no space');
   expect(new RegisterError('disk-failed', 'unknown', 'not saved', reason).cause).toBe(reason);
   expect(Object.hasOwn(RegisterError.of('read', 'busy', 'not-applied'), 'cause')).toBe(false);
 });
 
-test('what a closed proposer or one without a disk refuses, it would refuse again', () => {
+test('only closed and disk-failed are not retryable', () => {
   const codes = ['contended', 'timed-out', 'deleted', 'full', 'busy', 'disk-failed', 'closed'] as const;
   expect(codes.filter((code) => !new RegisterError(code, 'unknown', '').retryable)).toEqual(['disk-failed', 'closed']);
 });

@@ -11,7 +11,7 @@ const append = (token: string): Operation => ({ kind: 'append', token });
 const remove: Operation = { kind: 'delete' };
 const plain = { oneRoundTrip: false, roundsPerWrite: 100 };
 
-/** Lets a change through that has just begun a ballot of `round`. */
+/** Completes a change that has just started a ballot of `round`. */
 function carry(
   solo: SoloProposer,
   key: string,
@@ -25,7 +25,7 @@ function carry(
 }
 
 describe('a change', () => {
-  test('reads what a quorum promised, applies its function, and has a quorum accept what came of it (section 2.2)', () => {
+  test('reads the value from a quorum of promises, applies its function, and has a quorum accept the result (section 2.2)', () => {
     const solo = new SoloProposer(plain);
     expect(solo.change('x', append('b'))).toEqual([
       'persist #1 round 100 age 0 configuration 1',
@@ -46,13 +46,13 @@ describe('a change', () => {
     expect(solo.proposer.deadline).toBeUndefined();
   });
 
-  test('deletes by writing nothing, which is a value like others', () => {
+  test('deletes by writing a tombstone like any other value', () => {
     const solo = new SoloProposer(plain);
     solo.change('x', remove);
     expect(carry(solo, 'x', 1, [b(0, 9), 'a'])).toEqual(['changed to undefined at 1.1']);
   });
 
-  test('of one register waits for the one before; of another does not (section 3)', () => {
+  test('waits for earlier changes of its register, but not of others (section 3)', () => {
     const solo = new SoloProposer(plain);
     solo.change('x', append('a'));
     expect(solo.change('x', append('b'))).toEqual([]);
@@ -73,7 +73,7 @@ describe('a change', () => {
     expect(solo.change('x', append('b'))).toContain('>11 accept 2.1 "ab" next 3.1 after #1');
   });
 
-  test('goes back to two round trips when the promised ballot is outbid, and looks for itself', () => {
+  test('falls back to two round trips when the prepared ballot is preempted, and checks for its own mark', () => {
     const solo = new SoloProposer();
     solo.change('x', append('a'));
     carry(solo, 'x', 1);
@@ -97,7 +97,7 @@ describe('a change', () => {
       return solo;
     };
 
-    test('is not applied twice when it is what is found', () => {
+    test('is not applied twice if phase 1 finds it', () => {
       const solo = outbid();
       solo.promise(A, 'x', 5, [b(0, 9), 'a']);
       expect(solo.promise(C, 'x', 5, [b(1), 'ab', [b(1)]])).toContain('>11 accept 5.1 "ab" after #1');
@@ -105,7 +105,7 @@ describe('a change', () => {
       expect(solo.accepted(B, 'x', 5)).toEqual(['changed to ab at 1.1']);
     });
 
-    test('has happened when others went on from it, once what they made of it is chosen', () => {
+    test('succeeds if other changes built on it, once their result is chosen', () => {
       const solo = outbid();
       solo.promise(A, 'x', 5, [b(4, 2), 'abcd', [b(1), b(3, 3), b(4, 2)]]);
       expect(solo.promise(B, 'x', 5)).toContain('>11 accept 5.1 "abcd" after #1');
@@ -113,13 +113,13 @@ describe('a change', () => {
       expect(solo.accepted(B, 'x', 5)).toEqual(['changed to ab at 1.1']);
     });
 
-    test('is applied anew when it did not lead to what is found', () => {
+    test('is applied again if it is not in the history of the value found', () => {
       const solo = outbid();
       solo.promise(A, 'x', 5, [b(4, 2), 'z', [b(0, 1), b(4, 2)]]);
       expect(solo.promise(B, 'x', 5, [b(0, 9), 'a'])).toContain('>11 accept 5.1 "zb" after #1');
     });
 
-    test('is unknown when its mark may have been forgotten, after changes by very many proposers', () => {
+    test('has an unknown outcome if its mark may have been evicted by many other proposers', () => {
       const marks = Array.from({ length: MARKS_MAX }, (_, at) => b(at === 0 ? 2 : 4, 2 + at));
       const crowded = outbid();
       crowded.promise(A, 'x', 5, [b(4, 2), 'z', marks]);
@@ -130,7 +130,7 @@ describe('a change', () => {
     });
   });
 
-  test('fails as not applied when time is over before anything was proposed, and as unknown afterwards', () => {
+  test('times out as not-applied before anything was proposed, and as unknown afterwards', () => {
     const solo = new SoloProposer({ ...plain, changeMs: 150, resendMs: 100 });
     solo.change('x', append('a'));
     solo.change('y', append('a'));
@@ -140,7 +140,7 @@ describe('a change', () => {
     expect(solo.due()).toEqual(['failed: timed-out, not-applied', 'failed: timed-out, unknown']);
   });
 
-  test('fails after so many ballots', () => {
+  test('fails after attemptsMax ballots', () => {
     const solo = new SoloProposer({ ...plain, attemptsMax: 2 });
     solo.change('x', append('a'));
     for (const from of [A, B]) solo.reject(from, 'x', 1, b(1, 2));
@@ -149,7 +149,7 @@ describe('a change', () => {
     expect(solo.reject(B, 'x', 2, b(2, 2))).toEqual(['failed: contended, not-applied']);
   });
 
-  test('fails at once when there are too many here, or no room at acceptors', () => {
+  test('fails immediately if the proposer is busy or the acceptors are full', () => {
     const solo = new SoloProposer({ ...plain, changesMax: 1 });
     solo.change('x', append('a'));
     expect(solo.change('y', append('a'))).toEqual(['failed: busy, not-applied']);
@@ -162,7 +162,7 @@ describe('a change', () => {
     expect(solo.hear(B, full)).toEqual(['failed: full, not-applied']);
   });
 
-  test('repeats its question to those who are silent', () => {
+  test('resends its request to acceptors that have not responded', () => {
     const solo = new SoloProposer(plain);
     solo.change('x', append('a'));
     solo.promise(A, 'x', 1);
@@ -172,7 +172,7 @@ describe('a change', () => {
     expect(solo.due()).toEqual(['>11 accept 1.1 "a" after #1', '>13 accept 1.1 "a" after #1']);
   });
 
-  test('takes what the driver applied to an earlier reading for what it is', () => {
+  test('ignores a function result for an earlier round', () => {
     const solo = new SoloProposer(plain);
     solo.step({ kind: 'change', id: 70, key: 'x' });
     solo.promise(A, 'x', 1);
@@ -198,7 +198,7 @@ describe('a read', () => {
     return solo.hear(from, { kind: 'queried', key: 'x', id: 1, accepted });
   };
 
-  test('takes one round trip and no ballot when a quorum holds the same', () => {
+  test('takes one round trip and no ballot when a quorum holds the same proposal', () => {
     const solo = new SoloProposer(plain);
     expect(solo.read('x')).toEqual(['>11 query', '>12 query', '>13 query']);
     expect(queried(solo, A, [b(3, 2), 'a'])).toEqual([]);
@@ -207,7 +207,7 @@ describe('a read', () => {
     expect(queried(solo, C, [b(3, 2), 'a'])).toEqual([]);
   });
 
-  test('waits for those who may yet hold the highest, then writes it itself', () => {
+  test('waits for acceptors that may hold the highest ballot, then falls back to writing it', () => {
     const solo = new SoloProposer(plain);
     solo.read('x');
     queried(solo, A, [b(3, 2), 'a']);
@@ -219,14 +219,14 @@ describe('a read', () => {
     expect(solo.accepted(B, 'x', 1)).toEqual(['value a']);
   });
 
-  test('of a register that nobody has written finds nothing, and writes nothing', () => {
+  test('of an unwritten register returns nothing, and writes nothing', () => {
     const solo = new SoloProposer(plain);
     solo.read('x');
     queried(solo, C);
     expect(queried(solo, B)).toEqual(['value undefined']);
   });
 
-  test('does not wait longer than for one repetition when a quorum has answered', () => {
+  test('waits at most one resend interval after a quorum has responded', () => {
     const solo = new SoloProposer(plain);
     solo.read('x');
     queried(solo, A, [b(3, 2), 'a']);
@@ -234,7 +234,7 @@ describe('a read', () => {
     expect(solo.due()).toContain('>11 prepare 1.1 after #1');
   });
 
-  test('asks again, and fails when time is over', () => {
+  test('is resent, and fails on timeout', () => {
     const solo = new SoloProposer({ ...plain, changeMs: 150 });
     solo.read('x');
     queried(solo, A);
@@ -243,7 +243,7 @@ describe('a read', () => {
     expect(queried(solo, B)).toEqual([]);
   });
 
-  test('is begun anew as a change when the configuration changes, or the register is erased, and not when another one is', () => {
+  test('falls back to a change when the configuration changes or its own register is erased', () => {
     const outdate = (key: string): string[] =>
       solo.hear(NodeId.of(50), { kind: 'outdate', run: key, keys: [key], round: 0 });
     const solo = new SoloProposer(plain);
@@ -257,11 +257,11 @@ describe('a read', () => {
   });
 });
 
-describe('growing older (section 3.1, step 2 b)', () => {
+describe('incrementing the age (section 3.1, step 2 b)', () => {
   const collector = NodeId.of(50);
   const outdate = { kind: 'outdate', run: 'r', keys: ['x'], round: 150 } as const;
 
-  test('goes beyond the tombstone durably, before it answers, and once per collection', () => {
+  test('durably skips past the tombstone before responding, once per collection', () => {
     const solo = new SoloProposer(plain);
     expect(solo.hear(collector, outdate)).toEqual([
       'persist #1 round 150 age 1 configuration 1',
@@ -274,7 +274,7 @@ describe('growing older (section 3.1, step 2 b)', () => {
     );
   });
 
-  test('begins changes of the register anew, and gives up those that were proposed', () => {
+  test('restarts the register’s changes, and fails those already proposed', () => {
     const solo = new SoloProposer(plain);
     solo.change('x', append('a'));
     expect(solo.hear(collector, outdate)).toContain('>11 prepare 151.1 age 1 after #3');
@@ -283,7 +283,7 @@ describe('growing older (section 3.1, step 2 b)', () => {
     expect(solo.hear(collector, { ...outdate, run: 's' })).toContain('failed: deleted, unknown');
   });
 
-  test('uses no promise of its younger days', () => {
+  test('invalidates ballots prepared at an earlier age', () => {
     const solo = new SoloProposer({ roundsPerWrite: 1_000 });
     solo.change('y', append('a'));
     carry(solo, 'y', 1);
@@ -303,7 +303,7 @@ describe('a configuration', () => {
     expect(solo.change('x', append('a')).slice(1)).toEqual(['>11 prepare 1.1 after #2']);
   });
 
-  test('must have quorums that meet', () => {
+  test('must have intersecting quorums', () => {
     const phase = { acceptors: ACCEPTORS, quorum: 1 };
     expect(() => new SoloProposer({ configuration: { version: 1, prepare: phase, accept: phase } })).toThrow(
       /need not share/,
@@ -315,7 +315,7 @@ describe('a configuration', () => {
   });
 });
 
-test('remembers so many promised ballots, and forgets the oldest', () => {
+test('caches readyMax prepared ballots, and evicts the oldest', () => {
   const solo = new SoloProposer({ readyMax: 1 });
   solo.change('x', append('a'));
   carry(solo, 'x', 1);
@@ -339,7 +339,7 @@ describe('the deadline', () => {
     expect(reading.proposer.deadline).toBe(100);
   });
 
-  test('is counted from the latest time seen, though a clock may go back', () => {
+  test('is counted from the latest time seen, even if the clock steps back', () => {
     const solo = new SoloProposer();
     solo.now = 100;
     solo.read('x');
@@ -349,11 +349,11 @@ describe('the deadline', () => {
   });
 });
 
-test('options that make no sense are refused', () => {
+test('invalid options are rejected', () => {
   expect(() => new SoloProposer({ changeMs: 0 })).toThrow(InvariantError);
 });
 
-test('of sixteen proposers none is forgotten', () => {
+test('the marks of sixteen proposers are all kept', () => {
   const nodes = Array.from({ length: 16 }, (_, at) => at + 1);
   const held = nodes.reduce<Parameters<typeof heldAfter<string>>[0]>(
     (before, node) => heldAfter(before, 'v', b(node, node)),
@@ -363,7 +363,7 @@ test('of sixteen proposers none is forgotten', () => {
   expect(heldAfter(held, 'w', b(40, 40)).marks.length).toBe(16);
 });
 
-test('of very many proposers the one that changed a register longest ago is forgotten', () => {
+test('with more proposers, the oldest mark is evicted', () => {
   let held = heldAfter<string>(undefined, 'v', b(1, 1));
   for (let node = 2; node <= MARKS_MAX + 1; node++) held = heldAfter(held, 'v', b(node, node));
   expect(held.marks.length).toBe(MARKS_MAX);

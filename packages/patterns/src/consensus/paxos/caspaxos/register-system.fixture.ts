@@ -1,4 +1,4 @@
-/** What is in a small system of registers, and what happens to it. */
+/** The description of a small register system for the model checker. */
 import type { Hosting } from '../host.fixture.ts';
 import type { RegisterConfiguration } from './configuration.ts';
 import type { CollectionStep } from './garbage-collection.ts';
@@ -8,9 +8,9 @@ import type { RegisterRules } from './register-rules.ts';
 import type { RegisterProposerRecord } from './register-types.ts';
 
 interface Client {
-  /** The operations, begun one after the other; after a crash of the proposer those of the next list. */
+  /** The client's operations, run in order. It moves to the next list after each crash of its proposer. */
   readonly lives: readonly (readonly Operation[])[];
-  /** Up to which round it begins ballots. */
+  /** The highest round in which it may start a ballot. */
   readonly rounds: number;
   readonly disk?: Hosting;
   /** Operations of others that must have ended before it begins its first. */
@@ -19,11 +19,11 @@ interface Client {
 
 export interface RegisterSystem {
   readonly acceptors: number;
-  /** Of the first acceptors, in the beginning. All of them by default. */
+  /** How many of the acceptors are initially members. Default: all. */
   readonly members?: number;
   readonly configuration?: RegisterConfiguration;
   readonly clients: readonly Client[];
-  /** What the register holds in the beginning, at the first `holders` acceptors: all members by default. */
+  /** The register's initial value, stored on the first `holders` acceptors (by default, all members). */
   readonly initially?: string;
   readonly holders?: number;
   readonly oneRoundTrip?: boolean;

@@ -16,7 +16,7 @@ export const ids = registerAcceptorIds(4);
 export const members = ids.slice(0, 3);
 const administrator = NodeId.of(50);
 
-/** Two proposers, three servers and one that may be added, with disks and a network that can be held up. */
+/** Two proposers, three servers and a spare, with disks and a network that the test can stall. */
 export class Cluster {
   readonly time = new FakeTime();
   readonly servers: readonly RegisterServer<number>[];
@@ -79,7 +79,7 @@ export class Cluster {
     },
   });
 
-  /** Lets time pass until the promise has ended. */
+  /** Advances time until the promise settles. */
   async ends<Value>(promise: Promise<Value>): Promise<Value> {
     let isOver = false;
     const over = (): void => {

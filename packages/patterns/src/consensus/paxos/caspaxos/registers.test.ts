@@ -35,7 +35,7 @@ describe('registers', () => {
     expect(await cluster.ends(two.decideOnce('x', 30))).toBe(10);
   });
 
-  test('hold a decision also when it is null, and none that is undefined', async () => {
+  test('can decide on null, but not on undefined', async () => {
     const cluster = new Cluster();
     const registers = cluster.proposers[0] as unknown as Registers<number | null | undefined>;
     expect(await cluster.ends(registers.decideOnce('x', null))).toBeNull();
@@ -43,7 +43,7 @@ describe('registers', () => {
     await expect(registers.decideOnce('y', undefined)).rejects.toThrow('other than undefined');
   });
 
-  test('ask a change in the name of its caller, however many wait for one register', async () => {
+  test('run each change function in its caller’s async context, however many are queued', async () => {
     const cluster = new Cluster();
     const user = new AsyncLocalStorage<string>();
     const asked: string[] = [];
@@ -60,7 +60,7 @@ describe('registers', () => {
     expect(await cluster.ends(cluster.proposers[0]!.read('x'))).toBe(4);
   });
 
-  test('refuse a change that gives a promise, and keep what they held', async () => {
+  test('reject an asynchronous change function, and keep their value', async () => {
     const cluster = new Cluster();
     const [one] = cluster.proposers as [Registers<number>, Registers<number>];
     await cluster.ends(one.change('x', increment));
@@ -69,14 +69,14 @@ describe('registers', () => {
     expect(await cluster.ends(one.read('x'))).toBe(1);
   });
 
-  test('take a number as the key that its text is', async () => {
+  test('treat a numeric key as its decimal string', async () => {
     const cluster = new Cluster();
     const [one, two] = cluster.proposers as [Registers<number>, Registers<number>];
     await cluster.ends(one.change(7 as never, increment));
     expect(await cluster.ends(two.change('7', increment))).toBe(2);
   });
 
-  test('add up what many change at once, at both proposers', async () => {
+  test('apply all concurrent changes from both proposers', async () => {
     const cluster = new Cluster();
     const calls = Array.from({ length: 20 }, (_, at) => cluster.proposers[at % 2]!.change('x', increment));
     const ended = Promise.allSettled(calls);
@@ -97,7 +97,7 @@ describe('registers', () => {
     expect(cluster.sent - before).toBe(3);
   });
 
-  test('keep what they hold when the function throws, and the caller hears of it', async () => {
+  test('keep their value and reject when the function throws', async () => {
     const [one] = new Cluster().proposers as [Registers<number>];
     await one.change('x', increment);
     const failing = (): number => {
@@ -107,7 +107,7 @@ describe('registers', () => {
     expect(await one.read('x')).toBe(1);
   });
 
-  test('wait for disks: nothing is sent before a round is reserved, nothing is answered before it is written', async () => {
+  test('send nothing before a round is reserved, and respond only after a write is durable', async () => {
     const cluster = new Cluster();
     let release = (): void => {};
     cluster.save = () =>
@@ -127,7 +127,7 @@ describe('registers', () => {
     await ended;
   });
 
-  test('fail for good when the record cannot be saved', async () => {
+  test('fail permanently when the record cannot be saved', async () => {
     const cluster = new Cluster();
     cluster.save = () => Promise.reject(new Error('no space'));
     const failure = { code: 'disk-failed', outcome: 'unknown', retryable: false };
@@ -136,14 +136,14 @@ describe('registers', () => {
     expect(cluster.sent).toBe(0);
   });
 
-  test('save the latest record of a batch, which says it all', async () => {
+  test('save only the latest record of a batch', async () => {
     const cluster = new Cluster({ roundsPerWrite: 1 });
     await cluster.proposers[0]!.change('w', increment);
     await Promise.all(['x', 'y', 'z'].map((key) => cluster.proposers[0]!.change(key, increment)));
     expect(cluster.saved.map(({ reservedRound }) => reservedRound)).toEqual([1, 2, 5, 8]);
   });
 
-  test('end their calls when they are closed', async () => {
+  test('reject their pending calls when closed', async () => {
     const cluster = new Cluster();
     for (const id of ids) cluster.down.add(id);
     const call = cluster.proposers[0]!.read('x');
@@ -153,7 +153,7 @@ describe('registers', () => {
     await expect(cluster.proposers[0]!.change('x', increment)).rejects.toMatchObject({ code: 'closed' });
   });
 
-  test('go on with a minority down, and not with a majority', async () => {
+  test('stay available with a minority down, but not with a majority', async () => {
     const cluster = new Cluster();
     cluster.down.add(ids[0]!);
     expect(await cluster.proposers[0]!.change('x', increment)).toBe(1);
@@ -182,13 +182,13 @@ describe('registers', () => {
     expect(await cluster.ends(one.change('x', increment))).toBe(1);
     expect(cluster.administrator.isBusy).toBe(false);
     expect(cluster.time.pending).toBe(0);
-    // What comes now belongs to a collection that has ended, and there is nothing to stop.
+    // These messages belong to a collection that has ended, and there is nothing to stop.
     cluster.administrator.receive(members[0]!, { kind: 'ages-required', run: '1.1' });
     cluster.administrator[Symbol.dispose]();
     expect(cluster.administrator.isBusy).toBe(false);
   });
 
-  test('are not erased while a server is away, nor lost', async () => {
+  test('are neither erased nor lost while a server is unreachable', async () => {
     const cluster = new Cluster();
     const [one] = cluster.proposers as [Registers<number>];
     const tombstone = await one.delete('x');
@@ -198,7 +198,7 @@ describe('registers', () => {
     expect(await cluster.administrator.collect([], members, async () => undefined)).toEqual({ erased: [], kept: [] });
   });
 
-  test('are on a fourth server once it was added and all was rescanned', async () => {
+  test('are copied to an added fourth server by the rescan', async () => {
     const cluster = new Cluster();
     const [one, two] = cluster.proposers as [Registers<number>, Registers<number>];
     await one.change('x', increment);
@@ -212,7 +212,7 @@ describe('registers', () => {
     expect(await cluster.ends(one.change('x', increment))).toBe(2);
   });
 
-  test('go on as before when a rescan fails', async () => {
+  test('keep working when a rescan fails', async () => {
     const cluster = new Cluster();
     const [one] = cluster.proposers as [Registers<number>];
     const steps = growthSteps(one.configuration, ids[3]!);
@@ -227,7 +227,7 @@ describe('registers', () => {
   });
 });
 
-/** One proposer, whose acceptors are played by hand. */
+/** One proposer, with the test acting as its acceptors. */
 class Alone {
   readonly time = new FakeTime();
   readonly sent: RegisterRequest<number>[] = [];
@@ -245,7 +245,7 @@ class Alone {
     });
   }
 
-  /** Begins a read, and returns the id under which it asks. */
+  /** Starts a read, and returns it with its query id. */
   ask(): { readonly read: Promise<number | undefined>; readonly id: number } {
     const read = this.registers.read('x');
     return { read, id: (this.sent.at(-1) as Extract<RegisterRequest<number>, { readonly kind: 'query' }>).id };
@@ -255,14 +255,14 @@ class Alone {
     for (const from of members) this.registers.receive(from, { kind: 'queried', key: 'x', id, accepted });
   }
 
-  /** A quorum's, until the function of the call has been asked. */
+  /** Delivers a quorum of promises, and waits until the change function has been called. */
   async promise(round: number, ...told: readonly (Accepted<Held<number>> | undefined)[]): Promise<void> {
     for (const [at, accepted] of told.entries())
       this.registers.receive(ids[at]!, { kind: 'promise', key: 'x', ballot: b(round), accepted });
     await settle();
   }
 
-  /** All refuse; the next ballot is above `promised`. */
+  /** Has all acceptors reject the ballot, so that the next one is above `promised`. */
   async reject(round: number, promised: Ballot): Promise<void> {
     for (const id of members)
       this.registers.receive(id, { kind: 'rejected', key: 'x', ballot: b(round), why: 'outbid', promised });
@@ -274,7 +274,7 @@ class Alone {
   }
 }
 
-describe('a function that throws at one reading and not at another', () => {
+describe('a function that throws in one round and not in another', () => {
   const told = (ballot: Ballot, value: number, marks: readonly Ballot[]): Accepted<Held<number>> => ({
     ballot,
     value: { value, marks },
@@ -286,13 +286,13 @@ describe('a function that throws at one reading and not at another', () => {
     await alone.reject(1, b(4, 2));
     await alone.promise(5, undefined, told(b(4, 2), 7, [b(4, 2)]));
     await alone.reject(5, b(8, 3));
-    // Somebody has found what the first reading led to, and gone on from it.
+    // Another proposer has found the first round's result and built on it.
     await alone.promise(9, told(b(8, 3), 2, [b(1), b(8, 3)]), undefined);
     alone.accepted(9);
     return call;
   };
 
-  test('has changed the register when it did at the reading that counted', async () => {
+  test('changes the register if it succeeded in the round that took effect', async () => {
     const call = story((current) => {
       if (current !== undefined) throw new TypeError('no');
       return 1;
@@ -300,7 +300,7 @@ describe('a function that throws at one reading and not at another', () => {
     expect(await call).toBe(1);
   });
 
-  test('is heard of when it threw at the reading that counted', async () => {
+  test('rejects the call if it threw in the round that took effect', async () => {
     const call = story((current) => {
       if (current === undefined) throw new TypeError('no');
       return 1;
@@ -319,7 +319,7 @@ test('calls from within a change are made in their order', async () => {
   expect(await Promise.all(calls)).toEqual([1, 12]);
 });
 
-test('with a transport that answers at once, thousands of calls that wait for each other end', async () => {
+test('with a synchronous transport, thousands of queued calls complete', async () => {
   const out: RegisterAcceptorEffect<number>[] = [];
   const acceptor = new RegisterAcceptor<number>();
   const registers: Registers<number> = new Registers<number>({
@@ -344,7 +344,7 @@ test('with a transport that answers at once, thousands of calls that wait for ea
 });
 
 describe('the id of a read', () => {
-  test('is none of before a restart: a late answer to that one would be a stale read', async () => {
+  test('is not reused after a restart, when a late response would be a stale read', async () => {
     const [before, after] = [new Alone(0.25), new Alone(0.75)];
     const { id: old } = before.ask();
     const { read, id } = after.ask();
@@ -353,13 +353,13 @@ describe('the id of a read', () => {
     expect(await read).toBe(7);
   });
 
-  test('is one of 2 ** 20 that belong to a life, which is drawn from 2 ** 32', () => {
+  test('is from a block of 2 ** 20, chosen at start-up from 2 ** 32 blocks', () => {
     const first = [0, 2 ** -32, 0.5, 1 - 2 ** -32].map((draw) => new Alone(draw).ask().id);
     expect(first).toEqual([1, 2 ** 20 + 1, 2 ** 51 + 1, 2 ** 52 - 2 ** 20 + 1]);
   });
 });
 
-test('registers have one timer, which is set anew when something else is due first, and when nothing is', async () => {
+test('registers use one timer, which is rescheduled or cancelled when the deadline changes', async () => {
   const alone = new Alone();
   const { time, registers } = alone;
   const read = registers.read('x');
@@ -403,7 +403,7 @@ test('a timer that fires too early is set again', () => {
   expect(armed.map(({ at }) => at)).toEqual([100, 100]);
 });
 
-test('what comes after closing is neither answered nor saved', async () => {
+test('messages after closing are neither answered nor saved', async () => {
   const alone = new Alone();
   alone.registers[Symbol.dispose]();
   alone.registers[Symbol.dispose]();
@@ -414,7 +414,7 @@ test('what comes after closing is neither answered nor saved', async () => {
   await expect(alone.registers.read('x')).rejects.toMatchObject({ code: 'closed', message: 'the proposer was closed' });
 });
 
-test('a proposer whose disk failed stays so when it is closed', async () => {
+test('a proposer whose disk failed keeps that error when it is closed', async () => {
   const cluster = new Cluster();
   cluster.save = () => Promise.reject(new Error('no space'));
   const [one] = cluster.proposers as [Registers<number>];
@@ -439,7 +439,7 @@ test('closing registers from within a change ends it, and leaves no timer behind
   expect(alone.sent.map(({ kind }) => kind)).not.toContain('accept');
 });
 
-test('everything that comes while a server writes is one batch', async () => {
+test('requests that arrive during a server’s write form one batch', async () => {
   const cluster = new Cluster();
   const releases: (() => void)[] = [];
   cluster.write = () => new Promise<void>((resolve) => releases.push(resolve));

@@ -1,7 +1,7 @@
 /**
- * Whole clusters of registers in virtual time, from a seed: messages are lost, doubled and late, writes take their time, nodes crash and come back with
- * what was durable, acceptors come and go, tombstones are collected; then all faults end, and everything must come to an end. Each register's
- * history is then given to the dumb oracle of linearizability.
+ * Seeded simulations of register clusters in virtual time. Messages are lost, duplicated and delayed, writes are slow,
+ * nodes crash and recover their durable state, the membership changes, and tombstones are collected. Then the faults
+ * stop, and every operation must complete. Finally, each register's history is checked for linearizability.
  */
 import { Instant } from '../../../base/index.ts';
 import { SeededRandom } from '../../../testing/random.fixture.ts';
@@ -25,13 +25,13 @@ const COLLECTOR = NodeId.of(50);
 const OPERATOR = NodeId.of(60);
 const CALM_MS = 60_000;
 
-export interface Story {
+export interface Simulation {
   readonly seed: number;
   readonly operations?: number;
   readonly rules?: Partial<RegisterRules>;
 }
 
-export interface Told {
+export interface SimulationStats {
   readonly ended: number;
   readonly unknown: number;
   readonly collected: number;
@@ -45,7 +45,7 @@ interface Node {
   readonly id: NodeId;
   readonly disk: SlowDisk;
   isUp: boolean;
-  /** Counts lives, so that what was begun in one does not end in another. */
+  /** Counts restarts, so that work started before a crash does not complete after it. */
   life: number;
 }
 
@@ -71,9 +71,9 @@ interface Call {
   result: Ended['result'] | 'unknown';
 }
 
-/** Tells a story and returns what was in it. Throws when a history cannot be explained, or something never ends. */
-export function tell(story: Story): Told {
-  return new Cluster(story).run();
+/** Runs a simulation and returns its statistics. Throws if a history is not linearizable or an operation never ends. */
+export function simulate(simulation: Simulation): SimulationStats {
+  return new Cluster(simulation).run();
 }
 
 class Cluster {
@@ -95,7 +95,7 @@ class Cluster {
   #isCalm = false;
   #lastId = 0;
 
-  constructor({ seed, rules, operations = 40 }: Story) {
+  constructor({ seed, rules, operations = 40 }: Simulation) {
     this.#random = new SeededRandom(seed);
     this.#wanted = operations;
     this.#rules = Object.assign(new RegisterRules(), rules);
@@ -107,7 +107,7 @@ class Cluster {
     this.#proposers = [1, 2, 3].map((id) => this.#newProposer(NodeId.of(id)));
   }
 
-  run(): Told {
+  run(): SimulationStats {
     for (const proposer of this.#proposers) this.#work(proposer);
     for (let at = 0; at < 8; at++) this.#at(this.#random.below(8_000), () => this.#fault());
     this.#administer();
@@ -245,7 +245,7 @@ class Cluster {
     });
   }
 
-  // Clients: one at each proposer, one call after the other.
+  // Clients: one per proposer, each making one call at a time.
 
   #work(proposer: ProposerNode): void {
     if (this.#calls.length >= this.#wanted) return;
@@ -272,7 +272,7 @@ class Cluster {
         again();
       },
     );
-    // A client whose proposer crashed does not know; it goes on with the next.
+    // A client whose proposer crashed gets no result, and moves on to its next call.
     this.#at(5_000, () => {
       if (!this.#answers.delete(id)) return;
       if (proposer.life === life) throw new Error(`operation ${op} on ${key} never ended`);
@@ -299,7 +299,7 @@ class Cluster {
     return id;
   }
 
-  // Administration: one thing at a time.
+  // Administration: one operation at a time.
 
   #administer(): void {
     this.#at(this.#random.below(600), () => {
@@ -390,7 +390,7 @@ class Cluster {
       );
   }
 
-  /** Every register, one after the other, as often as it takes. */
+  /** Rewrites each register in turn, retrying until it succeeds. */
   #rescan(keys: readonly string[]): void {
     const [key, ...rest] = keys;
     if (key === undefined) return this.#stepOperator({ kind: 'rescanned' });
@@ -403,7 +403,7 @@ class Cluster {
     this.#at(5_000, () => this.#answers.delete(id) && again());
   }
 
-  // Faults, their end, and what must hold then.
+  // Fault injection, recovery, and the final checks.
 
   #fault(): void {
     const acceptor = this.#random.pick(this.#acceptors);

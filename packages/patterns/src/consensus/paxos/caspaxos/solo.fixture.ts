@@ -1,4 +1,4 @@
-/** One proposer or acceptor of registers, driven by hand. */
+/** One register proposer or acceptor, driven directly by a test. */
 import { Instant } from '../../../base/index.ts';
 import { type Ballot, NodeId, showBallot } from '../ballot.ts';
 import { outOf } from '../steps.fixture.ts';
@@ -33,7 +33,7 @@ export function ballotOf(round: number, node = 1): Ballot {
 export class SoloProposer {
   readonly proposer: RegisterProposer<string>;
   now = 0;
-  /** By id: what the driver applies when it is asked. */
+  /** The operation to apply for each change id. */
   readonly #operations = new Map<number, Operation>();
   #lastId = 0;
 
@@ -97,7 +97,7 @@ export class SoloProposer {
     return this.step({ kind: 'tick' });
   }
 
-  /** Steps, applies functions when asked, and shows what came of it. */
+  /** Runs one step, applies change functions as requested, and returns the effects as text. */
   step(input: RegisterProposerInput<string>): string[] {
     const out = outOf<RegisterProposerEffect<string>>((effects) =>
       this.proposer.step(input, Instant.of(this.now), effects),

@@ -1,6 +1,7 @@
 /**
- * Stories that are too long to be found by visiting all states: `testdata/register_stories.txt`. Each is told twice. With one rule broken it ends
- * wrong; with all rules in force it stops at a step that cannot be taken, or ends well. `REWRITE=1` fills in how they end.
+ * Counterexamples that are too long for the model checker to find, stored in `testdata/register_stories.txt`. Each is
+ * run twice. With one rule broken, it ends in a violation. With all rules intact, it either reaches an impossible step
+ * or ends safely. `REWRITE=1` updates the recorded endings.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -65,11 +66,11 @@ const stories: readonly (readonly [what: string, system: RegisterSystem, change:
     },
   ],
   ['a proposer that does not go beyond the tombstone', lagging, { rules: { roundToPass: () => 0 } }],
-  ['a change that is settled though its register was erased', settling, { rules: { outlivesErasure: () => true } }],
+  ['a change that is resolved although its register was erased', settling, { rules: { outlivesErasure: () => true } }],
   ['a phase 1 that is counted two configurations later', configuring, { rules: { outlivesConfiguration: () => true } }],
 ];
 
-describe('ends wrong without one rule, and cannot happen or ends well with all', () => {
+describe('a trace that is unsafe without one rule, and impossible or safe with all', () => {
   const told = new Map(
     readFileSync(new URL('../testdata/register_stories.txt', import.meta.url), 'utf8')
       .split('# ')
@@ -94,7 +95,7 @@ describe('ends wrong without one rule, and cannot happen or ends well with all',
         `# ${what}\n${steps.join('\n')}\n=> ${refused}\n-- with all rules ${instead}\n`,
       );
     });
-  test('each story of the file', () => {
+  test('every trace in the file is run', () => {
     expect(titlesIn('register_stories.txt')).toEqual(stories.map(([what]) => what));
   });
 });

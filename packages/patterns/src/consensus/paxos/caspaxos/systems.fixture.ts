@@ -1,4 +1,4 @@
-/** Small systems of one register, to be explored. */
+/** Small single-register systems for the model checker. */
 import type { NodeId } from '../ballot.ts';
 import { majorityConfiguration, type PhaseMembers } from './configuration.ts';
 import type { Operation } from './history.fixture.ts';
@@ -102,8 +102,8 @@ export const withoutRescan = (system: RegisterSystem): RegisterSystem => ({
 
 export const sound: readonly (readonly [what: string, system: RegisterSystem, states: number])[] = [
   ['two proposers', two, 4_082],
-  ['a change that is outbid and settled', again, 1_615],
-  ['one round trip, where fewer accept than promise', oneRoundTrip, 13_974],
+  ['a change that is preempted and resolved', again, 1_615],
+  ['one round trip, with a phase 2 quorum smaller than phase 1', oneRoundTrip, 13_974],
   ['a deletion that is collected while another proposer changes and reads', collecting, 26_996],
   ['a read while the register is erased', readErased, 4_707],
   ['one acceptor that becomes three', growing, 6_810],
@@ -113,7 +113,7 @@ export const sound: readonly (readonly [what: string, system: RegisterSystem, st
 /** For `npm run test:long`. */
 export const soundAndLarge: readonly (readonly [what: string, system: RegisterSystem, states: number])[] = [
   [
-    'two changes that outbid each other',
+    'two changes that preempt each other',
     { ...again, clients: again.clients.map((client) => ({ ...client, rounds: 3 })) },
     86_937,
   ],

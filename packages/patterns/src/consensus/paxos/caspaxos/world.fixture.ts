@@ -1,4 +1,7 @@
-/** Small systems of registers, with real kernels: clients at proposers, acceptors, a collector of tombstones, a change of acceptors. One register. */
+/**
+ * Small single-register systems that run the real kernels: clients, proposers, acceptors, garbage collection and
+ * membership changes.
+ */
 import { Instant } from '../../../base/index.ts';
 import { compareBallots, NodeId } from '../ballot.ts';
 import { type Envelope, type Explored, explore, follow, type Part, part, type System } from '../explorer.fixture.ts';
@@ -37,7 +40,7 @@ export function registerAcceptorIds(count: number): NodeId[] {
   return Array.from({ length: count }, (_, at) => NodeId.of(FIRST_ACCEPTOR + at));
 }
 
-/** The operation `n` of the life `life` of proposer `p`: its name in acks. */
+/** Names the `n`-th operation of a proposer after `life` restarts. */
 function opName(proposer: number, life: number, n: number): string {
   return `${proposer}${'abc'[life]}${n + 1}`;
 }
@@ -75,7 +78,7 @@ function operationOf(system: RegisterSystem, op: string): Operation {
   return system.clients[Number(proposer) - 1]!.lives['abc'.indexOf(life)]![Number(n) - 1]!;
 }
 
-/** Whether what the clients were told can be explained by some order of the operations. */
+/** Describes why the clients' history is not linearizable, or returns undefined if it is. */
 function wrongWith(system: RegisterSystem, messages: readonly Envelope<Message>[]): string | undefined {
   const acks = new Map<string, Ack>();
   for (const { message } of messages) if (message.kind === 'ack') acks.set(message.op, message);
@@ -126,7 +129,8 @@ function acceptorPart(system: RegisterSystem, id: NodeId, rules: RegisterRules):
           return { records: [...records], ages: [...ages] };
         },
         see: () => undefined,
-        // A refusal is a hint: a proposer here may begin again at any time. But what is erased no longer refuses.
+        // Rejections are only hints, since a modelled proposer may retry at any time. An erased register may accept a
+        // request that it rejected before.
         spent: (_, message, disk) => {
           if (message.kind === 'prepare' || message.kind === 'accept') {
             const promised = new Map(disk.records).get(KEY)?.promised;
@@ -147,7 +151,7 @@ function acceptorPart(system: RegisterSystem, id: NodeId, rules: RegisterRules):
   );
 }
 
-/** Below every ballot of a proposer. */
+/** Returns the initial record, whose ballot is below every proposer's. */
 function initialRecord(value: string): RegisterRecord<string> {
   const ballot = { round: 0, node: NodeId.of(9) };
   return { promised: ballot, accepted: { ballot, value: { value, marks: [] } } };
@@ -164,13 +168,13 @@ interface ClientMemory {
   readonly image: RegisterProposerImage<string>;
   readonly ticket: number;
   readonly life: number;
-  /** How many operations of this life it has begun. */
+  /** The number of operations started since the last restart. */
   readonly begun: number;
-  /** The one under way, and what had ended before. */
+  /** The operation in flight, and those that had ended before it started. */
   readonly current: { readonly op: string; readonly after: readonly string[] } | undefined;
-  /** Operations that it has heard the end of. */
+  /** The operations that this client knows to have ended. */
   readonly heard: readonly string[];
-  /** What it has begun for the collector and the operator. */
+  /** The tasks started for garbage collection and membership changes. */
   readonly tasks: readonly number[];
 }
 
@@ -207,7 +211,7 @@ function proposerPart(
         else after = ended(after, effect, out, kernel.image.ticket);
       }
     }
-    const image = alike(kernel.image);
+    const image = normalise(kernel.image);
     return { ...after, image: { ...image, ticket: 0 }, ticket: image.ticket };
   };
 
@@ -242,7 +246,7 @@ function proposerPart(
       {
         disk: newRegisterProposer(configuration),
         start: (record, life) => ({
-          image: alike(restartedRegisterProposer(recordFromDisk(record, life)) as RegisterProposerImage<string>),
+          image: normalise(restartedRegisterProposer(recordFromDisk(record, life)) as RegisterProposerImage<string>),
           ticket: 0,
           life,
           begun: 0,
@@ -280,7 +284,7 @@ function proposerPart(
               run: (out) => step(begun, [{ kind, id, key: KEY }], out),
             });
           }
-          // Its patience may end at any time, whatever it has been told.
+          // The proposer may time out at any point, whatever responses it has received.
           if (memory.image.rounds.last < client.rounds && memory.image.changes.length > 0) {
             const changes = memory.image.changes.map(
               (change): Change<string> => ({ ...change, phase: { kind: 'backing-off' }, dueAt: AT }),
@@ -323,8 +327,8 @@ function isSpent({ image, begun, tasks }: ClientMemory, message: Message, operat
   }
 }
 
-/** Time stands still here, and it makes no difference who answered first. */
-function alike(image: RegisterProposerImage<string>): RegisterProposerImage<string> {
+/** Normalises a state, so that states differing only in times or response order are equal. */
+function normalise(image: RegisterProposerImage<string>): RegisterProposerImage<string> {
   const far = Instant.of(Number.MAX_SAFE_INTEGER);
   const changes = image.changes.map((change): Change<string> => {
     let { phase } = change;

@@ -1,9 +1,9 @@
-/** The acceptor's side, one replica driven by hand. */
+/** The acceptor role, tested on one replica. */
 import { describe, expect, test } from 'vitest';
 import { b, held, Solo } from './solo.fixture.ts';
 
 describe('an acceptor', () => {
-  test('promises for all slots at once, and tells what it holds from the slot that is asked for', () => {
+  test('promises for all slots at once, and reports its accepted values from the requested slot', () => {
     const entries = [held(1, b(1, 2), 'a'), held(2, b(1, 2), 'b'), held(3, b(1, 2), 'c')];
     const solo = new Solo(
       {},
@@ -20,7 +20,7 @@ describe('an acceptor', () => {
     expect(solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 3 })).toEqual(['>2 rejected 1.2, promised 2.3']);
   });
 
-  test('accepts, durably, once, and what it holds of this ballot is chosen when the leader says so', () => {
+  test('accepts durably and once, and marks values of the leader’s ballot as chosen when told', () => {
     const solo = new Solo();
     expect(solo.accept(2, b(1, 2), 1, 'x')).toEqual([
       'persist #1 promised 1.2 round 0 chosen 0 first 1 1:x',
@@ -36,7 +36,7 @@ describe('an acceptor', () => {
     expect(solo.accept(2, b(1, 2), 1, 'x')).toEqual(['>2 accepted 1.2 1 after #2']);
   });
 
-  test('asks for what is chosen when it holds that slot under an older ballot only', () => {
+  test('fetches a chosen slot that it holds only under an older ballot', () => {
     const solo = new Solo();
     solo.accept(2, b(1, 2), 1, 'lost');
     expect(solo.hear(3, { kind: 'heartbeat', ballot: b(2, 3), chosen: 1 })).toContain('>3 learn from 1');
@@ -45,7 +45,7 @@ describe('an acceptor', () => {
     );
   });
 
-  test('accepts so far beyond what it knows to be chosen, and asks for that first', () => {
+  test('accepts at most aheadMax slots beyond its chosen prefix, and catches up first', () => {
     const solo = new Solo({ windowMax: 2, aheadMax: 2 });
     expect(solo.accept(2, b(1, 2), 2, 'b')).toContain('>2 accepted 1.2 2 after #1');
     expect(solo.accept(2, b(1, 2), 3, 'c', 1)).toEqual(['>2 learn from 1']);
@@ -53,7 +53,7 @@ describe('an acceptor', () => {
     expect(solo.accept(2, b(1, 2), 3, 'c', 1)).toContain('>2 accepted 1.2 3 after #3');
   });
 
-  test('has heard its leader when that proposes too far ahead, and not when it refuses it', () => {
+  test('counts a proposal that is too far ahead as leader contact, but not a rejected one', () => {
     const solo = new Solo({ windowMax: 2, aheadMax: 2 });
     solo.now = 50;
     expect(solo.accept(2, b(2, 2), 3, 'c')).toEqual(['follower under 2']);
@@ -65,7 +65,7 @@ describe('an acceptor', () => {
     expect(solo.kernel.deadline).toBe(50 + 150);
   });
 
-  test('has room for so many slots from the first that is not in a snapshot', () => {
+  test('holds at most slotsMax slots after its snapshot', () => {
     const solo = new Solo({ windowMax: 3, aheadMax: 9, slotsMax: 3 });
     expect(solo.accept(2, b(1, 2), 4, 'd')).toEqual(['follower under 2']);
     expect(solo.accept(2, b(1, 2), 3, 'c')).toContain('>2 accepted 1.2 3 after #1');
@@ -73,7 +73,7 @@ describe('an acceptor', () => {
     expect(solo.accept(2, b(1, 2), 4, 'd')).toContain('>2 accepted 1.2 4 after #3');
   });
 
-  test('tells in order of the slots what it accepted in any order', () => {
+  test('reports accepted values in slot order, whatever order they arrived in', () => {
     const solo = new Solo();
     for (const slot of [3, 1]) solo.accept(2, b(1, 2), slot, `v${slot}`);
     expect(solo.hear(2, { kind: 'prepare', ballot: b(2, 2), from: 1 })[1]).toBe(
@@ -81,14 +81,14 @@ describe('an acceptor', () => {
     );
   });
 
-  test('writes once what the leader says is chosen', () => {
+  test('persists the leader’s chosen index once', () => {
     const solo = new Solo();
     solo.accept(2, b(1, 2), 1, 'x');
     solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 1 });
     expect(solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 1 })).toEqual(['>2 following 1.2']);
   });
 
-  test('lets a new leader propose again what fills its log, and what is missing in it', () => {
+  test('lets a new leader overwrite slots and fill gaps when its log is full', () => {
     const solo = new Solo({ windowMax: 3, aheadMax: 3, slotsMax: 3 });
     solo.accept(2, b(1, 2), 2, 'b');
     solo.accept(2, b(1, 2), 3, 'c');
@@ -97,7 +97,7 @@ describe('an acceptor', () => {
     expect(solo.accept(3, b(2, 3), 2, 'b')).toContain('>3 accepted 2.3 2 after #4');
   });
 
-  test('does not listen to a rival of a leader it has just heard', () => {
+  test('ignores another candidate after recent contact with the leader', () => {
     const solo = new Solo();
     solo.now = 1_000;
     solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 0 });

@@ -1,11 +1,11 @@
-/** Who leads, one replica driven by hand. */
+/** Leader election, tested on one replica. */
 import { describe, expect, test } from 'vitest';
 import { NodeId } from '../ballot.ts';
 import { NEW_REPLICA } from './multi-paxos.ts';
 import { b, Solo } from './solo.fixture.ts';
 
 describe('a candidate', () => {
-  test('asks everybody, itself included, once its round is reserved, and leads with a quorum', () => {
+  test('sends prepare to all members, including itself, once its round is reserved, and leads with a quorum', () => {
     const solo = new Solo();
     expect(solo.step({ kind: 'campaign' })).toEqual([
       'persist #1 promised 0.0 round 1 chosen 0 first 1',
@@ -21,12 +21,12 @@ describe('a candidate', () => {
     expect(solo.promise(1, b(1))).toEqual([]);
   });
 
-  test('begins behind what the disk may have used, and above what it has heard of', () => {
+  test('starts above its reserved rounds and above every ballot seen', () => {
     const restart = { ...NEW_REPLICA, record: { ...NEW_REPLICA.record, reservedRound: 5, promised: b(7, 2) } };
     expect(new Solo({}, restart).step({ kind: 'campaign' })).toContain('>2 prepare 8.1 from slot 1 after #1');
   });
 
-  test('stands after a silence drawn at random, and again, later each time', () => {
+  test('campaigns after a random timeout, and retries with increasing backoff', () => {
     const solo = new Solo();
     expect(solo.kernel.deadline).toBe(150);
     expect(solo.due()).toContain('candidate under undefined');
@@ -38,7 +38,7 @@ describe('a candidate', () => {
   test.each([
     [10, [20, 35, 57.5]],
     [0, [0, 0, 0]],
-  ])('waits for a while that grows from the one before with decorrelated jitter, from %d ms on', (baseMs, waits) => {
+  ])('backs off with decorrelated jitter, from %d ms', (baseMs, waits) => {
     const solo = new Solo({ backoff: { baseMs, capMs: 1_000, jitter: { kind: 'decorrelated' } } });
     const wait = (): number => solo.kernel.deadline! - solo.now;
     const standAgainAndAgain = (): void => {
@@ -60,7 +60,7 @@ describe('a candidate', () => {
     standAgainAndAgain();
   });
 
-  test('gives way when it is refused, and bids higher after a while', () => {
+  test('backs off when rejected, and retries with a higher ballot', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     expect(solo.hear(2, { kind: 'rejected', ballot: b(1), promised: b(4, 3) })).toEqual(['follower under undefined']);
@@ -68,7 +68,7 @@ describe('a candidate', () => {
     expect(solo.due()).toContain('>2 prepare 5.1 from slot 1 after #2');
   });
 
-  test('gives way to a leader, and to its own promise of a higher ballot', () => {
+  test('yields to a leader, and to a higher ballot that it promises', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     expect(solo.hear(3, { kind: 'heartbeat', ballot: b(1, 3), chosen: 0 })).toContain('follower under 3');
@@ -79,7 +79,7 @@ describe('a candidate', () => {
     expect(other.promise(3, b(1))).toEqual([]);
   });
 
-  test('counts no promise of a stranger, whatever that says', () => {
+  test('ignores a promise from a non-member', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     solo.promise(9, b(1), 98);
@@ -98,7 +98,7 @@ describe('a candidate', () => {
     expect(solo.promise(3, b(2))).toContain('leader under 1');
   });
 
-  test('goes on when an earlier ballot is refused for one that is no higher than its own', () => {
+  test('continues when an earlier ballot is rejected in favour of one no higher than its own', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     solo.step({ kind: 'campaign' });
@@ -107,14 +107,14 @@ describe('a candidate', () => {
     expect(solo.kernel.role).toBe('candidate');
   });
 
-  test('promises itself, though it has just heard a leader', () => {
+  test('promises its own ballot despite recent contact with a leader', () => {
     const solo = new Solo();
     solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 0 });
     solo.step({ kind: 'campaign' });
     expect(solo.hear(1, { kind: 'prepare', ballot: b(1), from: 1 })).toContain('>1 promise 1.1 chosen 0 after #2');
   });
 
-  test('waits no longer than at first once there was a leader, another or itself', () => {
+  test('resets its backoff once any replica has become leader', () => {
     const solo = new Solo();
     for (let times = 0; times < 3; times++) solo.due();
     solo.hear(2, { kind: 'heartbeat', ballot: b(9, 2), chosen: 0 });
@@ -135,7 +135,7 @@ describe('a candidate', () => {
     expect(solo.step({ kind: 'campaign' })[0]).toBe('>1 prepare 2.1 from slot 1 after #1');
   });
 
-  test('is nobody who may not vote', () => {
+  test('is never a learner', () => {
     const solo = new Solo({ self: NodeId.of(4) });
     solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 0 });
     expect(solo.kernel.deadline).toBeUndefined();

@@ -1,4 +1,4 @@
-/** Small groups of replicas, to be explored. */
+/** Small groups of replicas for the model checker. */
 import type { SmallGroup } from './world.fixture.ts';
 
 export const two: SmallGroup = {

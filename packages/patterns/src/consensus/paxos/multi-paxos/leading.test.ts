@@ -1,10 +1,10 @@
-/** The leader, one replica driven by hand. */
+/** The leader role, tested on one replica. */
 import { describe, expect, test } from 'vitest';
 import { NodeId } from '../ballot.ts';
 import { b, held, Solo } from './solo.fixture.ts';
 
 describe('a leader', () => {
-  test('proposes in one slot after the other, and says when each is chosen', () => {
+  test('proposes in consecutive slots, and reports when each is chosen', () => {
     const solo = new Solo().lead();
     expect(solo.propose('x')).toEqual([
       '>1 accept 1.1 1:x chosen 0',
@@ -24,7 +24,7 @@ describe('a leader', () => {
     ]);
   });
 
-  test('proposes again what binds it, the highest ballot of each slot, fills gaps, and goes on behind', () => {
+  test('re-proposes each slot’s highest-ballot value, fills gaps with no-ops, and continues after them', () => {
     const solo = new Solo({ windowMax: 8, aheadMax: 8 });
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 0, [held(1, b(0, 2), 'old'), held(4, b(0, 3), 'd')]);
@@ -38,7 +38,7 @@ describe('a leader', () => {
     expect(solo.propose('x')).toContain('>2 accept 1.1 5:x chosen 0');
   });
 
-  test('has so many slots in flight, recovered ones first, and refuses more', () => {
+  test('keeps at most windowMax slots in flight, recovered ones first', () => {
     const solo = new Solo({ windowMax: 2 });
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 0, [held(1, b(0, 2), 'a'), held(2, b(0, 2), 'b'), held(3, b(0, 2), 'c')]);
@@ -56,7 +56,7 @@ describe('a leader', () => {
     expect(solo.propose('x')).toContain('>2 accept 1.1 4:x chosen 2');
   });
 
-  test('asks for what others know to be chosen, and proposes behind it meanwhile', () => {
+  test('fetches slots that others know to be chosen, and proposes later ones meanwhile', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 2);
@@ -74,7 +74,7 @@ describe('a leader', () => {
     expect(learned).toContain('chosen 1: a no-op c');
   });
 
-  test('tells everybody at intervals what is chosen, learners too, and repeats what is not answered', () => {
+  test('sends heartbeats to members and learners, and resends unanswered proposals', () => {
     const solo = new Solo({ learners: [NodeId.of(4)] }).lead();
     solo.propose('x');
     solo.accepted(2, 1);
@@ -92,7 +92,7 @@ describe('a leader', () => {
     expect(solo.due().filter((line) => line.includes('accept'))).toEqual([]);
   });
 
-  test('gives up when it has heard of no quorum for an election timeout, and not before', () => {
+  test('steps down after exactly one election timeout without a quorum', () => {
     const solo = new Solo().lead();
     solo.propose('x');
     for (solo.now = 20; solo.now < 60; solo.now += 20) solo.step({ kind: 'tick' });
@@ -104,7 +104,7 @@ describe('a leader', () => {
     expect(solo.propose('y')).toEqual(['failed 2: not-leader, not-applied']);
   });
 
-  test('gives up when it is outbid, whoever says so, and counts no answer to its old ballot', () => {
+  test('steps down when any replica reports a higher ballot, and ignores responses to its old one', () => {
     const solo = new Solo().lead();
     solo.propose('x');
     expect(solo.hear(3, { kind: 'rejected', ballot: b(1), promised: b(2, 2) })).toEqual([
@@ -117,7 +117,7 @@ describe('a leader', () => {
     expect(other.accept(2, b(2, 2), 1, 'y')).toContain('follower under 2');
   });
 
-  test('counts no answer to its old ballot when it leads again', () => {
+  test('ignores responses to its old ballot when it leads again', () => {
     const solo = new Solo().lead();
     solo.propose('x');
     solo.hear(3, { kind: 'rejected', ballot: b(1), promised: b(2, 2) });
@@ -131,7 +131,7 @@ describe('a leader', () => {
     expect(solo.accepted(3, 1, b(3))).toContain('chosen 1: y');
   });
 
-  test('that is outbid fails what is in flight of clients, but for what it has said to be done', () => {
+  test('that is preempted fails its in-flight proposals, except those already reported as done', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 0, [held(1, b(0, 2), 'recovered')]);
@@ -151,7 +151,7 @@ describe('a leader', () => {
     expect(solo.kernel.image.reign?.inFlight).toEqual([]);
   });
 
-  test('that is outbid asks no more for what it has recovered', () => {
+  test('that is preempted stops re-proposing recovered slots', () => {
     const solo = new Solo({ windowMax: 1 });
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 0, [held(1, b(0, 2), 'a'), held(2, b(0, 2), 'b')]);
@@ -159,7 +159,7 @@ describe('a leader', () => {
     expect(solo.hear(2, { kind: 'rejected', ballot: b(1), promised: b(2, 2) })).toEqual(['follower under undefined']);
   });
 
-  test('stands when it has been outbid no sooner than after a silence', () => {
+  test('that is preempted waits an election timeout before campaigning', () => {
     const solo = new Solo().lead();
     for (solo.now = 20; solo.now < 1_000; solo.now += 20) {
       solo.hear(2, { kind: 'following', ballot: b(1) });
@@ -169,7 +169,7 @@ describe('a leader', () => {
     expect(solo.kernel.deadline).toBe(1_000 + 150);
   });
 
-  test('begins behind all that is chosen when nothing else was accepted, whoever knows most', () => {
+  test('starts after the highest chosen slot that any replica reports', () => {
     const other = new Solo();
     other.step({ kind: 'campaign' });
     other.promise(2, b(1), 2);
@@ -184,7 +184,7 @@ describe('a leader', () => {
     expect(self.propose('x')).toContain('>2 accept 2.1 3:x chosen 2');
   });
 
-  test('says at once that it leads, also when it had led a moment before', () => {
+  test('announces its leadership immediately, even if it led a moment before', () => {
     const solo = new Solo().lead();
     solo.hear(3, { kind: 'rejected', ballot: b(1), promised: b(2, 2) });
     solo.step({ kind: 'campaign' });
@@ -192,7 +192,7 @@ describe('a leader', () => {
     expect(solo.promise(3, b(3))).toContain('>2 heartbeat 3.1 chosen 0');
   });
 
-  test('promises itself its ballot, though others have elected it', () => {
+  test('promises its own ballot even if other replicas alone elected it', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1));
@@ -200,7 +200,7 @@ describe('a leader', () => {
     expect(solo.hear(1, { kind: 'prepare', ballot: b(1), from: 1 })).toEqual([]);
   });
 
-  test('writes what is chosen with its next heartbeat when nothing else is written', () => {
+  test('persists the chosen index with the next heartbeat if there is no other write', () => {
     const solo = new Solo().lead();
     solo.propose('x');
     solo.accept(1, b(1), 1, 'x');
@@ -210,14 +210,14 @@ describe('a leader', () => {
     expect(solo.due()[0]).toBe('>2 heartbeat 1.1 chosen 1');
   });
 
-  test('tells a learner that is a member once, and does not hear strangers', () => {
+  test('sends one heartbeat to a learner that is also a member, and ignores non-members', () => {
     const solo = new Solo({ learners: [NodeId.of(2)] }).lead();
     expect(solo.due()).toEqual(['>2 heartbeat 1.1 chosen 0', '>3 heartbeat 1.1 chosen 0']);
     solo.hear(9, { kind: 'following', ballot: b(1) });
     expect(solo.kernel.image.reign?.heardFrom.map(([member]) => member)).toEqual([1, 2, 3]);
   });
 
-  test('does not stand again when it is told to', () => {
+  test('ignores campaign', () => {
     const solo = new Solo().lead();
     expect(solo.step({ kind: 'campaign' })).toEqual([]);
   });
@@ -232,7 +232,7 @@ describe('a leader', () => {
     expect(solo.propose('y')).toContain('>2 accept 1.1 2:y chosen 1');
   });
 
-  test('lets go of what it has in flight once it has learned of others that it is chosen', () => {
+  test('drops an in-flight proposal once it learns from others that the slot is chosen', () => {
     const solo = new Solo({ windowMax: 1 });
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 1);
@@ -244,7 +244,7 @@ describe('a leader', () => {
     expect(solo.propose('x')).toContain('>2 accept 1.1 3:x chosen 2');
   });
 
-  test('lets go of what waited for slots before it, once it has learned of others that all of it is chosen', () => {
+  test('drops chosen slots that were waiting for earlier ones, once it learns all of them', () => {
     const solo = new Solo({ windowMax: 2 });
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 1);
@@ -258,7 +258,7 @@ describe('a leader', () => {
     expect(solo.accepted(3, 3)).toContain('chosen 3: c');
   });
 
-  test('gives up when nobody has what it must learn, since another phase 1 may find it without those who are gone', () => {
+  test('steps down if it cannot fetch earlier slots, so that a new phase 1 can recover them', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 1);
@@ -281,14 +281,14 @@ describe('a leader', () => {
       '>2 learn from 1',
     ]);
     expect(lines).toContain('follower under undefined');
-    // The next reign begins afresh.
+    // The next leadership starts with a clean state.
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(2), 1);
     expect(solo.promise(3, b(2))).toContain('>2 learn from 1');
     expect(solo.due()).not.toContain('follower under undefined');
   });
 
-  test('asks everybody in vain again before it gives up, once somebody had some of it', () => {
+  test('restarts its count of failed fetches after any progress', () => {
     const solo = new Solo({ electionTimeoutMs: 10_000 });
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 3);
@@ -304,7 +304,7 @@ describe('a leader', () => {
     expect(solo.kernel.role).toBe('follower');
   });
 
-  test('waits for a snapshot as long as somebody says that there is one', () => {
+  test('waits for a snapshot as long as a replica offers one', () => {
     const solo = new Solo();
     solo.step({ kind: 'campaign' });
     solo.promise(2, b(1), 1);
@@ -319,7 +319,7 @@ describe('a leader', () => {
     expect(solo.propose('x')).toContain('>2 accept 1.1 2:x chosen 1');
   });
 
-  test('that has given up does not take its own late word for that of a leader', () => {
+  test('that has stepped down ignores its own delayed messages', () => {
     const solo = new Solo().lead();
     solo.propose('x');
     solo.accept(1, b(1), 1, 'x');
@@ -328,7 +328,7 @@ describe('a leader', () => {
     expect(solo.hear(3, { kind: 'prepare', ballot: b(3, 3), from: 1 })[1]).toMatch('>3 promise 3.3');
   });
 
-  test('is loyal to itself while it has its quorum', () => {
+  test('ignores other candidates while it has a quorum', () => {
     const solo = new Solo().lead();
     expect(solo.hear(3, { kind: 'prepare', ballot: b(5, 3), from: 1 })).toEqual([]);
     solo.now = 100;

@@ -1,20 +1,20 @@
-/** Finding out what is chosen, one replica driven by hand. */
+/** The learner role, tested on one replica. */
 import { describe, expect, test } from 'vitest';
 import { NodeId } from '../ballot.ts';
 import { b, held, Solo } from './solo.fixture.ts';
 
-describe('learning', () => {
+describe('catch-up', () => {
   const entries = [1, 2, 3, 4].map((slot) => held(slot, b(1, 2), `v${slot}`));
   const record = { promised: b(1, 2), reservedRound: 0, chosen: 4, first: 2 };
 
-  test('is answered with so many entries at a time, and with "forgotten" for what is in a snapshot', () => {
+  test('is served learnMax entries at a time, and "forgotten" for compacted slots', () => {
     const solo = new Solo({ learnMax: 2 }, { record, entries, applied: 4 });
     expect(solo.hear(4, { kind: 'learn', from: 2 })).toEqual(['>4 learned from 2: v2 v3 chosen 4']);
     expect(solo.hear(4, { kind: 'learn', from: 1 })).toEqual(['>4 forgotten below 2']);
     expect(solo.hear(4, { kind: 'learn', from: 5 })).toEqual(['>4 learned from 5:  chosen 4']);
   });
 
-  test('goes on asking until it has everything, of somebody else when there is no answer', () => {
+  test('continues until complete, and tries another replica if there is no response', () => {
     const solo = new Solo({ self: NodeId.of(4) });
     const value = (text: string): { readonly kind: 'value'; readonly value: string } => ({
       kind: 'value',
@@ -34,7 +34,7 @@ describe('learning', () => {
     expect(solo.kernel.deadline).toBeUndefined();
   });
 
-  test('asks others for the rest when whoever was asked has only some of it', () => {
+  test('asks other replicas for the rest after a partial response', () => {
     const solo = new Solo({ self: NodeId.of(4) });
     solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 3 });
     expect(solo.hear(2, { kind: 'learned', from: 1, entries: [{ kind: 'no-op' }], chosen: 1 })).not.toContain(
@@ -43,7 +43,7 @@ describe('learning', () => {
     expect(solo.due()).toEqual(['>3 learn from 2']);
   });
 
-  test('does not ask at once for more when there is no room for it', () => {
+  test('does not request more immediately when the log is full', () => {
     const solo = new Solo({ self: NodeId.of(4), slotsMax: 1 });
     const two = [1, 2].map(() => ({ kind: 'no-op' as const }));
     solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 2 });
@@ -53,7 +53,7 @@ describe('learning', () => {
     expect(solo.due()).toEqual(['>3 learn from 2']);
   });
 
-  test('ends when it has been told of everything, or has taken it over, and no sooner', () => {
+  test('ends only when all slots have been learned or installed from a snapshot', () => {
     const follower = new Solo();
     expect(follower.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 1 })).toContain('>2 learn from 1');
     follower.accept(2, b(1, 2), 1, 'a');
@@ -69,7 +69,7 @@ describe('learning', () => {
     expect(learner.kernel.deadline).toBeUndefined();
   });
 
-  test('goes on for as much as was last said to be chosen', () => {
+  test('continues up to the latest announced chosen slot', () => {
     const solo = new Solo({ self: NodeId.of(4) });
     const noOps = (count: number): { readonly kind: 'no-op' }[] =>
       Array.from({ length: count }, () => ({ kind: 'no-op' }));
@@ -81,13 +81,13 @@ describe('learning', () => {
     expect(solo.kernel.deadline).toBeUndefined();
   });
 
-  test('is not begun by an answer that has nothing', () => {
+  test('is not started by an empty response', () => {
     const solo = new Solo();
     expect(solo.hear(2, { kind: 'learned', from: 1, entries: [], chosen: 0 })).toEqual([]);
     expect(solo.hear(2, { kind: 'learned', from: 1, entries: [], chosen: 1 })).toEqual(['>2 learn from 1']);
   });
 
-  test('needs a snapshot for what is forgotten elsewhere, and goes on behind it', () => {
+  test('requests a snapshot for compacted slots, and continues after it', () => {
     const solo = new Solo({ self: NodeId.of(4) });
     solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 9 });
     expect(solo.hear(2, { kind: 'forgotten', first: 8 })).toEqual(['snapshot needed of 2 below 8']);
@@ -100,7 +100,7 @@ describe('learning', () => {
     expect(solo.hear(3, { kind: 'learned', from: 8, entries: last, chosen: 9 })).toContain('chosen 8: no-op no-op');
   });
 
-  test('does not take more than there is room for', () => {
+  test('does not exceed slotsMax', () => {
     const solo = new Solo({ self: NodeId.of(4), slotsMax: 1 });
     const two = [1, 2].map(() => ({ kind: 'no-op' as const }));
     expect(solo.hear(2, { kind: 'learned', from: 1, entries: two, chosen: 2 })).toContain('chosen 1: no-op');

@@ -12,7 +12,7 @@ const members = [1, 2, 3].map(NodeId.of);
 const sound: readonly (readonly [what: string, group: SmallGroup, states: number])[] = [
   ['three replicas', three, 62_099],
   [
-    'three replicas, all of which promise and any of which accepts',
+    'three replicas, with a phase 1 quorum of three and a phase 2 quorum of one',
     { ...three, quorums: new FlexibleQuorum({ members, prepare: 3, accept: 1 }) },
     50_004,
   ],
@@ -29,7 +29,7 @@ const sound: readonly (readonly [what: string, group: SmallGroup, states: number
   ['a replica that crashes', { replicas: [{ ...two.replicas[0]!, disk: crashesOnce }, two.replicas[1]!] }, 80_330],
 ];
 
-describe('all states are sound with', () => {
+describe('all states are safe with', () => {
   for (const [what, group, states] of sound)
     test(what, { timeout: 600_000 }, () => {
       const explored = exploreGroup(group);

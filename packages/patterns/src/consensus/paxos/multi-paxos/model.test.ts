@@ -1,6 +1,7 @@
 /**
- * Every state of small groups of replicas, with real kernels: one value per slot at most is chosen, what is handed out is what is chosen, and in order, and
- * what is said to be done is. The numbers of states are asserted. The counterexamples: `testdata/multi_paxos.txt`.
+ * Model-checks small groups that run the real kernels. In every state, at most one value is chosen per slot, replicas
+ * emit only chosen values and in order, and every proposal reported as done is chosen. State counts are asserted. The
+ * counterexamples are in `testdata/multi_paxos.txt`.
  */
 import { describe, expect, test } from 'vitest';
 import type { Hosting } from '../host.fixture.ts';
@@ -9,13 +10,13 @@ import { again, heartbeats, oneLeader, three, two } from './groups.fixture.ts';
 import { exploreGroup, type SmallGroup } from './world.fixture.ts';
 
 const sound: readonly (readonly [what: string, group: SmallGroup, states: number])[] = [
-  ['two replicas that both stand', two, 1_363],
-  ['two replicas, one of which stands twice', again, 14_534],
-  ['heartbeats that tell what is chosen, and learning', heartbeats, 1_937],
+  ['two replicas that both campaign', two, 1_363],
+  ['two replicas, one of which campaigns twice', again, 14_534],
+  ['heartbeats that announce chosen slots, and catch-up', heartbeats, 1_937],
   ['one leader with two values in flight', oneLeader, 384],
 ];
 
-describe('all states are sound with', () => {
+describe('all states are safe with', () => {
   for (const [what, group, states] of sound)
     test(what, () => {
       const explored = exploreGroup(group);
@@ -44,7 +45,7 @@ const broken: readonly (readonly [what: string, group: SmallGroup, violates: Reg
     /agreement/,
   ],
   [
-    'a replica that takes what it holds for what is chosen',
+    'a replica that assumes that its accepted value is the chosen one',
     { ...three, heartbeats: true, rules: { isWhatIsChosen: () => true } },
     /handed out/,
   ],
@@ -54,20 +55,20 @@ const broken: readonly (readonly [what: string, group: SmallGroup, violates: Reg
     /must never decrease/,
   ],
   [
-    'an acceptor that answers before its disk',
+    'an acceptor that responds before its write is durable',
     { replicas: [first, second, { ...third, disk: crashesOnce }], rules: { answerAfter: () => 0 } },
     /agreement/,
   ],
 ];
 
-describe('a wrong state is found with', () => {
+describe('a violation is found with', () => {
   for (const [what, group, violates] of broken)
     test(what, () => {
       const explored = exploreGroup(group);
       expect(explored.violation?.what).toMatch(violates);
       expectGolden('multi_paxos.txt', story(what, explored));
     });
-  test('each rule that the stories tell of', () => {
+  test('every rule that has a recorded counterexample', () => {
     expect(titlesIn('multi_paxos.txt')).toEqual(broken.map(([what]) => what));
   });
 });

@@ -1,6 +1,6 @@
 /**
- * How a replica starts. What it does afterwards: `standing` `leading` `accepting` `learning`; whole groups: `transcript.test.ts`, `model.test.ts`,
- * `simulation.prop.test.ts`.
+ * Start-up and general behaviour of a replica. Its roles are tested in `election`, `leading`, `accepting` and
+ * `learning`, and whole groups in `transcript.test.ts`, `model.test.ts` and `simulation.prop.test.ts`.
  */
 import { describe, expect, test } from 'vitest';
 import { Instant, InvariantError } from '../../../base/index.ts';
@@ -15,7 +15,7 @@ import { b, held, members, Solo, show } from './solo.fixture.ts';
 describe('a restart', () => {
   const entries = [held(1, b(1, 2), 'a'), held(2, b(1, 2), 'b')];
 
-  test('hands out what was chosen and not applied', () => {
+  test('emits the chosen slots that were not applied', () => {
     const record = { promised: b(1, 2), reservedRound: 0, chosen: 2, first: 1 };
     const kernel = new MultiPaxos<string>(
       { self: NodeId.of(1), quorums: new FlexibleQuorum({ members, prepare: 2, accept: 2 }), random: () => 0 },
@@ -26,21 +26,21 @@ describe('a restart', () => {
     expect(out.map(show)).toEqual(['chosen 2: b']);
   });
 
-  test('takes what the state machine has consumed for a snapshot when the log does not know that it was chosen', () => {
+  test('treats applied slots as compacted if the log does not record them as chosen', () => {
     const record = { promised: b(1, 2), reservedRound: 0, chosen: 1, first: 1 };
     const solo = new Solo({}, { record, entries, applied: 2 });
     expect(solo.hear(3, { kind: 'learn', from: 2 })).toEqual(['>3 forgotten below 3']);
     expect(solo.hear(3, { kind: 'prepare', ballot: b(2, 3), from: 1 })[1]).toBe('>3 promise 2.3 chosen 2 after #1');
   });
 
-  test('goes on with what is in the log behind a snapshot', () => {
+  test('continues with the log after a snapshot', () => {
     const record = { promised: b(1, 2), reservedRound: 0, chosen: 2, first: 2 };
     const solo = new Solo({}, { record, entries, applied: 1 });
     expect(solo.kernel.image.applied).toBe(2);
     expect(solo.kernel.image.entries.map(({ slot }) => slot)).toEqual([2]);
   });
 
-  test('that contradicts itself is refused', () => {
+  test('with an inconsistent state is rejected', () => {
     const record = { promised: b(1, 2), reservedRound: 0, chosen: 3, first: 1 };
     expect(() => new Solo({}, { record, entries, applied: 0 })).toThrow(InvariantError);
     const compacted = { promised: b(1, 2), reservedRound: 0, chosen: 2, first: 2 };
@@ -62,7 +62,7 @@ describe('an image', () => {
     expect(again.image).toEqual(solo.kernel.image);
   };
 
-  test('of a leader is all of it', () => {
+  test('captures a leader’s whole state', () => {
     const solo = new Solo({ windowMax: 2 });
     solo.now = 40;
     solo.step({ kind: 'campaign' });
@@ -73,7 +73,7 @@ describe('an image', () => {
     alike(solo);
   });
 
-  test('of a candidate is all of it', () => {
+  test('captures a candidate’s whole state', () => {
     const solo = new Solo();
     solo.due();
     solo.due();
@@ -81,7 +81,7 @@ describe('an image', () => {
     alike(solo);
   });
 
-  test('of a follower is all of it', () => {
+  test('captures a follower’s whole state', () => {
     const solo = new Solo();
     solo.now = 40;
     solo.accept(2, b(1, 2), 2, 'b', 1);
@@ -89,7 +89,7 @@ describe('an image', () => {
   });
 });
 
-test('the deadline is that of whatever is due first, standing or asking', () => {
+test('the deadline is the earlier of the election and catch-up timers', () => {
   const asking = new Solo();
   asking.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 1 });
   expect(asking.kernel.deadline).toBe(60);
@@ -98,7 +98,7 @@ test('the deadline is that of whatever is due first, standing or asking', () => 
   expect(standing.kernel.deadline).toBe(150);
 });
 
-test('time does not go back', () => {
+test('a clock that steps back is ignored', () => {
   const solo = new Solo();
   solo.now = 100;
   solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 0 });
@@ -107,7 +107,7 @@ test('time does not go back', () => {
   expect(solo.kernel.deadline).toBe(250);
 });
 
-test('what is compacted is what was handed out, once', () => {
+test('compaction covers only emitted slots, and is idempotent', () => {
   const solo = new Solo();
   for (const slot of [1, 2, 3]) solo.accept(2, b(1, 2), slot, `v${slot}`);
   solo.hear(2, { kind: 'heartbeat', ballot: b(1, 2), chosen: 2 });
@@ -116,7 +116,7 @@ test('what is compacted is what was handed out, once', () => {
   expect(solo.kernel.image.entries.map(({ slot }) => slot)).toEqual([3]);
 });
 
-test('the defaults are those that the options tell of', () => {
+test('the defaults match the documentation', () => {
   const quorums = new FlexibleQuorum({ members, prepare: 2, accept: 2 });
   const image = restartedReplica<string>(NEW_REPLICA);
   const core = new ReplicaCore({ self: NodeId.of(1), quorums, random: () => 0.5 }, image, new MultiPaxosRules());
@@ -131,11 +131,11 @@ test('the defaults are those that the options tell of', () => {
     slotsMax: 100_000,
     roundsPerWrite: 1,
   });
-  // Half of an election timeout, doubled each time, and of eight at most.
+  // Half of the backoff, which starts at one election timeout and doubles up to eight.
   expect([1, 2, 3, 20].map((failures) => core.backOffMs(failures, 0))).toEqual([150, 300, 600, 1_200]);
 });
 
-test('options that cannot work are refused', () => {
+test('invalid options are rejected', () => {
   expect(() => new Solo({ windowMax: 0 })).toThrow(RangeError);
   expect(() => new Solo({ heartbeatIntervalMs: 100 })).toThrow(/below electionTimeoutMs/);
   expect(() => new Solo({ windowMax: 9, aheadMax: 8 })).toThrow(/at least windowMax/);

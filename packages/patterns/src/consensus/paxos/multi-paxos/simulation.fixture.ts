@@ -1,6 +1,7 @@
 /**
- * Whole groups of replicas in virtual time, from a seed: messages are lost, doubled and late, disks take their time, replicas crash and come back with what
- * was durable, links are cut, logs are compacted and snapshots taken over; then all faults end, and everything must come together.
+ * Seeded simulations of replica groups in virtual time. Messages are lost, duplicated and delayed, disks are slow,
+ * replicas crash and recover their durable state, links are partitioned, logs are compacted, and snapshots are
+ * installed. Then the faults stop, and the group must converge.
  */
 import { Instant } from '../../../base/index.ts';
 import { FlexibleQuorum } from '../../../quorum/index.ts';
@@ -16,13 +17,13 @@ import type { MultiPaxosEffect, MultiPaxosInput, MultiPaxosOptions, MultiPaxosRe
 const FAULTS_MS = 8_000;
 const CALM_MS = 6_000;
 
-export interface Story {
+export interface Simulation {
   readonly seed: number;
   readonly members?: number;
   readonly rules?: Partial<MultiPaxosRules>;
 }
 
-export interface Told {
+export interface SimulationStats {
   readonly chosen: number;
   readonly noOps: number;
   readonly done: number;
@@ -40,14 +41,14 @@ interface Replica {
   isUp: boolean;
   record: MultiPaxosRecord;
   readonly entries: Map<number, SlotEntry<string>>;
-  /** The state machine: what was handed out, slot by slot. Durable as soon as it is applied. */
+  /** The state machine: the value applied in each slot. It is durable immediately. */
   readonly applied: string[];
   compacted: number;
 }
 
-/** Tells a story and returns what was in it. Throws when two replicas differ, or the group does not come together. */
-export function tell(story: Story): Told {
-  return new Group(story).run();
+/** Runs a simulation and returns its statistics. Throws if two replicas diverge or the group does not converge. */
+export function simulate(simulation: Simulation): SimulationStats {
+  return new Group(simulation).run();
 }
 
 class Group {
@@ -57,7 +58,7 @@ class Group {
   readonly #options: Omit<MultiPaxosOptions, 'self'>;
   readonly #replicas: readonly Replica[];
   readonly #cut = new Set<string>();
-  /** By id. */
+  /** The slot of each completed proposal, by id. */
   readonly #doneIn = new Map<number, number>();
   readonly #refused = new Set<number>();
   readonly #told = { chosen: 0, noOps: 0, done: 0, lost: 0, refused: 0, leaders: 0, crashes: 0, snapshots: 0 };
@@ -67,7 +68,7 @@ class Group {
   #isCalm = false;
   #proposals = 0;
 
-  constructor({ seed, members: count = 3, rules }: Story) {
+  constructor({ seed, members: count = 3, rules }: Simulation) {
     this.#random = new SeededRandom(seed);
     this.#rules = Object.assign(new MultiPaxosRules(), rules);
     const members = Array.from({ length: count }, (_, at) => NodeId.of(at + 1));
@@ -89,7 +90,7 @@ class Group {
     this.#replicas = [...members, learner].map((id) => this.#newReplica(id));
   }
 
-  run(): Told {
+  run(): SimulationStats {
     for (const replica of this.#replicas) this.#step(replica, { kind: 'tick' });
     for (let at = 0; at < 14; at++) this.#at(this.#random.below(FAULTS_MS), () => this.#fault());
     this.#work();
@@ -205,14 +206,14 @@ class Group {
       } else if (this.#agreed[slot - 1] !== value)
         throw new Error(`agreement: slot ${slot} is ${this.#agreed[slot - 1]} and, at replica ${replica.id}, ${value}`);
     }
-    // By chance, and before there is no room.
+    // Compact at random, and always before the log is full.
     if (this.#random.chance(0.05) || applied.length - replica.compacted > 40) {
       replica.compacted = applied.length - this.#random.below(4);
       this.#step(replica, { kind: 'compact', through: replica.compacted });
     }
   }
 
-  /** The driver's part of a snapshot: the state machine of one replica is copied to another. */
+  /** Simulates the driver's snapshot transfer by copying one replica's state machine to another. */
   #copy(replica: Replica, from: NodeId): void {
     this.#at(20 + this.#random.below(100), () => {
       const source = this.#replicas[from - 1]!;
@@ -225,7 +226,7 @@ class Group {
 
   #work(): void {
     this.#at(this.#random.below(this.#isCalm ? 60 : 30), () => {
-      // Mostly to who leads, at times to anybody.
+      // Usually propose to a leader, and sometimes to any replica.
       const leading = this.#replicas.filter(({ isUp, kernel }) => isUp && kernel.role === 'leader');
       const replica = this.#random.pick(leading.length > 0 && this.#random.chance(0.9) ? leading : this.#replicas);
       this.#proposals += 1;
@@ -274,6 +275,6 @@ class Group {
     for (const id of this.#refused)
       if (values.includes(`v${id}`)) throw new Error(`v${id} was refused, and is in the log`);
     const late = [...this.#doneIn.keys()].filter((id) => id > this.#proposals - 20).length;
-    if (late < 10) throw new Error(`of the last 20 proposals, made in calm, ${late} were done`);
+    if (late < 10) throw new Error(`of the last 20 proposals, made after the faults ended, only ${late} were done`);
   }
 }

@@ -6,7 +6,7 @@ import { b } from './solo.fixture.ts';
 
 const noOp = { kind: 'no-op' } as const;
 
-test('what is chosen is never replaced, and what holds nothing is never chosen', () => {
+test('a chosen slot is never overwritten, and an empty slot is never chosen', () => {
   const log = new SlotLog<string>(NEW_REPLICA);
   expect(() => log.advance()).toThrow(InvariantError);
   log.accept(1, b(1), noOp);
@@ -14,7 +14,7 @@ test('what is chosen is never replaced, and what holds nothing is never chosen',
   expect(() => log.accept(1, b(2), noOp)).toThrow(/slot 1 is chosen/);
 });
 
-test('what is told of begins where it is asked for, and behind what is chosen', () => {
+test('acceptedFrom starts at the requested slot, and after the chosen prefix', () => {
   const log = new SlotLog<string>(NEW_REPLICA);
   for (const slot of [1, 2, 3, 5]) log.accept(slot, b(1), noOp);
   log.advance();
@@ -22,7 +22,7 @@ test('what is told of begins where it is asked for, and behind what is chosen', 
   expect([slots(1), slots(2), slots(3), slots(5), slots(6)]).toEqual([[2, 3, 5], [2, 3, 5], [3, 5], [5], []]);
 });
 
-test('what is forgotten is chosen, and what is behind it stays', () => {
+test('compacted slots count as chosen, and later slots are kept', () => {
   const log = new SlotLog<string>(NEW_REPLICA);
   for (const slot of [1, 2, 4]) log.accept(slot, b(1), noOp);
   log.forget(2);

@@ -1,4 +1,4 @@
-/** One replica, driven by hand. */
+/** One replica, driven directly by a test. */
 import { Instant } from '../../../base/index.ts';
 import { FlexibleQuorum } from '../../../quorum/index.ts';
 import { type Ballot, NodeId, showBallot } from '../ballot.ts';

@@ -1,18 +1,19 @@
 /**
- * Plays a transcript: a text with commands, each followed by what came of it. Comments and commands stay, the rest is written anew.
+ * Runs a transcript: a text of commands, each followed by its results. Comments and commands are kept, and the results
+ * are regenerated.
  *
- *     replicas 3 [prepare=3 accept=1] [learner] [window=4]   a group; nothing has happened yet
- *     stand 1            replica 1 stands for election
- *     propose 1 a b      replica 1 is given values
- *     deliver [1>2]      what is under way, or on one link, arrives; what it causes is under way then
- *     drop [1>2 [2]]     what is under way, or on one link, or the first two messages of it, is lost
- *     settle             delivers until nothing is under way, without showing messages
- *     crash 2            replica 2 loses what its disk does not have, and is down until
+ *     replicas 3 [prepare=3 accept=1] [learner] [window=4]   create a group
+ *     stand 1            replica 1 starts an election
+ *     propose 1 a b      replica 1 proposes values
+ *     deliver [1>2]      deliver the messages in flight, on all links or one
+ *     drop [1>2 [2]]     drop the messages in flight, on all links or one, or only its first two
+ *     settle             deliver until nothing is in flight, without showing messages
+ *     crash 2            replica 2 loses its volatile state, and stays down until
  *     restart 2
- *     wait 100           time passes
- *     compact 1 3        replica 1 has a snapshot up to slot 3
- *     install 2 3        replica 2 has taken it over
- *     logs               what each holds
+ *     wait 100           advance time
+ *     compact 1 3        replica 1 takes a snapshot up to slot 3
+ *     install 2 3        replica 2 installs it
+ *     logs               show each replica's log
  */
 import { Instant } from '../../../base/index.ts';
 import { FlexibleQuorum } from '../../../quorum/index.ts';
@@ -148,7 +149,7 @@ class Stage {
     this.#step(actor, { kind: 'tick' });
   }
 
-  /** The disk answers at once: a transcript is about messages. */
+  /** Runs one step. Writes complete immediately, because transcripts are about messages. */
   #step(actor: Actor, input: MultiPaxosInput<string>): void {
     const out: MultiPaxosEffect<string>[] = [];
     actor.kernel?.step(input, Instant.of(this.#now), out);

@@ -1,6 +1,6 @@
 /**
- * Golden transcripts. `REWRITE=1 npx vitest run packages/patterns/src/consensus/paxos/multi-paxos/transcript.test.ts` rewrites what came of the
- * commands; commit only a difference that you can explain.
+ * Golden transcripts. `REWRITE=1 npx vitest run packages/patterns/src/consensus/paxos/multi-paxos/transcript.test.ts`
+ * updates the expected results. Commit only differences that you can explain.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';

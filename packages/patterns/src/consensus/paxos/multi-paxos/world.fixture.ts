@@ -1,4 +1,4 @@
-/** Small groups of replicas, with real kernels, to be explored. */
+/** Small groups of replicas that run the real kernels, for the model checker. */
 import { Instant } from '../../../base/index.ts';
 import { FlexibleQuorum, type QuorumSystem } from '../../../quorum/index.ts';
 import { compareBallots, NodeId, showBallot } from '../ballot.ts';
@@ -11,21 +11,21 @@ import type { MultiPaxosEffect, MultiPaxosImage, MultiPaxosInput, MultiPaxosReco
 
 type Message = MultiPaxosMessage<string>;
 
-/** What a replica has handed out, slot by slot from 1, and been told of its proposals. */
+/** The values that a replica has emitted, from slot 1, and the results of its proposals. */
 interface Seen {
   readonly handedOut: readonly string[];
   readonly done: readonly (readonly [value: string, slot: number])[];
 }
 
 export interface SmallGroup {
-  /** Of each replica: up to which round it stands, and what it proposes while it leads. */
+  /** For each replica: the highest round in which it campaigns, and the values that it proposes as leader. */
   readonly replicas: readonly {
     readonly rounds: number;
     readonly proposes: readonly string[];
     readonly disk?: Hosting;
   }[];
   readonly quorums?: QuorumSystem<NodeId>;
-  /** Whether the leader says what is chosen without a new proposal. */
+  /** Whether the leader announces chosen slots by heartbeat. */
   readonly heartbeats?: boolean;
   readonly rules?: Partial<MultiPaxosRules>;
   readonly statesMax?: number;
@@ -69,7 +69,7 @@ interface Chosen {
   readonly wrong: string | undefined;
 }
 
-/** What was ever chosen in each slot: what a phase-2 quorum has said to have accepted under one ballot. */
+/** Returns the value chosen in each slot: one that a phase 2 quorum has accepted under the same ballot. */
 function chosenBy(messages: readonly Envelope<Message>[], quorums: QuorumSystem<NodeId>): Chosen {
   const proposed = new Map<string, string>();
   const votes = new Map<string, Set<number>>();
@@ -133,7 +133,7 @@ function replicaPart(
       if (effect.kind === 'chosen') handedOut.push(...effect.entries.map(showEntry));
       if (effect.kind === 'done') done.push([proposes[effect.id]!, effect.slot]);
     }
-    const { ticket, ...image } = alike(kernel.image);
+    const { ticket, ...image } = normalise(kernel.image);
     return { ...memory, image: { ...image, ticket: 0 }, ticket, handedOut, done };
   };
 
@@ -142,7 +142,7 @@ function replicaPart(
       {
         disk: { record: NEW_REPLICA.record, entries: [] },
         start: ({ record, entries }) => ({
-          image: alike(restartedReplica({ record, entries, applied: record.first - 1 })),
+          image: normalise(restartedReplica({ record, entries, applied: record.first - 1 })),
           ticket: 0,
           proposed: 0,
           handedOut: [],
@@ -207,8 +207,8 @@ function replicaPart(
   );
 }
 
-/** Time stands still here, and it makes no difference who answered first. */
-function alike(image: MultiPaxosImage<string>): MultiPaxosImage<string> {
+/** Normalises a state, so that states differing only in times or response order are equal. */
+function normalise(image: MultiPaxosImage<string>): MultiPaxosImage<string> {
   const { candidacy, reign, catchUp } = image;
   return {
     ...image,

@@ -1,6 +1,7 @@
 /**
- * Every state of small systems, with real kernels: agreement, validity and what the parts believe to be chosen, in each. The numbers of states are
- * asserted, so that a system that has lost its moves does not pass for a sound one. To read the counterexamples: `testdata/single_decree.txt`.
+ * Model-checks small systems that run the real kernels for agreement, validity and correct learning. State counts are
+ * asserted, so that a model that has lost transitions cannot pass by accident. The counterexamples are in
+ * `testdata/single_decree.txt`.
  */
 import { describe, expect, test } from 'vitest';
 import { FlexibleQuorum, type QuorumSystem } from '../../../quorum/index.ts';
@@ -18,13 +19,13 @@ const sound: readonly (readonly [what: string, system: SmallSystem, states: numb
   ['three acceptors and two proposers', { acceptors: 3, rounds: [1, 1] }, 3_870],
   ['two acceptors and two proposers that try twice', { acceptors: 2, rounds: [2, 2] }, 7_844],
   ['a learner that listens to the acceptors', { acceptors: 3, rounds: [1, 1], learner: true }, 17_381],
-  ['acceptors that say no', { acceptors: 2, rounds: [2, 1], refusals: true }, 12_392],
+  ['acceptors that send rejections', { acceptors: 2, rounds: [2, 1], refusals: true }, 12_392],
   ['an acceptor that crashes at any time', { acceptors: 2, rounds: [1, 1], acceptorDisks: [crashing] }, 2_179],
   ['a proposer that crashes', { acceptors: 2, rounds: [2, 1], proposerDisks: [crashesOnce, crashesOnce] }, 34_244],
   ['four acceptors, of which three promise and two accept', { acceptors: 4, rounds: [1, 1], quorums: four }, 35_464],
 ];
 
-describe('all states are sound with', () => {
+describe('all states are safe with', () => {
   for (const [what, system, states] of sound)
     test(what, () => {
       const explored = exploreSmall(system);
@@ -33,7 +34,7 @@ describe('all states are sound with', () => {
     });
 });
 
-/** Quorums of so many members each, whether they meet or not. */
+/** Returns a quorum system with these sizes, even if its quorums do not intersect. */
 function sized(members: readonly NodeId[], read: number, write: number): QuorumSystem<NodeId> {
   return { members, isQuorum: (kind, has) => members.filter(has).length >= (kind === 'read' ? read : write) };
 }
@@ -59,7 +60,7 @@ const broken: readonly (readonly [what: string, system: SmallSystem, violates: R
     /agreement/,
   ],
   [
-    'an acceptor that answers before its disk',
+    'an acceptor that responds before its write is durable',
     { ...plain, acceptorDisks: [crashing], rules: { answerAfter: () => 0 } },
     /agreement/,
   ],
@@ -97,14 +98,14 @@ const broken: readonly (readonly [what: string, system: SmallSystem, violates: R
   ],
 ];
 
-describe('a wrong state is found with', () => {
+describe('a violation is found with', () => {
   for (const [what, system, violates] of broken)
     test(what, () => {
       const explored = exploreSmall(system);
       expect(explored.violation?.what).toMatch(violates);
       expectGolden('single_decree.txt', story(what, explored));
     });
-  test('each rule that the stories tell of', () => {
+  test('every rule that has a recorded counterexample', () => {
     expect(titlesIn('single_decree.txt')).toEqual(broken.map(([what]) => what));
   });
 });

@@ -51,13 +51,13 @@ describe('an acceptor', () => {
     ]);
   });
 
-  test('ignores a prepare request below one it has promised (P1a), and says so', () => {
+  test('rejects a prepare request below its promise (P1a)', () => {
     const acceptor = new Acceptor<string>({}, { promised: ballot(2, 2), accepted: undefined });
     expect(hear(acceptor, { kind: 'prepare', ballot: ballot(2, 1) })).toEqual(['>1 rejected 2.1, promised 2.2']);
     expect(acceptor.state).toEqual({ promised: ballot(2, 2), accepted: undefined });
   });
 
-  test('answers what it has answered before without another write, and after the write that it speaks of', () => {
+  test('responds to a duplicate without writing again, once the original write is durable', () => {
     const acceptor = new Acceptor<string>();
     expect(hear(acceptor, { kind: 'prepare', ballot: ballot(1) })).toEqual(['persist #1', '>1 promise 1.1 after #1']);
     expect(hear(acceptor, { kind: 'prepare', ballot: ballot(1) })).toEqual(['>1 promise 1.1 after #1']);
@@ -81,13 +81,13 @@ describe('an acceptor', () => {
     ]);
   });
 
-  test('counts its tickets on from the one that it is given, when one log serves several', () => {
+  test('continues from the given ticket when several kernels share a log', () => {
     const acceptor = new Acceptor<string>({ ticket: 7 });
     expect(hear(acceptor, { kind: 'prepare', ballot: ballot(1) })).toEqual(['persist #8', '>1 promise 1.1 after #8']);
     expect(acceptor.ticket).toBe(8);
   });
 
-  test('tells its learners, each once (2.3)', () => {
+  test('notifies each learner once (2.3)', () => {
     const acceptor = new Acceptor<string>({ learners: [node(1), node(7)] });
     expect(hear(acceptor, { kind: 'accept', ballot: ballot(1), value: 'x' })).toEqual([
       'persist #1',
@@ -124,7 +124,7 @@ describe('a learner', () => {
     expect(hear(C, 2, 'x')).toEqual(['x']);
   });
 
-  test('lets an old vote replace no newer one, and counts no stranger', () => {
+  test('does not replace a newer vote with an older one, and ignores non-members', () => {
     const { hear } = learner();
     hear(A, 2, 'y');
     hear(A, 1, 'x');
@@ -133,7 +133,7 @@ describe('a learner', () => {
     expect(hear(B, 2, 'y')).toEqual(['y']);
   });
 
-  test('takes promises and refusals for no votes, and remembers none of a stranger', () => {
+  test('does not count promises or rejections as votes, and stores no vote of a non-member', () => {
     const kernel = new Learner<string>(majority);
     for (const from of [A, B]) {
       told(kernel, from, { kind: 'promise', ballot: ballot(1), accepted: { ballot: ballot(1), value: 'x' } });
@@ -177,7 +177,7 @@ describe('a proposer', () => {
     }
   }
 
-  test('asks a majority for promises, then proposes its own value when nothing binds it (2.2)', () => {
+  test('collects a majority of promises, then proposes its own value if none was accepted (2.2)', () => {
     const solo = new Solo();
     expect(solo.propose('mine')).toEqual([
       'persist #1',
@@ -205,7 +205,7 @@ describe('a proposer', () => {
     expect(solo.promise(B, 5, [ballot(3, 3), 'newer'])[0]).toBe('>11 accept 5.1 newer after #1');
   });
 
-  test('never uses a round twice, a crash included: it begins above what it reserved (2.5)', () => {
+  test('never reuses a round, even after a crash (2.5)', () => {
     expect(new Solo({ roundsPerWrite: 10 }).propose('x')).toContain('>11 prepare 1.1 after #1');
     const restarted = new Solo({ roundsPerWrite: 10 }, 10);
     expect(restarted.propose('x')).toContain('>11 prepare 11.1 after #1');
@@ -233,7 +233,7 @@ describe('a proposer', () => {
     ]);
   });
 
-  test('abandons a ballot that no quorum is left for, waits for longer each time, and bids above what it heard of (2.2, 2.4)', () => {
+  test('abandons a ballot that cannot reach a quorum, backs off, and retries above the highest ballot seen (2.2, 2.4)', () => {
     const solo = new Solo();
     solo.propose('mine');
     expect(solo.reject(A, 1, ballot(7, 2))).toEqual([]);
@@ -247,7 +247,7 @@ describe('a proposer', () => {
     expect(solo.proposer.deadline).toBe(10 + 20);
   });
 
-  test('repeats its question to those who are silent, and gives way when one has refused and the rest stay silent', () => {
+  test('resends to unresponsive acceptors, and backs off if one has rejected and the rest stay silent', () => {
     const solo = new Solo({ resendMs: 50 });
     solo.propose('mine');
     solo.promise(A, 1);
@@ -257,7 +257,7 @@ describe('a proposer', () => {
     expect(solo.due()).toContain('>11 prepare 4.1 after #2');
   });
 
-  test('repeats the second question, too, to those who have not accepted yet', () => {
+  test('resends the accept request to acceptors that have not accepted', () => {
     const solo = new Solo({ resendMs: 50 });
     solo.propose('mine');
     for (const from of [A, B]) solo.promise(from, 1);
@@ -269,7 +269,7 @@ describe('a proposer', () => {
     expect(solo.due()).toContain('>11 prepare 4.1 after #2');
   });
 
-  test('takes no answer to an earlier ballot for one to this, nor that of a stranger', () => {
+  test('ignores responses to an earlier ballot, and from non-members', () => {
     const solo = new Solo();
     solo.propose('mine');
     solo.reject(A, 1, ballot(1, 2));
@@ -279,7 +279,7 @@ describe('a proposer', () => {
     expect(solo.promise(B, 2)).toContain('>11 accept 2.1 mine after #2');
   });
 
-  test('is bound by no promise of a stranger, and gives way to no refusal of one', () => {
+  test('ignores a non-member’s promise and rejection', () => {
     const solo = new Solo();
     solo.propose('mine');
     solo.promise(node(50), 1, [ballot(9, 9), 'theirs']);
@@ -289,7 +289,7 @@ describe('a proposer', () => {
     expect(solo.promise(B, 1)).toContain('>11 accept 1.1 mine after #1');
   });
 
-  test('needs only that quorums of the two phases meet (Flexible Paxos, section 4)', () => {
+  test('needs only that the quorums of the two phases intersect (Flexible Paxos, section 4)', () => {
     const solo = new Solo({ quorums: new FlexibleQuorum({ members: [A, B, C], prepare: 3, accept: 1 }) });
     solo.propose('mine');
     expect([solo.promise(A, 1), solo.promise(B, 1)]).toEqual([[], []]);
@@ -297,7 +297,7 @@ describe('a proposer', () => {
     expect(solo.hear(B, { kind: 'accepted', ballot: ballot(1), value: 'mine' })).toEqual(['chosen mine']);
   });
 
-  test('gives up a ballot of which no quorum of its phase is left, and no sooner', () => {
+  test('abandons a ballot exactly when its phase can no longer reach a quorum', () => {
     const quorums = new FlexibleQuorum({ members: [A, B, C], prepare: 3, accept: 1 });
     const preparing = new Solo({ quorums });
     preparing.propose('mine');
@@ -311,7 +311,7 @@ describe('a proposer', () => {
     expect(accepting.hear(C, { kind: 'accepted', ballot: ballot(1), value: 'mine' })).toEqual(['chosen mine']);
   });
 
-  test('takes no answer of one phase for one of the other', () => {
+  test('ignores a response that belongs to the other phase', () => {
     const solo = new Solo();
     solo.propose('mine');
     expect(solo.hear(A, { kind: 'accepted', ballot: ballot(1), value: 'mine' })).toEqual([]);
@@ -323,7 +323,7 @@ describe('a proposer', () => {
     expect(solo.hear(B, { kind: 'accepted', ballot: ballot(1), value: 'mine' })).toEqual(['chosen mine']);
   });
 
-  test('does nothing before it is due, before it has a value, and when it is done', () => {
+  test('does nothing before its deadline, before it has a value, or after one is chosen', () => {
     const solo = new Solo();
     expect([solo.tick(), solo.proposer.deadline]).toEqual([[], undefined]);
     solo.propose('mine');
@@ -337,7 +337,7 @@ describe('a proposer', () => {
     expect([solo.tick(), solo.proposer.deadline]).toEqual([[], undefined]);
   });
 
-  test('waits for half of two seconds on average in the end, and reserves a round at a time, by default', () => {
+  test('by default, caps its backoff at two seconds and reserves one round at a time', () => {
     const solo = new Solo({ resendMs: 1 });
     solo.propose('mine');
     expect(solo.proposer.state.rounds.reserved).toBe(1);
@@ -351,7 +351,7 @@ describe('a proposer', () => {
   test.each([
     [10, [20, 35, 57.5]],
     [0, [0, 0, 0]],
-  ])('waits for a while that grows from the one before with decorrelated jitter, from %d ms on', (baseMs, waits) => {
+  ])('backs off with decorrelated jitter, from %d ms', (baseMs, waits) => {
     const solo = new Solo({ backoff: { baseMs, jitter: { kind: 'decorrelated' } } });
     solo.propose('mine');
     const found = [1, 2, 3].map((round) => {
@@ -363,7 +363,7 @@ describe('a proposer', () => {
     expect(found).toEqual(waits);
   });
 
-  test('keeps to its first value', () => {
+  test('ignores a second proposed value', () => {
     const solo = new Solo();
     solo.propose('mine');
     expect(solo.propose('another')).toEqual([]);
@@ -371,7 +371,7 @@ describe('a proposer', () => {
     expect(solo.promise(B, 1)[0]).toBe('>11 accept 1.1 mine after #1');
   });
 
-  test('refuses options and disks that make no sense', () => {
+  test('rejects invalid options and recovered state', () => {
     expect(() => new Solo({ resendMs: 0 })).toThrow(InvariantError);
     expect(() => new Solo({ roundsPerWrite: 0 })).toThrow(InvariantError);
     expect(() => new Solo({}, 1.5)).toThrow(InvariantError);

@@ -1,4 +1,4 @@
-/** Small systems of proposers, acceptors and a learner, with every check that single-decree Paxos is to pass. */
+/** Small systems of proposers, acceptors and a learner, with the safety checks of single-decree Paxos. */
 import { Instant } from '../../../base/index.ts';
 import { FlexibleQuorum, type QuorumSystem } from '../../../quorum/index.ts';
 import { type Ballot, compareBallots, NodeId, showBallot } from '../ballot.ts';
@@ -21,20 +21,20 @@ export interface SmallSystem {
   readonly acceptors: number;
   /** How many rounds each proposer may begin; proposer `p` proposes the value `vp`. */
   readonly rounds: readonly number[];
-  /** Majorities unless said otherwise. */
+  /** Default: majorities. */
   readonly quorums?: QuorumSystem<NodeId>;
-  /** Of the first acceptor, the second, …; those without one neither wait nor crash. */
+  /** The disk model of each acceptor, in order. Acceptors without one write synchronously and never crash. */
   readonly acceptorDisks?: readonly Hosting[];
   readonly proposerDisks?: readonly Hosting[];
   readonly learner?: boolean;
-  /** Whether acceptors say no. They may as well be silent: a refusal is a hint, and a proposer here may begin again at any time. */
+  /** Whether acceptors send rejections. These are only hints, since a modelled proposer may retry at any time. */
   readonly refusals?: boolean;
   readonly rules?: Partial<PaxosRules>;
-  /** Looks away from acceptors that take back a promise, to see what comes of it. */
+  /** Disables the check that promises never decrease, to show the resulting loss of agreement. */
   readonly onlyAgreement?: boolean;
-  /** What an acceptor finds on its disk after a crash, when it is not what was there. */
+  /** Corrupts an acceptor's state on recovery from a crash. */
   readonly recovered?: (disk: AcceptorState<string>) => AcceptorState<string>;
-  /** What a proposer makes of its disk after a crash. */
+  /** Overrides the reserved round that a proposer recovers after a crash. */
   readonly roundsFromDisk?: (reserved: number) => number;
 }
 
@@ -61,7 +61,7 @@ export function exploreSmall(small: SmallSystem): Explored {
   return explore<Message, Seen, Chosen>({
     parts,
     show: showMessage,
-    // The network is judged by the real quorums, also where a broken rule counts wrongly.
+    // Use the real quorums for checking, even if a broken rule miscounts them.
     summarize: (messages) => chosenBy(messages, quorums),
     check: (chosen, seen) => wrongWith(chosen, seen, values),
     isEvidence: ({ kind }) => kind === 'accepted',
@@ -73,7 +73,7 @@ interface Chosen {
   readonly wrong: string | undefined;
 }
 
-/** Every value that a phase-2 quorum has ever accepted under one ballot: what was said cannot be unsaid. */
+/** Returns every value that a phase 2 quorum has ever accepted under one ballot, judging by the messages sent. */
 function chosenBy(messages: readonly Envelope<Message>[], quorums: QuorumSystem<NodeId>): Chosen {
   const votes = new Map<string, { value: string; by: Set<number> }>();
   for (const { from, message } of messages) {
@@ -150,7 +150,7 @@ function proposerPart(
   const step = (memory: ProposerState<string>, run: (proposer: Proposer<string>) => void): ProposerState<string> => {
     const proposer = new Proposer<string>(options, memory, rules);
     run(proposer);
-    return alike(proposer.state);
+    return normalise(proposer.state);
   };
   return part(
     host<ProposerState<string>, number, Message, ProposerEffect<string>, Seen>(
@@ -171,7 +171,7 @@ function proposerPart(
                 run: (out) => step(memory, (p) => p.step({ kind: 'propose', value }, AT, out)),
               },
             ];
-          // Its patience may end at any time, whatever it has been told.
+          // The proposer may time out at any point, whatever responses it has received.
           const impatient: ProposerState<string> = { ...memory, phase: { kind: 'backing-off' }, deadline: AT };
           return [{ name: 'begins again', run: (out) => step(impatient, (p) => p.step({ kind: 'tick' }, AT, out)) }];
         },
@@ -188,8 +188,10 @@ function proposerPart(
   );
 }
 
-/** Time stands still here, what the clock would bring about is a move; and it makes no difference who answered first. */
-function alike(state: ProposerState<string>): ProposerState<string> {
+/**
+ * Normalises a state, so that states differing only in times or response order are equal. Timeouts are explicit moves.
+ */
+function normalise(state: ProposerState<string>): ProposerState<string> {
   let { phase } = state;
   if (phase.kind === 'preparing') phase = { ...phase, promises: [...phase.promises].sort((a, b) => a.from - b.from) };
   if (phase.kind === 'accepting') phase = { ...phase, acceptedBy: [...phase.acceptedBy].sort() };

@@ -1,13 +1,13 @@
-/** The kinds of trouble that groups are put through. */
-import type { Story } from './story.fixture.ts';
+/** The fault scenarios for the simulations. */
+import type { Simulation } from './simulation.fixture.ts';
 
-export type Plot = Omit<Story, 'seed' | 'rules'>;
+export type Scenario = Omit<Simulation, 'seed' | 'rules'>;
 
 const raft = { electionTimeoutMs: 150, heartbeatIntervalMs: 30 };
 const small = { inflightMessagesMax: 2, inflightBytesMax: 200, appendBytesMax: 50, uncommittedBytesMax: 400 };
 const plain = { ...raft, preVote: false, checkQuorum: false };
 
-export const plots: Readonly<Record<string, Plot>> = {
+export const scenarios: Readonly<Record<string, Scenario>> = {
   'three voters': { rounds: 60, voters: 3, raft },
   'five voters': { rounds: 60, voters: 5, raft },
   'one voter, and others that join': { rounds: 60, voters: 1, spares: 2, raft },
@@ -16,7 +16,7 @@ export const plots: Readonly<Record<string, Plot>> = {
   'no pre-vote': { rounds: 60, voters: 3, raft: { ...raft, preVote: false } },
   'no check-quorum': { rounds: 60, voters: 5, raft: { ...raft, checkQuorum: false } },
   'neither, as in the paper': { rounds: 60, voters: 3, spares: 1, raft: plain },
-  'short reigns': { rounds: 100, voters: 5, kind: 'short reigns', raft: { ...plain, appendBytesMax: 1 } },
+  'short terms': { rounds: 100, voters: 5, kind: 'short terms', raft: { ...plain, appendBytesMax: 1 } },
   'leases and clocks that drift': {
     rounds: 60,
     voters: 3,

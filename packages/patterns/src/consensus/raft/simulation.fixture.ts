@@ -1,35 +1,35 @@
-/** What befalls a cluster in one seeded run: a while of trouble, then calm, after which it must have come together. */
+/** One seeded simulation: a period of faults, then a fault-free period in which the cluster must converge. */
 import { Cluster, type ClusterOptions } from './cluster.fixture.ts';
 import type { FixtureNode } from './node.fixture.ts';
 import type { NodeId } from './types.ts';
 
-export interface Story extends ClusterOptions {
+export interface Simulation extends ClusterOptions {
   readonly rounds: number;
   /** Disks may lose acknowledged entries, on one node at a time. */
   readonly damage?: boolean;
-  /** So many disks at a time may be replaced by empty ones, once the group has begun. With more than one the members stay. */
+  /** How many disks may be replaced at a time after bootstrap. With more than one, the membership does not change. */
   readonly replacements?: number;
-  /** Default: a bit of everything. The others drive at one kind of trouble. */
-  readonly kind?: 'short reigns' | 'two leaders';
+  /** Focuses on one kind of fault. Default: a mix of all. */
+  readonly kind?: 'short terms' | 'two leaders';
 }
 
-/** Runs it. Throws `InvariantError` on a violation, `Error` when the calm cluster does not come together. */
-export function tell(story: Story): Cluster {
+/** Runs a simulation. Throws `InvariantError` on a violation, and `Error` if the cluster does not converge. */
+export function simulate(story: Simulation): Cluster {
   const cluster = new Cluster({ ...story, newDisks: story.replacements !== undefined });
   for (let round = 0; round < story.rounds; round++) {
     act(cluster, story);
     cluster.run(cluster.random.below(120));
   }
-  cluster.calm();
-  comeTogether(cluster);
+  cluster.endFaults();
+  expectConvergence(cluster);
   return cluster;
 }
 
-function act(cluster: Cluster, story: Story): void {
+function act(cluster: Cluster, story: Simulation): void {
   const { random } = cluster;
   const node = random.pick([...cluster.nodes.values()]);
   const fate = random.below(100);
-  if (story.kind === 'short reigns') return shortReign(cluster);
+  if (story.kind === 'short terms') return shortTerm(cluster);
   if (story.kind === 'two leaders') return twoLeaders(cluster);
   if (fate < 20) return work(cluster);
   if (fate < 30) return workEverywhere(cluster);
@@ -90,8 +90,8 @@ function cutOneLink(cluster: Cluster, a: NodeId, b: NodeId): void {
   if (cluster.random.chance(0.7)) cluster.cut(b, a);
 }
 
-/** Leaders that come and go before they have told everybody, with little else going on: figure 8's weather. */
-function shortReign(cluster: Cluster): void {
+/** Deposes leaders before they finish replicating, with few other faults. This provokes the scenario of figure 8. */
+function shortTerm(cluster: Cluster): void {
   const { random, weather } = cluster;
   weather.drop = 0.3;
   weather.delayMaxMs = 10;
@@ -105,7 +105,7 @@ function shortReign(cluster: Cluster): void {
   cluster.run(random.below(120));
 }
 
-/** The leader loses touch with one follower, which may be elected by those who still hear both. */
+/** Partitions the leader from one follower, which the nodes that still reach both may elect. */
 function twoLeaders(cluster: Cluster): void {
   const { random, leader } = cluster;
   cluster.heal();
@@ -117,7 +117,7 @@ function twoLeaders(cluster: Cluster): void {
   }
 }
 
-/** Everybody who thinks that it leads writes and reads. */
+/** Writes and reads on every node that considers itself the leader. */
 function workEverywhere(cluster: Cluster): void {
   for (const node of cluster.running) {
     if (node.role !== 'leader') continue;
@@ -127,19 +127,23 @@ function workEverywhere(cluster: Cluster): void {
   for (const node of cluster.running) if (node.role === 'leader') cluster.read(node);
 }
 
-function crashOrRestart(cluster: Cluster, node: FixtureNode, story: Story): void {
+function crashOrRestart(cluster: Cluster, node: FixtureNode, story: Simulation): void {
   if (!node.running) return cluster.start(node);
   const nodes = [...cluster.nodes.values()];
   const whole = nodes.every((each) => !each.disk.damaged);
   cluster.crash(node);
   if (story.damage && whole && cluster.random.chance(0.6)) damage(cluster, node);
   if (mayReplace(nodes, node, story) && cluster.random.chance(0.6)) cluster.replaceDisk(node);
-  // Keep somebody to talk to.
+  // Keep at least one node running.
   if (cluster.running.length === 0) cluster.start(cluster.random.pick(nodes));
 }
 
-/** Who has nothing yet counts like who has forgotten: nobody can tell the two. */
-function mayReplace(nodes: readonly FixtureNode[], node: FixtureNode, { voters, replacements = 0 }: Story): boolean {
+/** Whether a node's disk may be replaced. An empty node counts as wiped, since the two are indistinguishable. */
+function mayReplace(
+  nodes: readonly FixtureNode[],
+  node: FixtureNode,
+  { voters, replacements = 0 }: Simulation,
+): boolean {
   const founders = nodes.slice(0, voters);
   return founders.includes(node) && knows(node) && founders.filter((each) => !knows(each)).length < replacements;
 }
@@ -155,7 +159,7 @@ function damage(cluster: Cluster, node: FixtureNode): void {
   node.disk.damage(count, cluster.random.below(durable.state.term + 1));
 }
 
-function reconfigure(cluster: Cluster, story: Story): void {
+function reconfigure(cluster: Cluster, story: Simulation): void {
   const { random, leader } = cluster;
   if (leader === undefined || (story.replacements ?? 0) > 1) return;
   const voters: NodeId[] = [];
@@ -167,7 +171,7 @@ function reconfigure(cluster: Cluster, story: Story): void {
   }
   // Repair needs a majority besides the damaged node.
   if ((story.damage || story.replacements) && voters.length < 3) return;
-  // Nor must the change make a majority of those that count as failed.
+  // The change must not leave a majority of nodes that count as failed.
   if (story.replacements && voters.filter((id) => knows(cluster.node(id))).length * 2 <= voters.length) return;
   cluster.configure(leader, voters, learners);
 }
@@ -177,8 +181,8 @@ function askForTransfer(cluster: Cluster): void {
   if (leader !== undefined) cluster.step(leader, { kind: 'transfer', to: random.pick([...nodes.keys()]) });
 }
 
-/** The group serves again, and all its members know the same. */
-function comeTogether(cluster: Cluster): void {
+/** Checks that the group is available again, and that all members have converged. */
+function expectConvergence(cluster: Cluster): void {
   const before = cluster.invariants.maxCommit;
   const probe = { done: false };
   const done = (): boolean => {
@@ -193,7 +197,7 @@ function comeTogether(cluster: Cluster): void {
     if (cluster.runUntil(done, 1000)) return;
   }
   const shown = [...cluster.nodes.values()].map((node) => JSON.stringify(node.status));
-  throw new Error(`the calm cluster does not come together:\n${shown.join('\n')}`);
+  throw new Error(`the cluster did not converge after the faults ended:\n${shown.join('\n')}`);
 }
 
 function settled(cluster: Cluster, leader: FixtureNode): boolean {
