@@ -1,7 +1,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { abortError, objectToSignal } from '../protocol/waiting-list.ts';
 
-/** Rejects as soon as the signal aborts: what was begun goes on, unheard. */
+/** Runs `begin`, and rejects as soon as the signal aborts. The work continues, but its result is ignored. */
 export async function unlessAborted<T>(
   what: string,
   signal: AbortSignal | undefined,
@@ -19,7 +19,7 @@ export async function unlessAborted<T>(
   });
 }
 
-/** A signal that aborts as soon as one of several does; disposing takes its listeners off them. */
+/** A signal that aborts as soon as any of its sources does. Disposing removes its listeners from the sources. */
 export class LinkedSignal implements Disposable {
   readonly #controller: AbortController = new AbortController();
   readonly #sources: readonly AbortSignal[];

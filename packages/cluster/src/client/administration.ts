@@ -12,7 +12,16 @@ import { leaseId, list, text, whole } from './arguments.ts';
 import { type AskOptions, decodeMembers, type Requester } from './requester.ts';
 import type { ServerLink } from './server-link.ts';
 
-/** What operators do. Changes of the membership go one at a time; one that is interrupted rejects with outcome `unknown`: look at `members`. */
+/**
+ * Operator commands for members, alarms, leases, users and backups. Available as `client.cluster`.
+ *
+ * The cluster makes one membership change at a time. If a change rejects with outcome `unknown`, call {@link members}
+ * to see whether it took effect.
+ *
+ * @example
+ * const members = await client.cluster.members();
+ * console.log(members.map(({ name }) => name));
+ */
 export class ClusterAdministration {
   readonly #requester: Requester;
 
@@ -20,16 +29,20 @@ export class ClusterAdministration {
     this.#requester = requester;
   }
 
-  /** Of the server that this client is connected to. */
+  /** Returns the status of the member that this client is connected to. */
   status(options?: CallOptions): Promise<CoreStatus> {
     return this.#requester.ask('status', Operation.status, decodeStatus, options);
   }
 
+  /** Lists the cluster's members, as the connected member knows them. */
   members(options?: CallOptions): Promise<readonly MemberStatus[]> {
     return this.#requester.ask('list the members', Operation.members, decodeMembers, options);
   }
 
-  /** Adds a member, as a learner unless told otherwise: a voter that has no data yet counts towards the majority from the start. */
+  /**
+   * Adds a member. It joins as a non-voting learner unless `learner` is `false`, because a voter counts towards the
+   * majority before it has any data.
+   */
   addMember(
     member: Omit<MemberRecord, 'id'>,
     options?: CallOptions & { readonly learner?: boolean },
@@ -39,36 +52,39 @@ export class ClusterAdministration {
     );
   }
 
-  /** Makes a learner a voter. Rejects with `learner-not-ready` until it has caught up. */
+  /** Promotes a learner to a voter. Rejects with `learner-not-ready` until the learner has caught up. */
   promoteMember(id: number, options?: CallOptions): Promise<void> {
     return this.#once('promote a member', Operation.promoteMember, nothing, options, (w) => w.uint(whole('id', id, 0)));
   }
 
+  /** Removes a member permanently. Rejects with `member-not-found` for an unknown id. */
   removeMember(id: number, options?: CallOptions): Promise<void> {
     return this.#once('remove a member', Operation.removeMember, nothing, options, (w) => w.uint(whole('id', id, 0)));
   }
 
-  /** Replaces what is known of a member: its name and addresses. */
+  /** Replaces a member's name and addresses. */
   updateMember(member: MemberRecord, options?: CallOptions): Promise<void> {
     return this.#once('update a member', Operation.updateMember, nothing, options, (w) =>
       writeMember(w, memberOf(member)),
     );
   }
 
+  /** Transfers leadership to the voter with id `to`. With 0, the leader chooses its successor. */
   moveLeader(to: number, options?: CallOptions): Promise<void> {
     return this.#once('move the leader', Operation.moveLeader, nothing, options, (w) => w.uint(whole('to', to, 0)));
   }
 
+  /** Activates or deactivates an alarm, such as `no-space`. Resolves with the alarms affected. */
   async alarm(request: Omit<AlarmRequest, 'kind'>, options?: CallOptions): Promise<readonly Alarm[]> {
     return (await this.#requester.write<AlarmResponse>({ kind: 'alarm', ...request }, options)).alarms;
   }
 
-  /** All leases there are, by id. */
+  /** Lists the ids of all leases. */
   leases(options?: CallOptions): Promise<readonly number[]> {
     return this.#requester.ask('list the leases', Operation.leases, decodeIds, options);
   }
 
-  /** Of a lease, whoever holds it. */
+  /** Returns the granted and remaining time of any client's lease, and its keys if `keys` is set. */
   leaseStatus(id: number, options?: CallOptions & { readonly keys?: boolean }): Promise<LeaseStatus> {
     return this.#requester.ask('lease status', Operation.leaseStatus, readLeaseStatus, options, (w) => {
       writeLeaseId(w, leaseId('id', id));
@@ -76,7 +92,7 @@ export class ClusterAdministration {
     });
   }
 
-  /** Renews a lease once, whoever holds it. Resolves with the seconds it is good for from then on, 0 when there is no such lease. */
+  /** Renews any client's lease once. Resolves with its new TTL in seconds, or 0 if the lease does not exist. */
   keepLeaseAlive(id: number, options?: CallOptions): Promise<number> {
     const decode = (reader: ByteReader): number => reader.uint();
     return this.#requester.ask('keep a lease alive', Operation.keepAlive, decode, options, (w) =>
@@ -84,25 +100,31 @@ export class ClusterAdministration {
     );
   }
 
-  /** Ends a lease, whoever holds it, and deletes its keys. */
+  /** Revokes any client's lease and deletes its keys. */
   async revokeLease(id: number, options?: CallOptions): Promise<void> {
     await this.#requester.write({ kind: 'lease-revoke', id: leaseId('id', id) }, options);
   }
 
-  /** Changes users, roles, or whether they count. Passwords leave this process as they are: use TLS between machines. */
+  /**
+   * Changes a user or role, or enables or disables authentication. Passwords are sent as they are, so use TLS between
+   * machines.
+   */
   changeUsers(change: UserChange, options?: CallOptions): Promise<void> {
     return this.#once('change the users', Operation.changeUsers, nothing, options, (w) => writeUserChange(w, change));
   }
 
-  /** One user, one role, or everything. */
+  /** Returns one user, one role, or by default all users and roles. */
   showUsers(subject: UserSubject = {}, options?: CallOptions): Promise<ShownUsers> {
-    return this.#requester.ask('look at the users', Operation.showUsers, readShownUsers, options, (w) => {
+    return this.#requester.ask('list the users', Operation.showUsers, readShownUsers, options, (w) => {
       w.text(subject.user ?? '');
       w.text(subject.role ?? '');
     });
   }
 
-  /** Hash of all versions up to `revision` (0: now), the same on all members. */
+  /**
+   * Returns a hash of all key versions up to `revision` (0 for the latest). Members with the same data return the same
+   * hash.
+   */
   hash(
     revision = 0,
     options?: CallOptions,
@@ -113,9 +135,13 @@ export class ClusterAdministration {
   }
 
   /**
-   * The whole state as of now, in chunks. Rejects midway when the connection ends: a part is of no use. A server gives one client two at a time, and
-   * refuses more with `too-many-requests`; one that is given up makes room at once. With `serializable` it is what the server has, which needs no leader, and
-   * may lack the latest writes.
+   * Streams a backup of the whole state in chunks.
+   *
+   * Rejects if the connection closes midway; a partial backup is unusable. A server streams at most two backups per
+   * client at a time, and refuses more with `too-many-requests`. Ending the iteration frees the slot immediately.
+   *
+   * With `serializable`, the backup holds the connected member's local state. That needs no leader, but may lack the
+   * latest writes.
    */
   async *snapshot(options?: CallOptions & { readonly serializable?: boolean }): AsyncGenerator<Uint8Array, void> {
     const close = (id: number, link: ServerLink): void => this.#closeSnapshot(id, link);
@@ -139,7 +165,7 @@ export class ClusterAdministration {
     }
   }
 
-  /** Whatever has become of the caller's signal and time. */
+  /** Ignores the caller's signal and timeout, so that the server frees the snapshot even after an abort. */
   #closeSnapshot(id: number, link: ServerLink): void {
     const options = { only: link, essential: true };
     this.#once('snapshot', Operation.snapshotClose, nothing, options, (w) => w.uint(id)).catch(() => {});

@@ -1,20 +1,22 @@
-/** Objections to what callers give, in their words: what is wrong must not first be noticed by whoever encodes it. */
+/**
+ * Argument checks. They throw `invalid-request` with the argument's name, which is clearer than a later encoding error.
+ */
 import { CoreError } from '../protocol/errors.ts';
 import { isLeaseId } from '../protocol/lease-id.ts';
 
-/** A whole number, `least` or more. */
+/** Requires a safe integer of at least `least`. */
 export function whole(name: string, value: number, least: number = Number.MIN_SAFE_INTEGER): number {
   if (Number.isSafeInteger(value) && value >= least) return value;
   const range = least === Number.MIN_SAFE_INTEGER ? '' : ` of ${least} or more`;
   throw unusable(`${name} must be a whole number${range}, not ${shown(value)}`);
 }
 
-/** One that a server has told, which may stand for a longer id than a number can hold. */
+/** Requires a lease id. An id returned by a server may stand for a 64-bit id that is not a safe integer. */
 export function leaseId(name: string, value: number): number {
   return typeof value === 'number' && isLeaseId(value) ? value : whole(name, value, 0);
 }
 
-/** Any number from `least` on, without end too. */
+/** Requires a number of at least `least`. Infinity is allowed. */
 export function atLeast(name: string, value: number, least: number): number {
   if (typeof value === 'number' && value >= least) return value;
   throw unusable(`${name} must be a number of ${least} or more, not ${shown(value)}`);
@@ -39,7 +41,7 @@ export function unusable(message: string): CoreError {
   return new CoreError('invalid-request', message);
 }
 
-/** Short, and never the contents of what may be large or secret. */
+/** Describes a value for an error message, without the contents of anything that may be large or secret. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return value.length > 40 ? 'a text' : JSON.stringify(value);
   if (typeof value === 'function') return 'a function';

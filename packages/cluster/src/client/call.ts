@@ -5,31 +5,34 @@ import { Waiter } from '../protocol/waiting-list.ts';
 import type { Encoded, ServerLink } from './server-link.ts';
 
 /**
- * What may be done when nobody knows whether a request arrived. `session`: repeat it, the state machine tells a repetition. `harmless`:
- * repeat it, it changes nothing. `never`: tell the caller that the outcome is unknown.
+ * What to do when it is unknown whether a request reached the server.
+ *
+ * - `session`: retry; the state machine detects duplicates.
+ * - `harmless`: retry; the request is idempotent.
+ * - `never`: reject with outcome `unknown`.
  */
 export type Repetition = 'session' | 'harmless' | 'never';
 
-/** One request, from the call to its answer, over as many attempts and servers as it takes. */
+/** One request, from the call to its response, across all retries and servers. */
 export class Call<T> extends Waiter<T> implements Encoded {
   readonly operation: number;
   readonly repetition: Repetition;
   readonly decode: (reader: ByteReader) => T | CoreError;
-  /** Where it is in flight; undefined while it waits to be sent. */
+  /** The connection it is in flight on, or `undefined` while it waits to be sent. */
   link: ServerLink | undefined;
   chunk: Uint8Array | undefined;
   start = 0;
   end = 0;
-  /** Where alone it may be sent; undefined when any server will do. */
+  /** The only connection it may be sent on, or `undefined` for any. */
   only: ServerLink | undefined;
-  /** Hears an answer that came when the caller had given up: for what the server keeps until it is told otherwise. */
+  /** Receives a response that arrives after the caller gave up, to free what the request allocated on the server. */
   late: ((value: unknown, link: ServerLink) => void) | undefined;
   answeredBy: ServerLink | undefined;
-  /** Whoever has it may have passed it on. */
+  /** Whether the server was allowed to forward the request to the leader. */
   forwarded = false;
-  /** An earlier attempt may have been applied. */
+  /** Whether an earlier attempt may have been applied. */
   inDoubt = false;
-  /** Of a write: what its session header says, and what to encode again should the session have expired before. */
+  /** For writes: the session header, and the command to encode again if the session expires. */
   session = 0;
   sequence = 0;
   command: Command | undefined;
@@ -45,7 +48,10 @@ export class Call<T> extends Waiter<T> implements Encoded {
     return this.link !== undefined;
   }
 
-  /** Ends the call with a refusal that says nothing of earlier attempts. */
+  /**
+   * Rejects with an error about the latest attempt. The outcome becomes `unknown` if an earlier one may have been
+   * applied.
+   */
   refuse(error: CoreError): void {
     if (!this.inDoubt || error.outcome !== 'not-applied') return this.reject(error);
     const details = { retryable: error.retryable, outcome: 'unknown', cause: error } as const;

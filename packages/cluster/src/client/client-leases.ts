@@ -12,33 +12,36 @@ import { toBytes } from './keys.ts';
 import { Lease, type LeaseChannel } from './lease.ts';
 import type { Requester } from './requester.ts';
 
-/** How long somebody who gives up waits for what he had to be gone. It goes on without him. */
+/**
+ * How long a cancelled caller waits for its lease or key to be released. The release then continues in the background.
+ */
 const GIVE_BACK_WAIT_MS = 500;
 const DAY_SECONDS = 86_400;
-/** Claims are looked through for those of lost leases when there are so many, and then when they have doubled. */
+/** Tracked keys of lost leases are pruned at this size, and again each time the size has doubled. */
 const CLAIMED_MIN = 64;
 
 type KeeperEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
 
 const leasesByClient = new WeakMap<object, ClientLeases>();
 
-/** What a client's recipes take leases from. */
+/** Returns the lease manager of a client, for use by recipes. */
 export function leasesOf(client: object): ClientLeases {
   return leasesByClient.get(client)!;
 }
 
 /**
- * The leases of a client, and their way to the cluster. Those that recipes have asked for are of no use to anybody else: they are given back
- * when a recipe gives up, whatever became of its request, and when the client is closed. So are keys that recipes hold under leases
- * of the application.
+ * Grants, renews and revokes the leases of one client.
+ *
+ * Leases that recipes create for themselves are revoked when the recipe fails or is aborted, and when the client
+ * closes. Keys that recipes put under the application's leases are deleted at the same points.
  */
 export class ClientLeases implements LeaseChannel {
   readonly #env: KeeperEnv;
   readonly #requester: Requester;
   readonly #leases: Set<Lease> = new Set();
-  /** Leases of recipes, asked for or granted. */
+  /** Ids of the recipes' leases, requested or granted. */
   readonly #lent: Set<number> = new Set();
-  /** Keys of recipes that live by leases of the application. */
+  /** Keys that recipes have put under the application's leases. */
   readonly #claimed: Map<string, Lease> = new Map();
   #claimedMax = CLAIMED_MIN;
   #closed = false;
@@ -61,7 +64,9 @@ export class ClientLeases implements LeaseChannel {
     return lease;
   }
 
-  /** A lease for a recipe. Its id is chosen here, so that it can be given back without having heard of it. */
+  /**
+   * Grants a lease for a recipe. The client picks the id, so that it can revoke the lease even if the response is lost.
+   */
   async lend(ttlSeconds: number, options: CallOptions | undefined): Promise<Lease> {
     const { signal, timeoutMs } = options ?? {};
     if (this.#closed) await this.#end(signal);
@@ -77,18 +82,18 @@ export class ClientLeases implements LeaseChannel {
   }
 
   /**
-   * Ends a lease of a recipe, also one that may be lost, or may never have been granted. It is kept alive no longer: should nobody be reached, it
-   * must end by itself.
+   * Revokes a recipe's lease, even one that may have expired or never been granted. Renewal stops first, so that the
+   * lease expires if the cluster is unreachable.
    */
   async giveBack(lease: Lease | { readonly id: number; readonly ttlSeconds: number }): Promise<void> {
     const { id, ttlSeconds } = lease;
-    if (lease instanceof Lease) lease.abandon('it was given back');
+    if (lease instanceof Lease) lease.abandon('it was released');
     this.#lent.add(id);
     await this.#withoutFail({ kind: 'lease-revoke', id }, ttlSeconds);
     this.#lent.delete(id);
   }
 
-  /** A recipe is about to put that key under a lease of the application. */
+  /** Tracks a key that a recipe is about to put under one of the application's leases. */
   claim(key: string, lease: Lease): void {
     this.#claimed.set(key, lease);
     if (this.#claimed.size < this.#claimedMax) return;
@@ -96,18 +101,18 @@ export class ClientLeases implements LeaseChannel {
     this.#claimedMax = Math.max(CLAIMED_MIN, this.#claimed.size * 2);
   }
 
-  /** The key is gone. */
+  /** Stops tracking a key that has been deleted. */
   disclaim(key: string): void {
     this.#claimed.delete(key);
   }
 
-  /** Deletes a key that was claimed, also one that may never have been put. */
+  /** Deletes a tracked key, even one that may never have been written. */
   async giveBackKey(key: string, { ttlSeconds }: Lease): Promise<void> {
     await this.#withoutFail({ kind: 'delete-range', key: toBytes(key) }, ttlSeconds);
     this.disclaim(key);
   }
 
-  /** Resolves when it is done, or after a while. It goes on trying for as long as a lease lives that cannot be renewed. */
+  /** Retries a write for up to the lease's TTL. Resolves when it finishes, or after a short wait while it continues. */
   async #withoutFail(command: Command, ttlSeconds: number): Promise<void> {
     const timeoutMs = Math.min(ttlSeconds, DAY_SECONDS) * 1000;
     const done = new AbortController();
@@ -115,7 +120,7 @@ export class ClientLeases implements LeaseChannel {
     await Promise.race([writing.then(() => done.abort()), this.pause(GIVE_BACK_WAIT_MS, done.signal)]);
   }
 
-  /** Resolves after that time, or when the signal aborts. */
+  /** Resolves after `ms`, or when the signal aborts. */
   pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve) => {
       if (signal?.aborted === true) return resolve();
@@ -132,13 +137,13 @@ export class ClientLeases implements LeaseChannel {
 
   keepAlive(id: number, timeoutMs: number): Promise<number> {
     const decode = (reader: ByteReader): number => reader.uint();
-    // One at a time per lease. A client that always has as many calls waiting as it may must not lose its leases for that.
+    // Exempt from `inFlightMax`, so that a busy client keeps its leases. Each lease has at most one renewal in flight.
     const options = { timeoutMs, essential: true };
     return this.#requester.ask('keep a lease alive', Operation.keepAlive, decode, options, (w) => writeLeaseId(w, id));
   }
 
   async revoke(id: number): Promise<void> {
-    // Should the client be closed before the answer comes.
+    // Lets `close()` revoke it again if the client closes before the response arrives.
     this.#lent.add(id);
     try {
       await this.#requester.write<LeaseRevokeResponse>({ kind: 'lease-revoke', id });
@@ -155,8 +160,8 @@ export class ClientLeases implements LeaseChannel {
   }
 
   /**
-   * The client is about to be closed: gives back what recipes hold or wait for, while everything else goes on. Who waits hears of it when the client is
-   * closed, and not before. Resolves when it is done, or after a while.
+   * Releases what recipes hold or wait for, ahead of closing the client. Other calls continue, and waiting callers are
+   * rejected only when the client closes. Resolves when done, or after a timeout.
    */
   async leave(): Promise<void> {
     if (!(await this.#requester.giveBack(this.close()))) return;
@@ -164,18 +169,20 @@ export class ClientLeases implements LeaseChannel {
     this.#claimed.clear();
   }
 
-  /** Resolves when whoever waits by that lease may hear that it was lost: with everybody else when it is for the end of the client. */
+  /**
+   * Resolves when a waiter may be told that its lease was lost. If the client is closing, that is once it has closed.
+   */
   async mayTell(lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     const { cause } = lease.signal.reason as CoreError;
     if (cause instanceof CoreError && cause.code === 'stopped') await this.#end(signal);
   }
 
-  /** Resolves when the client has been closed; rejects when whoever waits for that gives up before. */
+  /** Resolves when the client has closed. Rejects if the signal aborts first. */
   #end(signal: AbortSignal | undefined): Promise<void> {
     return unlessAborted('waiting', signal, () => this.#requester.closed);
   }
 
-  /** Keeps nothing alive any more. Returns the writes that give back what recipes held or waited for. */
+  /** Stops renewing all leases. Returns the writes that release what recipes held or waited for. */
   close(): readonly Command[] {
     this.#closed = true;
     const revocations = Array.from(this.#lent, (id): Command => ({ kind: 'lease-revoke', id }));

@@ -49,14 +49,20 @@ import type { Watcher, WatchOptions } from './watcher.ts';
 const PAGE_SIZE = 1000;
 
 /**
- * Connects to a cluster. Resolves when a member answers; rejects, when none does within `timeoutMs`, saying why. A member that knows no leader is waited
- * for a second at most: from it one can still read with `serializable`.
+ * Connects to a cluster. Resolves when a member responds, or rejects with the reason if none does within `timeoutMs`.
+ *
+ * If the member knows no leader, this waits for one for at most a second. Such a member still serves `serializable`
+ * reads.
+ *
+ * @example
+ * const client = await connect({ env, endpoints: '10.0.0.1:7400,10.0.0.2:7400' });
+ * await client.put('greeting', 'hello');
  */
 export function connect(options: ClientOptions): Promise<Client> {
   return connected(new Client(options));
 }
 
-/** The same for a client that there is already; closes it when nobody answers. */
+/** Waits for an existing client to connect, as {@link connect} does. Closes the client on failure. */
 export async function connected(client: Client): Promise<Client> {
   try {
     await client.reached();
@@ -68,19 +74,30 @@ export async function connected(client: Client): Promise<Client> {
 }
 
 /**
- * What an application holds of a cluster. All methods reject with a `CoreError` and nothing else; writes are applied once, however often
- * connections and leaders change underneath. Writes that are not awaited in between may be applied in another order
- * when a leader changes: await one to order the next after it.
+ * A client of a Quorate cluster: keys, transactions, leases, watches, locks and leader election.
+ *
+ * The client reconnects and follows the leader by itself. Each write is applied at most once, however often it is
+ * retried. Concurrent writes may be reordered by a leader change, so await a write to order the next one after it.
+ *
+ * Methods reject only with {@link CoreError}.
+ *
+ * @example
+ * await using client = await connect({ endpoints: '127.0.0.1:7400' });
+ * await client.put('greeting', 'hello');
+ * const entry = await client.get('greeting');
+ * console.log(entry && toText(entry.value));
  */
 export class Client implements KeyCalls, AsyncDisposable {
+  /** Operator commands: members, alarms, users and backups. */
   readonly cluster: ClusterAdministration;
   readonly #requester: Requester;
   readonly #leases: ClientLeases;
-  /** Clients may share a name, and a process may start again under its old one. */
+  /** The name plus a random suffix, because clients may share a name and a restarted process may reuse its name. */
   readonly #uniqueName: string;
   #unique = 0;
   #closing: Promise<void> | undefined;
 
+  /** Starts connecting in the background. Use {@link connect} to wait for the connection. */
   constructor(options: ClientOptions) {
     const resolved = resolveClientOptions(options);
     const drawn = resolved.env.random.stream('client-unique').below(Number.MAX_SAFE_INTEGER);
@@ -90,31 +107,37 @@ export class Client implements KeyCalls, AsyncDisposable {
     this.cluster = new ClusterAdministration(this.#requester);
   }
 
-  /** Resolves once a member answers, if possible one that knows a leader: see `connect`. */
+  /** Resolves once a member responds, preferably one that knows a leader. See {@link connect}. */
   reached(): Promise<void> {
     return this.#requester.reached();
   }
 
-  /** Resolves when this client has been closed, by whomever. */
+  /** Resolves when this client has been closed. */
   get closed(): Promise<void> {
     return this.#requester.closed;
   }
 
-  /** Resolves once a leader answers. */
+  /** Resolves once a leader responds, which means that the cluster accepts writes. */
   ready(): Promise<void> {
     return this.#requester.ready();
   }
 
-  /** The server that requests go to now; undefined while there is no connection. */
+  /** The address of the member that requests currently go to, or `undefined` while disconnected. */
   get server(): Address | undefined {
     return this.#requester.server;
   }
 
-  /** 0 while it is not known. */
+  /** The id of the cluster, or 0 while it is unknown. */
   get clusterId(): number {
     return this.#requester.clusterId;
   }
 
+  /**
+   * Sets a key's value. The key and value together may have at most 1.5 MiB.
+   *
+   * @example
+   * await client.put('services/api/1', '10.0.0.5:8080', { lease });
+   */
   put(key: Bytes, value: Bytes, options?: PutOptions & CallOptions): Promise<PutResponse> {
     let request: PutRequest;
     try {
@@ -125,12 +148,20 @@ export class Client implements KeyCalls, AsyncDisposable {
     return this.#requester.write(request, options);
   }
 
+  /** Reads one key. Resolves with `undefined` if it does not exist. Linearizable unless `serializable` is set. */
   async get(key: Bytes, options?: ReadOptions & { readonly revision?: number }): Promise<KeyValue | undefined> {
     const revision = whole('revision', options?.revision ?? 0);
     const request: RangeRequest = { kind: 'range', key: bytesOf('key', key), revision };
     return (await this.#range(request, options, 'get')).kvs[0];
   }
 
+  /**
+   * Reads a range of keys in one response. Rejects with `request-too-large` above 15 MiB; use {@link scan} for large
+   * ranges.
+   *
+   * @example
+   * const { kvs } = await client.range({ prefix: 'services/' }, { limit: 100 });
+   */
   range(keys: Keys, options?: RangeOptions & ReadOptions): Promise<RangeResponse> {
     const { serializable: _, signal: __, timeoutMs: ___, ...rest } = options ?? {};
     try {
@@ -140,7 +171,13 @@ export class Client implements KeyCalls, AsyncDisposable {
     }
   }
 
-  /** All keys in order, in pages, as of one revision: that of the first page, unless one is given. */
+  /**
+   * Iterates over a range in key order, one page at a time. All pages are read at the same revision: `revision` if set,
+   * otherwise that of the first page.
+   *
+   * @example
+   * for await (const { key } of client.scan({ prefix: 'users/' })) console.log(toText(key));
+   */
   async *scan(keys: Keys, options?: ScanOptions): AsyncGenerator<KeyValue, void> {
     const { rangeEnd, key: first } = toRange(keys);
     const keysOnly = options?.keysOnly;
@@ -151,104 +188,148 @@ export class Client implements KeyCalls, AsyncDisposable {
       const request: RangeRequest = { kind: 'range', key, rangeEnd, limit, revision, keysOnly: keysOnly ?? false };
       const page = await this.#range(request, options).catch(tooLarge);
       if (page === undefined) {
-        // The fewer keys, the smaller the answer, and one always fits.
+        // The page was too large. Retry with fewer keys; a single key always fits.
         limit = Math.max(1, Math.floor((limit || PAGE_SIZE) / 4));
         continue;
       }
       yield* page.kvs;
       const last = page.kvs.at(-1);
       if (!page.more || last === undefined) return;
-      // What the first page read is what all pages read.
+      // Read all later pages at the revision of the first.
       if (revision === 0) revision = page.revision;
       key = after(last.key);
     }
   }
 
+  /** Deletes a key or a range of keys. `deleted` in the result is the number of keys removed. */
   delete(keys: Keys, options?: DeleteOptions & CallOptions): Promise<DeleteRangeResponse> {
     return this.#write(() => remove(keys, options), options);
   }
 
   /**
-   * Adds `by`, 1 unless it is given, to the number that is the value of the key, and resolves with the sum as `value`. A key that is not there counts as 0.
-   * Many may do so at once, and nothing is lost. The number is text: `get` reads it, and `put` sets it.
+   * Atomically adds `by` (default 1) to the integer stored at `key`, and resolves with the sum as `value`. A missing
+   * key counts as 0. The number is stored as decimal text, so `get` and `put` work on it.
    */
   add(key: Bytes, by = 1, options?: CallOptions): Promise<AddResponse> {
     return this.#write(() => ({ kind: 'add', key: bytesOf('key', key), by: whole('by', by) }), options);
   }
 
+  /**
+   * Runs an atomic transaction: the `then` operations if all `if` comparisons hold, otherwise the `else` operations.
+   * `succeeded` in the result tells which branch ran. Each list may have at most 128 entries.
+   *
+   * @example
+   * const { succeeded } = await client.txn({ if: [txn.absent('owner')], then: [txn.put('owner', 'me')] });
+   */
   txn(parts: Transaction, options?: CallOptions): Promise<TxnResponse> {
     return this.#write(() => transaction(parts), options);
   }
 
-  /** Forgets all versions that were superseded up to `revision`. */
+  /**
+   * Discards the history before `revision`. Reads and watches of earlier revisions then fail with {@link
+   * CompactedError}.
+   */
   compact(revision: number, options?: CallOptions): Promise<CompactResponse> {
     return this.#write(() => ({ kind: 'compact', revision: whole('revision', revision, 0) }), options);
   }
 
-  /** A lease that this client keeps alive until it is revoked or lost, or the client is closed. */
+  /**
+   * Grants a lease, and renews it until it is revoked or lost or the client closes. Keys attached to the lease are
+   * deleted when it ends. By default the cluster chooses the `id`.
+   *
+   * @example
+   * await using lease = await client.lease(10);
+   * await client.put('services/api/1', '10.0.0.5:8080', { lease });
+   */
   async lease(ttlSeconds: number, options?: CallOptions & { readonly id?: number }): Promise<Lease> {
     return this.#leases.grant(ttlSeconds, options);
   }
 
-  /** See `Watcher`. */
+  /**
+   * Watches a key or a range for changes. See {@link Watcher}.
+   *
+   * @example
+   * for await (const { events } of client.watch({ prefix: 'services/' })) {
+   *   for (const { type, kv } of events) console.log(type, toText(kv.key));
+   * }
+   */
   watch(keys: Keys, options?: WatchOptions): Watcher {
     return this.#requester.watch(keys, options ?? {});
   }
 
-  /** Waits for the lock. Always use its `guard` or `token`: see `Holding`. */
+  /**
+   * Acquires a distributed lock, waiting in arrival order until it is free or `signal` aborts. A lock can be lost at
+   * any time, so protect writes with its `guard` or `token`.
+   *
+   * @example
+   * await using lock = await client.lock('reports');
+   * await client.txn({ if: [lock.guard], then: [txn.put('report', 'done')] });
+   */
   lock(name: string, options?: AcquireOptions): Promise<Lock> {
     return lock(this, name, options);
   }
 
+  /** Acquires a lock without waiting for it. Resolves with `undefined` if another caller holds it. */
   tryLock(name: string, options?: AcquireOptions): Promise<Lock | undefined> {
     return tryLock(this, name, options);
   }
 
+  /** Returns the leader election with this name, to campaign in or to observe. */
   election(name: string): Election {
     return new Election(this, name);
   }
 
+  /** Returns a distributed semaphore. All users of a name must pass the same number of `permits`. */
   semaphore(name: string, permits: number): Semaphore {
     return new Semaphore(this, name, permits);
   }
 
+  /** Returns a barrier, which blocks its waiters while it is raised. */
   barrier(name: string): Barrier {
     return new Barrier(this, name);
   }
 
+  /** Returns a double barrier, at which `count` participants start and finish together. */
   doubleBarrier(name: string, count: number): DoubleBarrier {
     return new DoubleBarrier(this, name, count);
   }
 
+  /** Returns a sequence, which generates the numbers 1, 2, 3 and so on. */
   sequence(name: string): Sequence {
     return new Sequence(this, name);
   }
 
-  /** Configuration that all who ask for the same name share: `values` follows every change. `defaults` has a value for each setting there is. */
+  /**
+   * Opens configuration shared by all clients that use the same name. `defaults` lists every setting with its default.
+   * See {@link Settings}.
+   */
   async settings<T extends object>(name: string, defaults: T, options?: SettingsOptions<T>): Promise<Settings<T>> {
     return Settings.open(this, name, defaults, options);
   }
 
-  /** A text that this client has not returned before, and no other returns, whatever its name. */
+  /** Returns a string that is unique across all calls and all clients. */
   unique(): string {
     this.#unique += 1;
     return `${this.#uniqueName}-${this.#unique}`;
   }
 
   /**
-   * Locks, offices and permits are given back, if a server can be reached soon; watches end, outstanding calls reject with `stopped`. Leases that
-   * the application asked for are kept alive no longer, and end when their time is over. Idempotent.
+   * Closes the client. Idempotent.
+   *
+   * Locks, leaderships and permits are released if a member responds within a second. Watches end, and pending calls
+   * reject with `stopped`. Leases from {@link lease} are no longer renewed, and expire after their TTL.
    */
   close(): Promise<void> {
     this.#closing ??= this.#requester.close(this.#leases.close());
     return this.#closing;
   }
 
+  /** Calls {@link close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
-  /** What cannot be used rejects like everything else. */
+  /** Builds and sends a write. Invalid arguments reject the promise instead of throwing. */
   #write<T>(request: () => Command, options: CallOptions | undefined): Promise<T> {
     try {
       const command = request();
@@ -258,7 +339,7 @@ export class Client implements KeyCalls, AsyncDisposable {
     }
   }
 
-  /** `revision`: what the request reads; 0, the present, cannot have been compacted. */
+  /** Adds the oldest available revision to a `compacted` error. Revision 0 is the latest, which is never compacted. */
   #withWayOn<T>(answer: Promise<T>, revision: number, options: CallOptions | undefined): Promise<T> {
     return revision === 0 ? answer : withWayOn(answer, revision, () => this.cluster.status(options));
   }
@@ -270,18 +351,18 @@ export class Client implements KeyCalls, AsyncDisposable {
   }
 }
 
-/** Undefined for an answer that was too large to be sent; throws everything else. */
+/** Swallows `request-too-large` and rethrows any other error. */
 function tooLarge(error: unknown): undefined {
   if (!(error instanceof CoreError && error.code === 'request-too-large')) throw error;
 }
 
-/** The earliest revision without which the command is refused as `compacted`; 0 when it needs none. */
+/** The earliest revision that the command refers to, or 0 if it refers to none. */
 function earliestNeeded(command: Command): number {
   if (command.kind === 'compact') return command.revision;
   return command.kind === 'txn' ? earliestRead([command]) : 0;
 }
 
-/** The least key that is greater. */
+/** The smallest key greater than `key`. */
 function after(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);

@@ -2,8 +2,10 @@ import { CompactedError, CoreError } from '../protocol/errors.ts';
 import type { TxnOperation } from '../protocol/requests.ts';
 
 /**
- * Passes an answer on, and says of a compacted revision what is still there. Servers refuse it in a few words that etcd's clients compare, so the first
- * revision that is left has to be asked for. `status` is that of the server, which may know of less compaction than the one that refused.
+ * Turns a `compacted` rejection into a {@link CompactedError} that names the oldest available revision.
+ *
+ * The server's error has etcd's fixed text and no revision, so this requests the status. The member that returns it may
+ * know of less compaction than the one that refused the request.
  */
 export async function withWayOn<T>(
   answer: Promise<T>,
@@ -19,7 +21,7 @@ export async function withWayOn<T>(
   }
 }
 
-/** The earliest revision that these operations read; 0 when they read the present. */
+/** The earliest revision that these operations read, or 0 if they only read the latest. */
 export function earliestRead(operations: readonly TxnOperation[]): number {
   let earliest = 0;
   for (const operation of operations) {

@@ -2,14 +2,14 @@ import type { Address } from '@quorate/env';
 import { formatAddress } from '../protocol/addresses.ts';
 
 /**
- * The addresses that a client knows, taken in turn, those that failed last time after the others. Those it was given stay; those it has learnt follow
- * the membership.
+ * The member addresses that a client knows, used round-robin with failed ones last. Configured addresses are always
+ * kept; discovered ones follow the cluster's membership.
  */
 export class Endpoints {
   readonly #given: readonly Address[];
   #all: readonly Address[];
   #cursor: number;
-  /** Those that have failed and not answered since. */
+  /** Addresses that have not responded since they last failed. */
   readonly #failed: Set<string> = new Set();
 
   constructor(given: readonly Address[], start: number) {
@@ -22,7 +22,7 @@ export class Endpoints {
     return this.#all.length;
   }
 
-  /** The next in turn, of those that have not failed if there are any; undefined when all are `excluded`. */
+  /** Returns the next address, preferring those that have not failed. Returns `undefined` if all are excluded. */
   next(excluded: (key: string) => boolean): Address | undefined {
     const inTurn = [...this.#all.slice(this.#cursor), ...this.#all.slice(0, this.#cursor)];
     const left = inTurn.filter((address) => !excluded(formatAddress(address)));

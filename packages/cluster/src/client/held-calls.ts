@@ -1,14 +1,14 @@
 import type { Call } from './call.ts';
 
-/** Calls that have gone are cut off the front once there are this many, and no fewer than are left. */
+/** The array is compacted once this many calls have left it and they make up at least half of it. */
 const CUT_AT = 1024;
 
-/** Calls that wait to be sent, in order. Those that have ended meanwhile are passed over. */
+/** A FIFO queue of calls waiting to be sent. Calls that settle while queued are skipped. */
 export class HeldCalls {
   #calls: Call<unknown>[] = [];
   #head = 0;
 
-  /** Undefined when none waits. */
+  /** The oldest unsettled call, if any. */
   get first(): Call<unknown> | undefined {
     while (this.#calls[this.#head]?.settled === true) this.#advance();
     return this.#calls[this.#head];
@@ -18,7 +18,7 @@ export class HeldCalls {
     this.#calls.push(call);
   }
 
-  /** Takes `first`, which must be there. */
+  /** Removes and returns `first`, which must exist. */
   take(): Call<unknown> {
     const call = this.#calls[this.#head]!;
     this.#advance();

@@ -4,17 +4,17 @@ import { writeRange } from '../protocol/codec/key-requests.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { RangeResponse } from '../protocol/requests.ts';
 
-/** Any key will do: the answer's revision is what is asked for. */
+/** Any key works, because only the response's revision is used. */
 const SOME_KEY: Uint8Array = Uint8Array.of(0);
 
-/** What is asked to hear of the present revision. */
+/** Writes a request whose response carries the current revision. */
 export function writeLook(writer: ByteWriter): void {
   writeRange(writer, { kind: 'range', key: SOME_KEY, countOnly: true });
 }
 
 /**
- * Finds out that a cluster has come back without its data, or with an older copy of it: under the same names it looks like the one before,
- * but its revisions, sessions and leases begin anew, and the old numbers mean something else there, or nothing yet.
+ * Detects that the cluster restarted without its data, or from an older backup, by noticing that its revision went
+ * backwards. The client's revisions, session and leases are then invalid, although the cluster id is the same.
  */
 export class History {
   readonly #ask: () => Promise<number>;
@@ -22,18 +22,18 @@ export class History {
   #seen = 0;
   #looking = false;
 
-  /** `ask` finds out the present revision; `lost` hears how far the new history has come. */
+  /** `ask` fetches the current revision. `lost` is called with it if it is lower than one seen before. */
   constructor(ask: () => Promise<number>, lost: (revision: number) => void) {
     this.#ask = ask;
     this.#lost = lost;
   }
 
-  /** That revision has happened. */
+  /** Records a revision that the cluster has reached. */
   saw(revision: number): void {
     if (revision > this.#seen) this.#seen = revision;
   }
 
-  /** To be called when there is another connection: what answers there may have begun anew. */
+  /** Compares the cluster's revision with the highest one seen. Call it on each new connection. */
   async look(): Promise<void> {
     if (this.#looking || this.#seen === 0) return;
     this.#looking = true;
@@ -48,7 +48,9 @@ export class History {
   }
 }
 
-/** As long as nobody answers, nobody has a history. Whatever else goes wrong, the next connection brings another chance. */
+/**
+ * Returns `undefined` to retry while the cluster is unreachable. Other errors skip the check until the next connection.
+ */
 function giveUp(error: unknown): number | undefined {
   const again = error instanceof CoreError && (error.code === 'timed-out' || error.code === 'no-leader');
   return again ? undefined : Number.POSITIVE_INFINITY;

@@ -4,20 +4,25 @@ import type { Bytes, Keys } from './keys.ts';
 import type { DeleteOptions, PutOptions, RangeOptions, Transaction } from './operations.ts';
 import type { Watcher, WatchOptions } from './watcher.ts';
 
+/** Options for reading keys. */
 export interface ReadOptions extends CallOptions {
-  /** Answered at once by whichever server is asked, perhaps with an older state. Default false: linearizable. */
+  /**
+   * Reads the connected member's local state, which needs no leader but may be stale. Default `false` (linearizable).
+   */
   readonly serializable?: boolean;
 }
 
+/** Options for `Client.scan`. */
 export interface ScanOptions extends ReadOptions {
-  /** Keys fetched at once. Default 1,000. */
+  /** Keys fetched per request. Default 1,000. */
   readonly pageSize?: number;
+  /** Returns keys with empty values. Default `false`. */
   readonly keysOnly?: boolean;
-  /** The state as of that revision. Default the present. */
+  /** Reads the state at this revision. Default: the latest. */
   readonly revision?: number;
 }
 
-/** The calls that recipes are made of: see `Client`, whose they are. */
+/** The methods of `Client` that recipes use. */
 export interface KeyCalls {
   put(key: Bytes, value: Bytes, options?: PutOptions & CallOptions): Promise<PutResponse>;
   get(key: Bytes, options?: ReadOptions & { readonly revision?: number }): Promise<KeyValue | undefined>;
@@ -26,6 +31,6 @@ export interface KeyCalls {
   delete(keys: Keys, options?: DeleteOptions & CallOptions): Promise<DeleteRangeResponse>;
   txn(parts: Transaction, options?: CallOptions): Promise<TxnResponse>;
   watch(keys: Keys, options?: WatchOptions): Watcher;
-  /** A text that nobody else has. */
+  /** Returns a string that is unique across all clients. */
   unique(): string;
 }

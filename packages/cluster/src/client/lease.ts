@@ -2,34 +2,43 @@ import type { Env } from '@quorate/env';
 import { Instant, withoutStack } from '@quorate/patterns/base';
 import { CoreError } from '../protocol/errors.ts';
 
-/** Renewed when a third of its time has passed, so that two renewals may fail before it is in danger. */
+/** Renews after a third of the TTL, which leaves time for two failed renewals. */
 const RENEW_AFTER = 1 / 3;
-/** The holder stops this share of the TTL early: for clocks that do not run at the same speed, and for what a stop takes. */
+/**
+ * The holder treats the lease as lost this fraction of the TTL early, to allow for clock drift and for stopping work.
+ */
 const MARGIN = 1 / 10;
 const MARGIN_MIN_MS = 200;
 const RETRY_MS = 200;
 
 export interface LeaseGrant {
+  /** The lease's id in the cluster. */
   readonly id: number;
   readonly ttlSeconds: number;
-  /** When the request for it was sent. */
+  /** When the grant request was sent. */
   readonly askedAt: Instant;
 }
 
-/** The lease's way to the cluster. */
+/** The operations that a lease needs from its client. */
 export interface LeaseChannel {
-  /** Resolves with the TTL now in force, 0 when there is no such lease. */
+  /** Resolves with the new TTL in seconds, or 0 if the lease does not exist. */
   keepAlive(id: number, timeoutMs: number): Promise<number>;
   revoke(id: number): Promise<void>;
   ended(lease: Lease): void;
 }
 
 /**
- * A lease that is kept alive until it is revoked, lost, or its client is closed. Keys attached to it live as long as it does.
+ * A lease that is renewed automatically until it is revoked or lost, or its client closes. Keys attached to it are
+ * deleted when it ends.
  *
- * How long it is good for is measured on this process's monotonic clock from before each renewal was sent: the leader counts from
- * when it received it, so this side never believes longer than that one (Gray and Cheriton, "Leases", SOSP 1989). After a pause of the process
- * `signal` may abort late; `assertAlive` looks at the clock itself.
+ * The holder measures the TTL on its monotonic clock from before each renewal was sent, and the leader from when it
+ * arrived. The holder therefore always sees the lease expire first (Gray and Cheriton, "Leases", SOSP 1989). After a
+ * process pause `signal` may abort late, whereas {@link assertAlive} checks the clock directly.
+ *
+ * @example
+ * await using lease = await client.lease(10);
+ * await client.put('workers/1', 'up', { lease });
+ * await work({ signal: lease.signal });
  */
 export class Lease implements AsyncDisposable {
   readonly id: number;
@@ -40,7 +49,7 @@ export class Lease implements AsyncDisposable {
   #goodUntil: Instant = Instant.of(0);
   #renewAt: Instant = Instant.of(0);
   #renewing = false;
-  /** Its holder wants it revoked, and that has not been confirmed. */
+  /** Whether the holder has requested a revocation that is not confirmed yet. */
   #revocable = false;
   #timer: Disposable | undefined;
 
@@ -52,27 +61,28 @@ export class Lease implements AsyncDisposable {
     this.#extend(grant.askedAt, grant.ttlSeconds);
   }
 
-  /** What was granted, which can be more than was asked for. */
+  /** The granted TTL in seconds, which can be longer than the requested one. */
   get ttlSeconds(): number {
     return this.#ttlSeconds;
   }
 
-  /** Aborts, with a `CoreError` `lease-lost` as reason, when the lease is lost or may be, and when it is revoked. */
+  /** Aborts when the lease is revoked, is lost, or may be lost. The reason is a `CoreError` with code `lease-lost`. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** How long it is certain to live on without a renewal; 0 when it is lost. */
+  /** Milliseconds for which the lease is guaranteed without another renewal. 0 once it is lost. */
   get remainingMs(): number {
     if (this.signal.aborted) return 0;
     return Math.max(0, this.#goodUntil - this.#env.clock.monotonic());
   }
 
+  /** Whether the lease is certainly still valid. */
   get alive(): boolean {
     return this.remainingMs > 0;
   }
 
-  /** Throws `lease-lost` unless it is certain that the lease still lives. */
+  /** Throws `lease-lost` unless the lease is certainly still valid. */
   assertAlive(): void {
     if (!this.alive) this.#expire();
     if (this.signal.aborted) throw this.signal.reason;
@@ -106,7 +116,7 @@ export class Lease implements AsyncDisposable {
     try {
       ttlSeconds = await this.#channel.keepAlive(this.id, Math.max(1, this.#goodUntil - askedAt));
     } catch (error) {
-      // It may still succeed before the time is over; until then nothing is lost.
+      // The renewal is retried below. The lease stays valid until its deadline.
       if (!(error instanceof CoreError)) throw error;
     }
     this.#renewing = false;
@@ -129,7 +139,9 @@ export class Lease implements AsyncDisposable {
     this.#controller.abort(withoutStack(() => new CoreError('lease-lost', message, { cause })));
   }
 
-  /** Ends the lease and deletes its keys. No error when it was lost before. After a failure it can be tried again. */
+  /**
+   * Revokes the lease and deletes its keys. Does nothing if the lease is already lost. Can be retried after a failure.
+   */
   async revoke(): Promise<void> {
     if (this.signal.aborted && !this.#revocable) return;
     this.#revocable = true;
@@ -138,13 +150,13 @@ export class Lease implements AsyncDisposable {
     this.#revocable = false;
   }
 
-  /** Keeps it alive no longer: it ends when its time is over. */
+  /** Stops renewing the lease, so that it expires after its TTL. `signal` aborts immediately. */
   abandon(reason: string | CoreError): void {
     const [text, cause] = typeof reason === 'string' ? [reason] : [reason.message, reason];
-    this.#lose(`lease ${this.id} is kept alive no longer: ${text}`, cause);
+    this.#lose(`lease ${this.id} is no longer renewed: ${text}`, cause);
   }
 
-  /** Like `revoke`; when nobody can be reached it ends by itself, soon. */
+  /** Calls {@link revoke}, but does not reject if the cluster is unreachable. The lease then expires after its TTL. */
   async [Symbol.asyncDispose](): Promise<void> {
     try {
       await this.revoke();

@@ -4,17 +4,19 @@ import { formatAddress } from '../protocol/addresses.ts';
 import { type ServerLink, unavailable } from './server-link.ts';
 
 const LOOK_EVERY_MS = 100;
-/** Looks without a byte from a server that owes one, after which it is given up. */
+/** Checks without data from a server that owes a response, after which the connection is dropped. */
 const SILENT_MAX = 20;
-/** The same for the first word of a server that has let earlier connections wait in vain. */
+/** Upper bound of the same limit for the handshake, where it grows after each timeout. */
 const GREETING_SILENT_MAX = 160;
-/** A connection on which nothing is expected is looked at only every so many times, and each of these looks counts for more. */
+/** An idle connection is checked only once in this many ticks, and each check counts as `IDLE_WEIGHT` silent ticks. */
 const IDLE_SHARE = 40;
 const IDLE_WEIGHT = 5;
 
 /**
- * Finds connections that are dead without anybody having said so. Counts looks, not milliseconds: after a pause of this process a timer fires
- * once, and what the socket has received meanwhile is read before it fires again, so that a stalled client does not blame its server.
+ * Detects dead connections that were never closed.
+ *
+ * It counts timer ticks instead of milliseconds. After a process pause the timer fires once, and the socket is read
+ * before it fires again, so a paused client does not blame its server.
  */
 export class LinkWatchdog implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -22,8 +24,8 @@ export class LinkWatchdog implements Disposable {
   #timer: Disposable;
   #looks = 0;
   /**
-   * By address, for how many looks the next greeting is waited for: twice as many each time that there was none. A node to which hundreds of clients come at
-   * once, as when a leader has died, may need longer than that for each; whoever gave it up every time, and came back, would keep it busy for ever.
+   * The handshake timeout in ticks, by address. It doubles after each timeout: a node that hundreds of clients connect
+   * to after a leader failure is slow, and reconnecting at a fixed interval would keep it overloaded.
    */
   readonly #patience: Map<string, number> = new Map();
 
@@ -41,7 +43,7 @@ export class LinkWatchdog implements Disposable {
     });
   }
 
-  /** `expecting`: there are calls or watches, so that the server has a reason to answer a ping soon. */
+  /** Checks one connection. `expecting` means that calls or watches are open, so silence must be noticed quickly. */
   look(link: ServerLink, expecting: boolean): void {
     if (link.open && !expecting && this.#looks % IDLE_SHARE !== 0) return;
     if (link.heard) {
@@ -54,7 +56,7 @@ export class LinkWatchdog implements Disposable {
     const silentMax = link.greeting ? this.#greetingMax(link) : SILENT_MAX;
     if (link.silentTicks < silentMax) return link.ping();
     if (link.greeting) this.#patience.set(formatAddress(link.address), Math.min(GREETING_SILENT_MAX, silentMax * 2));
-    link.fail(unavailable(link.address, `nothing heard for ${LOOK_EVERY_MS * silentMax} ms`, undefined));
+    link.fail(unavailable(link.address, `no response for ${LOOK_EVERY_MS * silentMax} ms`, undefined));
   }
 
   #greetingMax(link: ServerLink): number {

@@ -1,4 +1,4 @@
-/** The parts of a transaction, as functions whose calls read as what they mean. */
+/** Options for writing a key. */
 import type {
   Compare,
   CompareResult,
@@ -12,36 +12,52 @@ import { leaseId as checkedLeaseId, list, oneOf, shown, unusable, whole } from '
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
 
 export interface PutOptions {
-  /** The lease that the key lives by; without one the key is detached from the one it had. */
+  /**
+   * Attaches the key to this lease, so that it is deleted when the lease ends. Without it, any earlier lease is
+   * detached.
+   */
   readonly lease?: number | { readonly id: number } | undefined;
-  /** Answer with the key's previous version. */
+  /** Returns the key's previous version as `prevKv`. Default `false`. */
   readonly previous?: boolean;
 }
 
+/** Options for reading a range of keys. */
 export interface RangeOptions {
-  /** At most so many keys; `more` then says whether there are others. Default all. */
+  /** Maximum number of keys to return. `more` in the result tells whether there are others. Default: no limit. */
   readonly limit?: number;
-  /** The state as of that revision. Default the present. */
+  /** Reads the state at this revision. Default: the latest. */
   readonly revision?: number;
+  /** The sort direction. Default `ascend`. */
   readonly order?: 'ascend' | 'descend';
+  /** The field to sort by; `create` and `mod` are the revisions. Default `key`. */
   readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
+  /** Returns keys with empty values. Default `false`. */
   readonly keysOnly?: boolean;
+  /** Returns only `count`. Default `false`. */
   readonly countOnly?: boolean;
+  /** Returns only keys last modified at or after this revision. */
   readonly minModRevision?: number;
+  /** Returns only keys last modified at or before this revision. */
   readonly maxModRevision?: number;
+  /** Returns only keys created at or after this revision. */
   readonly minCreateRevision?: number;
+  /** Returns only keys created at or before this revision. */
   readonly maxCreateRevision?: number;
 }
 
+/** Options for deleting keys. */
 export interface DeleteOptions {
-  /** Answer with the deleted versions. */
+  /** Returns the deleted entries as `prevKvs`. Default `false`. */
   readonly previous?: boolean;
 }
 
-/** All of `if` must hold; then the operations of `then` are carried out, otherwise those of `else`; in one revision. */
+/** An atomic if/then/else over keys, for `Client.txn`. All its writes share one revision. */
 export interface Transaction {
+  /** Comparisons that must all hold. Default: none, so that `then` runs. */
   readonly if?: readonly Compare[];
+  /** Operations to run if all comparisons hold. */
   readonly then?: readonly TxnOperation[];
+  /** Operations to run otherwise. */
   readonly else?: readonly TxnOperation[];
 }
 
@@ -50,6 +66,7 @@ export function leaseId(lease: PutOptions['lease']): number {
   return checkedLeaseId('lease', typeof lease === 'object' ? lease.id : lease);
 }
 
+/** Builds a transaction operation that sets a key's value. */
 export function put(key: Bytes, value: Bytes, options?: PutOptions): PutRequest {
   return {
     kind: 'put',
@@ -71,6 +88,7 @@ const NUMBERS = [
   'maxCreateRevision',
 ] as const;
 
+/** Builds a transaction operation that reads a key or a range. */
 export function get(keys: Keys, options: RangeOptions = {}): RangeRequest {
   const { order, sortBy, ...rest } = options;
   for (const name of NUMBERS) if (rest[name] !== undefined) whole(name, rest[name]);
@@ -85,6 +103,7 @@ export function get(keys: Keys, options: RangeOptions = {}): RangeRequest {
   };
 }
 
+/** Builds a transaction operation that deletes a key or a range. */
 export function remove(keys: Keys, options?: DeleteOptions): DeleteRangeRequest {
   return { kind: 'delete-range', ...toRange(keys), prevKv: options?.previous ?? false };
 }
@@ -93,7 +112,7 @@ export function transaction(parts: Transaction): TxnRequest {
   if (typeof parts !== 'object' || parts === null) {
     throw unusable(`txn: expected { if, then, else }, not ${shown(parts)}`);
   }
-  // A condition under another name would be none, and the writes would be carried out whatever holds.
+  // A misspelt `if` would be ignored, and the writes would run unconditionally.
   for (const name in parts)
     if (!PARTS.has(name)) throw unusable(`txn: expected { if, then, else }, and got ${name} too`);
   return {
@@ -111,7 +130,7 @@ function isCompare(part: Partial<Compare> | undefined): boolean {
   return part?.key !== undefined && part.target !== undefined;
 }
 
-/** A call of the client is none: it returns a promise, and has begun already. */
+/** Rejects the promise from `client.put()` and the like, which is easily passed in place of an operation. */
 function isOperation(part: Partial<TxnOperation> | undefined): boolean {
   const kind = part?.kind;
   return kind === 'put' || kind === 'range' || kind === 'delete-range' || kind === 'txn';
@@ -129,6 +148,7 @@ function listOf<T extends object>(
   throw unusable(`txn: ${name} must be a list of ${what}, and holds ${shown(parts[odd])}`);
 }
 
+/** The operator of a transaction comparison. */
 export type Comparison = '=' | '!=' | '>' | '<';
 const results: Readonly<Record<Comparison, CompareResult>> = {
   '=': 'equal',
@@ -151,7 +171,7 @@ function compareNumber(
   return { key: bytesOf('key', key), target, result: resultOf(comparison), operand: whole('operand', operand) };
 }
 
-/** The key's value. A key that does not exist has none, and the comparison fails. */
+/** Compares a key's value bytewise. Always false if the key does not exist. */
 export function value(key: Bytes, comparison: Comparison, operand: Bytes): Compare {
   return {
     key: bytesOf('key', key),
@@ -161,25 +181,39 @@ export function value(key: Bytes, comparison: Comparison, operand: Bytes): Compa
   };
 }
 
-/** Puts since the key was created; 0 when it does not exist. */
+/** Compares a key's version: the number of puts since it was created, or 0 if it does not exist. */
 export function version(key: Bytes, comparison: Comparison, operand: number): Compare {
   return compareNumber('version', key, comparison, operand);
 }
 
-/** The revision in which the key was created; 0 when it does not exist. */
+/**
+ * Compares the revision at which a key was created, or 0 if it does not exist.
+ *
+ * @example
+ * await client.txn({ if: [createRevision('owner', '=', 0)], then: [txn.put('owner', 'me')] });
+ */
 export function createRevision(key: Bytes, comparison: Comparison, operand: number): Compare {
   return compareNumber('create', key, comparison, operand);
 }
 
-/** The revision of the key's last change; 0 when it does not exist. */
+/**
+ * Compares the revision at which a key was last modified, or 0 if it does not exist. Use it for compare-and-swap.
+ *
+ * @example
+ * const entry = await client.get('config');
+ * const unchanged = modRevision('config', '=', entry?.modRevision ?? 0);
+ * await client.txn({ if: [unchanged], then: [txn.put('config', 'new')] });
+ */
 export function modRevision(key: Bytes, comparison: Comparison, operand: number): Compare {
   return compareNumber('mod', key, comparison, operand);
 }
 
+/** Builds a comparison that holds if the key does not exist. */
 export function absent(key: Bytes): Compare {
   return createRevision(key, '=', 0);
 }
 
+/** Builds a comparison that holds if the key exists. */
 export function present(key: Bytes): Compare {
   return createRevision(key, '>', 0);
 }

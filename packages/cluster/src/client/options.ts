@@ -3,24 +3,28 @@ import { parseAddress } from '../protocol/addresses.ts';
 import { shown, unusable, whole } from './arguments.ts';
 import type { Dial, Login } from './server-link.ts';
 
+/** The parts of the runtime environment that a client needs. */
 export type ClientEnv = Pick<Env, 'clock' | 'timers' | 'tasks' | 'random' | 'net'>;
 
+/** Options for a cluster client. */
 export interface ClientOptions {
+  /** The clock, timers and network to use. `connect()` from `quorate` supplies those of Node.js. */
   readonly env: ClientEnv;
-  /** `host:port` of one or more members, as a list or a text with commas; the others are learnt from them. */
+  /** `host:port` of one or more members, as an array or a comma-separated string. The client discovers the others. */
   readonly endpoints: string | readonly (string | Address)[];
-  /** How long a call may take unless it says otherwise, in milliseconds. Default 5,000. */
+  /** Default timeout of each call, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
-  /** Calls without an answer beyond which more are refused with `too-many-requests`. Default 65,536. */
+  /** Maximum number of pending calls. Further calls reject with `too-many-requests`. Default 65,536. */
   readonly inFlightMax?: number;
-  /** Refuses servers of any other cluster. Default: the cluster of the first server reached. */
+  /** Refuses members of any other cluster. Default: the cluster of the first member that serves a request. */
   readonly clusterId?: number;
-  /** Shown in the servers' logs. Default: random. */
+  /** The client's name in server logs. Default: a random name. */
   readonly name?: string;
-  /** How connections are made. Default `env.net.connect`. */
+  /** Opens connections, for example with TLS. Default `env.net.connect`. */
   readonly dial?: Dial;
-  /** Who this client is, for a cluster that asks for names. Said on every connection, before anything else. */
+  /** The user to authenticate as on each connection. Requires `password`. */
   readonly user?: string | undefined;
+  /** The password of `user`. It is sent as it is, so use TLS between machines. */
   readonly password?: string | undefined;
 }
 
@@ -35,12 +39,12 @@ export interface ResolvedClientOptions {
   readonly login: Login | undefined;
 }
 
-/** Throws `invalid-request` naming the option that cannot be used. */
+/** Validates the options and fills in defaults. Throws `invalid-request` with the name of an invalid option. */
 export function resolveClientOptions(options: ClientOptions): ResolvedClientOptions {
   const { env, name } = options;
   const endpoints = typeof options.endpoints === 'string' ? listed(options.endpoints) : options.endpoints;
   if (!Array.isArray(endpoints)) throw unusable(`endpoints must be a list of host:port, not ${shown(endpoints)}`);
-  if (endpoints.length === 0) throw unusable('endpoints is empty: give host:port of at least one member');
+  if (endpoints.length === 0) throw unusable('endpoints is empty: pass host:port of at least one member');
   if (name !== undefined && typeof name !== 'string') throw unusable(`name must be text, not ${shown(name)}`);
   return {
     env,
@@ -56,9 +60,9 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
 
 function loginOf({ user, password }: ClientOptions): Login | undefined {
   if (user === undefined && password === undefined) return undefined;
-  // What was given is not shown: it may be a password in the wrong place.
-  if (typeof user !== 'string' || user === '') throw unusable('user must be a name, for the password that is given');
-  if (typeof password !== 'string') throw unusable(`password must be text: that of ${user}`);
+  // The value is left out of the message, because it may be a misplaced password.
+  if (typeof user !== 'string' || user === '') throw unusable('user must be a non-empty string when password is set');
+  if (typeof password !== 'string') throw unusable(`password must be a string when user is set (user ${user})`);
   return { user, password };
 }
 

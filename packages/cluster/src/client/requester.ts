@@ -1,4 +1,4 @@
-/** A client's requests, below the words of its API: calls, the session that makes writes count once, watches. */
+/** The layer below the client's API: pending calls, watches, and the session that deduplicates writes. */
 import type { Address } from '@quorate/env';
 import { type ByteReader, type ByteWriter, Instant } from '@quorate/patterns/base';
 import { readResponse } from '../commands/answers.ts';
@@ -22,19 +22,19 @@ import { Session } from './session.ts';
 import { StreamTable } from './stream-table.ts';
 import { Watcher, type WatchOptions } from './watcher.ts';
 
-/** How long `close` waits for the servers to take what is given back, and then to forget the session. */
+/** How long `close` waits for the releasing writes, and then for the session to close. */
 const LAST_WRITES_TIMEOUT_MS = 1000;
 const CLOSE_TIMEOUT_MS = 500;
-/** How long a server that knows no leader is not good enough for `reached`. */
+/** How long `reached` waits for a leader before it accepts a server that knows none. */
 const LEADER_PATIENCE_MS = 1000;
-/** How long a server may take to say who leads before another one is asked. */
+/** How long to wait for a server to report the leader before asking another. */
 const WITNESS_TIMEOUT_MS = 500;
-/** Between two looks at who the members are: one connection may outlast all the others that were known when it was made. */
+/** Interval for refreshing the member list. One connection can outlive all members that were known when it opened. */
 const MEMBERS_EVERY_MS = 10_000;
-/** A session's first number takes up to four bytes on the wire. */
+/** Limits a session's first sequence number to 27 bits, which is four bytes on the wire. */
 const FIRST_NUMBER_SHIFT = 32 - 27;
 
-/** What the commands are called by those who read of them in errors, where that is not their kind. */
+/** Names for commands in error messages, where they differ from the command's kind. */
 const CALLS: { readonly [K in Command['kind']]?: string } = {
   'delete-range': 'delete',
   'lease-grant': 'lease',
@@ -43,33 +43,35 @@ const CALLS: { readonly [K in Command['kind']]?: string } = {
 
 export interface AskOptions extends CallOptions {
   readonly repetition?: Repetition;
-  /** See `Waiter`. */
+  /** Exempts the call from `inFlightMax`. */
   readonly essential?: boolean;
-  /** Belongs to the closing of the client. */
+  /** Allows the call while the client is closing. */
   readonly last?: boolean;
-  /** The only server that can answer. */
+  /** Sends the call only on this connection. */
   readonly only?: ServerLink;
 }
 
 export class Requester implements RouterOwner {
   readonly options: ResolvedClientOptions;
-  /** Called when the cluster has come back without what this client had there. */
+  /** Called when the cluster turns out to have lost data that this client has seen. */
   onHistoryLost: () => void = () => {};
   readonly #endpoints: Endpoints;
   readonly #streams: StreamTable = new StreamTable();
   readonly #router: Router;
   readonly #session: Session = new Session();
   readonly #watchers: Set<Watcher> = new Set();
-  /** Watches from now on of which no server has said yet which revision that is: writes asked for later wait, so as not to be missed. */
+  /**
+   * Watches whose start revision is not known yet. Later writes wait for them, so that the watches see those writes.
+   */
   readonly #beginning: Set<Watcher> = new Set();
   readonly #history: History = new History(
-    () => this.ask('look at the history', Operation.range, decodeRevision, { essential: true }, writeLook),
+    () => this.ask('read the current revision', Operation.range, decodeRevision, { essential: true }, writeLook),
     (revision) => this.#historyLost(revision),
   );
   readonly #decodeWrite = (reader: ByteReader): unknown => this.#written(readResponse(reader));
-  /** Writes beyond the session's window, or without a session, in order. */
+  /** Writes waiting for a session or for room in its window. */
   readonly #held: HeldCalls = new HeldCalls();
-  /** The session that is being opened, shared by all who wait for it. */
+  /** The pending attempt to open a session, shared by all callers. */
   #opening: Promise<void> | undefined;
   #renewing = false;
   #nextListing: Disposable;
@@ -103,7 +105,7 @@ export class Requester implements RouterOwner {
     return this.#router.inFlight;
   }
 
-  /** A request that is no write. `encode` writes its body. */
+  /** Sends a request that does not use the session. `encode` writes its body. */
   ask<T>(
     what: string,
     operation: number,
@@ -115,8 +117,8 @@ export class Requester implements RouterOwner {
   }
 
   /**
-   * Opens something that one server keeps until it is told otherwise, and says which. `close` is called when the caller has given up before that server
-   * answered.
+   * Opens a resource on one server, and returns its id and the connection. Calls `close` if the response arrives after
+   * the caller gave up.
    */
   async open(
     what: string,
@@ -130,7 +132,7 @@ export class Requester implements RouterOwner {
     return { id, link: call.answeredBy! };
   }
 
-  /** Keeps a connection as long as it lasts, wherever other requests go meanwhile. */
+  /** Keeps a connection open even if other requests move to another server. */
   hold(link: ServerLink): Disposable {
     return this.#router.hold(link);
   }
@@ -154,7 +156,7 @@ export class Requester implements RouterOwner {
     return call.promise;
   }
 
-  /** A write, applied once however often it is sent. */
+  /** Sends a write, which is applied at most once however often it is retried. */
   write<T>(command: Command, options?: AskOptions): Promise<T> {
     const call = new Call<T>(
       CALLS[command.kind] ?? command.kind,
@@ -170,19 +172,19 @@ export class Requester implements RouterOwner {
     return call.promise;
   }
 
-  /** A client that is being closed takes nothing more but what closing takes. */
+  /** Admits a call. A closing client admits only the calls that closing needs. */
   #enter(call: Call<unknown>, options: AskOptions | undefined): CoreError | undefined {
     if (this.#closed !== undefined && options?.last !== true) return stopped('not-applied', call.what);
     return this.#router.enter(call, options);
   }
 
-  /** The kind of answer follows from the kind of request; the state machine gives no other. */
+  /** Records the response's revision. The response's kind always matches the request's, so it is not checked. */
   #written(answer: Response | CoreError): unknown {
     if (!(answer instanceof CoreError)) this.#history.saw(answer.revision);
     return answer;
   }
 
-  /** Sends a write, or holds it until there is a session that has room for it. */
+  /** Sends a write, or queues it until a session has room for it. */
   #submit(call: Call<unknown>): void {
     if (this.#mayWrite && this.#held.first === undefined) return this.#send(call);
     this.#held.add(call);
@@ -193,7 +195,7 @@ export class Requester implements RouterOwner {
     return this.#session.id !== 0 && !this.#session.full && this.#beginning.size === 0;
   }
 
-  /** Sends what was held back, as far as the session's window goes. */
+  /** Sends queued writes while the session's window has room. */
   progressed(): void {
     while (this.#held.first !== undefined && this.#mayWrite) this.#send(this.#held.take());
   }
@@ -208,7 +210,7 @@ export class Requester implements RouterOwner {
     this.#router.end(call);
   }
 
-  /** What cannot be encoded is the caller's mistake, and nothing of it may leave. */
+  /** Rejects a call whose arguments cannot be encoded, and discards its partial encoding. */
   #unencodable(call: Call<unknown>, cause: unknown): void {
     this.#router.cancel(call);
     call.reject(new CoreError('invalid-request', `${call.what}: ${(cause as Error).message}`, { cause }));
@@ -224,9 +226,9 @@ export class Requester implements RouterOwner {
         post: (operation) => this.#streams.post(watcher, operation),
         began: () => this.#began(watcher),
         restart: (error) => {
-          // What has nothing to do with the leader may last, and writes have waited long enough.
+          // An error unrelated to leadership may persist, so stop holding writes back for this watch.
           if (error !== undefined && !isAboutLeader(error)) this.#began(watcher);
-          // Requests that have gone to another server meanwhile have no reason to leave that.
+          // Switch servers only if the watch failed on the one that requests currently go to.
           if (this.#streams.interrupted(watcher) === this.#router.openLink) this.#router.retryLater();
           else this.#router.resend();
         },
@@ -245,13 +247,13 @@ export class Requester implements RouterOwner {
     if (this.#beginning.delete(watcher)) this.progressed();
   }
 
-  /** Resolves once a session is open: a leader answers, and a majority stands behind it. */
+  /** Resolves once a session is open, which proves that a leader with a majority responds. */
   ready(): Promise<void> {
     if (this.#closed !== undefined) return Promise.reject(stopped('not-applied', 'ready'));
     return this.#session.id === 0 ? this.#openSession() : Promise.resolve();
   }
 
-  /** Resolves once a session is open or, after some patience, when there is a server at least. */
+  /** Resolves once a session is open or, after a second, once any server is connected. */
   async reached(): Promise<void> {
     const { clock, timers } = this.options.env;
     let timer: Disposable | undefined;
@@ -284,14 +286,14 @@ export class Requester implements RouterOwner {
   }
 
   /**
-   * Somewhere, and not at 1: in a cluster that has come back empty, somebody else may get a session of the same id. Numbers that lie far apart tell the
-   * two apart, so that no write of one is taken for a repetition of the other's.
+   * Picks a random first sequence number. If the cluster loses its data, another client may get the same session id,
+   * and distant numbers keep its writes from being mistaken for duplicates of ours.
    */
   #firstNumber(): number {
     return 1 + (this.options.env.random.stream('client-session').uint32() >>> FIRST_NUMBER_SHIFT);
   }
 
-  /** Nothing that this client has is known there. */
+  /** Discards the session, the leases, and watches that are ahead of the cluster, after the cluster lost its data. */
   #historyLost(revision: number): void {
     this.#session.closed();
     for (const watcher of [...this.#watchers]) {
@@ -305,7 +307,7 @@ export class Requester implements RouterOwner {
     if (call.session === this.#session.id) this.#session.closed();
     if (call.inDoubt) call.refuse(error);
     else {
-      // It was certainly not applied: the same write again, in a new session.
+      // The write was certainly not applied, so send it again in a new session.
       call.link = undefined;
       call.chunk = undefined;
       call.outcome = 'not-applied';
@@ -314,7 +316,7 @@ export class Requester implements RouterOwner {
     void this.#renew();
   }
 
-  /** Opens a session as long as there is none and somebody waits for it. Each of them has its own deadline. */
+  /** Keeps trying to open a session while writes are queued. Each write has its own deadline. */
   async #renew(): Promise<void> {
     if (this.#renewing) return;
     this.#renewing = true;
@@ -329,7 +331,7 @@ export class Requester implements RouterOwner {
     this.#renewing = false;
   }
 
-  /** Another server: whom it knows may be news, and what it knows may have begun anew. */
+  /** Checks each new server for data loss and refreshes the member list. */
   connected(): void {
     for (const watcher of this.#watchers) this.#history.saw(watcher.seenRevision);
     void this.#history.look();
@@ -347,32 +349,32 @@ export class Requester implements RouterOwner {
   #listMembers(): void {
     this.ask('list the members', Operation.members, decodeMembers, { essential: true }).then(
       (members) => this.#learn(members),
-      // There is another chance.
+      // The next periodic refresh tries again.
       () => {},
     );
   }
 
   async #whoLeads(only: ServerLink): Promise<number | undefined> {
     const options = { only, essential: true, repetition: 'never', timeoutMs: WITNESS_TIMEOUT_MS } as const;
-    return (await this.ask('ask who leads', Operation.status, decodeStatus, options)).raft.leader;
+    return (await this.ask('find the leader', Operation.status, decodeStatus, options)).raft.leader;
   }
 
   #learn(members: readonly MemberStatus[]): void {
     this.#endpoints.learn(members.flatMap(({ peerAddress }) => findAddress(peerAddress) ?? []));
   }
 
-  /** Resolves with whether all has been written, in time. */
+  /** Sends the writes that release locks and leases. Resolves with whether all of them completed in time. */
   async giveBack(last: readonly Command[]): Promise<boolean> {
-    // Without a session nothing can have been taken.
+    // Nothing can have been acquired without a session.
     if (this.#session.id === 0 || last.length === 0) return true;
     const options = { timeoutMs: LAST_WRITES_TIMEOUT_MS, essential: true, last: true };
-    // What is refused for good, as for a lease that has ended, needs no second attempt.
+    // A permanent error, such as an expired lease, needs no retry.
     const isDone = (error: CoreError): boolean => !error.retryable;
     const done = await Promise.all(last.map((command) => this.write(command, options).then(() => true, isDone)));
     return !done.includes(false);
   }
 
-  /** Everything outstanding is rejected with `stopped`, after `last` has been written, or could not be in time. */
+  /** Sends the `last` writes with a short timeout, then rejects all pending calls with `stopped`. */
   close(last: readonly Command[] = []): Promise<void> {
     this.#closing ??= this.#close(last);
     return this.#closing;
@@ -386,7 +388,7 @@ export class Requester implements RouterOwner {
     if (this.#session.id !== 0 && this.#router.openLink !== undefined) {
       const session = this.#session.id;
       const options = { timeoutMs: CLOSE_TIMEOUT_MS, essential: true, last: true };
-      // Best effort: a session that is not closed is forgotten when it is the one that was used least recently.
+      // Best effort: the cluster eventually evicts an unclosed session as the least recently used.
       await this.ask('close the session', Operation.closeSession, decodeSession, options, (w) => w.uint(session)).catch(
         () => {},
       );
@@ -404,7 +406,7 @@ function decodeSession(reader: ByteReader): SessionResponse | CoreError {
   return readResponse(reader) as SessionResponse | CoreError;
 }
 
-/** The least that a member takes. */
+/** The smallest encoded size of a member. */
 const MEMBER_BYTES_MIN = 5;
 
 export function decodeMembers(reader: ByteReader): readonly MemberStatus[] {

@@ -1,6 +1,6 @@
 /**
- * Calls on their way to the cluster and back. What was on a connection that has ended, or was refused by a server that does not lead, is sent again
- * elsewhere until its deadline, as far as repeating it is safe.
+ * Routes calls to the cluster. A call whose connection closed, or that a follower refused, is sent to another server
+ * until its deadline, provided that a retry is safe.
  */
 import type { Address } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, withoutStack } from '@quorate/patterns/base';
@@ -19,7 +19,7 @@ import type { StreamTable } from './stream-table.ts';
 
 /** Ids with the highest bit set belong to streams. */
 const CALL_ID_MAX = 0x7fff_ffff;
-/** Below this an answer holds no key or value, and need not be copied out of what came from the socket. */
+/** A shorter response contains no key or value, so it need not be copied out of the socket's buffer. */
 const COPY_BYTES_MIN = 24;
 
 interface RouterOptions extends ServersOptions {
@@ -28,11 +28,13 @@ interface RouterOptions extends ServersOptions {
 }
 
 export interface RouterOwner {
-  /** A write was refused because its session is not known any more. The owner ends the call, or numbers it anew and sends it again. */
+  /**
+   * A write was refused because its session has expired. The owner rejects the call, or resends it in a new session.
+   */
   sessionExpired(call: Call<unknown>, error: CoreError): void;
-  /** A connection to a server, perhaps another one than before, is open. */
+  /** A connection to a server is open. The server may differ from the previous one. */
   connected(): void;
-  /** Some calls have ended. */
+  /** Some calls have settled, so the session's window may have room. */
   progressed(): void;
 }
 
@@ -42,9 +44,9 @@ export class Router implements ServersOwner {
   readonly #streams: StreamTable;
   readonly #servers: Servers;
   readonly #calls: WaitingList;
-  /** Where requests are encoded while no connection is open. */
+  /** The buffer for encoding requests while no connection is open. */
   readonly #parking: ByteWriter = new ByteWriter(4096);
-  /** Connections that somebody needs beyond his calls. */
+  /** Connections kept open by {@link hold}. */
   readonly #held: Set<ServerLink> = new Set();
   #resending = false;
 
@@ -64,7 +66,7 @@ export class Router implements ServersOwner {
     return this.#servers.clusterId;
   }
 
-  /** The server that requests go to now, for display. */
+  /** The address that requests currently go to. */
   get server(): Address | undefined {
     return this.#servers.open?.address;
   }
@@ -74,7 +76,7 @@ export class Router implements ServersOwner {
     return this.#servers.open;
   }
 
-  /** Keeps a connection as long as it lasts, wherever other requests go meanwhile. */
+  /** Keeps a connection open even if other requests move to another server. */
   hold(link: ServerLink): Disposable {
     this.#held.add(link);
     return { [Symbol.dispose]: () => void this.#held.delete(link) };
@@ -82,12 +84,12 @@ export class Router implements ServersOwner {
 
   // --- Requests
 
-  /** Lets the call wait for its answer. Undefined when it may, and then `begin` must follow. */
+  /** Registers the call as pending, or returns the reason why it is refused. `begin` must follow a registration. */
   enter(call: Call<unknown>, options: WaitOptions | undefined): CoreError | undefined {
     return this.#calls.enter(call, options, this.#options.timeoutMs);
   }
 
-  /** Begins to send the call: its body goes through the writer that is returned, then `end` or `cancel` must follow in the same turn. */
+  /** Returns the writer for the call's body. `end` or `cancel` must follow synchronously. */
   begin(call: Call<unknown>): ByteWriter {
     const link = call.only ?? this.#servers.open;
     call.link = link;
@@ -111,7 +113,7 @@ export class Router implements ServersOwner {
     link.end(call);
   }
 
-  /** Nothing of the call leaves; the caller ends it. */
+  /** Discards the call's partial encoding. The caller must settle the call. */
   cancel(call: Call<unknown>): void {
     if (call.link === undefined) this.#parking.reset();
     else call.link.cancel();
@@ -123,12 +125,12 @@ export class Router implements ServersOwner {
     return call.forwarded ? call.operation | FORWARD : call.operation;
   }
 
-  /** After a pause, sends what waits through another server. */
+  /** Resends waiting calls through another server, after a backoff. */
   retryLater(): void {
     this.#servers.retryLater();
   }
 
-  // --- From the servers
+  // --- Events from `Servers`
 
   opened(): void {
     this.#owner.connected();
@@ -149,7 +151,7 @@ export class Router implements ServersOwner {
     const reader = body === undefined ? new ByteReader(payload, start, end) : new ByteReader(body);
     try {
       if (id > CALL_ID_MAX) {
-        // Begins again on the next connection.
+        // If the connection is dropped to authenticate again, the stream resumes on the next one.
         if (
           status === Status.error &&
           this.#saysNameAgain(link, readFailure(new ByteReader(payload, start, end)).error)
@@ -159,7 +161,7 @@ export class Router implements ServersOwner {
       }
       const call = this.#calls.find(id) as Call<unknown> | undefined;
       if (call === undefined) return this.#tooLate(link, id, status, reader);
-      // The call has gone elsewhere since.
+      // Ignore a response from a connection that the call has since left.
       if (call.link !== link) return;
       call.link = undefined;
       call.answeredBy = link;
@@ -167,11 +169,11 @@ export class Router implements ServersOwner {
       else this.#refused(call, reader);
     } catch (error) {
       if (!(error instanceof BytesError)) throw error;
-      throw new WireError('malformed', `an answer: ${error.message}`, { cause: error });
+      throw new WireError('malformed', `response: ${error.message}`, { cause: error });
     }
   }
 
-  /** The caller has given up. */
+  /** Handles a response that arrives after its caller gave up. */
   #tooLate(link: ServerLink, id: number, status: number, reader: ByteReader): void {
     const call = this.#calls.settleLate(id) as Call<unknown> | undefined;
     if (call?.late === undefined || status !== Status.ok) return;
@@ -186,9 +188,10 @@ export class Router implements ServersOwner {
     if (value instanceof CoreError) {
       if (call.repetition === 'session' && isAboutSession(value))
         this.#owner.sessionExpired(call, sessionExpired(value));
-      // Said of the session's window, and not remembered as the request's answer: an earlier attempt may be on its way still.
+      // The session's window was full. That is not stored as the request's result, so an earlier attempt may still
+      // apply.
       else if (value.code === 'too-many-requests') call.refuse(value);
-      // The state machine's word on the request is final, whatever became of earlier attempts.
+      // The state machine's result is final and covers all earlier attempts.
       else call.reject(value);
     } else call.resolve(value);
     if (call.repetition === 'session') this.#owner.progressed();
@@ -198,7 +201,7 @@ export class Router implements ServersOwner {
     const { error, leader } = readFailure(reader);
     if (isTooNew(call)) return call.refuse(tooNew(call, error));
     if (this.#saysNameAgain(call.answeredBy!, error)) {
-      // Nothing has been done yet, so that this is right for what must not be sent twice, too.
+      // The request was refused before it ran, so even a non-idempotent one can be resent.
       if (!call.inDoubt) call.outcome = 'not-applied';
       return;
     }
@@ -214,7 +217,10 @@ export class Router implements ServersOwner {
     this.#servers.failed(error, leader);
   }
 
-  /** Names count now that did not when the connection was made, or there is another password: on another connection the name is said anew. */
+  /**
+   * Drops the connection if authentication was enabled or the password changed since it opened, so that the next one
+   * logs in again. Returns whether it did.
+   */
   #saysNameAgain(link: ServerLink, error: CoreError): boolean {
     if (!isAboutName(error) || !link.hasLogin) return false;
     link.fail(unavailable(link.address, error.message, error));
@@ -240,14 +246,14 @@ export class Router implements ServersOwner {
   }
 
   look(): { readonly used: ReadonlySet<ServerLink>; readonly expecting: (link: ServerLink) => boolean } {
-    // Calls may have ended by their deadline or signal.
+    // Calls may have timed out or been aborted since the last check.
     this.#owner.progressed();
     const used = new Set<ServerLink>([...this.#streams.links, ...this.#held]);
     for (const { link } of this.#calls as Iterable<Call<unknown>>) if (link !== undefined) used.add(link);
     return { used, expecting: (link) => used.has(link) || this.#calls.size > 0 };
   }
 
-  /** Sends everything that waits, writes in the order in which they were asked for. */
+  /** Sends all waiting calls, with writes in their original order. */
   #sendWaiting(): void {
     const link = this.#servers.open;
     if (link === undefined) return;
@@ -277,7 +283,7 @@ export class Router implements ServersOwner {
 }
 
 function interrupted(call: Call<unknown>, cause: CoreError): CoreError {
-  const message = `${call.what}: the connection ended before the answer came (${cause.message})`;
+  const message = `${call.what}: the connection closed before the response arrived (${cause.message})`;
   return withoutStack(() => new CoreError('unavailable', message, { retryable: true, outcome: call.outcome, cause }));
 }
 
@@ -289,7 +295,7 @@ function isAboutName({ code }: CoreError): boolean {
   return code === 'user-empty' || code === 'invalid-token';
 }
 
-/** Whether the server that has refused the call runs a release that does not know it. */
+/** Whether the server that refused the call runs a release too old to know the command. */
 function isTooNew({ command, answeredBy }: Call<unknown>): boolean {
   const since = command === undefined ? undefined : commandOfKind(command.kind).since;
   return since !== undefined && since > (answeredBy?.welcome?.version ?? since);
@@ -300,7 +306,10 @@ function tooNew({ what, answeredBy }: Call<unknown>, cause: CoreError): CoreErro
   return new CoreError('wrong-protocol', message, { cause });
 }
 
-/** Also when the cluster takes a number for one of long ago: then the session is somebody else's, in a cluster that has begun anew. */
+/**
+ * Whether the session is unusable. "Sequence already acknowledged" counts too: it means that the cluster lost its data
+ * and gave the session id to another client.
+ */
 function isAboutSession({ code, outcome }: CoreError): boolean {
   return code === 'session-expired' || (code === 'invalid-request' && outcome === 'unknown');
 }

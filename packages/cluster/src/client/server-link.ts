@@ -22,18 +22,18 @@ import {
 
 export type Dial = (to: Address, handler: ConnectionHandler) => Connection;
 
-/** A user's name with his password. */
+/** A user's credentials. */
 export interface Login {
   readonly user: string;
   readonly password: string;
 }
 
 export interface LinkOwner {
-  /** The handshake is done: requests may be sent. */
+  /** The handshake is complete, and requests may be sent. */
   opened(link: ServerLink, welcome: Welcome): void;
-  /** An answer: `payload` from `start` to `end`. Throws `WireError` when it cannot be read. */
+  /** Receives a response in `payload` from `start` to `end`. Throws `WireError` if it is malformed. */
   item(link: ServerLink, id: number, status: number, payload: Uint8Array, start: number, end: number): void;
-  /** Once, last. `error.outcome` speaks of the connection, not of the requests that were on it. */
+  /** Called once, last. `error.outcome` does not apply to the requests that were in flight. */
   closed(link: ServerLink, error: CoreError): void;
 }
 
@@ -47,7 +47,7 @@ interface LinkOptions {
   readonly login?: Login | undefined;
 }
 
-/** A request whose body stays where it was encoded, so that it can be sent again: `chunk` from `start` to `end`. */
+/** The location of a request's encoded body, kept for retries: `chunk` from `start` to `end`. */
 export interface Encoded {
   chunk: Uint8Array | undefined;
   start: number;
@@ -55,8 +55,8 @@ export interface Encoded {
 }
 
 /**
- * The one socket to one server: handshake, frames, and all requests of a turn in one write (Joshi, "Patterns of Distributed Systems",
- * Single-Socket Channel, Request Pipeline).
+ * The connection to one server. It performs the handshake and sends all requests of an event-loop turn in one write
+ * (Joshi, "Patterns of Distributed Systems", Single-Socket Channel and Request Pipeline).
  */
 export class ServerLink implements ConnectionHandler, ItemSink {
   readonly address: Address;
@@ -69,17 +69,17 @@ export class ServerLink implements ConnectionHandler, ItemSink {
   readonly #items: ItemWriter = new ItemWriter(this.#writer, ClientFrame.requests);
   readonly #login: Login | undefined;
   #phase: 'dialling' | 'greeting' | 'login' | 'open' | 'closed' = 'dialling';
-  /** Encoded since the last flush: their bytes are somewhere in the chunk that the next one takes. */
+  /** Requests encoded since the last flush. The next flush sets their `chunk`. */
   #batch: Encoded[] = [];
   #flushing = false;
   #failure: CoreError | undefined;
   #welcome: Welcome | undefined;
-  /** Something has come since this was last cleared: for the owner's liveness check, as is the other. */
+  /** Whether data has arrived since the watchdog last cleared this flag. */
   heard = true;
-  /** The server has refused this client for having as many as it can take. */
+  /** Whether the server refused the connection because it has reached its client limit. */
   full = false;
   silentTicks = 0;
-  /** It has answered what only a leader does, and has not said since that another one leads. */
+  /** Whether the server has answered as the leader and has not redirected a request since. */
   leads = false;
 
   constructor(options: LinkOptions, owner: LinkOwner) {
@@ -102,7 +102,7 @@ export class ServerLink implements ConnectionHandler, ItemSink {
     return this.#phase === 'open';
   }
 
-  /** The other machine has taken the connection, its server has not said a word yet. */
+  /** Whether the socket is connected but the server has not answered the handshake yet. */
   get greeting(): boolean {
     return this.#phase === 'greeting';
   }
@@ -115,12 +115,12 @@ export class ServerLink implements ConnectionHandler, ItemSink {
     return this.#phase === 'closed';
   }
 
-  /** Starts a request; its body goes through the writer that is returned, then `end` must be called. The link must be open. */
+  /** Starts a request and returns the writer for its body. The link must be open, and `end` must follow. */
   begin(id: number, operation: number): ByteWriter {
     return this.#items.begin(id, operation);
   }
 
-  /** Ends the request begun last; where its body went is noted in `encoded`, at the latest when the turn ends. */
+  /** Finishes the current request. `encoded` receives the body's location by the end of the event-loop turn. */
   end(encoded: Encoded): void {
     encoded.start = this.#items.bodyStart;
     encoded.end = this.#items.length;
@@ -129,17 +129,17 @@ export class ServerLink implements ConnectionHandler, ItemSink {
     this.#flushSoon();
   }
 
-  /** Takes the request begun last back. */
+  /** Discards the current request. */
   cancel(): void {
     this.#items.cancel();
   }
 
-  /** Bytes of the request begun last. */
+  /** The size of the current request's body. */
   get bodyBytes(): number {
     return this.#items.length - this.#items.bodyStart;
   }
 
-  /** A request without an answer, or one that is not to be repeated. */
+  /** Sends a request without keeping its body for retries. */
   post(id: number, operation: number, body?: (writer: ByteWriter) => void): void {
     const writer = this.#items.begin(id, operation);
     body?.(writer);
@@ -173,7 +173,7 @@ export class ServerLink implements ConnectionHandler, ItemSink {
     if (this.#phase !== 'closed') this.#connection.close();
   }
 
-  /** Gives the connection up at once. */
+  /** Drops the connection immediately. */
   fail(error: CoreError): void {
     if (this.#phase === 'closed') return;
     this.#failure ??= error;
@@ -223,9 +223,9 @@ export class ServerLink implements ConnectionHandler, ItemSink {
       case FrameKind.pong:
         return;
       case FrameKind.goodbye:
-        return this.fail(unavailable(this.address, 'the server says goodbye', undefined));
+        return this.fail(unavailable(this.address, 'the server is shutting the connection down', undefined));
       default:
-        throw new WireError('unexpected', `a frame of kind ${kind} must not come from a server`);
+        throw new WireError('unexpected', `unexpected frame of kind ${kind} from a server`);
     }
   }
 
@@ -235,10 +235,10 @@ export class ServerLink implements ConnectionHandler, ItemSink {
   }
 
   #welcomed(payload: Uint8Array): void {
-    if (this.#phase !== 'greeting') throw new WireError('unexpected', 'a second welcome');
+    if (this.#phase !== 'greeting') throw new WireError('unexpected', 'the server sent a second welcome frame');
     this.#welcome = decodeWelcome(payload);
     this.#decoder.established();
-    // A server of an earlier release has no users, and lets everybody in.
+    // Servers of releases without authentication need no login.
     if (this.#login === undefined || this.#welcome.version < USERS_SINCE) return this.#open();
     this.#phase = 'login';
     const { user, password } = this.#login;
@@ -261,7 +261,7 @@ export class ServerLink implements ConnectionHandler, ItemSink {
     this.#owner.opened(this, this.#welcome!);
   }
 
-  /** Whether this client has a name that it can say again. */
+  /** Whether the client has credentials to log in with. */
   get hasLogin(): boolean {
     return this.#login !== undefined;
   }
@@ -280,7 +280,7 @@ export function unavailable(address: Address, reason: string, cause: unknown): C
   return withoutStack(() => new CoreError('unavailable', message, { retryable: true, cause }));
 }
 
-/** Not to be tried again: somebody has to see to the certificates first. */
+/** Not retryable, because an operator must fix the certificates first. */
 function notTrusted(message: string, cause?: unknown): CoreError {
   return withoutStack(() => new CoreError('not-trusted', message, { cause }));
 }

@@ -1,10 +1,10 @@
 /**
- * The connections to a cluster's members, and which of them requests go to: one server at a time, the leader once it is known.
+ * Manages the connections to the cluster's members, and chooses the one that requests go to: the leader, once it is
+ * known.
  *
- * Nothing waits for an address that may never answer. While no server has answered, one more address is dialled every `STAGGER_MS`, and the first to
- * answer is taken. From then on requests stay where they are answered: another server, the leader or one that may know it, is chosen when its
- * connection is open, and not before. A leader that cannot be reached from here, though others can, is reached through them: requests
- * then carry `FORWARD`.
+ * The client never waits for a single address. Until a server responds, it dials another address every `STAGGER_MS` and
+ * uses the first that does. It switches to another server only once that connection is open. If the leader is
+ * unreachable from here, requests carry `FORWARD` and go through another member.
  */
 import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -16,19 +16,19 @@ import { LinkWatchdog } from './link-watchdog.ts';
 import { SecondOpinion } from './second-opinion.ts';
 import { type Dial, type LinkOwner, type Login, ServerLink } from './server-link.ts';
 
-/** How many times in a row servers may name each other as leader before a pause. */
+/** Consecutive leader redirects to follow before backing off. */
 const REDIRECTS_MAX = 8;
-/** How long requests are passed on by others before the leader is tried again; longer each time that it does not answer. */
+/** How long requests are forwarded before the leader is dialled again. Doubles each time that fails. */
 const FORWARD_MS = 2000;
 const FORWARD_MAX_MS = 16_000;
-/** How long requests wait for the leader's address to answer for the first time before they go through another server. */
+/** How long requests wait for a first connection to the leader before they are forwarded through another server. */
 const LEADER_DIAL_MS = 250;
-/** Between two addresses that are dialled while none has answered. */
+/** Delay between dialling addresses while none has responded. */
 const STAGGER_MS = 250;
-/** Between attempts at servers that have as many clients as they can take: each costs them about as much as a request. */
+/** Backoff for servers at their client limit. Each connection attempt costs them about as much as a request. */
 const FULL_FIRST_MS = 200;
 const FULL_MAX_MS = 5000;
-/** Looks in vain for a byte of the chosen server, after which another one is got ready. */
+/** Silent watchdog ticks on the chosen server after which another server is dialled. */
 const DOUBTFUL_LOOKS = 10;
 
 export interface ServersOptions {
@@ -37,24 +37,24 @@ export interface ServersOptions {
   readonly endpoints: Endpoints;
   readonly clientId: string;
   readonly login?: Login | undefined;
-  /** 0 when any will do. */
+  /** 0 accepts any cluster. */
   readonly clusterId: number;
-  /** See `SecondOpinion`. */
+  /** Asks a server for the leader's id. */
   readonly whoLeads: (witness: ServerLink) => Promise<number | undefined>;
 }
 
 export interface ServersOwner {
-  /** An answer: see `LinkOwner`. */
+  /** Receives a response. See `LinkOwner.item`. */
   item(link: ServerLink, id: number, status: number, payload: Uint8Array, start: number, end: number): void;
-  /** Requests may be sent, to another server than before. */
+  /** A different server has been chosen, and requests may be sent. */
   opened(): void;
-  /** What waits should be sent again, soon: after a pause, or because the server has only now been chosen. */
+  /** Waiting calls should be sent again, after a backoff or a redirect. */
   resend(): void;
-  /** Nothing more comes from that connection. */
+  /** The connection has closed. */
   lost(link: ServerLink, error: CoreError): void;
-  /** No server will have this client, for a reason that time does not change. */
+  /** Every server has refused this client permanently. */
   hopeless(error: CoreError): void;
-  /** Some time has passed. Returns the connections that are in use, and by calling `expecting` those that owe an answer. */
+  /** Called on each watchdog tick. Returns the connections in use, and a test for those that owe a response. */
   look(): { readonly used: ReadonlySet<ServerLink>; readonly expecting: (link: ServerLink) => boolean };
 }
 
@@ -66,34 +66,34 @@ export class Servers implements LinkOwner, Disposable {
   readonly #secondOpinion: SecondOpinion;
   readonly #pauses: RedialPauses;
   readonly #fullPauses: RedialPauses;
-  /** Servers that will not have this client, and said why in a way that time does not change. */
+  /** Servers that refused this client with a permanent error, by address. */
   readonly #hopeless: Map<string, CoreError> = new Map();
-  /** Where requests go: open when it was chosen. */
+  /** The connection that requests go to. It was open when it was chosen. */
   #chosen: ServerLink | undefined;
-  /** The address that is to be chosen as soon as it answers. */
+  /** The address to switch to as soon as its connection opens. */
   #wanted: string | undefined;
-  /** Of the server that requests go to; for good once `#settled`. */
+  /** The cluster id of the chosen server. Fixed once `#settled` is true. */
   #clusterId: number;
   /**
-   * This client was told its cluster, or a leader has served it there. Until then it may have met a stranger first: a member that was restored from
-   * another copy, say, or started with another token.
+   * Whether the cluster id is final, because it was configured or a leader has served a request. Until then the first
+   * server reached may belong to another cluster, for example after a restore from another backup.
    */
   #settled: boolean;
   #redirects = 0;
-  /** A refusal of this turn has been followed already: the others were sent before it was known. */
+  /** Whether a redirect was already followed in this event-loop turn. Further ones concern requests sent before it. */
   #following = false;
-  /** Something has gone wrong since the last good answer, or there was none yet. */
+  /** Whether there was a failure since the last successful response, or no such response yet. */
   #troubled = true;
-  /** Connections that failed since one was last opened. */
+  /** Connection failures since the last successful connection. */
   #failures = 0;
   #forwardUntil: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   #forwardMs = FORWARD_MS;
-  /** Until then what the leader alone can do waits for it to answer. */
+  /** The timer during which requests wait for the leader's connection to open. */
   #approaching: Disposable | undefined;
   #retry: Disposable | undefined;
   #search: Disposable | undefined;
   #lastError: CoreError | undefined;
-  /** A server said so, and none has shown the contrary since. */
+  /** The last `no-leader` error, until a request succeeds. */
   #leaderless: CoreError | undefined;
   #stopped = false;
 
@@ -109,7 +109,7 @@ export class Servers implements LinkOwner, Disposable {
     this.#searchOn();
   }
 
-  /** The connection that requests go to; undefined while there is none. */
+  /** The connection that requests go to, or `undefined` while there is none. */
   get open(): ServerLink | undefined {
     return this.#chosen?.open === true ? this.#chosen : undefined;
   }
@@ -118,12 +118,15 @@ export class Servers implements LinkOwner, Disposable {
     return this.#clusterId;
   }
 
-  /** Whether requests should be passed on by a server that does not lead. */
+  /** Whether requests should ask a follower to forward them to the leader. */
   get forwarding(): boolean {
     return this.#now < this.#forwardUntil;
   }
 
-  /** Why a call may have had no answer: for want of a leader, because a server will not have this client, or what has gone wrong last; undefined when all is well. */
+  /**
+   * The likeliest reason for a timeout: no leader, a permanent refusal, or the last error. `undefined` if there is
+   * none.
+   */
   get trouble(): CoreError | undefined {
     const [refusal] = this.#hopeless.values();
     return this.#leaderless ?? refusal ?? this.#lastError;
@@ -137,7 +140,7 @@ export class Servers implements LinkOwner, Disposable {
     return this.#options.env.timers.at(Instant.add(this.#now, ms), fn);
   }
 
-  /** An answer has come from there that only a cluster with a leader gives. */
+  /** Records a response that only a cluster with a leader can give. */
   succeeded(link: ServerLink): void {
     if (!this.#troubled) return;
     if (!this.#settled) this.#settle(link);
@@ -163,7 +166,7 @@ export class Servers implements LinkOwner, Disposable {
     link.fail(new CoreError('wrong-cluster', message));
   }
 
-  /** A server could not serve a request, and perhaps said who leads: goes there, or elsewhere after a pause. `resend` follows. */
+  /** Handles a refusal by switching to `leader` if known, or to another server after a backoff. `resend` follows. */
   failed(error: CoreError, leader: Address | undefined): void {
     this.#lastError = error;
     if (error.code === 'no-leader') this.#leaderless = error;
@@ -171,7 +174,7 @@ export class Servers implements LinkOwner, Disposable {
     if (leader === undefined || !this.#follow(leader)) this.retryLater();
   }
 
-  /** False when it would go round in circles. */
+  /** Follows a redirect. Returns `false` after too many in a row. */
   #follow(leader: Address): boolean {
     if (this.#approaching !== undefined) return true;
     if (this.#following) {
@@ -191,7 +194,9 @@ export class Servers implements LinkOwner, Disposable {
     return true;
   }
 
-  /** The leader has not answered from here yet, and may never: then what waits goes through the server that does, at once if that is known. */
+  /**
+   * Dials the leader. Requests are forwarded if that takes too long, or immediately if its address failed last time.
+   */
   #approach(key: string, leader: Address): void {
     this.#wanted = key;
     this.#dial(leader);
@@ -210,22 +215,22 @@ export class Servers implements LinkOwner, Disposable {
     this.#approaching = undefined;
   }
 
-  /** After a pause, chooses another server. */
+  /** Switches to another server after a backoff. */
   retryLater(): void {
     this.#afterPause(() => {
       this.#redirects = 0;
-      // A server that knows no leader may be cut off: another one is asked when it answers, and this one until then.
+      // This server may be partitioned from the others. Keep using it only until another one connects.
       if (this.open !== undefined) this.#prepareAnother();
     });
   }
 
-  /** The right server has too much to do at present, as after a restart: it is asked again after a pause. */
+  /** Retries on the same server after a backoff, because it is overloaded, for example after a restart. */
   overloaded(error: CoreError): void {
     this.#lastError = error;
     this.#afterPause(() => {});
   }
 
-  /** `resend` follows. */
+  /** Runs `prepare` after a backoff, then `resend`. */
   #afterPause(prepare: () => void): void {
     if (this.#retry !== undefined || this.#stopped) return;
     this.#troubled = true;
@@ -236,7 +241,7 @@ export class Servers implements LinkOwner, Disposable {
     });
   }
 
-  /** Another server is chosen, now or as soon as it answers. */
+  /** Switches to another server, now or as soon as it connects. */
   #prepareAnother(): void {
     const address = this.#options.endpoints.next((key) => key === formatAddress(this.#chosen!.address));
     if (address === undefined) return;
@@ -259,7 +264,7 @@ export class Servers implements LinkOwner, Disposable {
     this.#owner.opened();
   }
 
-  /** As long as there is no server: dials one more address, and the next when this one takes its time. */
+  /** Dials one more address, and schedules the next in case this one is slow. Runs while no server is chosen. */
   #searchOn(): void {
     const address = this.#options.endpoints.next((key) => this.#links.has(key));
     if (address !== undefined) this.#dial(address);
@@ -279,7 +284,7 @@ export class Servers implements LinkOwner, Disposable {
     this.#links.set(key, new ServerLink({ env, dial, address, clientId, clusterId, login }, this));
   }
 
-  // --- From the connections
+  // --- Events from the connections
 
   item(link: ServerLink, id: number, status: number, payload: Uint8Array, start: number, end: number): void {
     this.#owner.item(link, id, status, payload, start, end);
@@ -287,7 +292,7 @@ export class Servers implements LinkOwner, Disposable {
 
   opened(link: ServerLink): void {
     const key = formatAddress(link.address);
-    // Several may have been dialled before it was known which cluster this client belongs to.
+    // The connection may have been dialled before the cluster id was known.
     if (this.#isStrange(link)) return this.#dismiss(link);
     this.#failures = 0;
     this.#fullPauses.reset();
@@ -312,11 +317,11 @@ export class Servers implements LinkOwner, Disposable {
     if (key === this.#wanted) this.#notThere();
     if (link === this.#chosen) this.#chosen = undefined;
     if (this.open === undefined) this.#goElsewhere(link.full ? this.#fullPauses : this.#pauses);
-    // What was on it goes over to the server that requests have gone to since.
+    // Resend the closed connection's calls to the server that is now chosen.
     else this.#owner.resend();
   }
 
-  /** Whom others named as leader, perhaps, cannot be reached. */
+  /** Handles a failed dial of the wanted server. If it was the leader, requests are forwarded for a while. */
   #notThere(): void {
     this.#wanted = undefined;
     if (this.#approaching === undefined && !this.forwarding) return;
@@ -331,12 +336,12 @@ export class Servers implements LinkOwner, Disposable {
     else this.#searchLater(pauses.next());
   }
 
-  /** Silent for longer than it should be. */
+  /** Whether the chosen server has been silent for suspiciously long. */
   get #doubtful(): boolean {
     return this.#chosen !== undefined && this.#chosen.silentTicks >= DOUBTFUL_LOOKS;
   }
 
-  /** Those that are silent although something is expected are given up, those without use are closed. */
+  /** Runs on each watchdog tick. Drops connections that stay silent, and closes unused ones. */
   #look(): void {
     const { used, expecting } = this.#owner.look();
     const calm = !this.#doubtful && this.#secondOpinion.suspect(this.#links.values()) === undefined;
@@ -348,7 +353,7 @@ export class Servers implements LinkOwner, Disposable {
     this.#askAboutLeader();
   }
 
-  /** Should it be silent: asks another server, or dials one to ask. */
+  /** If the leader is silent, asks another server whether it was replaced, dialling one if necessary. */
   #askAboutLeader(): void {
     const links = [...this.#links.values()];
     const suspect = this.#secondOpinion.suspect(links);
@@ -359,7 +364,9 @@ export class Servers implements LinkOwner, Disposable {
     if (address !== undefined) this.#dial(address);
   }
 
-  /** It takes nothing more, and may take its time to end: should its server be wanted again, that is another connection. */
+  /**
+   * Closes an unused connection gracefully. It is forgotten first, so that the server can be dialled again meanwhile.
+   */
   #retire(link: ServerLink): void {
     this.#links.delete(formatAddress(link.address));
     link.close();

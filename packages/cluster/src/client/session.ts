@@ -1,23 +1,24 @@
 import type { SessionHeader } from '../commands/encoding.ts';
 import type { Call } from './call.ts';
 
-/** How far the numbers may run ahead of the first answer that is missing. The state machine refuses more than 4,096. */
+/** How far sequence numbers may run ahead of the oldest unanswered write. The state machine enforces the same limit. */
 export const SESSION_WINDOW = 4096;
-/** Settled calls in front of the queue are cut off once there are this many. */
+/** Settled calls are removed from the front of the array once there are this many. */
 const CUT_AT = 1024;
 
 /**
- * The client's side of exactly-once: numbers its writes, and knows below which number all answers have arrived, so that the state machine
- * need not keep them (Ongaro's thesis, section 6.3; Joshi, "Patterns of Distributed Systems", Idempotent Receiver).
+ * The client's side of write deduplication. It numbers the writes, and tracks the number below which all responses have
+ * arrived, so that the state machine can discard them (Ongaro's thesis, section 6.3; Joshi, "Patterns of Distributed
+ * Systems", Idempotent Receiver).
  */
 export class Session {
-  /** 0 while none is open. */
+  /** 0 while no session is open. */
   #id = 0;
   #next = 1;
-  /** Calls in the order of their numbers; before `#head` all are settled, and let go with their bytes. */
+  /** Calls in sequence order. Those before `#head` are settled and have been cleared to free their memory. */
   #issued: (Call<unknown> | undefined)[] = [];
   #head = 0;
-  /** One for all: it is read before the next call. */
+  /** Reused for every write to avoid an allocation. */
   readonly #header: { -readonly [K in keyof SessionHeader]: SessionHeader[K] } = {
     session: 0,
     sequence: 0,
@@ -28,12 +29,12 @@ export class Session {
     return this.#id;
   }
 
-  /** The next write must wait until the first answer that is missing has come. */
+  /** Whether the next write must wait for the oldest outstanding response. */
   get full(): boolean {
     return this.#next - this.#lowest() >= SESSION_WINDOW;
   }
 
-  /** `first`: the number of its first write. */
+  /** Starts a session whose first write gets the sequence number `first`. */
   opened(id: number, first = 1): void {
     this.#id = id;
     this.#next = first;
@@ -45,7 +46,7 @@ export class Session {
     this.#id = 0;
   }
 
-  /** Gives the call its number. The header is valid until the next call of this. */
+  /** Assigns the call its sequence number. The returned header is valid until this method is called again. */
   number(call: Call<unknown>): SessionHeader {
     const header = this.#header;
     call.session = this.#id;

@@ -3,39 +3,42 @@ import { CoreError } from '../protocol/errors.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { ServerLink } from './server-link.ts';
 
-/** Watches that one client may have open. */
+/** Maximum number of open watches per client. */
 export const STREAMS_MAX = 65_536;
-/** Tells a stream's id from a call's. */
+/** Distinguishes stream ids from call ids. */
 const STREAM_BIT = 0x8000_0000;
 
-/** Something that a server sends messages for until it is closed, and that begins anew elsewhere when the connection ends. */
+/** A subscription that receives messages until it is closed, and resumes on another connection if its own closes. */
 export interface Stream {
   readonly operation: Operation;
-  /** Has a server said where it begins? Until then it is better off where all else goes. */
+  /** Whether a server has confirmed its start position. Until then it moves with the client's other requests. */
   readonly begun: boolean;
-  /** Writes the request that begins it, or goes on from where it stands. */
+  /** Writes the request that starts or resumes the stream. */
   request(writer: ByteWriter): void;
   item(status: number, reader: ByteReader): void;
-  /** It cannot begin, or go on, anywhere. */
+  /** Ends the stream because no server will accept it. */
   stop(error: CoreError): void;
 }
 
 interface Place {
   readonly stream: Stream;
-  /** Where it is, if anywhere. */
+  /** The connection it is on, if any. */
   link: ServerLink | undefined;
-  /** Under which id it is there: a new one each time that it begins. */
+  /** Its id on that connection, which is new each time it starts. */
   id: number;
-  /** Where a server has ended it, which may be cut off from its cluster: there it stays only until requests go elsewhere. */
+  /**
+   * The connection on which a server last ended it. That server may be partitioned, so the stream leaves it as soon as
+   * other requests do.
+   */
   endedOn?: ServerLink | undefined;
 }
 
-/** The streams of a client and the connection that each is on. */
+/** Tracks a client's streams and the connection that each is on. */
 export class StreamTable {
   readonly #places: Map<Stream, Place> = new Map();
   /**
-   * By id on the connection. A stream may come back to a connection on which messages of its first stay are still on their way: they would be heard
-   * among those of the second, which begin further back.
+   * Active streams by id. A resumed stream gets a new id, so that late messages from its previous run on the same
+   * connection are dropped.
    */
   readonly #begun: Map<number, Place> = new Map();
   #last = 0;
@@ -44,7 +47,7 @@ export class StreamTable {
     return this.#places.size;
   }
 
-  /** Registers a stream; it begins on `link`, or when there is a connection. Throws `too-many-requests` beyond the bound. */
+  /** Registers a stream and starts it on `link`, if given. Throws `too-many-requests` beyond `STREAMS_MAX`. */
   add(stream: Stream, link: ServerLink | undefined): void {
     if (this.#places.size >= STREAMS_MAX) {
       const message = `watch: a client may have at most ${STREAMS_MAX} watches`;
@@ -55,19 +58,19 @@ export class StreamTable {
     if (link !== undefined) this.#begin(place, link);
   }
 
-  /** Sends something about the stream to the server that it is on; nothing when it is on none. */
+  /** Sends a control message for the stream, if it is on a connection. */
   post(stream: Stream, operation: Operation): void {
     const place = this.#places.get(stream);
     place?.link?.post(place.id, operation);
   }
 
-  /** Forgets the stream; what is still on its way is dropped. */
+  /** Removes the stream. Messages still in flight are dropped. */
   remove(stream: Stream): void {
     this.interrupted(stream);
     this.#places.delete(stream);
   }
 
-  /** The server ended it: it begins anew with the next `resume`. Gives the connection that it was on. */
+  /** Marks a stream that its server ended, so that the next `resume` restarts it. Returns the connection it was on. */
   interrupted(stream: Stream): ServerLink | undefined {
     const place = this.#places.get(stream);
     if (place === undefined) return undefined;
@@ -76,7 +79,7 @@ export class StreamTable {
     return place.endedOn;
   }
 
-  /** A stream that has gone elsewhere, or has been closed, hears nothing from where it was. */
+  /** Delivers a message, unless the stream has moved or closed. */
   item(id: number, status: number, reader: ByteReader): void {
     this.#begun.get(id)?.stream.item(status, reader);
   }
@@ -85,12 +88,12 @@ export class StreamTable {
     for (const place of this.#begun.values()) if (place.link === link) this.#leave(place);
   }
 
-  /** Ends every stream that is on no connection. */
+  /** Ends every stream that has no connection. */
   refuse(error: CoreError): void {
     for (const { stream, link } of [...this.#places.values()]) if (link === undefined) stream.stop(error);
   }
 
-  /** Begins on `link` every stream that is on no connection, or waits on another one. */
+  /** Starts on `link` every stream that is not running reliably on another connection. */
   resume(link: ServerLink): void {
     for (const place of this.#places.values()) {
       const isSettled = place.link !== undefined && place.link !== place.endedOn && place.stream.begun;
@@ -100,7 +103,7 @@ export class StreamTable {
     }
   }
 
-  /** The connections that streams are on, some more than once. */
+  /** The connections that carry streams, possibly with duplicates. */
   get links(): Iterable<ServerLink> {
     return [...this.#begun.values()].map(({ link }) => link!);
   }

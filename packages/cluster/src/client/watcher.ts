@@ -10,35 +10,40 @@ import { atLeast, oneOf, whole } from './arguments.ts';
 import { type Keys, toRange } from './keys.ts';
 import type { Stream } from './stream-table.ts';
 
+/** Options for `Client.watch`. */
 export interface WatchOptions {
   /**
-   * From that revision on, history included. Default: what changes after this call. While there is no connection, that is only certain of what this client
-   * itself changes: `started` says from which revision on nothing is missed.
+   * The first revision to deliver, which may be in the past. Default: changes made after this call.
+   *
+   * With the default, changes by other clients can be missed until the watch has started. Await `started` to be sure.
    */
   readonly fromRevision?: number;
-  /** Events carry the version before. */
+  /** Includes each key's previous version in its event. Default `false`. */
   readonly previous?: boolean;
+  /** Omits put events or delete events. */
   readonly without?: 'puts' | 'deletes';
-  /** Also yields batches without events, which say how far everything has been seen. */
+  /** Also yields batches without events, which report the revision reached. Default `false`. */
   readonly progress?: boolean;
-  /** Batches held for a slow reader before the server is asked to pause. Default 256. */
+  /** Batches buffered for a slow reader before the server is asked to pause. Default 256. */
   readonly bufferedMax?: number;
+  /** Ends the watch with an `aborted` error. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** All events of one revision or of several that follow on one another. */
+/** The events of one or more consecutive revisions. A revision is never split across batches. */
 export interface WatchBatch {
-  /** Everything up to and including this revision has been seen. */
+  /** All events up to and including this revision have been delivered. */
   readonly revision: number;
+  /** The changes, in revision order. */
   readonly events: readonly WatchEvent[];
 }
 
-/** The watcher's way to its server. */
+/** The operations that a watcher needs from its client. */
 interface WatchChannel {
   post(operation: Operation): void;
-  /** It is certain from which revision on nothing is missed. */
+  /** Reports that the start revision is now known. */
   began(): void;
-  /** The server cannot go on, and perhaps said why; begin anew elsewhere, a little later. */
+  /** Restarts the watch after a backoff, on another server if possible. */
   restart(error?: CoreError): void;
   close(): void;
 }
@@ -51,13 +56,25 @@ interface Reader {
 }
 
 /**
- * Events as they happen, for `for await`. Survives connections and leaders: it goes on from the revision after the last one seen, so that nothing is missed
- * or seen twice. When history that it needs was compacted meanwhile, iteration throws `CompactedError`: read the present
- * state and watch again from there. Ends by `break`, by `close`, or with an `aborted` error by the signal.
+ * An async iterator over changes to keys.
+ *
+ * It resumes after reconnections and leader changes without losing or repeating events. If the history it needs has
+ * been compacted, iteration throws {@link CompactedError}: read the current state, then watch from that revision.
+ * `break` and {@link close} end the watch; aborting `signal` ends it with an `aborted` error.
+ *
+ * @example
+ * const { kvs, revision } = await client.range({ prefix: 'services/' });
+ * for await (const { events } of client.watch({ prefix: 'services/' }, { fromRevision: revision + 1 })) {
+ *   for (const { type, kv } of events) console.log(type, toText(kv.key));
+ * }
  */
 export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposable, Stream {
+  /** The protocol operation that starts a watch. Used by the client. */
   readonly operation: typeof Operation.watch = Operation.watch;
-  /** Resolves, once a server watches, with the revision from which on nothing is missed. Rejects when the watch fails before. */
+  /**
+   * Resolves with the first revision that the watch covers, once a server has accepted it. Rejects if it fails before
+   * that.
+   */
   readonly started: Promise<number>;
   readonly #options: WatchOptions;
   readonly #range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
@@ -65,16 +82,16 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
   readonly #channel: WatchChannel;
   #resolveStarted!: (revision: number) => void;
   #rejectStarted!: (error: CoreError) => void;
-  /** Where to go on from; 0 until the first server has said where it begins. */
+  /** The revision to resume from, or 0 until a server has reported the start revision. */
   #nextRevision: number;
-  /** The last revision of which this watcher knows that it has happened. */
+  /** The highest revision that the cluster is known to have reached. */
   #seenRevision = 0;
-  /** The first events of a revision that comes in several messages. */
+  /** The events received so far of a revision that spans several messages. */
   #begun: readonly WatchEvent[] = [];
   #buffered: WatchBatch[] = [];
   readonly #readers: Reader[] = [];
   #paused = false;
-  /** Asked for, and not heard of since: a server that did not watch yet, or a connection that has ended, has not answered. */
+  /** Whether a progress request is unanswered. It is sent again when the watch starts or resumes. */
   #progressWanted = false;
   #failure: CoreError | undefined;
   #done = false;
@@ -92,18 +109,18 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
       this.#resolveStarted = resolve;
       this.#rejectStarted = reject;
     });
-    // Those who only iterate hear of a failure there.
+    // Callers that only iterate get the error from the iterator.
     this.started.catch(() => {});
     this.#channel = open(this);
     if (options.signal?.aborted === true) this.handleEvent();
     else onAbort(options.signal, this);
   }
 
-  /** It may have to be sent at any time, over any connection: what cannot be, or makes no sense to a server, is refused here. */
+  /** Validates the request now, because it may be encoded much later, on any connection. */
   #expectSendable(): void {
     const { key, rangeEnd } = this.#range;
     if (key.length === 0) throw new CoreError('key-empty', 'watch: key is not provided');
-    // An end of one zero byte stands for no end.
+    // A range end of one zero byte means no upper bound.
     const open = rangeEnd.length === 0 || (rangeEnd.length === 1 && rangeEnd[0] === 0);
     if (!open && compareBytes(key, rangeEnd) >= 0) throw unusable('there is no key in the range');
     try {
@@ -113,23 +130,25 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     }
   }
 
-  /** The revision from which this watcher would go on. */
+  /** The revision that the watch would resume from. */
   get nextRevision(): number {
     return this.#nextRevision;
   }
 
+  /** Whether the start revision is known. */
   get begun(): boolean {
     return this.#nextRevision !== 0;
   }
 
-  /** The last revision that it has heard of; 0 before it began. */
+  /** The highest revision that a server has reported to this watch, or 0 before it started. */
   get seenRevision(): number {
     return this.#seenRevision;
   }
 
+  /** Encodes the request that starts or resumes the watch. Used by the client. */
   request(writer: ByteWriter): void {
     this.#paused = false;
-    // What had come of a revision comes again with the rest of it.
+    // The server resends a partly received revision from its start.
     this.#begun = [];
     const request: WatchRequest = {
       ...this.#range,
@@ -141,6 +160,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     writeWatchRequest(writer, request);
   }
 
+  /** Handles a message from the server. Used by the client. */
   item(status: number, reader: ByteReader): void {
     if (this.#done) return;
     if (status === Status.watch) return this.#message(readWatchMessage(reader));
@@ -169,7 +189,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     }
   }
 
-  /** Whoever has asked gets an answer, also when there is nothing new. */
+  /** Handles a progress message. An explicit request is answered even if the revision has not advanced. */
   #progress(toldOf: number): void {
     const revision = Math.max(toldOf, this.#nextRevision - 1);
     const news = revision >= this.#nextRevision || this.#progressWanted;
@@ -178,7 +198,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     else this.#nextRevision = revision + 1;
   }
 
-  /** A revision with more events than one message can hold is put together again. */
+  /** Handles events, and reassembles a revision that spans several messages. */
   #events({ revision, events }: WatchBatch): void {
     const all = this.#begun.length === 0 ? events : [...this.#begun, ...events];
     const complete = (all.at(-1)?.kv.modRevision ?? 0) <= revision;
@@ -203,12 +223,13 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     }
   }
 
-  /** Asks for a batch that says how far everything has been seen: of use with `progress`. */
+  /** Requests a batch that reports the revision reached. Requires the `progress` option. */
   requestProgress(): void {
     this.#progressWanted = true;
     this.#channel.post(Operation.watchProgress);
   }
 
+  /** Resolves with the next batch of events. */
   next(): Promise<IteratorResult<WatchBatch, undefined>> {
     const batch = this.#buffered.shift();
     if (batch !== undefined) {
@@ -227,31 +248,35 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     return new Promise((resolve, reject) => this.#readers.push({ resolve, reject }));
   }
 
+  /** Closes the watch. `break` in a `for await` loop calls this. */
   async return(): Promise<IteratorResult<WatchBatch, undefined>> {
     this.close();
     return { value: undefined, done: true };
   }
 
+  /** Returns the watcher itself. */
   [Symbol.asyncIterator](): this {
     return this;
   }
 
+  /** Handles the abort of `signal`. Used by the client. */
   handleEvent(): void {
     this.#fail(abortError('watch', this.#options.signal, 'not-applied'));
   }
 
-  /** Ends the watch; what is buffered is dropped. Idempotent. */
+  /** Ends the watch and drops buffered batches. Idempotent. */
   close(): void {
     this.#buffered = [];
     this.#end();
     for (const reader of this.#readers.splice(0)) reader.resolve({ value: undefined, done: true });
   }
 
+  /** Calls {@link close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
 
-  /** What is buffered can still be read; then comes the error. */
+  /** Ends the watch with an error, which the reader gets after the buffered batches. */
   #fail(error: CoreError): void {
     if (this.#done) return;
     this.#end(error);
@@ -269,7 +294,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     this.#channel.close();
   }
 
-  /** For the client alone: when it closes, or no server will have it. */
+  /** Ends the watch with an error. Used by the client when it closes or no server accepts the watch. */
   stop(error: CoreError): void {
     this.#fail(error);
   }

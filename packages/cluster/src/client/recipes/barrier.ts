@@ -4,8 +4,18 @@ import { absent, put } from '../operations.ts';
 import { persist } from './persistence.ts';
 import { firstDeletion } from './place-in-line.ts';
 
-/** While it is raised, those who come wait. It stays raised, whoever raised it, until somebody lowers it. */
+/**
+ * A distributed barrier that blocks its waiters while it is raised. It stays raised until any client lowers it, even if
+ * the client that raised it exits.
+ *
+ * @example
+ * const barrier = client.barrier('maintenance');
+ * await barrier.raise();
+ * await migrate(); // Other processes block in barrier.wait().
+ * await barrier.lower();
+ */
 export class Barrier {
+  /** The key that exists while the barrier is raised. */
   readonly key: string;
   readonly #client: KeyCalls;
 
@@ -14,20 +24,20 @@ export class Barrier {
     this.key = nameText(name);
   }
 
-  /** Resolves with true when this call raised it, false when it was up already. */
+  /** Raises the barrier. Resolves with `false` if it was already raised. */
   async raise(): Promise<boolean> {
     const { succeeded } = await this.#client.txn({ if: [absent(this.key)], then: [put(this.key, '')] });
     return succeeded;
   }
 
-  /** Lets all who wait pass. Resolves with false when it was not up. */
+  /** Lowers the barrier and releases all waiters. Resolves with `false` if it was not raised. */
   async lower(): Promise<boolean> {
     return (await this.#client.delete(this.key)).deleted > 0;
   }
 
   /**
-   * Resolves once it is not raised, or has been lowered meanwhile, also if somebody raised it again at once. Goes on when the cluster
-   * has been away; ends early by the signal alone.
+   * Resolves when the barrier is down or has been lowered, even if it was raised again immediately. Keeps waiting
+   * through cluster outages; use `signal` to stop.
    */
   async wait(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     const signal = options?.signal;
@@ -36,7 +46,7 @@ export class Barrier {
       const { kvs, revision } = await this.#client.range(this.key, { keysOnly: true, signal });
       if (kvs[0] === undefined) return true;
       raisedAt ??= kvs[0].createRevision;
-      // Raised anew since: it was lowered in between, even if the history that says so is gone.
+      // A new create revision proves that it was lowered in between, even if that event has been compacted.
       if (raisedAt !== kvs[0].createRevision) return true;
       return firstDeletion(this.#client, this.key, revision, signal);
     };

@@ -1,7 +1,4 @@
-/**
- * Begins together, ends together: `enter` resolves when `count` have entered, `leave` when all have left (Hunt et al., "ZooKeeper", ATC
- * 2010, section 2.4). A participant that vanishes leaves with its lease.
- */
+/** Options for {@link DoubleBarrier.enter}. */
 import { whole } from '../arguments.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
@@ -12,12 +9,25 @@ import { isCompacted, persist } from './persistence.ts';
 import { firstDeletion, type Place, placeKey, takePlace, whileAlive } from './place-in-line.ts';
 
 export interface EnterOptions {
+  /** Seconds after which a crashed participant counts as having left. Default 10. */
   readonly ttlSeconds?: number;
+  /** Aborts the wait and withdraws the participant. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/**
+ * Lets a group start and finish together: `enter` resolves when `count` participants have entered, and `leave` when all
+ * have left (Hunt et al., "ZooKeeper", ATC 2010, section 2.4). A crashed participant leaves when its lease expires.
+ *
+ * @example
+ * const participation = await client.doubleBarrier('load-test', 3).enter();
+ * await run();
+ * await participation.leave();
+ */
 export class DoubleBarrier {
+  /** The barrier's name, which is the prefix of its keys. */
   readonly name: string;
+  /** The number of participants to wait for. */
   readonly count: number;
   readonly #client: KeyCalls;
 
@@ -28,8 +38,8 @@ export class DoubleBarrier {
   }
 
   /**
-   * Resolves, with what is needed to leave again, once `count` participants have entered. Waits for a cluster that is away; rejects with `lease-lost`
-   * when the others may have begun to wait for somebody who was taken for gone.
+   * Enters the barrier, and resolves once `count` participants have entered. Keeps waiting through cluster outages.
+   * Rejects with `lease-lost` if this participant's lease expires meanwhile.
    */
   enter(options?: EnterOptions): Promise<Participation> {
     return persist(this.#client, options?.signal, () => this.#enter(options));
@@ -51,8 +61,10 @@ export class DoubleBarrier {
   }
 
   /**
-   * The last to come writes the key `ready`, for which the others wait: each is woken once. It is never deleted: only one written after
-   * the own arrival counts, so that those of earlier rounds do no harm, and a fast participant cannot take it away from a slow one.
+   * Waits for the barrier to open. The last arrival writes the key `ready`, which wakes each of the others once.
+   *
+   * The key is never deleted, so a fast participant cannot hide it from a slow one. Only a write after this
+   * participant's arrival counts, so earlier rounds do not interfere.
    */
   async #open(line: Line, place: Place, signal: AbortSignal): Promise<void> {
     const ready = `${this.name}/ready`;
@@ -62,12 +74,12 @@ export class DoubleBarrier {
   }
 }
 
-/** Inside a double barrier. */
+/** A participant's handle while it is inside a double barrier. */
 export class Participation {
   readonly #client: KeyCalls;
   readonly #line: Line;
   readonly #place: Place;
-  /** A revision in which this one was not inside any more. */
+  /** A revision at which this participant had left. */
   #left: number | undefined;
 
   constructor(client: KeyCalls, line: Line, place: Place) {
@@ -76,14 +88,14 @@ export class Participation {
     this.#place = place;
   }
 
-  /** Aborts when the lease is lost: the others then count this participant as gone. */
+  /** Aborts when the lease is lost. The others then treat this participant as having left. */
   get signal(): AbortSignal {
     return this.#place.lease.signal;
   }
 
   /**
-   * Resolves once all have left who were inside when this one left: a fast one may have entered anew before a slow one looks. The
-   * barrier can then be used again.
+   * Leaves the barrier, and resolves once all participants that were inside at that moment have left too. Those that
+   * enter again for the next round are not waited for.
    */
   async leave(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     const signal = options?.signal;
@@ -96,7 +108,7 @@ export class Participation {
     while (!(await persist(this.#client, signal, () => this.#allGone(left, signal))));
   }
 
-  /** Resolves with false after a wait: look again. */
+  /** Resolves with `true` if all have left. Otherwise waits for one to leave and resolves with `false`. */
   async #allGone(left: number, signal: AbortSignal | undefined): Promise<boolean> {
     const { places, revision } = await this.#line.latest(left, 1, signal);
     if (places[0] === undefined) return true;

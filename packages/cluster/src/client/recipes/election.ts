@@ -6,33 +6,42 @@ import { type AcquireOptions, acquire, Holding } from './holding.ts';
 import { Line } from './line.ts';
 import { isCompacted, persist } from './persistence.ts';
 
-/** Who leads, as others see it. */
+/** The current leader of an election, as observers see it. */
 export interface Leader {
+  /** The leader's key in the election. */
   readonly key: string;
+  /** The value that the leader campaigned with or last proclaimed. */
   readonly value: Uint8Array;
-  /** `value` as text. */
+  /** `value` decoded as UTF-8. */
   readonly text: string;
-  /** The fencing token: larger than that of all leaders before. */
+  /** The fencing token, which is larger than that of every earlier leader. */
   readonly token: number;
-  /** The revision in which this leader was elected or last proclaimed something. */
+  /** The revision at which `value` was written. */
   readonly revision: number;
 }
 
-/** A term of office, from the election to `resign`, or until `signal` aborts. */
+/** The handle of an elected leader. Leadership lasts until {@link resign} is called or `signal` aborts. */
 export class Leadership extends Holding {
-  /** Changes the value that others see. Rejects with `lease-lost` when the office is lost. */
+  /** Changes the value that observers see. Rejects with `lease-lost` if leadership was lost. */
   async proclaim(value: Bytes, options?: { readonly signal?: AbortSignal }): Promise<void> {
     await this.place.announce(value, options?.signal);
   }
 
-  /** Gives the office up to the next candidate. */
+  /** Gives up leadership, so that the next candidate is elected. */
   async resign(): Promise<void> {
     await this.release();
   }
 }
 
-/** Candidates stand in line; the first is the leader. All candidates of one office use one name. */
+/**
+ * Leader election among clients that use the same name. Candidates are elected in arrival order.
+ *
+ * @example
+ * await using leadership = await client.election('scheduler').campaign(hostname());
+ * await runScheduler({ signal: leadership.signal });
+ */
 export class Election {
+  /** The election's name, which is the prefix of its keys. */
   readonly name: string;
   readonly #client: KeyCalls;
   readonly #line: Line;
@@ -43,27 +52,32 @@ export class Election {
     this.#line = new Line(client, name);
   }
 
-  /** Resolves when elected, however long that takes. An aborted campaign leaves nothing behind. */
+  /**
+   * Becomes a candidate with `value`, and resolves when elected. There is no timeout; aborting `signal` withdraws the
+   * candidate.
+   */
   async campaign(value: Bytes, options?: AcquireOptions): Promise<Leadership> {
     const { place, ownsLease } = await acquire(this.#client, this.name, 1, value, options);
     return new Leadership(place, ownsLease);
   }
 
-  /** The leader now; undefined when there is none. */
+  /** Returns the current leader, or `undefined` if there is none. */
   async leader(options?: { readonly signal?: AbortSignal | undefined }): Promise<Leader | undefined> {
     return (await this.#first(options?.signal)).leader;
   }
 
   /**
-   * Every leader, and everything it proclaims, from now on; undefined while there is none. A slow reader may miss values in
-   * between, never the latest. Goes on when the cluster has been away; ends by `break` or by the signal.
+   * Yields the current leader, then every change of leader or value. Yields `undefined` while there is no leader.
+   *
+   * A slow reader may miss intermediate values, but never the latest. Continues through cluster outages until `break`
+   * or `signal` ends it.
    */
   async *observe(options?: { readonly signal?: AbortSignal | undefined }): AsyncGenerator<Leader | undefined, void> {
     const signal = options?.signal;
     let seen: number | undefined;
     for (;;) {
       const { leader, revision } = await persist(this.#client, signal, () => this.#first(signal));
-      // After a wait that has ended for another reason, the same again is no news.
+      // The watch can end without a change, for example after compaction. Do not yield the same leader twice.
       if (seen !== (leader?.revision ?? 0)) yield leader;
       seen = leader?.revision ?? 0;
       for await (const proclaimed of this.#until(leader, revision, signal)) {
@@ -73,7 +87,7 @@ export class Election {
     }
   }
 
-  /** Yields what the leader proclaims, and ends when there may be another one. */
+  /** Yields the leader's new values, and returns when the leader may have changed. */
   async *#until(
     leader: Leader | undefined,
     revision: number,
@@ -112,7 +126,7 @@ function toLeader(kv: KeyValue): Leader {
   };
 }
 
-/** Holds only while `leader` leads: for those who act on a leader's behalf. */
+/** Builds a transaction comparison that holds only while `leader` is the leader. Use it to act on a leader's behalf. */
 export function stillLeads(leader: Leader): ReturnType<typeof createRevision> {
   return createRevision(leader.key, '=', leader.token);
 }

@@ -11,21 +11,24 @@ import { Line } from './line.ts';
 import { isPassing, isPassingWithOwnLease, persist } from './persistence.ts';
 import { type Place, placeKey, takePlace } from './place-in-line.ts';
 
+/** Options for acquiring a lock, a permit or leadership. */
 export interface AcquireOptions {
-  /** How long others wait should this process vanish. Default 10. Not used when `lease` is given. */
+  /** Seconds until it is released if this process crashes. Default 10. Ignored if `lease` is set. */
   readonly ttlSeconds?: number;
-  /** Lives by this lease, which stays the caller's. Default: one of its own, revoked on release. */
+  /** An existing lease to hold it under, which release does not revoke. Default: a new lease, revoked on release. */
   readonly lease?: Lease;
-  /** Gives up waiting; nothing is left behind. Without it, the wait lasts until it is this caller's turn, also while the cluster is away. */
+  /** Aborts the wait and leaves the queue. Without it the call waits indefinitely, also through cluster outages. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export const DEFAULT_TTL_SECONDS = 10;
 
 /**
- * Something held for as long as a lease lives. It can be lost at any moment, and the holder may learn of it late, after a pause:
- * `signal` stops work soon, but only `guard` (in the same transaction as the write) or `token` (checked by the resource, which
- * refuses any smaller than it has seen) make it safe.
+ * The base class of locks, permits and leaderships, which are held for as long as a lease lasts.
+ *
+ * They can be lost at any time, and a paused holder finds out late. `signal` stops work promptly, but only fencing is
+ * safe: put `guard` in the same transaction as the write, or pass `token` to a resource that rejects tokens smaller
+ * than the largest it has seen.
  */
 export class Holding implements AsyncDisposable {
   readonly #place: Place;
@@ -41,19 +44,19 @@ export class Holding implements AsyncDisposable {
     this.#signal = ownsLease ? signal : new LinkedSignal(signal, this.#released.signal).signal;
   }
 
-  /** The fencing token: larger than that of everyone who held it before. */
+  /** The fencing token, which is larger than that of every earlier holder. */
   get token(): number {
     return this.#place.token;
   }
 
   /**
-   * Aborts, with a `CoreError` `lease-lost` as reason, when the holding is lost or may be, and when it is released. From the first use on its key is
-   * watched too, for somebody who takes it away by hand.
+   * Aborts when this is released, is lost, or may be lost. The reason is a `CoreError` with code `lease-lost`. Reading
+   * this property also starts a watch that notices if another client deletes the key.
    */
   get signal(): AbortSignal {
     if (!this.#watched && !this.#signal.aborted) {
       this.#watched = true;
-      // What ends the wait otherwise aborts the signal by itself.
+      // Errors are ignored, because whatever else ends the watch also aborts the signal.
       this.#place.taken(this.#signal).then(
         () => this.#taken(),
         () => {},
@@ -63,25 +66,27 @@ export class Holding implements AsyncDisposable {
   }
 
   #taken(): void {
-    const reason = new CoreError('lease-lost', `${this.key} was deleted by somebody else`);
+    const reason = new CoreError('lease-lost', `${this.key} was deleted by another client`);
     if (this.#ownsLease) this.#place.surrender(reason);
     else this.#released.abort(reason);
   }
 
-  /** A comparison that holds only while this is held: `txn({ if: [lock.guard], then: [put(…)] })`. */
+  /** A transaction comparison that holds only while this is held: `client.txn({ if: [lock.guard], then: […] })`. */
   get guard(): Compare {
     return this.#place.guard;
   }
 
+  /** The key that represents this holder in the cluster. */
   get key(): string {
     return this.#place.key;
   }
 
+  /** The lease that the key is attached to. */
   get lease(): Lease {
     return this.#place.lease;
   }
 
-  /** Throws `lease-lost` unless it is certain, by this process's own clock, that it is still held. */
+  /** Throws `lease-lost` unless this is certainly still held, according to the local clock. */
   assertHeld(): void {
     this.#place.lease.assertAlive();
     if (this.#signal.aborted) throw this.#signal.reason;
@@ -91,21 +96,24 @@ export class Holding implements AsyncDisposable {
     return this.#place;
   }
 
-  /** Gives it up; the next in line has it. Idempotent, and no error when it was lost before. */
+  /** Releases it to the next waiter. Idempotent, and not an error if it was already lost. */
   async release(): Promise<void> {
     const { key, lease } = this.#place;
-    // Revoking deletes the key with the lease, in one write.
+    // Revoking the lease also deletes the key, in a single write.
     if (this.#ownsLease) return lease.revoke();
     this.#released.abort(withoutStack(() => new CoreError('lease-lost', `${key} was released by its holder`)));
     try {
       await this.#place.leave();
     } catch (error) {
-      // The key goes with the lease that is lost.
+      // If the lease is lost, the key is deleted with it.
       if (!lease.signal.aborted) throw error;
     }
   }
 
-  /** Like `release`. When nobody can be reached, what has a lease of its own ends with that, soon; otherwise this rejects. */
+  /**
+   * Calls {@link release}. If the cluster is unreachable, this rejects only when `lease` was passed in; a lease of its
+   * own simply expires.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     try {
       await this.release();
@@ -121,8 +129,8 @@ export interface Held {
 }
 
 /**
- * Takes a place in line and waits for its turn, however long the cluster may be away before or meanwhile: when the place is lost with a lease of its
- * own, another one is taken. Whatever goes wrong, no place is left behind.
+ * Joins the wait queue, and resolves once the caller is among the first `turns` waiters. Retries through cluster
+ * outages, and rejoins if a lease of its own expires. Leaves the queue on any failure.
  */
 export async function acquire(
   client: KeyCalls,
@@ -140,7 +148,7 @@ export async function acquire(
   return persist(client, signal, attempt, lease === undefined ? isPassingWithOwnLease : passes);
 }
 
-/** Like `acquire`, but resolves with undefined when it would have to wait. */
+/** Like `acquire`, but resolves with `undefined` instead of waiting. */
 export async function tryAcquire(
   client: KeyCalls,
   name: string,
@@ -153,12 +161,14 @@ export async function tryAcquire(
   return withPlace(client, line, value, options, (place) => place.isDue(turns, options.signal));
 }
 
-/** A lease is more than its id here: its holder must hear when it is lost. */
+/**
+ * Requires `lease` to be a `Lease` object. An id is not enough, because the holder must learn when the lease is lost.
+ */
 function usable(options: AcquireOptions | undefined): AcquireOptions {
   const { lease, ...others } = options ?? {};
   if (lease === undefined || lease === null) return others;
   if (typeof lease.signal?.aborted === 'boolean') return { ...others, lease };
-  throw unusable(`lease must be one that client.lease() has given, not ${shown(lease)}`);
+  throw unusable(`lease must be a lease returned by client.lease(), not ${shown(lease)}`);
 }
 
 async function withPlace(
@@ -173,7 +183,7 @@ async function withPlace(
   const lease = options.lease ?? (await leases.lend(options.ttlSeconds ?? DEFAULT_TTL_SECONDS, options));
   const key = placeKey(client, line, lease);
   if (!ownsLease) leases.claim(key, lease);
-  // Also when nobody knows whether the place was taken.
+  // Safe to call even if it is unknown whether the key was written.
   const giveBack = (): Promise<void> => (ownsLease ? leases.giveBack(lease) : leases.giveBackKey(key, lease));
   try {
     const place = await takePlace(client, { line, key, lease, value, signal: options.signal });

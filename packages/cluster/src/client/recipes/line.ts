@@ -1,4 +1,4 @@
-/** Who stands in line for a name. What a place is, `isPlace` says. */
+/** The waiters' keys in a wait queue, as read at one revision. */
 import { isPlace } from '../../protocol/place.ts';
 import type { KeyValue } from '../../protocol/requests.ts';
 import type { KeyCalls } from '../key-calls.ts';
@@ -7,15 +7,16 @@ import { isCompacted } from './persistence.ts';
 
 export interface Places {
   readonly places: readonly KeyValue[];
-  /** As of which they are. */
+  /** The revision at which they were read. */
   readonly revision: number;
 }
 
-/** Keys fetched at once where others lie among the places. */
+/** Page size for scanning the prefix when it also contains unrelated keys. */
 const PAGE_SIZE = 10_000;
 
+/** Reads the wait queue of a lock, election, semaphore or double barrier. Keys are ordered by create revision. */
 export class Line {
-  /** What the keys of all places begin with. */
+  /** The prefix of all waiters' keys. */
   readonly prefix: string;
   readonly #client: KeyCalls;
 
@@ -24,12 +25,17 @@ export class Line {
     this.prefix = `${nameText(name)}/`;
   }
 
-  /** Whether a key under the prefix is a place of this line, and not of one with a longer name, or any other key. */
+  /**
+   * Whether a key under the prefix belongs to this queue, and not to a queue with a longer name or to the application.
+   */
   has({ key, lease }: KeyValue): boolean {
     return isPlace(this.prefix, toText(key), lease);
   }
 
-  /** The places taken last, up to and including those of revision `token`: at least `count` of them, unless there are fewer. Newest first. */
+  /**
+   * Returns the last waiters that joined at or before revision `token`, newest first: at least `count`, if that many
+   * exist.
+   */
   latest(token: number, count: number, signal: AbortSignal | undefined): Promise<Places> {
     return this.#look(async () => {
       const { kvs, revision, more } = await this.#client.range(
@@ -43,7 +49,7 @@ export class Line {
     });
   }
 
-  /** The place taken first, with its value. */
+  /** Returns the first waiter, with its value. */
   first(signal: AbortSignal | undefined): Promise<Places> {
     return this.#look(async () => {
       const { kvs, revision, more } = await this.#client.range(
@@ -57,7 +63,7 @@ export class Line {
     });
   }
 
-  /** In the order in which they were taken, without values. */
+  /** Returns all waiters in arrival order, without values. */
   async #all(revision: number, signal: AbortSignal | undefined): Promise<KeyValue[]> {
     const places: KeyValue[] = [];
     const options = { revision, keysOnly: true, pageSize: PAGE_SIZE, signal };
@@ -65,7 +71,7 @@ export class Line {
     return places.sort((a, b) => a.createRevision - b.createRevision);
   }
 
-  /** Several reads of one revision, which may be compacted in between. */
+  /** Runs several reads at one revision, and starts again if that revision is compacted in between. */
   async #look(read: () => Promise<Places>): Promise<Places> {
     for (;;) {
       try {

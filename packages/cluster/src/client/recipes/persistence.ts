@@ -1,13 +1,13 @@
-/** Waits without a bound of their own: they go on when the cluster has been away, until their signal ends them. */
+/** Retries for waits that have no timeout. They continue through cluster outages until their signal aborts. */
 import { CoreError } from '../../protocol/errors.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
 
-/** After a request that the cluster could not serve. Most have taken their whole time already. */
+/** Delay between attempts. It is short because most failed attempts have already waited for their timeout. */
 const PAUSE_MS = 200;
 const LEASE_GONE: ReadonlySet<string> = new Set(['lease-lost', 'lease-not-found']);
 
-/** Asks until there is an answer, or a refusal that time does not change: one that does not pass. */
+/** Calls `ask` until it succeeds or fails with an error that is not transient. */
 export async function persist<T>(
   client: KeyCalls,
   signal: AbortSignal | undefined,
@@ -24,12 +24,12 @@ export async function persist<T>(
   }
 }
 
-/** The same may succeed later. */
+/** Whether a retry may succeed. */
 export function isPassing(error: unknown): boolean {
   return error instanceof CoreError && error.retryable;
 }
 
-/** The lease that was asked for to wait with has ended meanwhile: with another one, the same may succeed. */
+/** Also treats a lost lease as transient, because the next attempt creates a new one. */
 export function isPassingWithOwnLease(error: unknown): boolean {
   return isPassing(error) || (error instanceof CoreError && LEASE_GONE.has(error.code));
 }

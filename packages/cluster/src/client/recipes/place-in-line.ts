@@ -1,10 +1,9 @@
 /**
- * A place in a line of waiters: one key per waiter, ordered by the revision that created it and alive as long as the waiter's lease. The
- * common part of lock, election, semaphore and double barrier.
+ * One waiter's entry in a wait queue: a key attached to the waiter's lease and ordered by create revision. Locks,
+ * elections, semaphores and double barriers all use it.
  *
- * Nobody polls, and a waiter for an exclusive turn watches its predecessor only, so that a release wakes one waiter and not the
- * herd (Hunt et al., "ZooKeeper", ATC 2010, section 2.4). After every wait the own key is read again: the lease may have ended
- * meanwhile, and a place that is gone must never be taken for a turn.
+ * A waiter for exclusive access watches only its predecessor, so a release wakes one waiter (Hunt et al., "ZooKeeper",
+ * ATC 2010, section 2.4). After each wait it reads its own key again, because its lease may have expired meanwhile.
  */
 
 import { compareBytes } from '../../protocol/compare-bytes.ts';
@@ -22,7 +21,7 @@ import { isCompacted, persist } from './persistence.ts';
 
 export class Place {
   readonly key: string;
-  /** The revision that created the key: ascends along the line, and serves as fencing token. */
+  /** The key's create revision. It increases along the queue and serves as the fencing token. */
   readonly token: number;
   readonly lease: Lease;
   readonly #client: KeyCalls;
@@ -36,24 +35,26 @@ export class Place {
     this.lease = lease;
   }
 
-  /** Holds as long as the place is held: put it before a write that must not happen otherwise. */
+  /** A transaction comparison that holds while this entry exists. */
   get guard(): Compare {
     return createRevision(this.key, '=', this.token);
   }
 
-  /** Whether fewer than `turns` places are ahead. Rejects with `lease-lost` when the place itself is gone. */
+  /** Whether fewer than `turns` waiters are ahead. Rejects with `lease-lost` if this entry no longer exists. */
   async isDue(turns: number, signal: AbortSignal | undefined): Promise<boolean> {
     return (await this.#ahead(turns, signal)).places.length < turns;
   }
 
-  /** Resolves once fewer than `turns` places are ahead. Rejects with `lease-lost` when the place is lost first. */
+  /** Resolves once fewer than `turns` waiters are ahead. Rejects with `lease-lost` if this entry is lost first. */
   turn(turns: number, signal: AbortSignal | undefined): Promise<void> {
     return whileAlive(this.#client, this.lease, signal, async (either) => {
       while (!(await persist(this.#client, either, () => this.#dueSoon(turns, either))));
     });
   }
 
-  /** Resolves with false after a wait: look again. */
+  /**
+   * Resolves with `true` if it is this waiter's turn. Otherwise waits for a waiter to leave and resolves with `false`.
+   */
   async #dueSoon(turns: number, signal: AbortSignal): Promise<boolean> {
     const ahead = await this.#ahead(turns, signal);
     if (ahead.places.length < turns) return true;
@@ -61,14 +62,14 @@ export class Place {
     return false;
   }
 
-  /** Nearest first: all, or at least as many as `turns`. */
+  /** Returns up to `turns` waiters ahead of this one, nearest first. */
   async #ahead(turns: number, signal: AbortSignal | undefined): Promise<Places> {
     const { places, revision } = await this.#line.latest(this.token, turns + 1, signal);
     if (places[0]?.createRevision !== this.token) throw this.#gone();
     return { places: places.slice(1, turns + 1), revision };
   }
 
-  /** Among `turns` places ahead, one must leave before this one can be due; with several it may be any of them. */
+  /** Waits until any of the given waiters leaves. This waiter's turn cannot come before that. */
   async #untilOneLeaves({ places, revision }: Places, signal: AbortSignal): Promise<void> {
     const keys = places.map((place) => place.key);
     const watched = keys.length === 1 ? keys[0]! : { prefix: this.#line.prefix };
@@ -80,14 +81,14 @@ export class Place {
     return new CoreError('lease-lost', `the key ${this.key} is gone: lease ${this.lease.id} ended, or it was deleted`);
   }
 
-  /** Replaces the value that others see. Rejects with `lease-lost` when the place is gone. */
+  /** Replaces the entry's value. Rejects with `lease-lost` if the entry no longer exists. */
   async announce(value: Bytes, signal?: AbortSignal): Promise<void> {
     const write = put(this.key, value, { lease: this.lease });
     const { succeeded } = await this.#client.txn({ if: [this.guard], then: [write] }, { signal });
     if (!succeeded) throw this.#gone();
   }
 
-  /** Resolves when somebody else has deleted the key. Rejects when the signal aborts, and when nobody can tell any more. */
+  /** Resolves when the key has been deleted. Rejects if the signal aborts or the watch fails permanently. */
   async taken(signal: AbortSignal): Promise<void> {
     let revision = this.token;
     while (!(await firstDeletion(this.#client, this.key, revision, signal))) {
@@ -98,13 +99,13 @@ export class Place {
     }
   }
 
-  /** Ends a lease of its own without which the place is gone already. */
+  /** Revokes the entry's own lease after its key was deleted. */
   surrender(reason: CoreError): void {
     this.lease.abandon(reason);
     void leasesOf(this.#client).giveBack(this.lease);
   }
 
-  /** Leaves the line. Harmless when the key is already gone. Resolves with a revision in which it is. */
+  /** Deletes the entry, if it still exists. Resolves with a revision at which it no longer does. */
   async leave(signal?: AbortSignal): Promise<number> {
     const { revision } = await this.#client.txn({ if: [this.guard], then: [remove(this.key)] }, { signal });
     leasesOf(this.#client).disclaim(this.key);
@@ -112,12 +113,12 @@ export class Place {
   }
 }
 
-/** Unique even when one lease waits twice: two tasks must not take each other's place for their own. */
+/** Builds a key that is unique even if two tasks wait under the same lease. */
 export function placeKey(client: KeyCalls, line: Line, lease: Lease): string {
   return `${line.prefix}${hexLeaseId(lease.id)}-${client.unique()}`;
 }
 
-/** Adds a place at the end of the line. */
+/** Adds an entry at the end of the queue. */
 export async function takePlace(
   client: KeyCalls,
   place: {
@@ -135,7 +136,9 @@ export async function takePlace(
   return new Place(client, line, key, revision, lease);
 }
 
-/** Does `wait` with a signal that aborts when its caller gives up and when the lease is lost. Rejects with the reason of whichever it was. */
+/**
+ * Runs `wait` with a signal that aborts when `signal` does or the lease is lost. Rejects with the respective reason.
+ */
 export async function whileAlive<T>(
   client: KeyCalls,
   lease: Lease,
@@ -149,14 +152,14 @@ export async function whileAlive<T>(
     if (!lease.signal.aborted) throw error;
     await leasesOf(client).mayTell(lease, signal);
     const reason = lease.signal.reason as CoreError;
-    // Who waits holds nothing yet that could be lost: that the client was closed is all there is to say.
+    // A waiter holds nothing yet, so report the underlying cause (such as a closed client) instead of a lost lease.
     throw reason.cause instanceof CoreError ? reason.cause : reason;
   }
 }
 
 /**
- * Resolves with true once a key among `keys` (which passes `wanted`) has been deleted after `revision`. Resolves early, with false, when the
- * history needed has been compacted: look again.
+ * Resolves with `true` once a key in `keys` that satisfies `wanted` is deleted after `revision`. Resolves with `false`
+ * if that history has been compacted; the caller must then read the state again.
  */
 export async function firstDeletion(
   client: KeyCalls,

@@ -3,12 +3,21 @@ import type { KeyCalls } from '../key-calls.ts';
 import { nameText } from '../keys.ts';
 import { type AcquireOptions, acquire, Holding, tryAcquire } from './holding.ts';
 
-/** One of a semaphore's permits. `token` is unique among holders, and larger than that of everyone who came earlier. */
+/** One permit of a semaphore. Its `token` is unique, and larger than that of every caller that arrived earlier. */
 export class Permit extends Holding {}
 
-/** At most `permits` hold it at once; all who use a name must use the same number. Served in the order of arrival. */
+/**
+ * A distributed semaphore that admits at most `permits` holders, in arrival order. All users of a name must pass the
+ * same number.
+ *
+ * @example
+ * await using permit = await client.semaphore('exports', 3).acquire();
+ * await runExport({ signal: permit.signal });
+ */
 export class Semaphore {
+  /** The semaphore's name, which is the prefix of its keys. */
   readonly name: string;
+  /** The maximum number of concurrent holders. */
   readonly permits: number;
   readonly #client: KeyCalls;
 
@@ -18,12 +27,13 @@ export class Semaphore {
     this.permits = whole('permits', permits, 1);
   }
 
+  /** Acquires a permit, waiting until one is free or `signal` aborts. */
   async acquire(options?: AcquireOptions): Promise<Permit> {
     const { place, ownsLease } = await acquire(this.#client, this.name, this.permits, '', options);
     return new Permit(place, ownsLease);
   }
 
-  /** Resolves with undefined when all permits are taken. */
+  /** Acquires a permit without waiting. Resolves with `undefined` if all permits are held. */
   async tryAcquire(options?: AcquireOptions): Promise<Permit | undefined> {
     const held = await tryAcquire(this.#client, this.name, this.permits, '', options);
     return held === undefined ? undefined : new Permit(held.place, held.ownsLease);

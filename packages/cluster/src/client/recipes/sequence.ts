@@ -4,14 +4,20 @@ import type { KeyCalls } from '../key-calls.ts';
 import { type Bytes, nameText } from '../keys.ts';
 import { absent, get, type PutOptions, put, version } from '../operations.ts';
 
-/** Wide enough for any number a sequence can reach, so that keys sort as their numbers do. */
+/** Numbers are padded to the width of the largest safe integer, so that keys sort numerically. */
 const DIGITS = 16;
 
 /**
- * Numbers 1, 2, 3, … without gaps, each handed out once. The number is the version of one key, so that drawing one is a single
- * write without a comparison that could fail: it does not slow down under contention. Deleting the key starts it again at 1.
+ * Generates the numbers 1, 2, 3 and so on, each once and without gaps.
+ *
+ * The number is the version of one key, so `next` is a single unconditional write and does not slow down under
+ * contention. Deleting the key restarts the sequence at 1.
+ *
+ * @example
+ * const invoiceNumber = await client.sequence('invoices').next();
  */
 export class Sequence {
+  /** The sequence's name, which is also its key. */
   readonly name: string;
   readonly #client: KeyCalls;
 
@@ -20,20 +26,23 @@ export class Sequence {
     this.name = nameText(name);
   }
 
+  /** Returns the next number. */
   async next(options?: { readonly signal?: AbortSignal | undefined }): Promise<number> {
     const { responses } = await this.#client.txn({ then: [put(this.name, ''), get(this.name)] }, options);
     return (responses[1] as RangeResponse).kvs[0]!.version;
   }
 
-  /** The last number handed out; 0 when none was. */
+  /** Returns the last number generated, or 0 if there is none. */
   async current(options?: { readonly signal?: AbortSignal | undefined }): Promise<number> {
     return (await this.#client.get(this.name, options))?.version ?? 0;
   }
 
   /**
-   * Creates the key `name/0000000000000001`, and so on: number and key in one revision, so that whoever sees a key also sees all that come before
-   * it. Resolves with the number and the key. Draws again when others were faster. Numbers whose key exists already, because the sequence was
-   * deleted and not its keys, are passed over.
+   * Stores `value` under the next number, in a key such as `name/0000000000000001`. Resolves with the number and the
+   * key.
+   *
+   * The number and the key are written in one revision, so a reader that sees a key also sees all earlier ones. Retries
+   * under contention. Skips numbers whose key is left over from a deleted sequence.
    */
   async append(
     value: Bytes,
@@ -57,6 +66,7 @@ export class Sequence {
     }
   }
 
+  /** Returns the key that {@link append} uses for `number`. */
   keyOf(number: number): string {
     return `${this.name}/${String(whole('number', number, 0)).padStart(DIGITS, '0')}`;
   }

@@ -1,7 +1,4 @@
-/**
- * Configuration that many processes share and follow. Each setting is a key of its own below the name, `shop/color`, so that two people who change
- * different ones do not meet, and any client can change one: text stands there as it is, everything else as JSON.
- */
+/** Options for `Client.settings`. */
 import { hintFor } from '@quorate/patterns/base';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
@@ -12,17 +9,32 @@ import { put, remove } from '../operations.ts';
 import { isCompacted, persist } from './persistence.ts';
 
 export interface SettingsOptions<T> extends CallOptions {
-  /** Told of the values after each change, by whomever; and before `settings()` resolves, where they are not the defaults. */
+  /**
+   * Called with all values after each change by any client. Also called before `settings()` resolves if the stored
+   * values differ from the defaults.
+   */
   readonly onChange?: ((values: Readonly<T>) => void) | undefined;
 }
 
 interface Setting {
-  /** Undefined: the default. */
+  /** `undefined` means that the default applies. */
   readonly value: unknown;
   readonly revision: number;
 }
 
+/**
+ * Configuration that many processes share and that updates live.
+ *
+ * Each setting is its own key below the name, such as `shop/color`, so changes to different settings do not conflict
+ * and any client can make them. Strings are stored as they are, and other values as JSON.
+ *
+ * @example
+ * const settings = await client.settings('shop', { color: 'red', pageSize: 20 });
+ * await settings.set({ pageSize: 50 });
+ * console.log(settings.values.pageSize);
+ */
 export class Settings<T extends object> implements AsyncDisposable {
+  /** The name, which is the prefix of the settings' keys. */
   readonly name: string;
   readonly #client: KeyCalls;
   readonly #defaults: T;
@@ -31,7 +43,7 @@ export class Settings<T extends object> implements AsyncDisposable {
   readonly #known = new Map<string, Setting>();
   #values: Readonly<T>;
 
-  /** Resolves with the values that there are. They are followed until `close`, or until the client is closed. */
+  /** Loads the current values, and keeps them up to date until these settings or the client are closed. */
   static async open<T extends object>(
     client: KeyCalls,
     name: string,
@@ -41,7 +53,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     const settings = new Settings(client, name, defaults, options?.onChange);
     const found = await client.range({ prefix: settings.#prefix }, options ?? undefined);
     settings.#take(found);
-    // It ends without a word when the client is closed: the values stay those that were known last.
+    // Updates stop silently when the client closes, and `values` keeps the last known state.
     settings.#follow(found.revision).catch(() => {});
     return settings;
   }
@@ -57,12 +69,18 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.#values = Object.freeze({ ...defaults });
   }
 
-  /** As they are now: another object after each change. A value that is not of its default's type is passed over, and the default stands. */
+  /**
+   * The current values, as a frozen object that is replaced on each change. A stored value whose type differs from its
+   * default's is ignored.
+   */
   get values(): Readonly<T> {
     return this.#values;
   }
 
-  /** Changes these settings, all at once, for everybody; `undefined` gives one its default again. Resolves when it is done, and `values` has it. */
+  /**
+   * Atomically changes settings for all clients. `undefined` resets a setting to its default. `values` reflects the
+   * change when this resolves. Rejects with `invalid-request` for an unknown setting or a wrong type.
+   */
   async set(changes: { readonly [K in keyof T]?: T[K] | undefined }, options?: CallOptions): Promise<void> {
     expectObject('the changes', changes);
     const asked = Object.entries(changes).map(([setting, value]) => {
@@ -77,11 +95,12 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.#renew();
   }
 
-  /** Follows changes no longer. Idempotent. */
+  /** Stops following changes. Idempotent. */
   close(): void {
     this.#closing.abort();
   }
 
+  /** Calls {@link close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
@@ -126,7 +145,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     }
   }
 
-  /** All there are as of a revision: those that are missing have their defaults. */
+  /** Loads a complete read of the prefix. Settings missing from it get their defaults. */
   #take({ kvs, revision }: RangeResponse): void {
     const found = new Map(kvs.map(({ key, value }) => [toText(key), value]));
     for (const setting of Object.keys(this.#defaults)) {
@@ -145,7 +164,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.#known.set(setting, { value: isAlike(value, preset) ? value : undefined, revision });
   }
 
-  /** The cluster may have come back without its data, and count anew: what is read from now on is newer, whatever its revision. */
+  /** Forgets the known revisions, because the cluster may have lost its data and restarted from revision 1. */
   #doubtRevisions(): void {
     for (const [setting, { value }] of this.#known) this.#known.set(setting, { value, revision: 0 });
   }
@@ -159,7 +178,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     try {
       this.#onChange?.(this.#values);
     } catch (error) {
-      // The application's own fault: it is told as one, and the values are followed on.
+      // Report the application's error as an unhandled rejection, and keep following changes.
       void Promise.reject(error);
     }
   }
@@ -183,7 +202,7 @@ function valueOf(text: string, preset: unknown): unknown {
   }
 }
 
-/** A default of null says nothing of what may take its place. */
+/** Whether the value has the type of its default. A default of `null` accepts any type. */
 function isAlike(value: unknown, preset: unknown): boolean {
   return preset === null || kindOf(value) === kindOf(preset);
 }
