@@ -65,7 +65,7 @@ test('a write whose leader was lost is not said to be refused', async () => {
   write.mockRejectedValueOnce(coreError('leader-changed', { outcome: 'unknown' }));
   write.mockRejectedValueOnce(coreError('no-leader'));
   expect(await answers(clients[0], ...Array<string>(3).fill('INCR consistent:lost'))).toEqual([
-    'ERR outcome unknown: no answer has come, and it may have been done',
+    'ERR outcome unknown: no response arrived, and the request may have been applied',
     'ERR outcome unknown: leader changed',
     'ERR no leader',
   ]);

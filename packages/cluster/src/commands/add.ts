@@ -6,7 +6,7 @@ import { coreError } from '../protocol/messages.ts';
 import type { AddRequest, AddResponse } from '../protocol/requests.ts';
 import type { CommandDefinition } from './command.ts';
 
-/** The longest number is `-9007199254740991`. */
+/** The length of the longest safe integer, `-9007199254740991`. */
 const NUMBER_BYTES_MAX = 17;
 
 export const add: CommandDefinition<AddRequest, AddResponse> = {
@@ -32,7 +32,7 @@ export const add: CommandDefinition<AddRequest, AddResponse> = {
     return Number.isSafeInteger(by) ? undefined : refusal(`expected a whole number to add, not ${String(by)}`);
   },
   needsSpace: () => true,
-  /** The number is text in the value, so that everybody can read it, and put another one. The key keeps its lease. */
+  /** Stores the number as decimal text, so that any client can read or overwrite it. The key keeps its lease. */
   apply({ space }, request) {
     const key = binaryFromBytes(request.key);
     const present = space.at(key);
@@ -47,7 +47,7 @@ export const add: CommandDefinition<AddRequest, AddResponse> = {
   },
 };
 
-/** Undefined for everything but the one way to write a number: a text that would come back changed is left alone. */
+/** Parses the value as an integer in canonical form. Returns `undefined` for other text, such as `007`. */
 function numberIn({ slab, start, length }: StoredVersion): number | undefined {
   if (length > NUMBER_BYTES_MAX) return undefined;
   const text = binaryFromBytes(slab.bytes, start, start + length);

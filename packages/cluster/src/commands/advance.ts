@@ -1,6 +1,6 @@
 /**
- * Records that the cluster keeps for itself, each with an epoch: who owns a partition. They are no keys: no client can read or write them, they make no revision, and are in no
- * hash and no quota.
+ * The protocol version that introduced epoch records: internal records such as the owners of a partition. They are not
+ * keys, so clients cannot access them, and they do not affect the revision, the hash or the quota.
  */
 import { Kind } from '../protocol/codec/kinds.ts';
 import { type EpochRecord, readEpochRecords, writeEpochRecords } from '../protocol/epoch-records.ts';
@@ -9,12 +9,12 @@ import type { CommandDefinition } from './command.ts';
 
 export const ADVANCE_SINCE = 7;
 const EPOCH_RECORDS_MAX = 16_384;
-/** Of name and value together. */
+/** Maximum size of a record's name and value together. */
 export const EPOCH_RECORD_BYTES_MAX = 16_384;
 
 /**
- * Each record is taken unless its name has had that epoch: so of all who want to go on from the same one, one does. An epoch may be further on than the next, for its history may
- * have begun before there was this core.
+ * Stores each record whose epoch is higher than the stored one, so that one of several competing proposals wins. An
+ * epoch may skip ahead, because a record's history can be older than this cluster.
  */
 export interface AdvanceCommand {
   readonly kind: 'advance';
@@ -23,7 +23,7 @@ export interface AdvanceCommand {
 export interface AdvanceResponse {
   readonly kind: 'advance';
   readonly revision: number;
-  /** For each that was asked for the one that counts now. */
+  /** The current record for each name in the command. */
   readonly records: readonly EpochRecord[];
 }
 

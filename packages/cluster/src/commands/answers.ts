@@ -1,4 +1,4 @@
-/** Answers. Each begins with its kind; a refusal is an answer of the kind `error`. */
+/** Encodes and decodes responses. Each starts with its kind; an error is a response of kind `error`. */
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { readKeyResponse, writeHead, writeKeyResponse } from '../protocol/codec/key-responses.ts';
 import { Kind } from '../protocol/codec/kinds.ts';
@@ -44,7 +44,7 @@ export function encodeResponse(response: Response | CoreError): Uint8Array {
   return writer.take();
 }
 
-/** Total: any bytes give an answer, or throw a `CoreError` with the code `invalid-request`. Keys and values are views of `bytes`. */
+/** Decodes a response, or throws `invalid-request` if the bytes are malformed. Keys and values are views of `bytes`. */
 export function decodeResponse(bytes: Uint8Array): Response | CoreError {
   return decoding('answer', () => {
     const reader = new ByteReader(bytes);

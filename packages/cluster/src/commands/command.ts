@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { CoreError } from '../protocol/errors.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
-/** What every request and every answer has. */
+/** The field common to all requests and responses. */
 export interface Kinded {
   readonly kind: string;
 }
@@ -11,40 +11,44 @@ export interface Answered extends Kinded {
 }
 
 /**
- * Everything that the core has to know of one command; `table.ts` lists them all. `Q` is what is asked, `A` the answer.
+ * The encoding and behaviour of one command, with request type `Q` and response type `A`. `table.ts` lists all
+ * commands.
  *
- * What is read here lies in logs: `code` and the bytes of `write` are for good, and `apply` must do the same on all members, whatever their release.
+ * Commands are stored in logs, so `code` and the encoding must never change, and `apply` must behave the same in every
+ * release.
  */
 export interface CommandDefinition<Q extends Kinded, A extends Answered> {
   readonly kind: Q['kind'];
-  /** The first byte of the encoded command: see `Kind`. */
+  /** The first byte of the encoded command. See `Kind`. */
   readonly code: number;
-  /** The protocol version that it came with. Absent: the first. Until all members speak it, the command is refused: see `CommonVersion`. */
+  /** The protocol version that introduced it. Default 1. It is refused until all members support that version. */
   readonly since?: number;
-  /** Whether a client may put it into the log itself. What may not has an operation of its own, which does more than a log entry. */
+  /** Whether clients may submit it as a plain write. Other commands are created by the server, for example on login. */
   readonly fromClients: boolean;
-  /** What a cluster does with it that knows its data to be corrupt. */
+  /** Whether the command is still applied while the `corrupt` alarm is active. */
   readonly whenCorrupt: 'refused' | 'applied';
-  /** Absent for the answers that a transaction's parts have too. */
+  /** The response's encoding. Absent for put, delete and txn, whose responses the key codec handles. */
   readonly answer?: AnswerDefinition<A>;
   write(writer: ByteWriter, request: Q): void;
   /** Throws `BytesError`. */
   read(reader: ByteReader): Q;
-  /** The first objection that needs no knowledge of the state. */
+  /** Validates the request without reading the state. Returns the first error. */
   check?(request: Q): CoreError | undefined;
-  /** Whether it makes the state larger, and is refused while there is no space. */
+  /** Whether it grows the state, and is therefore refused while the `no-space` alarm is active. */
   needsSpace?(request: Q): boolean;
-  /** Total: an answer or a refusal, after which nothing has changed. */
+  /** Applies the command and never throws. An error leaves the state unchanged, unless its outcome is `applied`. */
   apply(state: ReplicatedState, request: Q): A | CoreError;
-  /** Takes the place of `read`, `check` and `apply` in the state machine, for a command that is too frequent to become an object first. */
+  /**
+   * A fast path that replaces `read`, `check` and `apply` in the state machine, to avoid allocating a request object.
+   */
   applyEncoded?(state: ReplicatedState, reader: ByteReader, input: Uint8Array): A | CoreError;
 }
 
-/** An answer's form. Its code and its revision are written and read for it. */
+/** The encoding of a response's body. The caller writes and reads the code and the revision. */
 export interface AnswerDefinition<A extends Answered> {
   readonly kind: A['kind'];
   readonly code: number;
-  /** A few numbers: remembered as they are, where others are remembered encoded. */
+  /** Whether the response is only a few numbers. Sessions store such responses as objects, and others encoded. */
   readonly isSmall: boolean;
   write(writer: ByteWriter, answer: A): void;
   read(reader: ByteReader, revision: number): A;

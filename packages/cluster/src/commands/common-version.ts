@@ -2,12 +2,12 @@ import { Kind } from '../protocol/codec/kinds.ts';
 import { coreError } from '../protocol/messages.ts';
 import type { CommandDefinition } from './command.ts';
 
-/** The version from which on the places of changes within their revision are kept: see `KeySpace.placesFrom`. */
+/** The protocol version from which each change's position within its revision is stored. See `KeySpace.placesFrom`. */
 export const PLACES_SINCE = 6;
 
 /**
- * All members speak `version`: from here on, the commands that came with it are carried out. `members` are those who have said so. One that has been added
- * meanwhile has not, and makes this void.
+ * Records that all members support `version`, which enables the commands it introduced. `members` lists the members
+ * that were checked; the command fails if another was added meanwhile.
  */
 export interface CommonVersionCommand {
   readonly kind: 'common-version';
@@ -43,7 +43,7 @@ export const commonVersion: CommandDefinition<CommonVersionCommand, CommonVersio
     for (let left = reader.count(); left > 0; left--) members.push(reader.uint());
     return { kind: 'common-version', version, members };
   },
-  /** Versions only rise. */
+  /** The common version never decreases. */
   apply(state, { version, members }) {
     for (const id of state.members.keys()) {
       if (!members.includes(id)) return coreError('configuration-in-progress', { detail: `member ${id} was added` });

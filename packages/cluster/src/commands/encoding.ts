@@ -1,10 +1,10 @@
 /**
- * What goes into a log entry: a batch, which is commands one after the other, each behind its length. A command is
+ * The payload of a log entry is a batch of length-prefixed commands. Each command is
  *
  *     kind (1 byte, 0x80 set when a session header follows) · [session · sequence · acknowledgedBelow] · body
  *
- * and is written once, by the client: a server moves the bytes from the socket into an entry as they are. Once requests need a name, it writes in front of the kind
- * on whose behalf the command is:
+ * The client encodes it, and the server copies the bytes into the entry unchanged. With authentication enabled, the
+ * server adds the caller:
  *
  *     16 (1 byte, 0x80 as above) · [session · sequence · acknowledgedBelow] · name · generation · kind (1 byte) · body
  */
@@ -18,26 +18,26 @@ export type { LeaseEpochCommand } from './lease-epoch.ts';
 export type { SessionCloseCommand, SessionOpenCommand } from './sessions.ts';
 export type { Command } from './table.ts';
 
-/** Makes a command's retries one: the idempotent receiver's key. */
+/** Identifies a command within a session, so that retries are applied only once. */
 export interface SessionHeader {
   readonly session: number;
-  /** Counts up from 1 within the session; a retry repeats it. */
+  /** Increases with each command of the session, and is at least 1. A retry reuses it. */
   readonly sequence: number;
-  /** The answers to all sequences below have arrived and need not be kept. */
+  /** The client has received all responses below this sequence number, so they can be discarded. */
   readonly acknowledgedBelow: number;
 }
 
-/** The cluster's own commands, while those of others need a name. Nobody else can be called so. */
+/** The caller of the cluster's own commands while authentication is enabled. No user can have an empty name. */
 export const ITSELF: Caller = { name: '', generation: 0 };
 
 export interface DecodedCommand {
   readonly header: SessionHeader | undefined;
-  /** Absent for one that says nothing of who has asked. */
+  /** Absent if the command names no caller. */
   readonly caller?: Caller;
   readonly command: Command;
 }
 
-/** Of all commands: a buffer for each would cost more than what is written into it. */
+/** Shared by all commands, because allocating a buffer for each costs more than the encoding. */
 const commands: ByteWriter = new ByteWriter();
 
 export function writeCommand(writer: ByteWriter, command: Command, header?: SessionHeader): void {
@@ -52,13 +52,13 @@ export function writeCommand(writer: ByteWriter, command: Command, header?: Sess
   definition.write(writer, command);
 }
 
-/** What stands behind the first byte, which has `SESSION_FLAG` when there is a header. Throws `BytesError`. */
+/** Reads the session header if the first byte has `SESSION_FLAG`. Throws `BytesError`. */
 export function readHeader(reader: ByteReader, first: number): SessionHeader | undefined {
   if ((first & SESSION_FLAG) === 0) return undefined;
   return { session: reader.uint(), sequence: reader.uint(), acknowledgedBelow: reader.uint() };
 }
 
-/** The same encoded command on behalf of that caller. */
+/** Returns a copy of the encoded command that names `caller`. */
 export function onBehalfOf(caller: Caller, command: Uint8Array): Uint8Array {
   const reader = new ByteReader(command);
   const first = reader.u8();
@@ -74,12 +74,12 @@ export function onBehalfOf(caller: Caller, command: Uint8Array): Uint8Array {
   return commands.take();
 }
 
-/** What stands behind `Kind.onBehalf` and the session header. Throws `BytesError`. */
+/** Reads the caller that follows `Kind.onBehalf` and the session header. Throws `BytesError`. */
 export function readCaller(reader: ByteReader): Caller {
   return { name: reader.text(), generation: reader.uint() };
 }
 
-/** The body of a command of that kind, to its end. Throws `BytesError`. */
+/** Reads a command's body, which must extend to the end of the input. Throws `BytesError`. */
 export function readBody(reader: ByteReader, kind: number): Command {
   const definition = commandOfCode(kind) ?? unknownKind(reader, kind, 'command');
   const command = definition.read(reader);
@@ -87,15 +87,15 @@ export function readBody(reader: ByteReader, kind: number): Command {
   return command;
 }
 
-/** The bytes are a view of a larger buffer, which lasts as long as any command in it: copy what is kept for long. */
+/** Encodes a command. The result is a view of a larger shared buffer, so copy it before keeping it for long. */
 export function encodeCommand(command: Command, header?: SessionHeader): Uint8Array {
-  // Nothing may be left of one that could not be written.
+  // Discard what is left of an encoding that threw.
   commands.reset();
   writeCommand(commands, command, header);
   return commands.take();
 }
 
-/** Total: any bytes give a command or a `CoreError` with the code `invalid-request`. Keys and values are views of `bytes`. */
+/** Decodes a command, or throws `invalid-request` if the bytes are malformed. Keys and values are views of `bytes`. */
 export function decodeCommand(bytes: Uint8Array): DecodedCommand {
   return decoding('command', () => {
     const reader = new ByteReader(bytes);

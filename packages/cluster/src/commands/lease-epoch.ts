@@ -1,7 +1,10 @@
 import { Kind } from '../protocol/codec/kinds.ts';
 import type { CommandDefinition } from './command.ts';
 
-/** From here on, leases are kept by the leader of `term`: what leaders of earlier terms thought of expiry is void. */
+/**
+ * Makes the leader of `term` responsible for lease expiry. Expiry decisions of earlier leaders are ignored from then
+ * on.
+ */
 export interface LeaseEpochCommand {
   readonly kind: 'lease-epoch';
   readonly term: number;
@@ -9,7 +12,7 @@ export interface LeaseEpochCommand {
 export interface LeaseEpochResponse {
   readonly kind: 'lease-epoch';
   readonly revision: number;
-  /** The term whose leader keeps the leases now. */
+  /** The term whose leader is now responsible for lease expiry. */
   readonly term: number;
 }
 
@@ -27,7 +30,7 @@ export const leaseEpoch: CommandDefinition<LeaseEpochCommand, LeaseEpochResponse
   },
   write: (writer, command) => writer.uint(command.term),
   read: (reader) => ({ kind: 'lease-epoch', term: reader.uint() }),
-  /** Terms only rise. */
+  /** The epoch never decreases. */
   apply({ leases, space }, command) {
     leases.epoch = Math.max(leases.epoch, command.term);
     return { kind: 'lease-epoch', revision: space.revision, term: leases.epoch };

@@ -5,11 +5,11 @@ import type { LeaseGrantRequest, LeaseGrantResponse } from '../protocol/requests
 import { checkLeaseGrant } from '../protocol/validation.ts';
 import type { CommandDefinition } from './command.ts';
 
-/** What all members must agree on is no option. */
+/** Maximum number of leases. It is not an option, because it must be equal on all members. */
 export const LEASES_MAX: number = 1_000_000;
-/** What is granted at least: etcd's minimum with its default election timeout. */
+/** The shortest TTL granted. It matches etcd's minimum with its default election timeout. */
 export const LEASE_TTL_SECONDS_MIN: number = 2;
-/** Ids that the machine picks lie above those that people are likely to. */
+/** Generated lease ids start here, above the ids that clients are likely to choose. */
 const LEASE_ID_ORIGIN = 2 ** 52;
 
 export const leaseGrant: CommandDefinition<LeaseGrantRequest, LeaseGrantResponse> = {

@@ -22,8 +22,10 @@ export const leaseRevoke: CommandDefinition<LeaseRevokeRequest, LeaseRevokeRespo
   },
   read: (reader) => ({ kind: 'lease-revoke', id: readLeaseId(reader), leaderTerm: reader.uint() }),
   /**
-   * Deletes the lease's keys, in order, as one revision. A revocation because of expiry says in which term its leader found it
-   * expired, and is void when the leases have since passed to the leader of another term, who may have answered a keep-alive.
+   * Deletes the lease's keys in key order, in one revision.
+   *
+   * An expiry carries the term of the leader that detected it. It is refused if a later leader has taken over the
+   * leases, because that leader may have renewed this one.
    */
   apply({ leases, space }, request) {
     const term = request.leaderTerm ?? 0;

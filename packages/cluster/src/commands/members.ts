@@ -1,4 +1,4 @@
-/** What is known of the members is replicated: a record can be put and removed. */
+/** Commands that put and remove the replicated member records. This is the maximum number of records. */
 import { readMember, writeMember } from '../protocol/codec/admin-requests.ts';
 import { Kind } from '../protocol/codec/kinds.ts';
 import { coreError } from '../protocol/messages.ts';

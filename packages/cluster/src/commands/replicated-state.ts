@@ -16,8 +16,8 @@ import type {
 } from '../protocol/requests.ts';
 
 /**
- * What a command can read and change. Only types lead from here to the state machine: a client, which encodes commands and never carries one out, does not
- * load it.
+ * The state that commands read and change. This file imports only types from the state machine, so that clients can
+ * encode commands without loading it.
  */
 export interface ReplicatedState {
   readonly space: KeySpace;
@@ -25,17 +25,17 @@ export interface ReplicatedState {
   readonly users: ReplicatedUsers;
   readonly members: Map<number, MemberRecord>;
   readonly alarms: Alarm[];
-  /** By name. */
+  /** Epoch records by name. */
   readonly epochs: Map<string, EpochRecord>;
   readonly sessions: { open(id: number): void; close(id: number): void; closeAllOf(owner: string): void };
-  /** The number of this command among all of the log: what ids are made from. */
+  /** The position of the current command among all commands in the log. New ids are derived from it. */
   readonly ordinal: number;
-  /** The protocol version that all members speak. */
+  /** The protocol version that all members support. */
   commonVersion: number;
-  /** What every put is read into; means nothing between two. */
+  /** A scratch object that each put is decoded into. */
   readonly put: KeyedPut;
   hasAlarm(kind: AlarmKind): boolean;
-  /** Carries out what has been checked, as one revision, unless the state has something to say against it. */
+  /** Applies a validated put as one revision. Returns an error if its lease, or a key that it needs, does not exist. */
   putKey(put: KeyedPut): PutResponse | CoreError;
   deleteKeys(request: DeleteRangeRequest): DeleteRangeResponse;
   transact(request: TxnRequest): TxnResponse | CoreError;

@@ -1,11 +1,11 @@
-/** Sessions, in which a command that is sent again is applied once. */
+/** Commands that open and close sessions, which deduplicate retried writes. */
 import { Kind } from '../protocol/codec/kinds.ts';
 import type { AnswerDefinition, CommandDefinition } from './command.ts';
 
-/** The protocol version from which on a session belongs to the user who opened it. */
+/** The protocol version from which a session belongs to the user that opened it. */
 export const SESSION_OWNERS_SINCE = 4;
 
-/** Opens a session, for retries that are applied once. The answer carries its id. */
+/** Opens a session. The response carries its id. */
 export interface SessionOpenCommand {
   readonly kind: 'session-open';
 }
@@ -16,7 +16,7 @@ export interface SessionCloseCommand {
 export interface SessionResponse {
   readonly kind: 'session';
   readonly revision: number;
-  /** 0 when it was closed. */
+  /** The session's id, or 0 in the response to a close. */
   readonly session: number;
 }
 

@@ -1,4 +1,4 @@
-/** All commands of the core. A new one is a file beside this one, its types in `requests.ts`, and a line here. */
+/** All commands. To add one, create a file in this folder, add its types to `requests.ts`, and list it here. */
 import type { CoreError } from '../protocol/errors.ts';
 import { coreError } from '../protocol/messages.ts';
 import type { RangeResponse, TxnOperationResponse, WriteRequest, WriteResponse } from '../protocol/requests.ts';
@@ -33,7 +33,7 @@ export type Command =
   | CommonVersionCommand
   | AdvanceCommand
   | UsersCommand;
-/** The answer to any command, or to a range. */
+/** The response to any command or range read. */
 export type Response =
   | WriteResponse
   | RangeResponse
@@ -65,7 +65,7 @@ const byKind: { readonly [K in Command['kind']]: CommandDefinition<Extract<Comma
   advance,
 };
 
-/** Codes are less than this: the highest bit of the byte is taken. */
+/** Codes are below 128, because the highest bit is `SESSION_FLAG`. */
 const CODES_MAX = 128;
 const commands = Object.values<AnyCommand>(byKind);
 const answers: readonly AnyAnswer[] = commands.flatMap(({ answer }) => answer ?? []);
@@ -79,7 +79,7 @@ function indexByCode<T extends { readonly code: number }>(definitions: readonly 
   return table;
 }
 
-/** Undefined for a code that no command has: one of a later release, perhaps. */
+/** Returns `undefined` for an unknown code, such as one from a later release. */
 export function commandOfCode(code: number): CommandDefinition<Command, Response> | undefined {
   return byCode[code] as CommandDefinition<Command, Response> | undefined;
 }
@@ -88,26 +88,26 @@ export function commandOfKind(kind: Command['kind']): CommandDefinition<Command,
   return byKind[kind] as CommandDefinition<Command, Response>;
 }
 
-/** Undefined for the answers that a transaction's parts have too: those are in the codec. */
+/** Returns `undefined` for put, range, delete and txn responses, which the key codec handles. */
 export function answerOfCode(code: number): AnswerDefinition<Response> | undefined {
   return answersByCode[code] as AnswerDefinition<Response> | undefined;
 }
 
-/** Not for the answers that a transaction's parts have too. */
+/** Returns the encoding of a response other than put, range, delete and txn. */
 export function answerOfKind(
   kind: Exclude<Response, TxnOperationResponse>['kind'],
 ): AnswerDefinition<Exclude<Response, TxnOperationResponse>> {
   return answersByKind[kind] as AnswerDefinition<Exclude<Response, TxnOperationResponse>>;
 }
 
-/** What can be said against a write without knowing the state: the first objection, with etcd's code and text. The machine checks again. */
+/** Validates a write without reading the state, and returns the first error. The state machine validates it again. */
 export function checkWrite(request: WriteRequest): CoreError | undefined {
   const definition = byKind[request.kind] as AnyCommand | undefined;
   if (definition === undefined) return coreError('invalid-request', { detail: `there is no command ${request.kind}` });
   return definition.check?.(request);
 }
 
-/** Whether the request makes the state larger, so that it is refused while there is no space. */
+/** Whether the request grows the state, and is therefore refused while the `no-space` alarm is active. */
 export function needsSpace(request: Command): boolean {
   return commandOfKind(request.kind).needsSpace?.(request) ?? false;
 }

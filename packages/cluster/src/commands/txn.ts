@@ -16,7 +16,7 @@ export const txn: CommandDefinition<TxnRequest, TxnResponse> = {
   apply: (state, request) => state.transact(request),
 };
 
-/** Whether any branch does, also one that will not run: what is refused must not depend on the state. */
+/** Whether any branch contains a put. Both branches count, so that the result does not depend on the state. */
 function puts(request: TxnRequest): boolean {
   const adds = (operation: TxnOperation): boolean =>
     operation.kind === 'put' || (operation.kind === 'txn' && puts(operation));

@@ -5,17 +5,17 @@ import { coreError } from '../protocol/messages.ts';
 import type { UsersCommand, UsersResponse } from '../protocol/users.ts';
 import type { CommandDefinition } from './command.ts';
 
-/** The protocol version from which on there are users. */
+/** The protocol version that introduced authentication. */
 export const USERS_SINCE = 3;
 
-/** What is said of a name, in one place: a hash is longer than most names. */
+/** Maximum length of a user name, role name or password hash. */
 const TEXT_LENGTH_MAX = 1024;
 
 export const users: CommandDefinition<UsersCommand, UsersResponse> = {
   kind: 'users',
   code: Kind.users,
   since: USERS_SINCE,
-  // A client's request has a password in it, which a server turns into a hash first.
+  // A client's request contains a plain password, which the server must hash before it enters the log.
   fromClients: false,
   whenCorrupt: 'refused',
   answer: {
@@ -49,7 +49,7 @@ export const users: CommandDefinition<UsersCommand, UsersResponse> = {
   apply({ users: replicated, space, sessions }, command) {
     const refusal = replicated.change(command);
     if (refusal !== undefined) return refusal;
-    // Who is called so later is somebody else. Before sessions had owners this finds none.
+    // Close the user's sessions, so that a later user with the same name does not inherit them.
     if (command.action === 'delete-user') sessions.closeAllOf(command.user);
     return { kind: 'users', revision: space.revision, authRevision: replicated.authRevision };
   },

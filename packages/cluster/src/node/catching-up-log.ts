@@ -2,8 +2,10 @@ import type { Log } from '@quorate/env';
 import type { GroupStatus, RaftGroup } from '../raft/index.ts';
 
 /**
- * Says once that this node has no data where others have, and when it has caught up. An empty directory alone does not tell a replaced disk from a first
- * start: what the others have does, and then it counts as failed. That other data is missing was said when it was read.
+ * Logs once that this node lacks data that its cluster has, and again when it has caught up.
+ *
+ * An empty directory may be a first start or a replaced disk; only the other members' logs tell which. Damaged data was
+ * already logged when it was read.
  */
 export function logCatchingUp(group: RaftGroup, log: Log, name: string): Disposable {
   let { damaged } = group.status;
@@ -13,11 +15,11 @@ export function logCatchingUp(group: RaftGroup, log: Log, name: string): Disposa
     damaged = status.damaged;
     if (isRepaired) {
       isSaid = false;
-      log.info('this node has caught up: it votes, and may lead', { node: name });
+      log.info('this node has caught up and can now vote and lead', { node: name });
     } else if (!isSaid && (damaged || isAloneWithout(status, group))) {
       isSaid = true;
       log.warn(
-        'this node has no data, but its cluster has: its disk is new, or what was on it is gone; it neither votes nor leads until it has caught up',
+        'this node has no data, but its cluster has: the disk is new or was wiped. The node will not vote or lead until it has caught up',
         { node: name },
       );
     }

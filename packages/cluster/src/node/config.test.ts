@@ -16,7 +16,7 @@ describe('a configuration', () => {
   });
 
   const wrong: [keyof CoreNodeConfig, Partial<CoreNodeConfig>, RegExp][] = [
-    ['name', { name: '' }, /not empty/],
+    ['name', { name: '' }, /non-empty/],
     ['dataDirectory', { dataDirectory: 'data' }, /absolute path, got "data"/],
     ['listen', { listen: { host: '127.0.0.1', port: 70_000 } }, /port from 0 to 65535/],
     ['listen', { listen: { host: '127.0.0.1', port: 0 } }, /for a single node/],

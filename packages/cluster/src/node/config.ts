@@ -6,53 +6,63 @@ import { parseAddress } from '../protocol/addresses.ts';
 import type { CreateKernel, GroupOptions } from '../raft/index.ts';
 import type { LogStoreOptions } from '../storage/index.ts';
 
-/** How one node of the consistent core is to be run. */
+/** The configuration of one node of the consistent core. */
 export interface CoreNodeConfig {
-  /** Unique within the cluster. With the cluster's id it makes the node's identity, so it must not be given to another node later. */
+  /** The node's name, unique in the cluster. Its id is derived from it, so never reuse it for another node. */
   readonly name: string;
-  /** An absolute path; one directory per node. */
+  /** An absolute path. Each node needs its own directory. */
   readonly dataDirectory: string;
-  /** Where peers and native clients connect to. Port 0 lets the system choose, which only a single node can do. */
+  /**
+   * The address to listen on for peers and native clients. Port 0 picks a free port, and works only for a single node.
+   */
   readonly listen: Address;
-  /** `host:port` that the others are told, when it is not that of `listen`. */
+  /** The `host:port` to announce to other members, if it differs from `listen`. */
   readonly advertise?: string | undefined;
-  /** URLs of this node's etcd face, for etcd clients that ask for the members. */
+  /** The URLs of this node's etcd gateway, reported to etcd clients in the member list. */
   readonly clientUrls?: readonly string[];
-  /** The founding members, name to `host:port`, this one included and the same on all of them. Absent with `join`. */
+  /**
+   * The founding members, as name to `host:port`. Includes this node and is identical on all of them. Omit it with
+   * `join`.
+   */
   readonly initialCluster?: Readonly<Record<string, string>>;
-  /** Keeps clusters with the same founders apart. Default `quorate`. */
+  /** Distinguishes clusters that have the same founding members. Default `quorate`. */
   readonly clusterToken?: string;
-  /** Native addresses of a running cluster, to become a member of it. Not looked at again once there is data. */
+  /** Native addresses of a running cluster to join. Ignored once the data directory belongs to a cluster. */
   readonly join?: readonly string[];
-  /** Ends the wait for a cluster to join, which has no other end. */
+  /** Aborts the attempt to join, which otherwise retries indefinitely. */
   readonly signal?: AbortSignal | undefined;
-  /** What becomes of a node that joins, once it has caught up. Default `voter`. */
+  /** The role of a joining node once it has caught up. Default `voter`. */
   readonly joinAs?: 'voter' | 'learner';
-  /** Bytes of keys, values and bookkeeping above which writes are refused. Default 2 GiB. */
+  /** The size of keys, values and their overhead, in bytes, above which writes are refused. Default 2 GiB. */
   readonly quotaBytes?: number;
-  /** Native clients that may be connected at the same time. Default 10,000. */
+  /** Maximum number of native client connections. Default 10,000. */
   readonly connectionsMax?: number;
-  /** How much history is kept, as long as this node leads. Default: an hour of it. Whatever this says, old history goes before a write is refused for space. */
+  /**
+   * How much history to keep while this node is the leader. Default: one hour. History is also compacted before the
+   * quota would refuse a write.
+   */
   readonly history?: HistoryLimits;
+  /** Raft timeouts and snapshot thresholds. */
   readonly raft?: GroupOptions;
-  /** Default: `Raft` of the patterns. Simulations put one in its place that is watched. */
+  /** Creates the Raft state machine. Default: `Raft` from the patterns. Simulations substitute an instrumented one. */
   readonly createKernel?: CreateKernel;
+  /** Options for the write-ahead log. */
   readonly storage?: Omit<LogStoreOptions, 'clusterId' | 'nodeId'>;
-  /** What `status` says of this program. Default that of this package. */
+  /** The version that `status` reports. Default: this package's version. */
   readonly version?: string;
-  /** How passwords are kept. Without it the cluster can have no users. */
+  /** Password hashing and token signing. Required for authentication. */
   readonly passwords?: Passwords | undefined;
-  /** The user by whom this node is let into a cluster that asks for names. */
+  /** The credentials for joining a cluster that has authentication enabled. */
   readonly joinUser?: { readonly user: string; readonly password: string } | undefined;
-  /** Hears what native clients change here, and what they are refused. */
+  /** Receives native clients' changes and refused requests, for the audit log. */
   readonly audit?: Audit | undefined;
-  /** Where this node's pages are, for people who look at another one's. */
+  /** The URL of this node's dashboard, which other members' dashboards link to. */
   readonly pagesUrl?: string | undefined;
-  /** For its status: whether what runs beside the core is still being started. */
+  /** Whether other components of the process are still starting. Reported in `status`. */
   readonly isStarting?: (() => boolean) | undefined;
 }
 
-/** A configuration that cannot be used. The message names the key, what it held, and what is expected. */
+/** An invalid configuration. `key` names the option, and the message gives its value and what is expected. */
 export class NodeConfigError extends Error {
   override readonly name = 'NodeConfigError';
   readonly key: keyof CoreNodeConfig;
@@ -62,7 +72,7 @@ export class NodeConfigError extends Error {
   }
 }
 
-/** Throws `NodeConfigError` naming the first key that is wrong. */
+/** Throws `NodeConfigError` for the first invalid option. */
 export function checkConfig(config: CoreNodeConfig): void {
   const { listen, advertise, initialCluster, join, quotaBytes } = config;
   checkPlace(config);
@@ -80,12 +90,12 @@ export function checkConfig(config: CoreNodeConfig): void {
   } else {
     checkFounders(config);
     if (listen.port === 0 && Object.keys(initialCluster ?? {}).length > 1) {
-      fail('listen', 'port 0 is for a single node: the other founders could not find this one');
+      fail('listen', 'port 0 works only for a single node: the other founding members could not find this one');
     }
   }
 }
 
-/** Throws `NodeConfigError` when no founding member can be made of this. */
+/** Throws `NodeConfigError` unless the options describe a valid founding member. */
 export function checkFounding(config: Pick<CoreNodeConfig, 'name' | 'dataDirectory' | 'initialCluster'>): void {
   checkPlace(config);
   checkFounders(config);
@@ -96,7 +106,7 @@ function fail(key: keyof CoreNodeConfig, message: string): never {
 }
 
 function checkPlace({ name, dataDirectory }: Pick<CoreNodeConfig, 'name' | 'dataDirectory'>): void {
-  if (typeof name !== 'string' || name.length === 0) fail('name', 'expected a text that is not empty');
+  if (typeof name !== 'string' || name.length === 0) fail('name', 'expected a non-empty string');
   if (typeof dataDirectory !== 'string' || !dataDirectory.startsWith('/')) {
     fail('dataDirectory', `expected an absolute path, got ${JSON.stringify(dataDirectory)}`);
   }

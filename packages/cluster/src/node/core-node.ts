@@ -1,10 +1,9 @@
 /**
- * One node of the consistent core, from its configuration to a running whole, and back. The order of the start is that of the dependencies, and
- * the stop is its reverse:
+ * Starts and stops one node of the consistent core. Components start in dependency order and stop in reverse:
  *
  *     identity -> data directory (lock) -> log, snapshots -> port -> Raft -> core -> native server
  *
- * What was started when something later fails is stopped again before the error is passed on.
+ * If a step fails, the earlier ones are stopped before the error is thrown.
  */
 import { type Address, type Env, Histogram } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -46,35 +45,49 @@ import { logRoles } from './role-log.ts';
 import { UsersFile } from './users-file.ts';
 import { patiently, sayWhoIsMissing } from './waiting.ts';
 
-/** The consistent core's group; others follow. */
+/** The Raft group of the consistent core. */
 const CORE_GROUP: GroupId = GroupId.of(0);
-/** How long a stop waits for a successor to lead, and for requests under way. */
+/** How long `stop` waits for a leadership transfer, and then for requests in flight. */
 const HAND_OVER_MS = 1000;
 const DRAIN_MS = 500;
 const DRAIN_LOOK_MS = 10;
 const VERSION = '0.1.0';
 
+/** A running node of the consistent core. */
 export interface CoreNode extends AsyncDisposable {
+  /** Direct access to the key space from this process, without permission checks. */
   readonly core: Core;
-  /** Where it listens, with the port that the system chose when 0 was asked for. */
+  /** The address that the node listens on, with the actual port if 0 was configured. */
   readonly address: Address;
+  /** The node's current status. */
   readonly status: CoreStatus;
   /**
-   * A client of this cluster that starts with this node, and is closed when the node stops: its locks, offices and permits are given back first. Resolves when there is a majority, however long that takes,
-   * unless `signal` ends the wait.
+   * Returns a client that connects through this node and closes when the node stops, after releasing its locks,
+   * leaderships and permits. Waits until the cluster has a majority or `signal` aborts.
    */
   client(
     options?: Partial<Omit<ClientOptions, 'env'>> & { readonly signal?: AbortSignal | undefined },
   ): Promise<Client>;
-  /** Hands leadership over if that is quickly done, finishes what is under way, and closes everything. Idempotent. */
+  /**
+   * Shuts down gracefully: transfers leadership if that is quick, finishes requests in flight, and closes. Idempotent.
+   */
   stop(): Promise<void>;
-  /** Resolves, if ever, when the disk failed or an invariant broke: nothing is acknowledged any more, and the process must end. */
+  /**
+   * Resolves if the disk fails or an invariant is violated. The node then acknowledges nothing, and the process must
+   * exit.
+   */
   readonly fatal: Promise<Error>;
-  /** Resolves, if ever, when this node was removed from its cluster: it serves nothing any more, and its data is of no further use. */
+  /**
+   * Resolves if this node is removed from its cluster. It then serves nothing, and its data directory is of no further
+   * use.
+   */
   readonly removed: Promise<void>;
 }
 
-/** Rejects with `NodeConfigError`, `StorageError`, `NetError` or, when it could not join, `CoreError`. */
+/**
+ * Starts a node of the consistent core. Rejects with `NodeConfigError`, `StorageError`, `NetError` or, if joining
+ * fails, `CoreError`.
+ */
 export async function startCoreNode(env: Env, config: CoreNodeConfig): Promise<CoreNode> {
   checkConfig(config);
   const identity = await identify(env, config);
@@ -84,12 +97,12 @@ export async function startCoreNode(env: Env, config: CoreNodeConfig): Promise<C
     return node;
   } catch (error) {
     await node.stop();
-    // When the disk failed meanwhile, what came of it is not the reason.
+    // Report a disk failure in preference to the errors that it caused.
     throw node.failure ?? error;
   }
 }
 
-/** What a node knows before it can read on in its log. */
+/** State kept in files next to the log, available before the log can be replayed. */
 interface BesideTheLog {
   readonly membersFile: MembersFile;
   readonly remembered: readonly MemberRecord[];
@@ -102,7 +115,7 @@ class RunningNode implements CoreNode {
   readonly #env: Env;
   readonly #config: CoreNodeConfig;
   readonly #identity: NodeIdentity;
-  /** How to undo what has been started, in the order of the start. */
+  /** Cleanup functions, in start order. */
   readonly #started: (() => Promise<void>)[] = [];
   #announceFatal!: (reason: Error) => void;
   #announceRemoved!: () => void;
@@ -110,9 +123,9 @@ class RunningNode implements CoreNode {
   #transport!: NodeTransport;
   #service!: CoreService;
   #server: NativeServer | undefined;
-  /** Those that have not been closed: they end with the node. */
+  /** Open clients from `client()`, which close with the node. */
   readonly #clients: Set<Client> = new Set();
-  /** Why it stopped by itself. */
+  /** The error that made the node stop itself. */
   failure: Error | undefined;
   #stopping: Promise<void> | undefined;
 
@@ -140,7 +153,7 @@ class RunningNode implements CoreNode {
     try {
       this.#transport = await this.#listen(machine);
     } catch (error) {
-      // A founder's address is part of who it is: with another port it is another node, which must be able to begin here.
+      // A founding member's id depends on its address. Release the directory, so that a retry with another port works.
       if (this.#identity.initial.voters.length > 0) await directory.disclaim();
       throw error;
     }
@@ -223,17 +236,19 @@ class RunningNode implements CoreNode {
     return { host, group };
   }
 
-  /** What a node without a log may have forgotten; undefined when it is new to a cluster that expects it so. */
+  /**
+   * Describes the data that a node without a log may have lost. Returns `undefined` for a new learner, which had none.
+   */
   async #lossOf(directory: DataDirectory, snapshots: SnapshotStore): Promise<string | undefined> {
     const { initial, nodeId } = this.#identity;
     const isVoter = initial.voters.length > 0 || this.#identity.isGivenVoter === true;
     if (!(await hasLostItsLog(this.#env.disk, directory))) return isVoter ? NEW_DISK : undefined;
-    const gone = `${directory.logPath} is gone, and with it what this node had acknowledged`;
+    const gone = `${directory.logPath} is gone, so this node has lost writes that it acknowledged`;
     const { voters } = snapshots.latest(CORE_GROUP)?.configuration ?? initial;
     if (voters.every((id) => id === nodeId) && voters.length > 0) {
       const advice =
-        'put it back, restore a snapshot into another directory (quorate snapshot restore), or go on with what is left here (quorate recover)';
-      throw new StorageError('damaged', `${gone}; no other member can tell it: ${advice}`);
+        'put the directory back, restore a backup into another directory (quorate snapshot restore), or continue with the remaining data (quorate recover)';
+      throw new StorageError('damaged', `${gone}, and no other member has them: ${advice}`);
     }
     return gone;
   }
@@ -297,7 +312,7 @@ class RunningNode implements CoreNode {
     this.#service.removed = true;
     const { nodeId, clusterId } = this.#identity;
     const { name } = this.#config;
-    this.#env.log.warn('this node was removed from the cluster for good', {
+    this.#env.log.warn('this node was permanently removed from the cluster', {
       node: name,
       id: nodeId,
       cluster: clusterId,
@@ -330,7 +345,7 @@ class RunningNode implements CoreNode {
     this.#clients.add(client);
     void client.closed.then(() => this.#clients.delete(client));
     try {
-      // Who is waited for is said by this node.
+      // The node itself logs which members are missing.
       await patiently(this.#env, { what: 'client', signal, say: () => {} }, () => client.ready());
       return client;
     } catch (error) {
@@ -354,7 +369,7 @@ class RunningNode implements CoreNode {
 
   async #stop(): Promise<void> {
     if (this.#server !== undefined && this.failure === undefined) {
-      // While there is a cluster that can hear of it.
+      // Release the clients' locks while the cluster is still reachable.
       await Promise.all(Array.from(this.#clients, (client) => leasesOf(client).leave()));
       await this.#handOver();
       await this.#drain();
@@ -363,10 +378,10 @@ class RunningNode implements CoreNode {
       try {
         await undo();
       } catch (error) {
-        this.#env.log.warn('while stopping', { node: this.#config.name, reason: String(error) });
+        this.#env.log.warn('error while stopping the node', { node: this.#config.name, reason: String(error) });
       }
     }
-    // Last, and not awaited: a program that ends with its node must come to do so before it hears of calls that it left waiting.
+    // Not awaited, so that a program that exits after `stop()` does so before its pending calls reject.
     for (const client of this.#clients) void client.close();
   }
 
@@ -374,7 +389,7 @@ class RunningNode implements CoreNode {
     try {
       await this.#service.handOver(HAND_OVER_MS);
     } catch (error) {
-      this.#env.log.debug('leadership was not handed over', { reason: String(error) });
+      this.#env.log.debug('leadership transfer failed', { reason: String(error) });
     }
   }
 

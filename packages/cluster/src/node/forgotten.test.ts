@@ -120,7 +120,7 @@ scenario(
     machine.start();
     await app.until(() => cluster.world.failures.length > 0);
     expect(String(cluster.world.failures[0]?.error)).toMatch(
-      /data\/log is gone.* put it back, restore a snapshot .*quorate recover/,
+      /data\/log is gone.* put the directory back, restore a backup .*quorate recover/,
     );
   },
   1,
@@ -159,7 +159,7 @@ describe('a founder whose disk was replaced', () => {
     const cluster = new SimCluster({ onLog: (line) => void all.said.push(line) });
     return Object.assign(all, { cluster });
   }
-  const NO_DATA = /^this node has no data, but its cluster has: .* it neither votes nor leads until it has caught up$/;
+  const NO_DATA = /^this node has no data, but its cluster has: .* The node will not vote or lead until it has caught up$/;
   const CAUGHT_UP = /^this node has caught up/;
   const times = (said: readonly LogLine[], node: string, message: RegExp): number =>
     said.filter((line) => line.node === node && message.test(line.message)).length;
@@ -195,7 +195,7 @@ describe('a founder whose disk was replaced', () => {
       cluster.world.node('c').start();
       await app.sleep(20_000);
       for (const node of ['b', 'c']) {
-        const waits = all.said.filter((line) => line.node === node && line.message.startsWith('waits for a majority'));
+        const waits = all.said.filter((line) => line.node === node && line.message.startsWith('waiting for a majority'));
         expect(waits.at(-1)?.fields).toEqual({ node, notReached: 'a at a:7410', withoutVote: 'b has no data yet' });
       }
       expect(times(all.said, 'b', NO_DATA)).toBe(1);

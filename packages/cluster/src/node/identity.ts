@@ -13,25 +13,25 @@ import { readOrigin } from './origin.ts';
 import { recognize } from './own-directory.ts';
 import { patiently } from './waiting.ts';
 
-/** Who this node is, and what it starts from when its disk is empty. */
+/** A node's ids, and the membership that it starts with if its disk is empty. */
 export interface NodeIdentity {
   readonly clusterId: number;
   readonly nodeId: NodeId;
-  /** The members that this node knows without having asked anybody. */
+  /** The members known before any are read from the log. */
   readonly known: readonly MemberRecord[];
-  /** Raft's first configuration; nobody on a node that is to be added. */
+  /** The initial Raft configuration. Empty on a joining node. */
   readonly initial: Configuration;
-  /** It was added as a learner through etcd's interface, and is new there. */
+  /** Whether the node is a new learner that was added through the etcd API. */
   readonly isGivenLearner?: boolean;
-  /** It takes the place of a voter, of which nobody knows whether it has voted. */
+  /** Whether the node takes over the id of a voter that may have voted before. */
   readonly isGivenVoter?: boolean;
 }
 
 const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
-/** One attempt to join. */
+/** Timeout of one attempt to join. */
 const JOIN_TIMEOUT_MS = 10_000;
 
-/** What this node is called, for the others. */
+/** Builds the member record that this node announces. */
 export function ownRecord(config: CoreNodeConfig, nodeId: NodeId, bound: Address): MemberRecord {
   const address = config.advertise ?? config.initialCluster?.[config.name];
   const chosen = config.listen.port === 0 ? { host: config.listen.host, port: bound.port } : config.listen;
@@ -46,25 +46,25 @@ export async function identify(env: Env, config: CoreNodeConfig): Promise<NodeId
   }
   const origin = await readOrigin(env.disk, config.dataDirectory);
   const founding = founder(config, origin);
-  // One that has joined may have the name of a founder.
+  // Compare the ids, because a node that joined later may have a founding member's name.
   if (owner === undefined || (owner.clusterId === founding.clusterId && owner.nodeId === founding.nodeId))
     return founding;
   const recognized = await recognize(env, config, owner, origin);
-  // Whose directory it is will be said when it is opened.
+  // Opening the directory will fail with an error that names its owner.
   if (recognized === undefined) return founding;
   const { founders } = recognized;
-  env.log.info('initialCluster is not looked at: this node is a member already', { node: config.name });
-  // One that joined later has no place among them.
+  env.log.info('initialCluster is ignored: this node is already a member', { node: config.name });
+  // A node that joined later is not among the founding members.
   if (founders?.[config.name] === undefined) return memberAgain(owner);
   return founder({ ...config, initialCluster: founders }, origin);
 }
 
-/** Its directory knows the rest. */
+/** The identity of a restarting member, whose membership is in its data directory. */
 function memberAgain({ clusterId, nodeId }: LogOwner): NodeIdentity {
   return { clusterId, nodeId: NodeId.of(nodeId), known: [], initial: NOBODY };
 }
 
-/** `origin`: what tells the snapshot that the cluster begins with, if any. */
+/** The identity of a founding member. `origin` identifies the backup that the cluster starts from, if any. */
 export function founder(
   config: Pick<CoreNodeConfig, 'name' | 'initialCluster' | 'clusterToken'>,
   origin: string | undefined,
@@ -78,7 +78,7 @@ export function founder(
   return { clusterId, nodeId: founderIdOf(clusterId, config.name), known, initial: { ...NOBODY, voters } };
 }
 
-/** Asks a running cluster who this node is there, and to be added, as a learner, if nobody has done so before. */
+/** Gets this node's id from a running cluster, and adds the node as a learner unless it has been added already. */
 async function join(env: Env, config: CoreNodeConfig): Promise<NodeIdentity> {
   const own = ownRecord(config, NodeId.of(0), config.listen);
   if (config.listen.port === 0) {
@@ -86,7 +86,7 @@ async function join(env: Env, config: CoreNodeConfig): Promise<NodeIdentity> {
   }
   const { join: endpoints = [], signal } = config;
   const say = (last: CoreError): void => {
-    env.log.warn('waits for the cluster to join', { node: own.name, join: endpoints.join(), reason: last.message });
+    env.log.warn('waiting to join the cluster', { node: own.name, join: endpoints.join(), reason: last.message });
   };
   return patiently(env, { what: 'join', signal, say }, () => askForPlace(env, endpoints, own, config));
 }
@@ -104,7 +104,7 @@ async function askForPlace(
   if (member !== undefined) {
     const report = await leaderReport(client);
     if (report === undefined) {
-      const message = `nobody leads who could say whether the member ${own.name} is expected`;
+      const message = `no leader is available to confirm that the member ${own.name} is expected`;
       throw new CoreError('no-leader', message, { retryable: true });
     }
     id = await placeFor(client, report, member);
@@ -116,7 +116,9 @@ async function askForPlace(
   return { clusterId: client.clusterId, nodeId: NodeId.of(id), known, initial: NOBODY, isGivenLearner, isGivenVoter };
 }
 
-/** By name; one that was added through etcd's interface has none before it has started, and is where it was said to be. */
+/**
+ * Finds this node's member record by name. A member added through the etcd API has no name yet, and matches by address.
+ */
 function placeOf<M extends MemberRecord>({ name, peerAddress }: MemberRecord, members: readonly M[]): M | undefined {
   const names = ['', learnerNameAt(peerAddress)];
   const unnamed = members.find((member) => names.includes(member.name) && member.peerAddress === peerAddress);
@@ -124,11 +126,16 @@ function placeOf<M extends MemberRecord>({ name, peerAddress }: MemberRecord, me
 }
 
 /**
- * A member that has taken part before and now comes with an empty disk has forgotten its votes: it must not come back under its old id. Whether a voter
- * has is not known when the present leader has heard nothing of it; so it is replaced. A learner that nobody has heard of is new: it cannot have
- * voted. And one that has a record but no place (its addition was cut short) is to be added again.
- * Where there are users, only root replaces members. A place that he has made through etcd's interface, and at which nobody has said his name yet, is then taken as
- * it is, like a founder's with a new disk.
+ * Decides whether a node with an empty disk may use an existing member's id. Returns the id, or `undefined` if the node
+ * must be added as a new member.
+ *
+ * - A member that has replicated data has forgotten its votes, so joining fails.
+ * - A learner that the leader has never heard from cannot have voted, so its id is used.
+ * - A voter that the leader has never heard from may have voted, so it is removed and added again.
+ * - A record without a Raft member is left from an interrupted addition, which is repeated.
+ *
+ * With authentication, only root may remove a voter. An unnamed voter that root added through the etcd API is then used
+ * as it is, like a founding member with a new disk.
  */
 async function placeFor(client: Client, report: LeaderReport, { id, name }: MemberRecord): Promise<number | undefined> {
   const { configuration, progress } = report;

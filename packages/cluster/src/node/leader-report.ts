@@ -3,16 +3,17 @@ import type { Client } from '../client/client.ts';
 import type { CoreStatus } from '../protocol/statuses.ts';
 
 export interface LeaderReport {
-  /** Committed: no later leader can be without it. */
+  /** The committed configuration, which every later leader also has. */
   readonly configuration: Configuration;
   readonly progress: CoreStatus['raft']['progress'];
 }
 
 /**
- * Who belongs to the cluster, as its present leader knows it. A leader's configuration counts when that leader was still leading afterwards (the read
- * between needs a majority), and when all of its log up to there is committed: a change that is not could yet be undone.
- * Undefined when the client's server does not lead, or what it knows is not settled: ask again, by a new client, which looks for the leader. Rejects with
- * `CoreError`.
+ * Fetches the cluster's membership from its leader.
+ *
+ * The result is trusted only if the server still leads after a linearizable read, and has committed its log up to that
+ * configuration. Otherwise this resolves with `undefined`; retry with a new client, which finds the current leader.
+ * Rejects with `CoreError`.
  */
 export async function leaderReport(client: Client): Promise<LeaderReport | undefined> {
   const before = await client.cluster.status();

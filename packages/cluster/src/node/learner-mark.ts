@@ -3,8 +3,8 @@ import type { Disk } from '@quorate/env';
 const MARK_FILE = 'learner';
 
 /**
- * Whether the node of that directory waits for somebody to make it a voter: who adds a learner through etcd's interface does so himself. `added`: it was added in
- * that way, and this is its first start; later ones find the mark.
+ * Whether this node must wait for an operator to promote it, as is usual for a learner added through the etcd API.
+ * `added` is true on such a node's first start; later starts find the marker file.
  */
 export async function waitsForPromotion(disk: Disk, directory: string, added: boolean): Promise<boolean> {
   const path = `${directory}/${MARK_FILE}`;

@@ -10,23 +10,23 @@ const LOOK_EVERY_MS = 250;
 interface MemberRegistrationParts {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly core: Core;
-  /** What the others are to know of this node. */
+  /** The record that this node should have. */
   readonly self: MemberRecord;
-  /** What they know: the replicated record, if there is one. */
+  /** Returns this node's replicated record, if any. */
   readonly recorded: () => MemberRecord | undefined;
-  /** As a learner, ask to become a voter. */
+  /** Whether to request promotion from learner to voter. */
   readonly promote: boolean;
 }
 
 /**
- * What a node has to do about itself after its start: tell the others where it listens, if that is not what they know, and, when it has joined to
- * vote, ask to be promoted until it has caught up. Then there is nothing left to do.
+ * Completes a node's membership after it starts. It publishes the node's addresses if they changed, and requests
+ * promotion to voter until that succeeds.
  */
 export class MemberRegistration implements Disposable {
   readonly #parts: MemberRegistrationParts;
   #timer: Disposable | undefined;
   #stopped = false;
-  /** What the record says from then on, an operator has said: that is not to be undone. */
+  /** The record is published only once, so that an operator's later changes are not overwritten. */
   #hasTold = false;
 
   constructor(parts: MemberRegistrationParts) {
@@ -46,12 +46,12 @@ export class MemberRegistration implements Disposable {
     next()
       .catch((error: unknown) => {
         if (!(error instanceof CoreError)) throw error;
-        this.#parts.env.log.debug('not yet', { node: this.#parts.self.name, reason: error.message });
+        this.#parts.env.log.debug('member registration failed, retrying', { node: this.#parts.self.name, reason: error.message });
       })
       .finally(() => this.#arm());
   }
 
-  /** The next thing to do; undefined when all is done. */
+  /** Returns the next step, or `undefined` when nothing is left to do. */
   #next(): (() => Promise<void>) | undefined {
     const { core, self, promote } = this.#parts;
     const { raft } = core.status;

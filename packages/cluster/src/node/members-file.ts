@@ -5,14 +5,15 @@ import { readText, replaceText } from './text-file.ts';
 const FILE = 'members.json';
 
 /**
- * The members as last known, beside the log: after a restart of the whole cluster nobody can be asked, and the log cannot be read on before a
- * majority has found each other. Only a hint, and replaced by what the log says; so a lost or damaged file is no error.
+ * Caches the member list next to the log. After a restart of the whole cluster, members need each other's addresses to
+ * form the majority that lets them replay the log. The log overrides the file, so a missing or damaged file is not an
+ * error.
  */
 export class MembersFile {
   readonly #env: Pick<Env, 'disk' | 'log'>;
   readonly #directory: string;
   #wanted: readonly MemberRecord[] | undefined;
-  /** What is in the file; undefined when that is not known. */
+  /** The file's content, or `undefined` if unknown. */
   #saved: string | undefined;
   #writing: Promise<void> | undefined;
 
@@ -26,12 +27,12 @@ export class MembersFile {
       const text = await readText(this.#env.disk, `${this.#directory}/${FILE}`);
       return text === undefined ? [] : parse(text);
     } catch (error) {
-      this.#env.log.warn('the list of members cannot be read, and is not used', { reason: String(error) });
+      this.#env.log.warn('cannot read members.json, ignoring it', { reason: String(error) });
       return [];
     }
   }
 
-  /** Writes one list at a time; of those that come meanwhile, only the last. One that is in the file already is not written again. */
+  /** Saves the list in the background. Concurrent saves are coalesced, and an unchanged list is not written again. */
   save(members: readonly MemberRecord[]): void {
     this.#wanted = members;
     this.#writing ??= this.#write().finally(() => {
@@ -53,7 +54,7 @@ export class MembersFile {
         this.#saved = text;
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        this.#env.log.warn('the list of members cannot be saved', { reason: error.message });
+        this.#env.log.warn('cannot write members.json', { reason: error.message });
       }
     }
   }

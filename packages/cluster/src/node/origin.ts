@@ -5,7 +5,7 @@ import { readText, replaceText } from './text-file.ts';
 
 const FILE = 'origin.json';
 
-/** What the cluster of this directory was founded from, when it was not founded empty: see `restoreDataDirectory`. */
+/** Reads the identifier of the backup that this cluster was restored from, if any. See `restoreDataDirectory`. */
 export async function readOrigin(disk: Disk, directory: string): Promise<string | undefined> {
   const path = `${directory}/${FILE}`;
   const text = await readText(disk, path);
@@ -14,7 +14,7 @@ export async function readOrigin(disk: Disk, directory: string): Promise<string 
   if (typeof origin === 'string' && check === checkOf(origin)) return origin;
   throw new StorageError(
     'damaged',
-    `${path} is damaged: restore that file, or let the node join anew with an empty directory`,
+    `${path} is damaged: restore that file, or let the node join again with an empty directory`,
   );
 }
 

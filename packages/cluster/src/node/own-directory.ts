@@ -8,8 +8,9 @@ import { MembersFile } from './members-file.ts';
 type Founders = Readonly<Record<string, string>>;
 
 /**
- * Whether a directory of another cluster than `config` would found is this node's all the same: `initialCluster` is for the founding, and who keeps it up to
- * date as members come, go and move has not chosen another cluster by that. `founders` are given when it is certain who they were.
+ * Checks whether the data directory belongs to this node although `initialCluster` yields another cluster id. That
+ * happens when an operator updates `initialCluster` as members change. Returns `undefined` if it does not; `founders`
+ * is set if the original founding members can be reconstructed.
  */
 export async function recognize(
   env: Pick<Env, 'disk' | 'log'>,
@@ -18,11 +19,11 @@ export async function recognize(
   origin: string | undefined,
 ): Promise<{ readonly founders: Founders | undefined } | undefined> {
   const members = await new MembersFile(env, config.dataDirectory).read();
-  // Written once there is a configuration on disk: what was begun and given up has none.
+  // The file is written only once a configuration is on disk, so an abandoned first start has none.
   if (!members.some(({ id, name }) => id === owner.nodeId && name === config.name)) return undefined;
   const founders = foundersAmong(members, owner.clusterId);
   if (clusterIdOf(founders, config.clusterToken ?? 'quorate', origin) === owner.clusterId) return { founders };
-  // With the same founders it is the token that is another one.
+  // If the founding members are unchanged, the cluster token must differ, so this is another cluster.
   return isSame(founders, config.initialCluster ?? {}) ? undefined : { founders: undefined };
 }
 

@@ -136,7 +136,7 @@ test('what cannot be recovered is refused, and stays as it was', async () => {
   await expect(recover('nowhere')).rejects.toThrow(/does not exist/);
   await env.disk.makeDirectory(join(root, 'empty'));
   await expect(recover('empty')).rejects.toThrow(/nothing to recover/);
-  await expect(recover('old', { b: '127.0.0.1:2' })).rejects.toThrow(/name only a/);
+  await expect(recover('old', { b: '127.0.0.1:2' })).rejects.toThrow(/list only a/);
   await using _running = await start('old');
   await expect(recover('old')).rejects.toMatchObject({ code: 'in-use' });
 });

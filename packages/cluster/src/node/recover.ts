@@ -1,4 +1,4 @@
-/** A new cluster of one member from the directory of a survivor, when the majority of the old cluster is gone for good. */
+/** Options for turning a surviving member's directory into a new one-member cluster after the majority was lost. */
 import type { Env } from '@quorate/env';
 import { lockDataDirectory, RECOVERY_PLAN, readDataDirectoryOwner } from '../storage/index.ts';
 import { type CoreNodeConfig, checkFounding, NodeConfigError } from './config.ts';
@@ -10,34 +10,38 @@ import { readSurvivor } from './survivor.ts';
 import { readText, replaceText } from './text-file.ts';
 
 export interface RecoverConfig extends Pick<CoreNodeConfig, 'name' | 'dataDirectory' | 'clusterToken'> {
-  /** This member alone, name to `host:port`: what it is started with afterwards. Others join it then. */
+  /** This member alone, as name to `host:port`. Start it with the same value afterwards; other nodes then join it. */
   readonly initialCluster: Readonly<Record<string, string>>;
 }
 
+/** The result of {@link recoverDataDirectory}. */
 export interface RecoveryReport {
   readonly clusterId: number;
   readonly oldClusterId: number;
   readonly revision: number;
   readonly leases: number;
-  /** The last entry of the old cluster's log that this member held: of several survivors the one with the most has the most. */
+  /** The last index of the old log on this member. Among several survivors, the highest has the most data. */
   readonly lastIndex: number;
-  /** Of these entries it is not known whether they were committed. They are part of the new cluster. */
+  /** The number of entries that were not known to be committed. The new cluster includes them. */
   readonly uncommitted: number;
-  /** Why this member lacks entries that it had acknowledged; absent when it has all of them. */
+  /** Why this member lacks entries that it acknowledged. Absent if it has all of them. */
   readonly damage?: string;
-  /** Where the old directory's content is now. */
+  /** The directory that the old content was moved to. */
   readonly kept: string;
 }
 
-/** Written when the new directory is complete, and read when the exchange was interrupted. */
+/** Written once the new directory is complete, so that an interrupted swap can be resumed. */
 type Plan = RecoveryReport & Replacement & { readonly origin: string };
 
 /**
- * Keys, their history and revisions, and leases are what this member holds; members, alarms and the sessions of clients begin anew. The cluster gets
- * an id of its own, so that the members of the old one are refused. Until the new directory is complete the old one stays as it was; when the
- * exchange of the two is interrupted no node starts, and the same call goes on with it.
+ * Turns a surviving member's data directory into a new one-member cluster.
  *
- * What the lost members had acknowledged without this one is gone, and nothing here can tell whether there was any.
+ * Keys, history, revisions and leases are kept. Members, alarms and client sessions are reset. The cluster gets a new
+ * id, so members of the old one are refused. Writes that only the lost members had are gone, and there is no way to
+ * detect them.
+ *
+ * The old content is untouched until the new one is complete. If the swap is interrupted, no node starts in the
+ * directory until this function is called again.
  *
  * Rejects with `NodeConfigError`, `StorageError` (`in-use` while a node runs there) or `DiskError`.
  */
@@ -45,7 +49,7 @@ export async function recoverDataDirectory(env: Env, config: RecoverConfig): Pro
   checkFounding(config);
   const { dataDirectory: path, name, initialCluster } = config;
   if (Object.keys(initialCluster).length > 1) {
-    const message = `a recovered cluster begins with one member: name only ${name}; the others join it afterwards, with empty directories`;
+    const message = `a recovered cluster begins with one member: list only ${name}, and let the others join afterwards with empty directories`;
     throw new NodeConfigError('initialCluster', message);
   }
   if (!(await env.disk.exists(path))) throw new NodeConfigError('dataDirectory', `${path} does not exist`);
@@ -53,14 +57,14 @@ export async function recoverDataDirectory(env: Env, config: RecoverConfig): Pro
   if (!(await isHalfReplaced(env.disk, path))) await prepare(env, config);
   const { origin, content, ...report } = JSON.parse((await readText(env.disk, `${path}/${RECOVERY_PLAN}`))!) as Plan;
   if (founder(config, origin).clusterId !== report.clusterId) {
-    const message = `a recovery of ${path} was begun with another name, address or token: go on with the same`;
+    const message = `a recovery of ${path} was started with another name, address or token: use the same values to resume it`;
     throw new NodeConfigError('initialCluster', message);
   }
   await replaceData(env.disk, path, { kept: report.kept, ...(content === undefined ? {} : { content }) });
   return report;
 }
 
-/** Rejects with what `readDataDirectoryOwner` does. */
+/** Builds the new directory and writes the recovery plan. */
 async function prepare(env: Env, config: RecoverConfig): Promise<void> {
   const { dataDirectory: path } = config;
   const owner = await readDataDirectoryOwner(env, path);
@@ -69,12 +73,12 @@ async function prepare(env: Env, config: RecoverConfig): Promise<void> {
     throw new NodeConfigError('dataDirectory', `${path} holds no state of a cluster: there is nothing to recover`);
   }
   const { machine, lastIndex, uncommitted, damage } = survivor;
-  // The same directory may be recovered twice, from a copy: the two are not one cluster.
+  // The random part makes two recoveries from copies of one directory yield different clusters.
   const origin = `recovered ${owner.clusterId} ${env.random.stream('recovery').uint32()}`;
   const dataDirectory = await prepareReplacement(env.disk, path);
   const founding = machine.foundingSnapshot(FOUNDING_INDEX);
   const { clusterId } = await foundWith(env, { ...config, dataDirectory, origin }, founding);
-  // By this the node knows its directory when it is started with the settings that it always had.
+  // The member list lets the node recognise the directory if it is started with its old settings.
   const members = new MembersFile(env, dataDirectory);
   members.save(founder(config, origin).known);
   await members.close();

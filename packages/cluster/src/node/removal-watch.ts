@@ -8,7 +8,7 @@ import { CoreError } from '../protocol/errors.ts';
 import { leaderReport } from './leader-report.ts';
 
 const LOOK_EVERY_MS = 250;
-/** How long a node that is alone waits before it asks for the first time; then twice as long each time, up to the most. */
+/** How long a node without a leader waits before asking the others. The delay doubles from `first` up to `most`. */
 const ASK_AFTER_MS = { first: 500, most: 10_000 };
 const ANSWER_WITHIN_MS = 2000;
 
@@ -16,14 +16,15 @@ interface RemovalWatchParts {
   readonly env: Env;
   readonly core: Core;
   readonly clusterId: number;
-  /** The other members are sure that this node is none. Called once. */
+  /** Called once, when the leader confirms that this node is no longer a member. */
   readonly removed: () => void;
 }
 
 /**
- * Finds out that this node was removed from its cluster. Those that remain do not talk to it any more, so its log may never say so, and a node that was
- * down meanwhile cannot know: one that hears from no leader asks the others. An id is never given out twice, so whoever is not in a leader's
- * configuration will not be again.
+ * Detects that this node was removed from its cluster.
+ *
+ * The remaining members stop replicating to a removed node, so its log may never contain the removal. A node without a
+ * leader therefore asks the others. Ids are never reused, so a removal is permanent.
  */
 export class RemovalWatch implements Disposable {
   readonly #parts: RemovalWatchParts;
@@ -79,7 +80,7 @@ export class RemovalWatch implements Disposable {
       return report !== undefined && !membersOf(report.configuration).has(NodeId.of(memberId));
     } catch (error) {
       if (!(error instanceof CoreError)) throw error;
-      env.log.debug('whether this node is still a member is not known', { node: name, reason: error.message });
+      env.log.debug('cannot check whether this node is still a member', { node: name, reason: error.message });
       return false;
     }
   }

@@ -1,24 +1,25 @@
 /**
- * Exchanges the content of a data directory for what lies ready in `recovery/new`, and keeps the old one beside it. All within the directory, since that
- * may be a mounted volume, which cannot be renamed. `quorate.json`, which says whose the directory is, goes first and comes last: without it no node
- * starts there, and each step can be repeated.
+ * Swaps a data directory's content for the content of `recovery/new`, and keeps the old content in a subdirectory.
+ *
+ * Everything happens inside the directory, which may be a mount point that cannot be renamed. `quorate.json` is moved
+ * out first and moved in last. No node starts without it, and every step can be repeated after a crash.
  */
 import { type Disk, DiskError } from '@quorate/env';
 import { RECOVERY_PLAN } from '../storage/index.ts';
 
 const WORKSHOP = RECOVERY_PLAN.slice(0, RECOVERY_PLAN.indexOf('/'));
 const OWNER_FILE = 'quorate.json';
-/** All else that belongs to a cluster. A new directory need not have each. */
+/** The other entries that belong to a cluster. A new directory may lack some of them. */
 const CONTENT = ['begun', 'members.json', 'origin.json', 'snapshots', 'log'] as const;
-/** What new directories had when their plans did not say it. */
+/** The new content assumed for plans from earlier releases, which did not list it. */
 const CONTENT_UNSAID: readonly string[] = ['origin.json', 'snapshots', 'log'];
 
-/** The exchange was begun, and must be finished: what is to come is complete. */
+/** Whether a swap was interrupted. The new content is then complete, and the swap must be finished. */
 export async function isHalfReplaced(disk: Disk, path: string): Promise<boolean> {
   return !(await disk.exists(`${path}/${OWNER_FILE}`)) && (await disk.exists(`${path}/${RECOVERY_PLAN}`));
 }
 
-/** Where to put what is to come. Removes what an earlier attempt has left. */
+/** Removes the remains of an earlier attempt, and returns the path for the new content. */
 export async function prepareReplacement(disk: Disk, path: string): Promise<string> {
   const workshop = `${path}/${WORKSHOP}`;
   if (await disk.exists(workshop)) await removeTree(disk, workshop);
@@ -28,9 +29,9 @@ export async function prepareReplacement(disk: Disk, path: string): Promise<stri
 }
 
 export interface Replacement {
-  /** The directory for the old content. */
+  /** The directory to move the old content to. */
   readonly kept: string;
-  /** What was prepared, by name; absent when an earlier release has done that. */
+  /** The names of the new entries. Absent in plans from earlier releases. */
   readonly content?: readonly string[];
 }
 
@@ -49,7 +50,7 @@ export async function replaceData(disk: Disk, path: string, replacement: Replace
   await settle();
   for (const name of CONTENT) {
     const comes = await disk.exists(`${coming}/${name}`);
-    // What has come already must stay.
+    // Skip entries that an interrupted attempt has already swapped.
     if (!comes && (content.includes(name) || (await disk.exists(`${kept}/${name}`)))) continue;
     await putAside(name);
     if (comes) await disk.rename(`${coming}/${name}`, `${path}/${name}`);
@@ -61,7 +62,7 @@ export async function replaceData(disk: Disk, path: string, replacement: Replace
   await disk.syncDirectory(path);
 }
 
-/** `wanted`, or with a number behind it when that is taken. */
+/** Returns `wanted`, with a numeric suffix if that path exists. */
 export async function freeName(disk: Disk, wanted: string): Promise<string> {
   for (let nth = 1; ; nth++) {
     const name = nth === 1 ? wanted : `${wanted}-${nth}`;

@@ -1,4 +1,4 @@
-/** The data directory of a founding member of a new cluster that begins with the state of an old one. */
+/** Options for creating a founding member's data directory from a backup. */
 import { DiskError, type Env } from '@quorate/env';
 import type { SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { foundingSnapshot } from '../core/machine/index.ts';
@@ -8,31 +8,32 @@ import { founder } from './identity.ts';
 import { writeOrigin } from './origin.ts';
 
 export interface RestoreConfig extends Pick<CoreNodeConfig, 'name' | 'dataDirectory' | 'clusterToken'> {
-  /** All founding members, name to `host:port`: the same on each of them, and what they are started with afterwards. */
+  /** All founding members, as name to `host:port`. Use the same value on each of them, and to start them afterwards. */
   readonly initialCluster: Readonly<Record<string, string>>;
-  /** What tells this snapshot from others, such as its digest. Becomes a part of the cluster's id. */
+  /** Identifies the backup, for example by its digest. The cluster id is derived from it. */
   readonly origin: string;
 }
 
+/** The ids of a restored member and its new cluster. */
 export interface Restored {
   readonly clusterId: number;
   readonly nodeId: number;
 }
 
 const CORE_GROUP: GroupId = GroupId.of(0);
-/**
- * Where the new cluster's log begins. Not at 0: a member that has nothing yet must be sent the state, and not a log whose entries begin after it.
- */
+/** The index of the restored snapshot. It is above 0, so that a member with an empty log is sent the snapshot first. */
 export const FOUNDING_INDEX = 1;
 const FIRST: Pick<SnapshotMark, 'index' | 'term'> = { index: FOUNDING_INDEX, term: 1 };
 
 /**
- * Every founding member must be given the same snapshot. They make a cluster of another id than the one the snapshot is of, and than one without or
- * with another snapshot, so that members that were not restored alike refuse each other. Founding twice with the same members, token and snapshot
- * makes the same id: give a new token then.
+ * Creates the data directory of a founding member of a new cluster from a backup.
  *
- * Rejects with `NodeConfigError` (nothing was written), `CoreError` `corrupt` when the snapshot cannot be read (nothing was written), `StorageError` or
- * `DiskError`; after these two remove the directory, with which no node will start.
+ * Restore the same backup on every founding member. The cluster id depends on the members, the token and the backup, so
+ * members that were restored differently refuse each other. Use a new token to restore the same backup as a separate
+ * cluster.
+ *
+ * Rejects with `NodeConfigError` or `CoreError` `corrupt` before anything is written. After a `StorageError` or
+ * `DiskError`, remove the directory; no node will start with it.
  */
 export async function restoreDataDirectory(
   env: Env,
@@ -44,7 +45,7 @@ export async function restoreDataDirectory(
   return foundWith(env, config, await foundingSnapshot(chunks, FOUNDING_INDEX));
 }
 
-/** `founding`: a state that begins at `FOUNDING_INDEX`. */
+/** Writes a founding member's directory. `founding` is a snapshot at `FOUNDING_INDEX`. */
 export async function foundWith(
   env: Env,
   config: RestoreConfig,
@@ -54,7 +55,7 @@ export async function foundWith(
   const owner = { clusterId, nodeId };
   await using directory = await openDataDirectory(env, config.dataDirectory, owner);
   await writeState(env, directory, owner, { ...FIRST, configuration: initial }, founding);
-  // Last: without it the directory is that of another cluster than its name says, and is refused.
+  // Written last. Without it the cluster id does not match, so an incomplete directory is refused.
   await writeOrigin(env.disk, directory.path, config.origin);
   return owner;
 }
@@ -98,6 +99,6 @@ async function expectEmpty({ disk }: Pick<Env, 'disk'>, path: string): Promise<v
   const found = names.slice(0, 3).join(', ');
   throw new NodeConfigError(
     'dataDirectory',
-    `${path} is not empty (${found}): a snapshot is restored into a directory that is empty or does not exist`,
+    `${path} is not empty (${found}): restore into a directory that is empty or does not exist`,
   );
 }

@@ -1,12 +1,12 @@
 import type { Log } from '@quorate/env';
 import type { GroupStatus, RaftGroup } from '../raft/index.ts';
 
-/** Says who leads, whenever that changes: one line per term and leader, on every node. */
+/** Logs each change of term or leader. */
 export function logRoles(group: RaftGroup, log: Log, name: string): Disposable {
   let shown = '';
   return group.onChange(({ role, term, leader }: GroupStatus) => {
     const state = `${term} ${leader ?? ''}`;
-    // A node that only asks around has nothing to tell yet.
+    // A node that has just started and is still looking for a leader has nothing to report.
     if (state === shown || (leader === undefined && role === 'follower' && shown === '')) return;
     shown = state;
     if (role === 'leader') log.info('leads', { node: name, term });

@@ -1,4 +1,4 @@
-/** What one member's directory holds, read without its cluster. */
+/** Reads a member's state from its data directory, without contacting the cluster. */
 import type { Env, Log } from '@quorate/env';
 import { CoreMachine } from '../core/machine/index.ts';
 import { recover, restoreMachine } from '../raft/restart.ts';
@@ -6,23 +6,23 @@ import { GroupId, hasLostItsLog, type LogOwner, NEW_DISK, openLogStore, openSnap
 
 const CORE_GROUP: GroupId = GroupId.of(0);
 const NOBODY = { voters: [], outgoing: [], learners: [], learnersNext: [] };
-/** So often what was compacted is freed, and others are given their turn. */
+/** After this many entries, compacted versions are freed and the event loop gets a turn. */
 const ENTRIES_PER_SLICE = 1024;
-/** What it says is about a node that goes on in its cluster. */
+/** Log recovery's messages are silenced, because they assume that the node will rejoin its cluster. */
 const SILENT: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
 interface Survivor {
   readonly machine: CoreMachine;
-  /** The last entry, and how many of the last ones are not known to have been committed. */
+  /** The index of the last entry, and the number of trailing entries not known to be committed. */
   readonly lastIndex: number;
   readonly uncommitted: number;
-  /** Why acknowledged entries are missing; undefined when none of this member's are. */
+  /** Why acknowledged entries are missing, or `undefined` if none are. */
   readonly damage: string | undefined;
 }
 
 /**
- * The newest snapshot and all of the log behind it. An entry that is not known to have been committed may have been, and acknowledged: it counts.
- * Undefined when the directory holds nothing of its cluster. The caller holds the directory's lock.
+ * Loads the newest snapshot and applies the whole log after it, including entries not known to be committed, because
+ * they may have been acknowledged. Returns `undefined` if the directory has no data. The caller must hold its lock.
  */
 export async function readSurvivor(env: Env, path: string, owner: LogOwner): Promise<Survivor | undefined> {
   const places = { path, logPath: `${path}/log`, snapshotsPath: `${path}/snapshots` };

@@ -1,6 +1,6 @@
 import type { Disk } from '@quorate/env';
 
-/** The whole text of a small file, or undefined when there is none. */
+/** Reads a small text file. Returns `undefined` if it does not exist. */
 export async function readText(disk: Disk, path: string): Promise<string | undefined> {
   if (!(await disk.exists(path))) return undefined;
   const file = await disk.open(path, 'read');
@@ -11,7 +11,7 @@ export async function readText(disk: Disk, path: string): Promise<string | undef
   }
 }
 
-/** Writes a small file durably: at no time is a part of it under its name. */
+/** Replaces a small text file atomically and durably. */
 export async function replaceText(disk: Disk, directory: string, name: string, text: string): Promise<void> {
   const temporary = `${directory}/${name}.tmp`;
   if (await disk.exists(temporary)) await disk.remove(temporary);

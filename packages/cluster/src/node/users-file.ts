@@ -7,15 +7,16 @@ const FILE = 'users.json';
 type UsersState = Pick<ReplicatedUsers, 'enabled' | 'authRevision'>;
 
 /**
- * How far the users had come when names last counted, beside the log. A node begins with its snapshot, and reads on only once there is a majority: until then
- * its state may say that everybody is let in, or still have a password of before, while the data that needs no leader is all there.
- * A node with a new disk gets that data from the others, too: the file has no revision until it has once caught up.
+ * Records the latest auth revision that this node has applied, next to the log.
+ *
+ * A restarted node loads its snapshot and replays the log only once there is a majority. Until then its users may be
+ * outdated, and this file reveals that. On a new disk the file has no revision until the node has caught up once.
  */
 export class UsersFile {
   readonly #env: Pick<Env, 'disk' | 'log'>;
   readonly #directory: string;
   readonly #clusterId: number;
-  /** 0 while names do not count. */
+  /** 0 while authentication is disabled. */
   #authRevision = 0;
   #saved: number | undefined = 0;
   #isUnknown = false;
@@ -31,19 +32,19 @@ export class UsersFile {
     const text = await readText(this.#env.disk, `${this.#directory}/${FILE}`);
     if (text === undefined) return;
     const [, clusterId, authRevision] = /^\{"clusterId":(\d+)(?:,"authRevision":(\d+))?\}$/.exec(text) ?? [];
-    if (clusterId === undefined) this.#env.log.warn(`${FILE} cannot be read, and is not used`);
+    if (clusterId === undefined) this.#env.log.warn(`cannot parse ${FILE}, ignoring it`);
     if (Number(clusterId) !== this.#clusterId) return;
     this.#isUnknown = authRevision === undefined;
     this.#authRevision = Number(authRevision ?? 0);
     this.#saved = this.#isUnknown ? undefined : this.#authRevision;
   }
 
-  /** This node has never caught up, and cannot tell whether names count. */
+  /** Whether this node has never caught up, and so cannot know if authentication is enabled. */
   get isUnknown(): boolean {
     return this.#isUnknown;
   }
 
-  /** At the first start in a directory, before there is a log: later it would pass for one that has caught up. */
+  /** Marks a new node. Must run before the log is created, or a restart would treat the node as having caught up. */
   async begin(): Promise<void> {
     this.#isUnknown = true;
     await this.#write();
@@ -57,12 +58,15 @@ export class UsersFile {
     this.#writing = this.#writing.then(() => this.#write());
   }
 
-  /** Switching names on does not count as a change; switching them off does. */
+  /**
+   * Whether the given state is older than the file. Enabling authentication does not increase the revision; disabling
+   * does.
+   */
   isAheadOf({ enabled, authRevision }: UsersState): boolean {
     return authRevision < this.#authRevision || (authRevision === this.#authRevision && !enabled);
   }
 
-  /** Takes note of a state, unless it is one of before. */
+  /** Records the state, unless it is older than the file. */
   follow(users: UsersState): void {
     const authRevision = users.enabled ? users.authRevision : 0;
     if (authRevision === this.#authRevision || this.isAheadOf(users)) return;
@@ -83,7 +87,7 @@ export class UsersFile {
       this.#saved = authRevision;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#env.log.warn('how far the users have come cannot be saved', { reason: error.message });
+      this.#env.log.warn(`cannot write ${FILE}`, { reason: error.message });
     }
   }
 }

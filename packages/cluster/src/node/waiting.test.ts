@@ -76,11 +76,11 @@ test('a node says now and then whom it waits for, and who joins, too', async () 
   const joining = start('z', { join: [addressOf('y')], signal: given.signal }).catch((error: unknown) => error);
   await cluster.world.run({ forMs: MINUTES });
   const of = (message: string) => said.filter((line) => line.message === message);
-  const waits = of('waits for a majority of the members');
+  const waits = of('waiting for a majority of the members');
   expect(waits[0]?.fields).toEqual({ node: 'x', notReached: 'y at y:7410' });
   expect(waits.length).toBeGreaterThan(3);
   expect(waits.length).toBeLessThan(7);
-  expect(of('waits for the cluster to join')[0]?.fields).toMatchObject({ node: 'z', join: 'y:7410' });
+  expect(of('waiting to join the cluster')[0]?.fields).toMatchObject({ node: 'z', join: 'y:7410' });
   given.abort();
   expect(await cluster.world.settle(joining)).toMatchObject({ code: 'aborted' });
 });

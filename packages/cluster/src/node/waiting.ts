@@ -8,20 +8,23 @@ import { CoreError } from '../protocol/errors.ts';
 import type { MemberRecord } from '../protocol/requests.ts';
 import type { RaftGroup } from '../raft/index.ts';
 
-/** Between two attempts. */
+/** Delay between attempts. */
 const AGAIN_MS = 100;
 const SAY_EVERY_MS = 10_000;
 
 interface Patience {
-  /** What is waited for, in messages. */
+  /** Names the operation in error messages. */
   readonly what: string;
-  /** Ends the wait; without it there is none but that of success. */
+  /** Aborts the retries, which otherwise continue indefinitely. */
   readonly signal: AbortSignal | undefined;
-  /** Called now and then, with what the last attempt has come to. */
+  /** Called with the last error, at most every `SAY_EVERY_MS`. */
   readonly say: (last: CoreError) => void;
 }
 
-/** Tries until it succeeds, or fails for a reason that time does not change: the others may be started minutes later. An aborted attempt may go on, unheard. */
+/**
+ * Retries until success or a permanent error, because other members may start minutes later. An aborted attempt may
+ * continue in the background.
+ */
 export async function patiently<T>(
   { clock, timers }: Pick<Env, 'clock' | 'timers'>,
   { what, signal, say }: Patience,
@@ -50,7 +53,7 @@ interface Company {
   readonly self: Pick<MemberRecord, 'id' | 'name'>;
 }
 
-/** Says, as long as there is no leader, which members cannot be reached, and which have no vote because they lack data: for them somebody must care. */
+/** While there is no leader, periodically logs which members are unreachable and which cannot vote for lack of data. */
 export function sayWhoIsMissing(env: Pick<Env, 'clock' | 'timers' | 'log'>, company: Company): Disposable {
   const { view, members, isReachable, self } = company;
   let sayAt: Instant = env.clock.monotonic();
@@ -61,7 +64,7 @@ export function sayWhoIsMissing(env: Pick<Env, 'clock' | 'timers' | 'log'>, comp
     const missing = members().filter(({ id }) => id !== self.id && !isReachable(NodeId.of(id)));
     const names = missing.map(({ name, peerAddress }) => `${name} at ${peerAddress}`).join(', ');
     const withoutVote = whoLacksData(company).join(', ');
-    env.log.warn('waits for a majority of the members', {
+    env.log.warn('waiting for a majority of the members', {
       node: self.name,
       notReached: names || 'none',
       ...(withoutVote === '' ? {} : { withoutVote }),
@@ -76,7 +79,7 @@ function whoLacksData({ group, members, isReachable, self }: Company): readonly 
     name,
     lastIndex: id === self.id ? lastIndex : group.candidates.get(NodeId.of(id)),
   }));
-  // Where nobody has any, the cluster has yet to begin, and all of them vote.
+  // If no member has data, the cluster is new and all of them can vote.
   const hasBegun = ends.some((end) => end.lastIndex !== undefined && end.lastIndex > 0);
   const empty = hasBegun ? ends.filter((end) => end.lastIndex === 0).map(({ name }) => `${name} has no data yet`) : [];
   return damaged && lastIndex > 0 ? [...empty, `${self.name} has not caught up yet`] : empty;

@@ -1,12 +1,12 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 
-/** Between two looks at the list: many deadlines a few microseconds apart cost one look, not one each. */
+/** Minimum interval between scans, so that deadlines close together share one scan. */
 const LOOK_EVERY_MS = 5;
 
 /**
- * One timer for any number of deadlines. Nothing is done when a call ends before its deadline, which is the rule: the timer
- * stays armed for the earliest deadline ever noted, and the owner is asked to look through its calls when it fires.
+ * One timer for any number of deadlines. A call that finishes in time costs nothing: the timer stays armed for the
+ * earliest deadline noted, and the owner scans its calls when it fires.
  */
 export class DeadlineTimer implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -14,7 +14,7 @@ export class DeadlineTimer implements Disposable {
   #armed: Disposable | undefined;
   #armedFor = Number.POSITIVE_INFINITY;
 
-  /** `expire` ends what is due at `now` and returns the earliest deadline that is left. */
+  /** `expire` ends the calls that are due at `now`, and returns the earliest remaining deadline. */
   constructor(env: Pick<Env, 'clock' | 'timers'>, expire: (now: Instant) => Instant | undefined) {
     this.#env = env;
     this.#expire = expire;

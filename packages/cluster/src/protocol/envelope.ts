@@ -2,17 +2,17 @@ import type { ByteWriter } from '@quorate/patterns/base';
 import { FRAME_HEADER_BYTES, WireError } from '../wire/index.ts';
 
 const ITEM_HEADER_BYTES = 9;
-/** A frame that has grown to this is closed, and the next one begun: so that its receiver can start before all of it is there. */
+/** A frame is closed at this size, so that the receiver can start on it before the rest arrives. */
 const FRAME_BYTES_SOFT = 256 * 1024;
 
 /**
- * Gathers requests or replies into frames, in place: a body is written once, straight to where the socket will take it from.
- * `begin`, then the body through the writer that it returns, then `end`.
+ * Batches requests or responses into frames, encoding each body directly into the output buffer. Call `begin`, write
+ * the body to the returned writer, then call `end`.
  */
 export class ItemWriter {
   readonly #writer: ByteWriter;
   readonly #frameKind: number;
-  /** Where the open frame starts in the writer's record; −1 when none is open. */
+  /** The offset of the open frame, or −1 if none is open. */
   #frame = -1;
   #item = 0;
 
@@ -21,7 +21,7 @@ export class ItemWriter {
     this.#frameKind = frameKind;
   }
 
-  /** Bytes gathered. */
+  /** The number of bytes buffered. */
   get length(): number {
     return this.#writer.length;
   }
@@ -41,7 +41,7 @@ export class ItemWriter {
     return writer;
   }
 
-  /** Where the body of the item begun last starts within what `take` will return. */
+  /** The offset of the current item's body in the buffer that `take` will return. */
   get bodyStart(): number {
     return this.#item + ITEM_HEADER_BYTES;
   }
@@ -52,7 +52,7 @@ export class ItemWriter {
     if (this.#writer.length - this.#frame >= FRAME_BYTES_SOFT) this.#closeFrame();
   }
 
-  /** Takes the item begun last back, whatever has been written of it. */
+  /** Discards the current item. */
   cancel(): void {
     this.#writer.truncate(this.#item);
     if (this.#item === this.#frame + FRAME_HEADER_BYTES) {
@@ -61,7 +61,7 @@ export class ItemWriter {
     }
   }
 
-  /** Whole frames, to be written as they are. */
+  /** Closes the open frame, and returns all buffered frames. */
   take(): Uint8Array {
     this.#closeFrame();
     return this.#writer.take();
@@ -74,12 +74,12 @@ export class ItemWriter {
   }
 }
 
-/** Receives the items of one frame; the body is `payload` from `start` to `end`. */
+/** Receives the items of a frame. Each body is `payload` from `start` to `end`. */
 export interface ItemSink {
   item(id: number, code: number, payload: Uint8Array, start: number, end: number): void;
 }
 
-/** Throws `WireError` when the items do not fill the frame exactly: then nothing after it can be trusted. */
+/** Passes each item of a frame to `sink`. Throws `WireError` unless the items fill the frame exactly. */
 export function readItems(payload: Uint8Array, sink: ItemSink): void {
   let at = 0;
   while (at < payload.length) {

@@ -1,4 +1,4 @@
-/** Records that the cluster keeps for itself, and their bytes: in commands, in snapshots, and on their way to a node. */
+/** An internal replicated record with an epoch, such as the owners of a partition. See `AdvanceCommand`. */
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 
 export interface EpochRecord {
@@ -13,7 +13,7 @@ export function writeEpochRecord(writer: ByteWriter, { name, epoch, value }: Epo
   writer.bytes(value);
 }
 
-/** With a copy of the value: it outlives what it was read from. */
+/** Copies the value, because the record outlives the buffer. */
 export function readEpochRecord(reader: ByteReader): EpochRecord {
   return { name: reader.text(), epoch: reader.uint(), value: new Uint8Array(reader.bytes()) };
 }

@@ -1,7 +1,7 @@
-/** Did it happen? `unknown` means that it may have, and may still. */
+/** Whether a failed request took effect. `unknown` means that it may have been applied, or may still be. */
 export type Outcome = 'not-applied' | 'applied' | 'unknown';
 
-/** Stable codes; each has a row in `docs/reference/errors.md`. */
+/** The stable codes of {@link CoreError}. The manual's page on errors describes each. */
 export type CoreErrorCode =
   | 'key-empty'
   | 'value-provided'
@@ -54,11 +54,24 @@ export type CoreErrorCode =
   | 'no-root-role'
   | 'root-needed';
 
-/** How every operation of the core fails. `retryable`: the same call may succeed later, and repeating it does no harm that `outcome` does not announce. */
+/**
+ * The error that every cluster operation fails with. Branch on `code`, `retryable` and `outcome`, not on the message.
+ *
+ * @example
+ * try {
+ *   await client.put('key', 'value');
+ * } catch (error) {
+ *   if (error instanceof CoreError && error.outcome === 'unknown') console.log('the write may have been applied');
+ *   else throw error;
+ * }
+ */
 export class CoreError extends Error {
   override readonly name = 'CoreError';
+  /** What went wrong. */
   readonly code: CoreErrorCode;
+  /** Whether the same call may succeed later. Check `outcome` before retrying a write that is not idempotent. */
   readonly retryable: boolean;
+  /** Whether the request took effect. */
   readonly outcome: Outcome;
   constructor(
     code: CoreErrorCode,
@@ -72,12 +85,14 @@ export class CoreError extends Error {
   }
 }
 
-/** The history that was asked for is gone. `compactRevision` is the first revision that is still there: read the present state, and go on from it. */
+/** A read or watch needs a revision that has been compacted. Read the current state, and continue from its revision. */
 export class CompactedError extends CoreError {
+  /** The revision that was requested. */
   readonly requestedRevision: number;
+  /** The oldest revision that is still available. */
   readonly compactRevision: number;
   constructor(requestedRevision: number, compactRevision: number) {
-    // Equal: it was to be compacted once more.
+    // The revisions are equal when a compaction is repeated.
     const already = requestedRevision === compactRevision ? ' already' : '';
     const message = `revision ${requestedRevision} has been compacted${already}: the first one available is ${compactRevision}`;
     super('compacted', message);
@@ -86,7 +101,7 @@ export class CompactedError extends CoreError {
   }
 }
 
-/** Refusals that another leader, or the same one a little later, may take back. */
+/** Whether the error may go away with another leader, or with the same one a little later. */
 export function isAboutLeader({ code, retryable }: CoreError): boolean {
   switch (code) {
     case 'no-leader':

@@ -6,7 +6,7 @@ import { CoreError } from './errors.ts';
 
 const HOST_BYTES_MAX = 255;
 
-/** A server's refusal, with the way to the leader where it knows one. */
+/** An error from a server, with the leader's address if the server knows it. */
 export interface Failure {
   readonly error: CoreError;
   readonly leader: Address | undefined;
@@ -19,14 +19,14 @@ export function writeFailure(writer: ByteWriter, error: CoreError, leader?: Addr
 }
 
 export function readFailure(reader: ByteReader): Failure {
-  if (reader.u8() !== Kind.error) throw new BytesError('an error was expected, and not an answer', reader.offset);
+  if (reader.u8() !== Kind.error) throw new BytesError('expected an error, but got a response', reader.offset);
   const error = readError(reader);
   const host = reader.text(HOST_BYTES_MAX);
   const port = reader.uint(65_535);
   return { error: inPlainWords(error), leader: host === '' ? undefined : { host, port } };
 }
 
-/** Servers speak etcd's language, whose clients compare the text; ours have a code. */
+/** Servers use etcd's exact messages, which etcd clients compare. The native client drops their prefix. */
 const PREFIX = /^etcdserver: (mvcc: )?/;
 
 export function inPlainWords(error: CoreError): CoreError {

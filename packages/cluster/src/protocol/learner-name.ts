@@ -1,5 +1,5 @@
 /**
- * What a member is called that was added as a learner through etcd's interface, until its node starts there and says its own name. Such a one learns until
- * somebody promotes it; others ask for that themselves.
+ * The placeholder name of a learner added through the etcd API, until its node starts. Such a learner waits for an
+ * operator to promote it. The text is stored in member records, so it must not change.
  */
 export const learnerNameAt = (peerAddress: string): string => `learner at ${peerAddress}`;

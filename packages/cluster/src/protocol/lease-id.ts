@@ -1,31 +1,32 @@
 /**
- * Ids of leases: integers from 1 to 2^63 − 1, which etcd's clients may choose. Up to 2^53 − 1, as all are that are chosen here, an id is that number. A larger
- * one is held as a number that is no integer and stands for it: it can be kept, compared and sent as any other, and nothing that handles ids needs to know.
+ * Lease ids are integers from 1 to 2^63 − 1, because etcd clients may choose them. An id up to 2^53 − 1, which includes
+ * all generated ids, is represented as itself. A larger ("long") id is mapped to a non-integer number, so that other
+ * code can store and compare ids as plain numbers.
  */
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 
-/** The protocol version that they came with: see `CommonVersion`. */
+/** The protocol version that introduced long ids. See `CommonVersion`. */
 export const LONG_LEASES_SINCE = 5;
 
-/** One that nobody has: none that is chosen here is so high. Stands for those that cannot exist. */
+/** A lease id that is never generated. It stands in for ids that cannot exist. */
 export const NOBODYS_LEASE: number = Number.MAX_SAFE_INTEGER;
 
 const FIRST = 1n << 53n;
 const END = 1n << 63n;
-/** What the bits of 1 are as an integer. Between 0 and 1 lie as many numbers, less one. */
+/** The bit pattern of the double 1.0. That many doubles, minus one, lie strictly between 0 and 1. */
 const ONE = 1023n << 52n;
 const FRACTIONS = ONE - 1n;
 
 const number = new Float64Array(1);
 const bits = new BigInt64Array(number.buffer);
 
-/** Throws `RangeError` for one that no lease can have. */
+/** Converts a 64-bit lease id to the number that represents it. Throws `RangeError` unless it is from 0 to 2^63 − 1. */
 export function leaseIdOf(id: bigint): number {
   if (id < 0n || id >= END) throw new RangeError(`a lease's id is an integer from 0 to 2^63 - 1, not ${id}`);
   if (id < FIRST) return Number(id);
   const place = id - FIRST;
   if (place < FRACTIONS) return fraction(place + 1n);
-  // The last two are beyond −1, which is an integer and stays free.
+  // The last two ids map below −1, skipping −1 itself because it is an integer.
   const mirrored = place - FRACTIONS + 1n;
   return -fraction(mirrored >= ONE ? mirrored + 1n : mirrored);
 }
@@ -35,7 +36,7 @@ function fraction(itsBits: bigint): number {
   return number[0]!;
 }
 
-/** The id itself, for people and for other systems. Integers are what they are. */
+/** Returns the exact 64-bit id that a number represents. The inverse of {@link leaseIdOf}. */
 export function exactLeaseId(id: number): bigint {
   if (!isLong(id)) return BigInt(id);
   number[0] = Math.abs(id);
@@ -44,23 +45,24 @@ export function exactLeaseId(id: number): bigint {
   return FIRST + FRACTIONS + (itsBits > ONE ? itsBits - 1n : itsBits) - 1n;
 }
 
-/** Whether it stands for an id beyond 2^53 − 1. */
+/** Whether the number represents an id above 2^53 − 1. */
 export const isLong = (id: number): boolean => !Number.isInteger(id);
 
 const LEAST = -fraction(ONE + 2n);
 
+/** Whether the number represents a lease id, or is 0 for "no lease". */
 export function isLeaseId(id: number): boolean {
   return Number.isInteger(id) ? id >= 0 && id <= Number.MAX_SAFE_INTEGER : id >= LEAST && id < 1;
 }
 
-/** Negative, 0 or positive, as the ids themselves are ordered. Any integers can be compared with them. */
+/** Compares two ids in the order of their exact values. Either may be any integer. */
 export function compareLeaseIds(a: number, b: number): number {
   if (!isLong(a) && !isLong(b)) return a - b;
   const [one, other] = [exactLeaseId(a), exactLeaseId(b)];
   return one < other ? -1 : one > other ? 1 : 0;
 }
 
-/** As it stands in the keys of those who wait in a line. */
+/** Formats an id as it appears in the keys of a wait queue. */
 export const hexLeaseId = (id: number): string => (isLong(id) ? exactLeaseId(id) : id).toString(16);
 
 export function writeLeaseId(writer: ByteWriter, id: number): void {

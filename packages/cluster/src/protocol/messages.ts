@@ -1,7 +1,12 @@
 import { withoutStack } from '@quorate/patterns/base';
 import { CoreError, type CoreErrorCode, type Outcome } from './errors.ts';
 
-/** etcd's words where etcd has some, because its clients compare them; ours otherwise. */
+/**
+ * The standard message for each code. It is etcd's text where one exists, because etcd clients compare it.
+ *
+ * Errors that the state machine returns are stored in sessions, and their size affects session eviction. Their wording
+ * must therefore stay the same in all releases.
+ */
 const TEXT: Readonly<Record<CoreErrorCode, string>> = {
   'key-empty': 'etcdserver: key is not provided',
   'value-provided': 'etcdserver: value is provided',
@@ -55,8 +60,8 @@ const TEXT: Readonly<Record<CoreErrorCode, string>> = {
   'root-needed': 'etcdserver: invalid auth management',
 };
 
-/** Who only reads the text must not be told to try again. */
-const UNANSWERED = 'no answer has come, and it may have been done';
+/** The message for `unavailable` with an unknown outcome. It must not suggest a retry. */
+const UNANSWERED = 'no response arrived, and the request may have been applied';
 
 const RETRYABLE: ReadonlySet<CoreErrorCode> = new Set<CoreErrorCode>([
   'too-many-requests',
@@ -70,14 +75,14 @@ const RETRYABLE: ReadonlySet<CoreErrorCode> = new Set<CoreErrorCode>([
   'unavailable',
 ]);
 
-/** The text of every code, as a client of etcd would see it. */
+/** Returns the standard message for a code, as an etcd client would see it. */
 export function errorText(code: CoreErrorCode): string {
   return TEXT[code];
 }
 
 /**
- * The error of that code with its standard text, behind which `detail` may say more (not where etcd's clients compare the text). It is an
- * answer, and has no stack.
+ * Creates an error with the code's standard message and no stack trace. `detail` is appended; omit it where etcd
+ * clients compare the text.
  */
 export function coreError(
   code: CoreErrorCode,
@@ -95,7 +100,7 @@ export function coreError(
   );
 }
 
-/** Whatever is thrown while a request is served is answered. */
+/** Returns a `CoreError` unchanged, and wraps any other error as `unavailable`. */
 export function asCoreError(error: unknown): CoreError {
   return error instanceof CoreError ? error : coreError('unavailable', { detail: String(error), cause: error });
 }

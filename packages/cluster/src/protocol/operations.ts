@@ -1,13 +1,13 @@
 /**
- * What a client may ask a server for, by its number on the wire. Numbers are never reused.
+ * The frame kinds and operations of the client protocol. Numbers are never reused.
  *
- * After the handshake a connection carries frames of two kinds. A `requests` frame holds all requests of one turn, a `replies` frame all
- * answers of one turn, in any order:
+ * After the handshake, a `requests` frame carries all requests of one event-loop turn, and a `replies` frame all
+ * responses of one turn, in any order:
  *
  *     requests: { u32 id   u8 operation | flags   u32 length   body }*
  *     replies:  { u32 id   u8 status              u32 length   body }*
  *
- * The id is the client's; a watch keeps its id until it is canceled, and all its messages carry it.
+ * The client chooses the ids. All messages of a watch carry the id of the request that started it.
  */
 import { FrameKind } from '../wire/index.ts';
 
@@ -19,7 +19,7 @@ export const ClientFrame: {
 } = {
   requests: FrameKind.clientFirst,
   replies: FrameKind.clientFirst + 1,
-  /** To a data port: JSON, one after the other. */
+  /** JSON requests and responses on a data port, one at a time. */
   question: FrameKind.clientFirst + 2,
   answer: FrameKind.clientFirst + 3,
 };
@@ -50,7 +50,7 @@ export const Operation = {
   snapshotNext: 23,
   snapshotClose: 24,
   serializableSnapshot: 25,
-  /** First, and answered before anything else is asked. */
+  /** Sent first, and answered before any other request is sent. */
   authenticate: 26,
   changeUsers: 27,
   showUsers: 28,
@@ -73,25 +73,27 @@ const NEEDS_LEADER: readonly boolean[] = Array.from(
   (_, operation) => KNOWN.has(operation) && !ANY_SERVER.has(operation) && !isWatch(operation),
 );
 
-/** A watch from a known revision goes on wherever it is, and one from now on says itself that it cannot begin. */
+/**
+ * Watches are handled separately: they need a leader only to start at the current revision, and check that themselves.
+ */
 function isWatch(operation: number): boolean {
   return operation >= Operation.watch && operation <= Operation.watchResume;
 }
 
-/** Whether it can only be served while there is a leader, so that an answer shows that there is one. */
+/** Whether the operation needs a leader, so that a successful response proves that there is one. */
 export function needsLeader(operation: number): boolean {
   return NEEDS_LEADER[operation] === true;
 }
 
-/** Set on an operation: a server that does not lead shall pass the request on instead of naming the leader. */
+/** A flag on an operation: a follower should forward the request instead of redirecting the client. */
 export const FORWARD = 0x80;
 
 export const Status = {
   ok: 0,
   error: 1,
-  /** One of the messages of a watch. */
+  /** A message of a watch. */
   watch: 2,
 } as const;
 
-/** A request's body; larger ones are refused. etcd's default, too. */
+/** Maximum size of a request body. It matches etcd's default. */
 export const REQUEST_BYTES_MAX: number = 1.5 * 1024 * 1024;

@@ -1,15 +1,15 @@
 import { hexLeaseId } from './lease-id.ts';
 
 /**
- * Places in a line of waiters are keys `name/<lease id>`, as etcd's own clients make them for locks and elections, or `name/<lease id>-<text>`, and live by
- * that lease. Names are often paths: `shop/last`, and the places of `shop/nightly`, lie under the same prefix as those of `shop`, and are none of them.
+ * Whether `key` belongs to the wait queue with the given prefix (its name and a slash).
  *
- * Says whether `key`, which begins with `prefix` (the name and a slash) and is attached to `lease`, is a place of that line.
+ * A waiter's key is `name/<lease id>`, as etcd clients create it, or `name/<lease id>-<text>`, and is attached to that
+ * lease. Other keys can share the prefix: `shop/last` and the waiters of `shop/nightly` do not belong to `shop`.
  */
 export function isPlace(prefix: string, key: string, lease: number): boolean {
   if (lease === 0) return false;
   const id = `/${hexLeaseId(lease)}`;
-  // The last one counts: a longer name may look like a place itself.
+  // Use the last match, because a longer name may itself look like a waiter's key.
   for (let at = key.lastIndexOf(id); at >= 0; at = at === 0 ? -1 : key.lastIndexOf(id, at - 1)) {
     const end = at + id.length;
     if (end === key.length || key[end] === '-') return at === prefix.length - 1;

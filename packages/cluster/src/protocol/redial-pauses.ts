@@ -2,8 +2,8 @@ import type { RandomStream } from '@quorate/env';
 import { Backoff } from '@quorate/patterns/resilience';
 
 /**
- * How long to wait before dialling again: twice as long after each failure, up to a bound, and drawn from the upper half of that, so that many who lost the
- * same node do not come back in step.
+ * Exponential backoff for reconnecting. Each delay is drawn from the upper half of its range, so that clients that lost
+ * the same node do not reconnect in step.
  */
 export class RedialPauses {
   readonly #random: () => number;
@@ -20,7 +20,7 @@ export class RedialPauses {
     return this.#backoff.delayMs(this.#failures, 0, this.#random);
   }
 
-  /** All is well again. */
+  /** Restarts from the shortest delay, after a success. */
   reset(): void {
     this.#failures = 0;
   }

@@ -1,49 +1,58 @@
 /**
- * What can be asked of the core, and what it answers: etcd's v3 data model with this project's names. Keys and values are bytes;
- * revisions and TTLs are safe integers, lease ids too or what `leaseIdOf` makes of longer ones. The same records serve the native client, the etcd gateway and the state machine.
+ * The core's requests and responses, which follow etcd's v3 data model. The native client, the etcd gateway and the
+ * state machine all use them. Keys and values are bytes; for lease ids see `leaseIdOf`.
  */
 
-/** A key and its latest (or asked-for) version. In a delete event only `key` and `modRevision` carry meaning. */
+/** One version of a key. In a delete event only `key` and `modRevision` are meaningful. */
 export interface KeyValue {
+  /** The key. Decode it with `toText`. */
   readonly key: Uint8Array;
+  /** The value. Decode it with `toText`. */
   readonly value: Uint8Array;
+  /** The revision at which the key was created. */
   readonly createRevision: number;
+  /** The revision of the write that produced this version. */
   readonly modRevision: number;
-  /** Puts since the key was created; 0 when deleted. */
+  /** The number of puts since the key was created, or 0 if it is deleted. */
   readonly version: number;
-  /** The lease the key is attached to, or 0. */
+  /** The id of the lease that the key is attached to, or 0. */
   readonly lease: number;
 }
 
+/** Sets a key's value. */
 export interface PutRequest {
   readonly kind: 'put';
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** 0 for none: a put without a lease detaches the key from the one it had. */
+  /** The lease to attach the key to. 0 detaches it from any lease. */
   readonly lease?: number;
   readonly prevKv?: boolean;
-  /** Keep the present value (then `value` must be empty and the key must exist). */
+  /** Keeps the current value. `value` must be empty, and the key must exist. */
   readonly ignoreValue?: boolean;
-  /** Keep the present lease (then `lease` must be 0 and the key must exist). */
+  /** Keeps the current lease. `lease` must be 0, and the key must exist. */
   readonly ignoreLease?: boolean;
 }
+/** The result of a put. */
 export interface PutResponse {
   readonly kind: 'put';
+  /** The revision of the write. */
   readonly revision: number;
+  /** The key's previous version, if it was requested and the key existed. */
   readonly prevKv?: KeyValue | undefined;
 }
 
 export type SortOrder = 'none' | 'ascend' | 'descend';
 export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value';
 
+/** Reads a key or a range of keys. */
 export interface RangeRequest {
   readonly kind: 'range';
   readonly key: Uint8Array;
-  /** Absent or empty: the one key. `[0]`: all keys from `key` on. Otherwise the first key not included. */
+  /** The exclusive end of the range. Absent or empty selects the single key; `[0]` selects all keys from `key` on. */
   readonly rangeEnd?: Uint8Array | undefined;
   /** 0 for no limit. */
   readonly limit?: number;
-  /** 0 for the present; otherwise the state as of that revision. */
+  /** The revision to read at, or 0 for the latest. */
   readonly revision?: number;
   readonly sortOrder?: SortOrder;
   readonly sortTarget?: SortTarget;
@@ -54,33 +63,42 @@ export interface RangeRequest {
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
 }
+/** The result of a range read. */
 export interface RangeResponse {
   readonly kind: 'range';
+  /** The cluster's revision at the time of the read. */
   readonly revision: number;
+  /** The keys found, with their values. */
   readonly kvs: readonly KeyValue[];
-  /** The limit cut the answer off. */
+  /** Whether the limit left keys out. */
   readonly more: boolean;
-  /** All keys in the range, before limit and filters. */
+  /** The number of keys in the range, before the limit and filters. */
   readonly count: number;
 }
 
+/** Deletes a key or a range of keys. */
 export interface DeleteRangeRequest {
   readonly kind: 'delete-range';
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array | undefined;
   readonly prevKv?: boolean;
 }
+/** The result of a delete. */
 export interface DeleteRangeResponse {
   readonly kind: 'delete-range';
+  /** The cluster's revision after the delete. */
   readonly revision: number;
+  /** The number of keys deleted. */
   readonly deleted: number;
+  /** The deleted entries, if they were requested. */
   readonly prevKvs: readonly KeyValue[];
 }
 
 export type CompareResult = 'equal' | 'greater' | 'less' | 'not-equal';
+/** A condition of a transaction. */
 export type Compare = {
   readonly key: Uint8Array;
-  /** With it, the comparison must hold for every key in the range. */
+  /** If set, the comparison must hold for every key in the range. */
   readonly rangeEnd?: Uint8Array | undefined;
   readonly result: CompareResult;
 } & (
@@ -88,7 +106,9 @@ export type Compare = {
   | { readonly target: 'value'; readonly operand: Uint8Array }
 );
 
+/** An operation in a branch of a transaction. */
 export type TxnOperation = PutRequest | RangeRequest | DeleteRangeRequest | TxnRequest;
+/** Atomically runs `success` if all comparisons hold, and otherwise `failure`. */
 export interface TxnRequest {
   readonly kind: 'txn';
   readonly compare: readonly Compare[];
@@ -96,23 +116,28 @@ export interface TxnRequest {
   readonly failure: readonly TxnOperation[];
 }
 export type TxnOperationResponse = PutResponse | RangeResponse | DeleteRangeResponse | TxnResponse;
+/** The result of a transaction. */
 export interface TxnResponse {
   readonly kind: 'txn';
+  /** The cluster's revision after the transaction. */
   readonly revision: number;
+  /** Whether all comparisons held. */
   readonly succeeded: boolean;
+  /** One response for each operation of the branch that ran. */
   readonly responses: readonly TxnOperationResponse[];
 }
 
-/** Adds to the number that the value is, as text; a key that is not there counts as 0. */
+/** Atomically adds to an integer stored as decimal text. A missing key counts as 0. */
 export interface AddRequest {
   readonly kind: 'add';
   readonly key: Uint8Array;
   readonly by: number;
 }
+/** The result of an add. */
 export interface AddResponse {
   readonly kind: 'add';
   readonly revision: number;
-  /** The sum. */
+  /** The new value. */
   readonly value: number;
 }
 
@@ -127,7 +152,7 @@ export interface CompactResponse {
 
 export interface LeaseGrantRequest {
   readonly kind: 'lease-grant';
-  /** 0: the state machine picks one. */
+  /** The lease's id, or 0 to let the cluster choose. */
   readonly id: number;
   readonly ttlSeconds: number;
 }
@@ -135,15 +160,15 @@ export interface LeaseGrantResponse {
   readonly kind: 'lease-grant';
   readonly revision: number;
   readonly id: number;
-  /** What was granted, which can be more than was asked for. */
+  /** The granted TTL, which can be longer than the requested one. */
   readonly ttlSeconds: number;
 }
 export interface LeaseRevokeRequest {
   readonly kind: 'lease-revoke';
   readonly id: number;
   /**
-   * Set when a leader found the lease expired, to the term in which it did; 0 or absent when a client asks. The machine refuses it
-   * with `leader-changed` unless the leases are still kept by the leader of that term: see `LeaseEpochCommand`.
+   * For an expiry, the term of the leader that detected it; otherwise 0 or absent. The request fails with
+   * `leader-changed` if a later leader has taken over the leases. See `LeaseEpochCommand`.
    */
   readonly leaderTerm?: number;
 }
@@ -152,7 +177,7 @@ export interface LeaseRevokeResponse {
   readonly revision: number;
 }
 
-/** `corrupt` and `no-space`, as etcd has them. `memberId` is a `NodeId`. */
+/** Activates or deactivates one of etcd's alarms, `corrupt` and `no-space`, for the member with id `memberId`. */
 export interface AlarmRequest {
   readonly kind: 'alarm';
   readonly action: 'activate' | 'deactivate';
@@ -170,13 +195,13 @@ export interface AlarmResponse {
   readonly alarms: readonly Alarm[];
 }
 
-/** Records what a member is called and where it listens; replicated, so that all members and clients can find each other. */
+/** A member's name and addresses. The records are replicated, so that members and clients can find each other. */
 export interface MemberRecord {
   readonly id: number;
   readonly name: string;
   /** `host:port` of the native protocol. */
   readonly peerAddress: string;
-  /** URLs of the etcd face, for etcd clients. */
+  /** The URLs of the member's etcd gateway. */
   readonly clientUrls: readonly string[];
 }
 export interface MemberPutRequest {
@@ -193,7 +218,7 @@ export interface MemberChangeResponse {
   readonly members: readonly MemberRecord[];
 }
 
-/** Everything that goes through the log. */
+/** Any request that goes through the Raft log. */
 export type WriteRequest =
   | PutRequest
   | DeleteRangeRequest
@@ -216,7 +241,7 @@ export type WriteResponse =
   | AlarmResponse
   | MemberChangeResponse;
 
-/** The answer type that belongs to a write. */
+/** Maps each kind of write to its response type. */
 export interface WriteResponseOf {
   readonly put: PutResponse;
   readonly 'delete-range': DeleteRangeResponse;
@@ -233,18 +258,22 @@ export interface WriteResponseOf {
 export interface WatchRequest {
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array | undefined;
-  /** 0 for "from now on": the revision after the current one. */
+  /** The first revision to deliver, or 0 for the one after the current revision. */
   readonly startRevision?: number;
   readonly prevKv?: boolean;
   readonly withoutPuts?: boolean;
   readonly withoutDeletes?: boolean;
 }
+/** One change to a key. */
 export interface WatchEvent {
+  /** Whether the key was written or deleted. */
   readonly type: 'put' | 'delete';
+  /** The key's new version. */
   readonly kv: KeyValue;
+  /** The key's previous version, if it was requested and still exists in the history. */
   readonly prevKv?: KeyValue | undefined;
 }
-/** What a watcher hears, in this order: `created` first, `canceled` last; all events of one revision come together. */
+/** A message to a watcher. `created` comes first and `canceled` last. All events of a revision arrive together. */
 export type WatchMessage =
   | { readonly kind: 'created'; readonly revision: number }
   | { readonly kind: 'events'; readonly revision: number; readonly events: readonly WatchEvent[] }
@@ -254,6 +283,8 @@ export type WatchMessage =
       readonly kind: 'canceled';
       readonly revision: number;
       readonly reason: string;
-      /** Set when the start (or the point where a slow watcher stood) has been compacted: the first revision still available. */
+      /**
+       * The oldest available revision. Set if the watch was canceled because the history it needs has been compacted.
+       */
       readonly compactRevision: number | undefined;
     };

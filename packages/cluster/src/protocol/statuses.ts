@@ -1,43 +1,50 @@
-/** What a node says of itself and of what it keeps, and what every call can be given. */
+/** Options that every call accepts. */
 import type { GroupStatus } from '../raft/types.ts';
 import type { Alarm, MemberRecord } from './requests.ts';
 
 export interface CallOptions {
+  /** Aborts the call with an `aborted` error. A write may still be applied. */
   readonly signal?: AbortSignal | undefined;
-  /** Default 5,000. After it the call rejects with `timed-out`; for a write the outcome is then unknown. */
+  /**
+   * Milliseconds after which the call rejects, usually with `timed-out`. A write may still be applied. Default 5,000.
+   */
   readonly timeoutMs?: number;
 }
 
+/** A lease's granted and remaining time, and its keys if they were requested. */
 export interface LeaseStatus {
   readonly id: number;
   readonly grantedSeconds: number;
-  /** Whole seconds, rounded down. −1 when there is no such lease. */
+  /** The remaining time in whole seconds, rounded down, or −1 if the lease does not exist. */
   readonly remainingSeconds: number;
   readonly keys: readonly Uint8Array[];
 }
 
+/** A member's record and role. */
 export interface MemberStatus extends MemberRecord {
+  /** Whether the member replicates data without voting. */
   readonly isLearner: boolean;
 }
 
+/** The status of one member. */
 export interface CoreStatus {
   readonly clusterId: number;
   readonly memberId: number;
   readonly name: string;
   readonly version: string;
-  /** Where this node's pages are, for people. Absent where it has none, or does not know by which address others find them. */
+  /** The URL of this node's dashboard. Absent if it has none, or does not know its external address. */
   readonly pagesUrl?: string;
   readonly raft: GroupStatus;
   readonly revision: number;
   readonly compactRevision: number;
-  /** Bytes of keys, values and bookkeeping in memory, against the quota. */
+  /** The size of keys, values and their overhead in bytes, which counts against `quotaBytes`. */
   readonly sizeBytes: number;
   readonly quotaBytes: number;
   readonly alarms: readonly Alarm[];
-  /** Since the start: how many times a leader has become known, and how many writes failed, be it for want of one. Absent where that is not counted. */
+  /** Counts since the node started: leader changes, and failed writes, including those that found no leader. */
   readonly leaderChanges?: number;
   readonly writesFailed?: number;
-  /** Writes under way. */
+  /** The number of writes in flight. */
   readonly writesPending?: number;
   /** Counters from which the dashboard derives request rate and latency. Present only together with `pagesUrl`. */
   readonly requests?: {
@@ -50,8 +57,8 @@ export interface CoreStatus {
     /** The sum of the latencies of those writes, from queueing to apply. */
     readonly writeMs: number;
   };
-  /** This node is no member any more, and never will be: it serves nothing. */
+  /** Whether this node has been removed from the cluster. It then serves nothing. */
   readonly removed?: boolean;
-  /** More of this node than its core is still to be started, such as its shared data. Absent when nothing is. */
+  /** Present while other components of the node, such as the shared data store, are still starting. */
   readonly starting?: true;
 }

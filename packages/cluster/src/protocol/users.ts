@@ -1,20 +1,26 @@
-/** Who may do what: users have roles, and roles have permissions on ranges of keys. The rules are etcd's. */
+/**
+ * The kind of access that a permission grants. As in etcd, users have roles, and roles have permissions on key ranges.
+ */
 
 export type Access = 'read' | 'write' | 'read-write';
 
+/** Access to a key or a range of keys. */
 export interface Permission {
   readonly access: Access;
   readonly key: Uint8Array;
-  /** As in a range request: absent or empty for the one key, `[0]` for all keys from `key` on. */
+  /** The exclusive end of the range. Absent or empty selects the single key; `[0]` selects all keys from `key` on. */
   readonly rangeEnd?: Uint8Array | undefined;
 }
 
-/** A user at the time of one password: what was allowed to him ends when it is changed, or he is deleted. */
+/**
+ * An authenticated user. `generation` changes with the password, so that a change or deletion invalidates the login.
+ */
 export interface Caller {
   readonly name: string;
   readonly generation: number;
 }
 
+/** The kinds of change to users, roles and authentication. */
 export type UserAction =
   | 'enable'
   | 'disable'
@@ -28,27 +34,32 @@ export type UserAction =
   | 'permit'
   | 'forbid';
 
-/** Who asks: a user who has said his password, the name in a certificate, or nobody in particular. */
+/**
+ * The origin of a request: a user authenticated by password, the name in a client certificate, or `undefined`
+ * (anonymous).
+ */
 export type Who = Caller | string | undefined;
 
-/** A change of the users, of the roles, or of whether they count. Names that an action has no use for are left out. */
+/**
+ * A change to a user or role, or enabling or disabling authentication. Omit the fields that the action does not use.
+ */
 export interface UserChange {
   readonly action: UserAction;
   readonly user?: string | undefined;
   readonly role?: string | undefined;
-  /** Of `add-user` and `change-password`. Undefined for a user who has none, and can only come with a certificate. */
+  /** For `add-user` and `change-password`. A user without a password can authenticate only with a certificate. */
   readonly password?: string | undefined;
-  /** Of `permit`; for `forbid` the range alone counts. */
+  /** For `permit` and `forbid`. `forbid` uses only the range. */
   readonly permission?: Permission | undefined;
 }
 
-/** A change of users and roles as it goes into the log, where no password may ever be. */
+/** A user or role change as it is stored in the log, which never contains a plain password. */
 export interface UsersCommand {
   readonly kind: 'users';
   readonly action: UserAction;
   readonly user: string;
   readonly role: string;
-  /** Of a password: its hash, or nothing for a user without one. Of `enable`: what tokens are signed with from now on. */
+  /** The password hash, or empty for a user without a password. For `enable`, the new key for signing tokens. */
   readonly secret: string;
   readonly permission?: Permission | undefined;
 }
@@ -58,30 +69,33 @@ export interface UsersResponse {
   readonly authRevision: number;
 }
 
+/** A user and the names of its roles. */
 export interface ShownUser {
   readonly name: string;
   readonly roles: readonly string[];
 }
+/** A role and its permissions. */
 export interface ShownRole {
   readonly name: string;
   readonly permissions: readonly Permission[];
 }
+/** The authentication status, with the requested users and roles. */
 export interface ShownUsers {
-  /** Requests need a name, and are refused what its roles do not permit. */
+  /** Whether authentication is enabled. */
   readonly enabled: boolean;
-  /** Counts the changes, from 1. */
+  /** Increases with each change to users and roles, starting at 1. */
   readonly authRevision: number;
-  /** Of the key space. */
+  /** The revision of the key space. */
   readonly revision: number;
   readonly users: readonly ShownUser[];
   readonly roles: readonly ShownRole[];
 }
 
-/** What is to be shown: one of them, or everything. */
+/** Selects one user or one role to show. If both are absent, everything is shown. */
 export interface UserSubject {
   readonly user?: string | undefined;
   readonly role?: string | undefined;
 }
 
-/** May do everything, and has no permissions that are written down. */
+/** The name of the user and role that have every permission implicitly. */
 export const ROOT = 'root';

@@ -1,6 +1,6 @@
 /**
- * What can be said against a request without knowing the state. The machine checks again when it applies, so whoever is in front of it (a
- * gateway, a client) does so only to refuse early. Each function returns the first objection, with etcd's code and text, or undefined.
+ * Validates requests without reading the state. Each function returns the first error, with etcd's code and text, or
+ * `undefined`. The state machine validates again, so gateways and clients call these only to fail early.
  */
 import { binaryFromBytes, unreachable } from '@quorate/patterns/base';
 import type { CoreError } from './errors.ts';
@@ -15,9 +15,11 @@ import type {
   TxnRequest,
 } from './requests.ts';
 
-/** Compares, operations of a branch, and those of the transactions nested in it. */
+/**
+ * Maximum number of comparisons, or of operations in a branch. Nested transactions share the limit with their parent.
+ */
 const TXN_OPERATIONS_MAX: number = 128;
-/** Of one request as encoded. */
+/** Maximum size of an encoded request. */
 export const REQUEST_BYTES_MAX: number = 1_572_864;
 const LEASE_TTL_SECONDS_MAX: number = 9_000_000_000;
 
@@ -26,7 +28,7 @@ export function checkPut(request: PutRequest): CoreError | undefined {
   return objection ?? (isLeaseId(request.lease ?? 0) ? undefined : outOfRange('lease', request.lease));
 }
 
-/** The same for a put in the form in which the machine reads it. */
+/** Like `checkPut`, for the state machine's form of a put. */
 export function checkKeyedPut(
   put: Pick<PutRequest, 'lease' | 'ignoreValue' | 'ignoreLease'> & { readonly key: { readonly length: number } },
   valueBytes: number,
@@ -75,7 +77,7 @@ function checkOperation(operation: TxnOperation, left: number): CoreError | unde
   }
 }
 
-/** A nested transaction may use what its parent's largest list has left over. */
+/** A nested transaction's limit is its parent's limit minus the length of the parent's longest list. */
 function checkTxnSize(request: TxnRequest, max: number): CoreError | undefined {
   const largest = Math.max(request.compare.length, request.success.length, request.failure.length);
   if (largest > max) return coreError('too-many-operations');
@@ -102,7 +104,7 @@ function spanOf(request: DeleteRangeRequest): Span {
   return { low, high, single: high === '' };
 }
 
-/** What one branch, with all that is nested in it, may touch. */
+/** The keys that a branch, including its nested transactions, may write. */
 interface Footprint {
   readonly puts: Set<string>;
   readonly deletes: Span[];
@@ -114,9 +116,11 @@ function checkBranch(operations: readonly TxnOperation[]): CoreError | undefined
 }
 
 /**
- * Undefined when a key would be put twice, or put and deleted. The two branches of one nested transaction may put the same key, because only
- * one of them runs. As in etcd, deletes count against the puts of their own level and of the levels below, not against those of the transactions
- * before them, and a range to the end (`[0]`) counts as empty.
+ * Returns `undefined` if a key would be put twice, or both put and deleted. The two branches of a nested transaction
+ * may put the same key, because only one runs.
+ *
+ * As in etcd, a delete conflicts with puts at its own level and below, but not with those of earlier nested
+ * transactions, and an unbounded range (`[0]`) counts as empty.
  */
 function footprint(operations: readonly TxnOperation[]): Footprint | undefined {
   const deletes: Span[] = [];

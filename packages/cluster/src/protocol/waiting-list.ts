@@ -1,6 +1,6 @@
 /**
- * Calls that wait for their answer (Joshi, "Patterns of Distributed Systems", Request Waiting List): each has a slot, a deadline and
- * perhaps an `AbortSignal`, and ends exactly once. A call costs one promise and one object; there is one timer for all of them.
+ * Pending calls (Joshi, "Patterns of Distributed Systems", Request Waiting List). Each has a slot, a deadline and an
+ * optional `AbortSignal`, and settles exactly once. A call costs one promise and one object, and all share one timer.
  */
 import type { Env } from '@quorate/env';
 import { assert, Instant, offAbort, onAbort, withoutStack } from '@quorate/patterns/base';
@@ -13,9 +13,9 @@ export interface WaitOptions {
 }
 
 export class Waiter<T> {
-  /** What has become of the request, should the caller give up now. The owner raises it when the request leaves. */
+  /** The outcome to report if the call is abandoned now. The owner sets it to `unknown` when it sends the request. */
   outcome: Outcome = 'not-applied';
-  /** Enters even a list that is full, and takes nobody's place: for calls that others depend on, of which there are few. */
+  /** Exempts the call from the list's size limit. For the few calls that others depend on, such as lease renewals. */
   essential = false;
   readonly what: string;
   readonly promise: Promise<T>;
@@ -36,7 +36,7 @@ export class Waiter<T> {
     });
   }
 
-  /** Tells this call from all others of the list that wait now, and from the last ones that were in its slot. */
+  /** Unique among the list's pending calls and the recent users of the same slot. */
   get id(): number {
     return this.#id;
   }
@@ -49,7 +49,7 @@ export class Waiter<T> {
     return this.#list === undefined;
   }
 
-  /** For the list alone. */
+  /** Called only by `WaitingList`. */
   enter(list: WaitingList, id: number, deadline: Instant, timeoutMs: number, signal: AbortSignal | undefined): void {
     this.#list = list;
     this.#id = id;
@@ -59,12 +59,12 @@ export class Waiter<T> {
     onAbort(signal, this);
   }
 
-  /** Whether an answer to its id may still come, now that it ends: then nobody else gets that id before. */
+  /** Whether a response may still arrive after the call settles. If so, its id is not reused until then. */
   get awaited(): boolean {
     return false;
   }
 
-  /** Has no effect on a call that has ended. */
+  /** Does nothing if the call has already settled. */
   resolve(value: T): void {
     if (this.#leave()) this.#resolve(value as never);
   }
@@ -77,7 +77,7 @@ export class Waiter<T> {
     this.reject(abortError(this.what, this.#signal, this.outcome));
   }
 
-  /** `trouble`: what may have been the reason. */
+  /** Rejects with a timeout. `trouble` is the likely cause, if known. */
   expire(trouble: CoreError | undefined): void {
     const because = trouble === undefined ? '' : ` (${trouble.message})`;
     const message = `${this.what}: no answer within ${this.#timeoutMs} ms${because}`;
@@ -100,19 +100,22 @@ export function abortError(what: string, signal: AbortSignal | undefined, outcom
   return new CoreError('aborted', `${what} was aborted by its signal`, { outcome, cause: signal?.reason });
 }
 
-/** What is no signal would be noticed only when the call ends, which then never does. */
+/**
+ * Validates a signal up front. An invalid one would otherwise throw while the call settles, and leave it pending
+ * forever.
+ */
 export function objectToSignal(signal: AbortSignal | undefined): CoreError | undefined {
   if (signal === undefined || signal === null || typeof signal.addEventListener === 'function') return undefined;
   return new CoreError('invalid-request', `signal must be an AbortSignal, not ${typeof signal}`);
 }
 
-/** An id is a slot, dense and reused at once, and a generation: 31 bits together. */
+/** An id has 31 bits: a slot index, which is reused immediately, and the slot's generation. */
 const SLOT_BITS = 20;
 const SLOTS_MAX: number = 2 ** SLOT_BITS;
 const SLOT_MASK: number = SLOTS_MAX - 1;
 const GENERATION_MASK: number = 2 ** (31 - SLOT_BITS) - 1;
 
-/** At most `max` calls wait. Finding one by its id is an access to an array. */
+/** Holds at most `max` pending calls, and finds one by id with an array lookup. */
 export class WaitingList implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #timer: DeadlineTimer;
@@ -121,13 +124,13 @@ export class WaitingList implements Disposable {
   readonly #slots: (Waiter<unknown> | undefined)[] = [];
   readonly #generations: number[] = [];
   readonly #free: number[] = [];
-  /** Calls that have ended, by the id to which an answer may still come. */
+  /** Settled calls whose response may still arrive, by id. */
   readonly #late: Map<number, Waiter<unknown>> = new Map();
   #size = 0;
   #essential = 0;
   #stopped: ((waiter: Waiter<unknown>) => CoreError) | undefined;
 
-  /** `trouble` is asked when calls expire, for their message. */
+  /** `trouble` supplies the likely cause for timeout messages. */
   constructor(env: Pick<Env, 'clock' | 'timers'>, max: number, trouble: () => CoreError | undefined = () => undefined) {
     this.#env = env;
     this.#trouble = trouble;
@@ -139,7 +142,7 @@ export class WaitingList implements Disposable {
     return this.#size;
   }
 
-  /** Undefined when the call may wait, and now does; otherwise why it may not. */
+  /** Registers the call, or returns the reason why it is refused. */
   enter(waiter: Waiter<unknown>, options: WaitOptions | undefined, defaultTimeoutMs: number): CoreError | undefined {
     if (this.#stopped !== undefined) return this.#stopped(waiter);
     const signal = options?.signal;
@@ -158,7 +161,7 @@ export class WaitingList implements Disposable {
       );
     }
     const timeoutMs = options?.timeoutMs ?? defaultTimeoutMs;
-    // Such a call would never end.
+    // A call with such a timeout would never expire.
     if (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs)) {
       return new CoreError('invalid-request', `timeoutMs must be a number, not ${String(timeoutMs)}`);
     }
@@ -174,18 +177,18 @@ export class WaitingList implements Disposable {
     return undefined;
   }
 
-  /** The call of that id, if it still waits. */
+  /** Returns the pending call with this id, if any. */
   find(id: number): Waiter<unknown> | undefined {
     const waiter = this.#slots[id & SLOT_MASK];
     return waiter?.id === id ? waiter : undefined;
   }
 
-  /** In no particular order. */
+  /** Iterates over the pending calls in no particular order. */
   *[Symbol.iterator](): Generator<Waiter<unknown>> {
     for (const waiter of this.#slots) if (waiter !== undefined) yield waiter;
   }
 
-  /** For the waiter alone. */
+  /** Called only by `Waiter`. */
   release(waiter: Waiter<unknown>, id: number): void {
     const slot = id & SLOT_MASK;
     assert(this.#slots[slot] === waiter, 'a waiter must leave the slot it was given');
@@ -196,12 +199,12 @@ export class WaitingList implements Disposable {
     if (waiter.essential) this.#essential -= 1;
   }
 
-  /** Calls that have ended before their answer came. */
+  /** Calls that settled before their response arrived. */
   get late(): Iterable<Waiter<unknown>> {
     return this.#late.values();
   }
 
-  /** The call of that id that has ended before its answer came: now it has, or never will, and the id is free. */
+  /** Frees the id of a settled call once its response has arrived or no longer can. Returns the call. */
   settleLate(id: number): Waiter<unknown> | undefined {
     const waiter = this.#late.get(id);
     if (waiter === undefined) return undefined;
@@ -220,7 +223,7 @@ export class WaitingList implements Disposable {
     return next === Number.POSITIVE_INFINITY ? undefined : Instant.of(next);
   }
 
-  /** Ends every call with `error`, which is told the outcome each has, and those that come later as well. */
+  /** Rejects all pending and future calls with the error that `error` builds for each. */
   stop(error: (waiter: Waiter<unknown>) => CoreError): void {
     this.#stopped = error;
     for (const waiter of this.#slots) if (waiter !== undefined) waiter.reject(error(waiter));

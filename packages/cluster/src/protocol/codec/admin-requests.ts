@@ -1,4 +1,4 @@
-/** Requests about members and alarms. */
+/** Encodes and decodes members and alarms. */
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { Alarm, AlarmRequest, MemberRecord } from '../requests.ts';
 import { alarmActions, alarmKinds } from './kinds.ts';

@@ -1,4 +1,4 @@
-/** Requests about keys: put, range, delete range. */
+/** Encodes and decodes put, range and delete-range requests. */
 import { type ByteReader, type ByteWriter, binaryFromBytes } from '@quorate/patterns/base';
 import { readLeaseId, writeLeaseId } from '../lease-id.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest } from '../requests.ts';
@@ -42,12 +42,12 @@ export function readPut(reader: ByteReader): Required<PutRequest> {
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * A put as the state machine reads it: its key in the form of a map key, its value where it lies in the entry. Each is read over the last one,
- * so that of a put nothing stays behind but the version.
+ * A put in the state machine's form: the key as a binary string, and the value as a position in the log entry. One
+ * instance is reused for all puts to avoid allocations.
  */
 export class KeyedPut {
   key = '';
-  /** Where the value is: in `bytes`, from `start`, `length` long. */
+  /** The value is the `length` bytes of `bytes` from `start`. */
   bytes: Uint8Array = NO_BYTES;
   start = 0;
   length = 0;
@@ -56,7 +56,7 @@ export class KeyedPut {
   ignoreValue = false;
   ignoreLease = false;
 
-  /** `input` is what `reader` reads. Throws `BytesError`. */
+  /** Decodes a put into this object. `input` is the reader's buffer. Throws `BytesError`. */
   read(reader: ByteReader, input: Uint8Array): void {
     const flags = readFlags(reader, PUT_FLAGS);
     this.key = reader.binary();

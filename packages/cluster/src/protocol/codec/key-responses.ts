@@ -1,4 +1,6 @@
-/** The answers about keys, which are also the parts of a transaction's answer, where they have the same form. */
+/**
+ * Encodes and decodes put, range, delete and txn responses, which have the same form inside a transaction's response.
+ */
 import { type ByteReader, BytesError, type ByteWriter } from '@quorate/patterns/base';
 import type {
   DeleteRangeResponse,

@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { readLeaseId, writeLeaseId } from '../lease-id.ts';
 import type { KeyValue } from '../requests.ts';
 
-/** A `KeyValue` that knows a shorter way into a writer than through its fields. What it writes must be the same. */
+/** A `KeyValue` that encodes itself without copying its fields. It must write the same bytes as `writeKeyValue`. */
 export interface SelfWritingKeyValue extends KeyValue {
   writeTo(writer: ByteWriter): void;
 }
@@ -31,7 +31,7 @@ export function readKeyValue(reader: ByteReader): KeyValue {
   };
 }
 
-/** The least that a key and value take: six one-byte fields. */
+/** The smallest encoded `KeyValue`: six one-byte fields. */
 const KEY_VALUE_BYTES_MIN = 6;
 
 export function writeKeyValues(writer: ByteWriter, kvs: readonly KeyValue[]): void {

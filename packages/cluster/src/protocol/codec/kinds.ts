@@ -1,11 +1,11 @@
 /**
- * The numbers of the core's binary format. A number is never given another meaning: a new layout takes a new number, and a release
- * reads the layouts of the one before it. Order within a list of names is part of the format: names are appended only.
+ * The codes of the core's binary format. A code never changes its meaning: a new layout gets a new code, and each
+ * release reads the layouts of the previous one. Names are encoded by their index, so only append to the lists.
  */
 import type { CoreErrorCode, Outcome } from '../errors.ts';
 import type { AlarmKind, CompareResult, SortOrder, SortTarget } from '../requests.ts';
 
-/** Goes into the handshake and into snapshots. */
+/** Sent in the handshake and stored in snapshots. */
 export const CODEC_VERSION: number = 1;
 
 /** Set in a command's first byte when a session header follows. */
@@ -27,11 +27,11 @@ export const Kind = {
   commonVersion: 13,
   add: 14,
   users: 15,
-  /** No command, but on whose behalf the one behind it is. */
+  /** A prefix that names the caller of the command after it. */
   onBehalf: 16,
   advance: 17,
   range: 20,
-  /** Only in answers. */
+  /** The remaining codes occur only in responses. */
   member: 21,
   session: 22,
   epoch: 23,

@@ -2,7 +2,7 @@ import { type ByteReader, BytesError } from '@quorate/patterns/base';
 import type { CoreError } from '../errors.ts';
 import { coreError } from '../messages.ts';
 
-/** Runs `decode`; what it finds wrong with the bytes becomes an `invalid-request` that names `what` was being read. */
+/** Runs `decode`, and turns a `BytesError` into an `invalid-request` error that names `what` was being decoded. */
 export function decoding<T>(what: string, decode: () => T): T {
   try {
     return decode();
@@ -11,7 +11,7 @@ export function decoding<T>(what: string, decode: () => T): T {
   }
 }
 
-/** The `CoreError` for bytes that could not be read; passes on what is not about bytes. */
+/** Turns a `BytesError` into a `CoreError`. Returns other errors unchanged. */
 export function malformed(what: string, error: unknown): unknown {
   if (!(error instanceof BytesError)) return error;
   return invalidBytes(what, error);

@@ -1,6 +1,6 @@
 import { assert, type ByteReader, BytesError, type ByteWriter } from '@quorate/patterns/base';
 
-/** Writes a name as its place in a list of the format. */
+/** Writes a name as its index in `names`. */
 export function writeName<T extends string>(writer: ByteWriter, names: readonly T[], name: T): void {
   const place = names.indexOf(name);
   assert(place >= 0, `a name must be one of ${names.join(', ')}`);
@@ -17,7 +17,7 @@ export function nameAt<T extends string>(reader: ByteReader, names: readonly T[]
   return name;
 }
 
-/** A byte of flags, none beyond `known`: a newer release's flag must not be taken for nothing. */
+/** Reads a flags byte. Unknown flags are an error, so that a newer release's flag is never silently ignored. */
 export function readFlags(reader: ByteReader, known: number): number {
   const flags = reader.u8();
   if ((flags & ~known) !== 0) throw new BytesError(`flags ${flags} are not all known`, reader.offset);

@@ -1,10 +1,10 @@
-/** A refusal is an answer of the kind `error`. */
+/** Encodes and decodes errors, which are responses of kind `error`. */
 import { type ByteReader, type ByteWriter, withoutStack } from '@quorate/patterns/base';
 import { CoreError } from '../errors.ts';
 import { errorCodes, Kind, outcomes } from './kinds.ts';
 import { readName, writeName } from './named.ts';
 
-/** The longest error message that is read. */
+/** The longest error message accepted. */
 const MESSAGE_BYTES_MAX = 64 * 1024;
 
 export function writeError(writer: ByteWriter, error: CoreError): void {
@@ -15,7 +15,7 @@ export function writeError(writer: ByteWriter, error: CoreError): void {
   writer.text(error.message);
 }
 
-/** What stands behind the code of an error. Throws `BytesError`. */
+/** Reads an error, after its kind byte. Throws `BytesError`. */
 export function readError(reader: ByteReader): CoreError {
   const code = readName(reader, errorCodes);
   const outcome = readName(reader, outcomes);

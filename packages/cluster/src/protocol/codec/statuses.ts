@@ -1,4 +1,7 @@
-/** What a server reports: leases and members. Each reader throws `BytesError` on malformed bytes; wrap it in `decoding`. */
+/**
+ * Encodes and decodes lease and member statuses. Readers throw `BytesError` on malformed input; wrap them in
+ * `decoding`.
+ */
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { CoreError } from '../errors.ts';
 import { readLeaseId, writeLeaseId } from '../lease-id.ts';

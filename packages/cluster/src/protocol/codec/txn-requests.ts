@@ -1,4 +1,4 @@
-/** Transactions: compares and two branches of operations, which may be transactions themselves. */
+/** Encodes and decodes transactions: comparisons and two branches of operations, which may be nested transactions. */
 import { type ByteReader, BytesError, type ByteWriter, unreachable } from '@quorate/patterns/base';
 import { isLong, readLeaseId, writeLeaseId } from '../lease-id.ts';
 import type { Compare, TxnOperation, TxnRequest } from '../requests.ts';
@@ -6,11 +6,11 @@ import { readDeleteRange, readPut, readRange, writeDeleteRange, writePut, writeR
 import { compareResults, compareTargets, Kind } from './kinds.ts';
 import { nameAt } from './named.ts';
 
-/** A level uses up at least one of the 128 operations that a transaction may have, so a deeper one is refused anyway. */
+/** Each nesting level uses at least one of the 128 operations allowed, so a deeper transaction is invalid anyway. */
 export const TXN_DEPTH_MAX: number = 129;
 
 const COMPARE_RANGE_END = 0x80;
-/** In place of a target: the operand is the id of a lease, and no safe integer. */
+/** The target code for a lease comparison whose operand is larger than a safe integer. */
 const LONG_LEASE = 15;
 
 function writeCompare(writer: ByteWriter, compare: Compare): void {

@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { Access, Permission, ShownRole, ShownUser, ShownUsers, UserAction, UserChange } from '../users.ts';
 import { readName, writeName } from './named.ts';
 
-/** Names are appended only. */
+/** Encoded by index, so only append to these lists. */
 const accesses: readonly Access[] = ['read', 'write', 'read-write'];
 export const userActions: readonly UserAction[] = [
   'enable',
@@ -27,11 +27,11 @@ export function writePermission(writer: ByteWriter, { access, key, rangeEnd }: P
 }
 
 export function readPermission(reader: ByteReader): Permission {
-  // Kept for long: not as views of what they came in.
+  // Copy the bytes, because permissions outlive the buffer that they arrived in.
   return { access: readName(reader, accesses), key: reader.bytes().slice(), rangeEnd: reader.bytes().slice() };
 }
 
-/** What a client asks for, with the password as it was typed: this is for the way to a server, and never for a log. */
+/** Encodes a client's request, including the plain password. Never write this to the log. */
 export function writeUserChange(writer: ByteWriter, change: UserChange): void {
   writeName(writer, userActions, change.action);
   writer.text(change.user ?? '');

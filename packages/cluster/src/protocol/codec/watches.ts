@@ -43,7 +43,7 @@ const CANCELED = 4;
 const EVENT_DELETE = 1;
 const EVENT_PREV_KV = 2;
 const EVENT_FLAGS = 3;
-/** The least that an event takes: flags, a key's length and a revision. */
+/** The smallest encoded event: flags, a key length and a revision. */
 const EVENT_BYTES_MIN = 3;
 const REASON_BYTES_MAX = 64 * 1024;
 
@@ -128,7 +128,7 @@ export function encodeWatchMessage(message: WatchMessage): Uint8Array {
   return writer.take();
 }
 
-/** Total: any bytes give a message, or throw a `CoreError` with the code `invalid-request`. */
+/** Decodes a watch message, or throws `invalid-request` if the bytes are malformed. */
 export function decodeWatchMessage(bytes: Uint8Array): WatchMessage {
   return decoding('watch message', () => {
     const reader = new ByteReader(bytes);
