@@ -1,29 +1,36 @@
-/** Who changed what, for an operator who wants to know. Never values, and no secrets. */
+/** The audit log's entries: who changed what. They never contain values or secrets. */
 import { CoreError, type CoreErrorCode } from '../protocol/errors.ts';
 import type { WriteRequest } from '../protocol/requests.ts';
 
-/** One key, or all from one on up to another one; without `to` up to the last. */
+/** A key, or the range from `from` up to but excluding `to`. Without `to` the range has no upper bound. */
 export type AuditedKey = string | { readonly from: string; readonly to?: string };
 
+/** One change, or one request that was refused for lack of permission. */
 export interface AuditEntry {
-  /** `page`: the pages on a node's HTTP port. */
+  /** The API that the request used. `page` is the dashboard. */
   readonly protocol: 'native' | 'etcd' | 'json' | 'page' | 'redis';
   readonly address: string;
-  /** Who has asked, where names count. For a login the name that was said. */
+  /** The authenticated user, if authentication is enabled. For a login, the name that was tried. */
   readonly user?: string | undefined;
-  /** `put`, `delete-range`, `txn`, `add-user`, `remove-member`, `login`, …: the same in all protocols, but for Redis's own commands. */
+  /**
+   * The operation, such as `put`, `txn`, `add-user` or `login`. Names are the same on all APIs, except for Redis
+   * commands.
+   */
   readonly command: string;
-  /** What it is about, where that is no key: a user, a role, a member, a lease. */
+  /** The user, role, member or lease concerned. */
   readonly about?: string | undefined;
-  /** At most `AUDITED_KEYS_MAX` of those that it writes. */
+  /** The keys that the request writes, at most `AUDITED_KEYS_MAX`. */
   readonly keys?: readonly AuditedKey[] | undefined;
-  /** Of the key space, when it was done. */
+  /** The key space's revision after the change. */
   readonly revision?: number | undefined;
-  /** Why it was not done, or may not have been. */
+  /** Why the request failed or has an unknown outcome. */
   readonly error?: string | undefined;
 }
 
-/** Called once for each change that a client has asked for here, with its outcome, and for each refusal for want of a permission. Must not throw. */
+/**
+ * Called once for each change requested through this node, and for each request refused for lack of permission. Must
+ * not throw.
+ */
 export type Audit = (entry: AuditEntry) => void;
 
 export const AUDITED_KEYS_MAX = 100;
@@ -31,7 +38,7 @@ const KEY_LENGTH_MAX = 1024;
 
 const strict = new TextDecoder('utf-8', { fatal: true });
 
-/** As text, when it is one: else `hex:` and its bytes. */
+/** Formats a key as text if it is valid UTF-8, and otherwise as `hex:` followed by its bytes. */
 function shownKey(key: Uint8Array): string {
   const cut = key.length > KEY_LENGTH_MAX;
   const shown = cut ? key.subarray(0, KEY_LENGTH_MAX) : key;
@@ -43,7 +50,7 @@ function shownKey(key: Uint8Array): string {
   }
 }
 
-/** `rangeEnd` as in a request. */
+/** Formats a request's `key` and `rangeEnd` for an audit entry. */
 export function auditedKey(key: Uint8Array, rangeEnd?: Uint8Array | undefined): AuditedKey {
   if (rangeEnd === undefined || rangeEnd.length === 0) return shownKey(key);
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
@@ -52,7 +59,7 @@ export function auditedKey(key: Uint8Array, rangeEnd?: Uint8Array | undefined): 
 
 type Written = Pick<AuditEntry, 'about' | 'keys'>;
 
-/** What a request would change; undefined for a transaction that only reads. */
+/** Describes what a request would change. Returns `undefined` for a read-only transaction. */
 export function auditedChange(write: WriteRequest): Written | undefined {
   switch (write.kind) {
     case 'put':
@@ -67,7 +74,7 @@ export function auditedChange(write: WriteRequest): Written | undefined {
     }
     case 'lease-grant':
     case 'lease-revoke':
-      // 0: it gets a number when it is granted.
+      // Id 0 means that the cluster has yet to choose one.
       return write.id === 0 ? {} : { about: `lease ${write.id}` };
     case 'compact':
       return { about: `revision ${write.revision}` };
@@ -95,7 +102,7 @@ const ABOUT_RIGHTS: ReadonlySet<CoreErrorCode> = new Set<CoreErrorCode>([
   'not-trusted',
 ]);
 
-/** A refusal that is worth an entry whatever was asked: somebody wanted what he may not. */
+/** Whether the error is an authentication or permission failure. These are audited for every kind of request. */
 export function isAboutRights(error: unknown): boolean {
   return error instanceof CoreError && ABOUT_RIGHTS.has(error.code);
 }

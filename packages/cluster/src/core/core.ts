@@ -16,28 +16,29 @@ import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../prot
 import type { Caller, ShownUsers, UserChange, UserSubject, Who } from '../protocol/users.ts';
 import type { StateView } from './state-view.ts';
 
+/** Controls a watch. Disposing cancels it. */
 export interface WatchHandle extends Disposable {
-  /** Asks for a `progress` message once everything up to now has been delivered. */
+  /** Requests a `progress` message once all events so far have been delivered. */
   requestProgress(): void;
-  /** Back-pressure: while paused, nothing is delivered and the watcher falls behind without losing events. */
+  /** Pauses delivery for back-pressure. The watcher falls behind without losing events. */
   pause(): void;
   resume(): void;
-  /** The revision up to which this watcher has been served. */
+  /** The revision up to which events have been delivered. */
   readonly revision: number;
 }
 
 /**
- * The consistent core as seen from inside one of its nodes: any member, leader or not (requests that only the leader can serve are
- * forwarded). Every rejection is a `CoreError`. The native client has the same shape over a connection.
+ * The consistent core as seen from inside a member's process. Any member serves every call, forwarding to the leader
+ * where necessary. Calls reject only with `CoreError`.
  */
 export interface Core {
   readonly status: CoreStatus;
   readonly members: readonly MemberStatus[];
-  /** This node has its data: what was acknowledged some seconds ago has been applied here. Absent where that is not known. */
+  /** Whether this node has applied everything that was acknowledged more than a few seconds ago. Absent if unknown. */
   readonly isCurrent?: boolean;
   /**
-   * Whether a client who has so many requests under way at this node, with so many bytes, may ask for more. For servers, so that one client does not shut out
-   * the others. Absent where there is no need.
+   * Whether a client with this many requests and bytes in flight may send more. Servers use it to keep one client from
+   * starving the others. Absent if there is no limit.
    */
   hasRoomFor?(requests: number, bytes: number): boolean;
   write<K extends WriteRequest['kind']>(
@@ -45,23 +46,26 @@ export interface Core {
     options?: CallOptions,
   ): Promise<WriteResponseOf[K]>;
   range(request: RangeRequest, options?: CallOptions & { serializable?: boolean }): Promise<RangeResponse>;
-  /** Messages are delivered in order, never inside this call. After `canceled` nothing more comes. */
+  /** Starts a watch. Messages are delivered in order and never synchronously. `canceled` is the last. */
   watch(request: WatchRequest, deliver: (message: WatchMessage) => void): WatchHandle;
   grantLease(request: Omit<LeaseGrantRequest, 'kind'>, options?: CallOptions): Promise<LeaseGrantResponse>;
-  /** Resolves with the TTL now in force, or 0 when there is no such lease. */
+  /** Renews a lease. Resolves with its new TTL, or 0 if it does not exist. */
   keepAlive(
     leaseId: number,
     options?: CallOptions,
   ): Promise<{ readonly ttlSeconds: number; readonly revision: number }>;
   leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus>;
-  /** With `serializable` those that this node knows, whether or not there is a leader. */
+  /** Lists the lease ids. With `serializable`, from this node's state, which needs no leader. */
   leases(options?: CallOptions & { serializable?: boolean }): Promise<readonly number[]>;
   /**
-   * Resolves once this node has everything that was acknowledged before the call, `members` included. `what` is said in the error when there is no majority.
-   * Absent where there is nobody to ask.
+   * Resolves once this node has applied everything acknowledged before the call, including membership changes. `what`
+   * names the operation in errors. Absent if there is no cluster behind this core.
    */
   barrier?(what: string, options?: CallOptions): Promise<void>;
-  /** Hash of all versions up to `revision` (0: now), equal on all members; with the compact revision it starts from (−1 when none). */
+  /**
+   * Hashes all versions up to `revision` (0 for the latest). Members with the same compact revision (−1 if none) return
+   * the same hash.
+   */
   hash(
     revision: number,
   ): Promise<{ readonly hash: number; readonly revision: number; readonly compactRevision: number }>;
@@ -70,68 +74,87 @@ export interface Core {
   removeMember(id: number, options?: CallOptions): Promise<void>;
   updateMember(member: MemberRecord, options?: CallOptions): Promise<void>;
   moveLeader(to: number, options?: CallOptions): Promise<void>;
-  /** Users and their permissions. Absent where there can be none. */
+  /** Users and permissions. Absent if this core does not support authentication. */
   readonly users?: CoreUsers;
-  /** How this node's disk and its ways to the other members fare. Absent where that is not known. */
+  /** Disk and peer latency measurements, if available. */
   readonly measured?: CoreMeasurements | undefined;
   /**
-   * To be called before the first compaction by servers whose clients compare their history with that of another system: `StateView.placesFrom` is then its
-   * beginning. Earlier releases cannot be members any more. Nothing happens once there was a compaction, or while some member is not there. Absent where there
-   * is nothing to keep.
+   * Makes the cluster keep each change's position within its revision, which exporting a backup in etcd's format needs.
+   * See `StateView.placesFrom`.
+   *
+   * Call it before the first compaction. Earlier releases cannot be members afterwards. Does nothing after a
+   * compaction, or while a member is unreachable.
    */
   keepPlaces?(): Promise<void>;
-  /** For the cluster itself: see `AdvanceCommand`. Resolves with the records that count now, in the same order. Absent for clients. */
+  /**
+   * Proposes epoch records for the cluster's own use, and resolves with the current ones in the same order. See
+   * `AdvanceCommand`. Absent for clients.
+   */
   advance?(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]>;
-  /** The state as a stream that `quorate snapshot restore` reads. With `serializable` that of this node, whether or not there is a leader. */
+  /**
+   * Streams a backup for `quorate snapshot restore`. With `serializable`, of this node's state, which needs no leader.
+   */
   snapshot(options?: { readonly serializable?: boolean }): AsyncIterable<Uint8Array>;
-  /** What this node has at this moment. Absent where the state is not in this process. */
+  /** Returns a consistent view of this node's current state. Absent if the state is not in this process. */
   freeze?(): StateView;
 }
 
+/** Latency measurements of a node's disk and peer connections. */
 export interface CoreMeasurements {
-  /** Of each write to the log, until it was on the disk. */
+  /** The time that each log write took to become durable. */
   readonly logWrites: Histogram;
   readonly members: readonly {
     readonly id: number;
     readonly roundTrips: Histogram;
-    /** Messages that could not be sent. */
+    /** The number of messages that could not be sent. */
     readonly unsent: number;
   }[];
 }
 
-/** Who may do what, as a gateway needs it. Rejections and refusals are `CoreError`s with etcd's words. */
+/** Authentication and authorisation, as gateways need them. Errors are `CoreError`s with etcd's messages. */
 export interface CoreUsers {
-  /** Requests need a name. */
+  /** Whether authentication is enabled, according to this node's state. */
   readonly enabled: boolean;
   /**
-   * This node has been started again and has not yet come, in its log, to the users that it knew before: names count, whatever `enabled` says. What is kept
-   * outside of the core must not be given to anybody meanwhile.
+   * Whether this node has restarted and not yet replayed user changes that it had applied before. Authentication is
+   * then in effect whatever `enabled` says, and no data may be served, including data outside the core.
    */
   readonly isBehind?: boolean;
-  /** This node began with an empty disk and has never caught up: names may count, whatever `enabled` says. The same holds meanwhile as for `isBehind`. */
+  /**
+   * Whether this node started with an empty disk and has never caught up. Authentication may then be in effect whatever
+   * `enabled` says. Treat it like `isBehind`.
+   */
   readonly isUnknown?: boolean;
-  /** Counts the changes of users and roles, from 1. */
+  /** Increases with each change to users and roles, starting at 1. */
   readonly authRevision: number;
-  /** Looks at a password. `from` tells the places apart whose wrong ones slow them down. Rejects with `users-off` while names do not count. */
+  /**
+   * Checks a password. Failed attempts are throttled by the client address `from`. Rejects with `users-off` while
+   * authentication is disabled.
+   */
   authenticate(name: string, password: string, from: string): Promise<Caller>;
-  /** The same while names do not count yet, for a connection that is to last until they do. Undefined when there is no such user. */
+  /**
+   * Like `authenticate`, but also works before authentication is enabled, for long-lived connections. Resolves with
+   * `undefined` if it is disabled and the user does not exist.
+   */
   authenticateEarly?(name: string, password: string, from: string): Promise<Caller | undefined>;
-  /** A text that stands for that caller at every member, for some minutes. */
+  /** Issues a token that every member accepts for a few minutes. */
   tokenFor(caller: Caller): string;
-  /** Throws `invalid-token`. */
+  /** Returns the user that a token was issued to. Throws `invalid-token`. */
   callerOf(token: string): Caller;
-  /** The same core for that caller: what his roles do not permit is refused, and ends when it is no longer permitted. */
+  /**
+   * Returns a view of the core that enforces this caller's permissions. Its watches end when a permission is revoked.
+   */
   as(who: Who): Core;
-  /** Why the caller may not read that range now; undefined when he may. */
+  /** Returns the error for reading this range, or `undefined` if the caller may read it. */
   objectionToReading(range: Pick<RangeRequest, 'key' | 'rangeEnd'>): CoreError | undefined;
-  /** The same to writing all of it. */
+  /** Returns the error for writing this whole range, or `undefined` if the caller may. */
   objectionToWriting?(range: Pick<RangeRequest, 'key' | 'rangeEnd'>): CoreError | undefined;
-  /** The same to what concerns the whole cluster. */
+  /** Returns the error for administering the cluster, or `undefined` if the caller may. */
   objectionToAdministration?(): CoreError | undefined;
   change(
     change: UserChange,
     options?: CallOptions,
   ): Promise<{ readonly revision: number; readonly authRevision: number }>;
-  /** Of `subject`, or everything. No passwords, and no hashes. */
+  /** Returns the selected user or role, or all of them. Password hashes are never included. */
   show(subject: UserSubject, options?: CallOptions): Promise<ShownUsers>;
 }

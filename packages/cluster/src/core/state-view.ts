@@ -1,54 +1,57 @@
-/** The state as it was at one moment, for those who write it in another form than ours. */
+/** A frozen view of the state, for exporting it to other formats. */
 import type { ShownRole } from '../protocol/users.ts';
 
-/** One version of a key. Good until the view that it comes from is disposed of. */
+/** One version of a key. Valid until its view is disposed of. */
 export interface VersionView {
   readonly revision: number;
   readonly createRevision: number;
-  /** Counts the changes since the key was made; 0: this one deleted it. */
+  /** The number of puts since the key was created, or 0 for a deletion. */
   readonly version: number;
-  /** 0: none. */
+  /** 0 if the key has no lease. */
   readonly lease: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** How many changes its revision had before it: known from `StateView.placesFrom` on. */
+  /** The change's position within its revision. Reliable from `StateView.placesFrom` on. */
   readonly place: number;
   copyKey(target: Uint8Array, at: number): void;
   copyValue(target: Uint8Array, at: number): void;
 }
 
+/** A user as it is stored, with its password hash. */
 export interface StoredUser {
   readonly name: string;
-  /** bcrypt's, of the password; empty for a user who has none. */
+  /** The bcrypt hash of the password, or empty for a user without one. */
   readonly hash: string;
   readonly roles: readonly string[];
 }
 
-/** Users and roles as they are kept, and not as they are shown. */
+/** Users and roles as they are stored, including password hashes. */
 export interface StoredUsers {
-  /** Requests need a name. */
+  /** Whether authentication is enabled. */
   readonly enabled: boolean;
-  /** Counts the changes, from 1. */
+  /** Increases with each change to users and roles, starting at 1. */
   readonly authRevision: number;
   readonly users: readonly StoredUser[];
   readonly roles: readonly ShownRole[];
 }
 
-/** Nothing of what it shows is freed until it is disposed of, whatever is written or compacted meanwhile. */
+/** The state at one moment. Its data stays in memory until it is disposed of, despite later writes and compactions. */
 export interface StateView extends Disposable {
   readonly revision: number;
-  /** −1 when nothing was ever compacted. */
+  /** −1 if nothing was ever compacted. */
   readonly compactRevision: number;
-  /** Of versions since that revision all members know the place. Of older ones they do as long as these are among `changes`. */
+  /**
+   * All members know the positions of versions from this revision on. For older ones, only while they are in `changes`.
+   */
   readonly placesFrom: number;
-  /** The last log entry that the state contains. */
+  /** The index of the last log entry that the state contains. */
   readonly appliedIndex: number;
   readonly leases: readonly { readonly id: number; readonly ttlSeconds: number }[];
-  /** Absent from a core that keeps none. */
+  /** Absent if the core does not support authentication. */
   readonly storedUsers?: StoredUsers;
   /**
-   * The versions in force at `revision`, which is not below the compact one, in key order. Can be asked for again and again. `undefined` says that it has
-   * looked for a while and found none yet, and is a place to give others their turn.
+   * Iterates in key order over the versions current at `revision`, which must not be compacted. Can be called
+   * repeatedly. `undefined` is a chance to yield to the event loop.
    */
   inForce(revision: number): Iterable<VersionView | undefined>;
   /** All changes from the compact revision on, in order. */

@@ -19,7 +19,7 @@ export function logCatchingUp(group: RaftGroup, log: Log, name: string): Disposa
     } else if (!isSaid && (damaged || isAloneWithout(status, group))) {
       isSaid = true;
       log.warn(
-        'this node has no data, but its cluster has: the disk is new or was wiped. The node will not vote or lead until it has caught up',
+        'this node has no data, but its cluster has: the disk is new or was wiped. The node will neither vote nor lead until it has caught up',
         { node: name },
       );
     }

@@ -159,7 +159,8 @@ describe('a founder whose disk was replaced', () => {
     const cluster = new SimCluster({ onLog: (line) => void all.said.push(line) });
     return Object.assign(all, { cluster });
   }
-  const NO_DATA = /^this node has no data, but its cluster has: .* The node will not vote or lead until it has caught up$/;
+  const NO_DATA =
+    /^this node has no data, but its cluster has: .* The node will neither vote nor lead until it has caught up$/;
   const CAUGHT_UP = /^this node has caught up/;
   const times = (said: readonly LogLine[], node: string, message: RegExp): number =>
     said.filter((line) => line.node === node && message.test(line.message)).length;
@@ -195,7 +196,9 @@ describe('a founder whose disk was replaced', () => {
       cluster.world.node('c').start();
       await app.sleep(20_000);
       for (const node of ['b', 'c']) {
-        const waits = all.said.filter((line) => line.node === node && line.message.startsWith('waiting for a majority'));
+        const waits = all.said.filter(
+          (line) => line.node === node && line.message.startsWith('waiting for a majority'),
+        );
         expect(waits.at(-1)?.fields).toEqual({ node, notReached: 'a at a:7410', withoutVote: 'b has no data yet' });
       }
       expect(times(all.said, 'b', NO_DATA)).toBe(1);

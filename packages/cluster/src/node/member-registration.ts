@@ -46,7 +46,10 @@ export class MemberRegistration implements Disposable {
     next()
       .catch((error: unknown) => {
         if (!(error instanceof CoreError)) throw error;
-        this.#parts.env.log.debug('member registration failed, retrying', { node: this.#parts.self.name, reason: error.message });
+        this.#parts.env.log.debug('member registration failed, retrying', {
+          node: this.#parts.self.name,
+          reason: error.message,
+        });
       })
       .finally(() => this.#arm());
   }

@@ -1,4 +1,4 @@
-/** One command, carried out on the state. Total: an answer or a refusal, never an exception. */
+/** Applies one command to the state. Bad input yields an error response, never an exception. */
 import { ByteReader, BytesError } from '@quorate/patterns/base';
 import type { CommandDefinition } from '../../commands/command.ts';
 import { readBody, readCaller, readHeader, type SessionHeader } from '../../commands/encoding.ts';
@@ -14,11 +14,13 @@ import { Reply } from './reply.ts';
 import { giveSession, objectToStranger } from './session-owners.ts';
 import type { CoreState } from './state.ts';
 
-/** Reads one command, in `input` from `start` to `end`, and carries it out, unless its session says that this has been done. */
+/**
+ * Decodes the command in `input` from `start` to `end` and applies it, unless its session shows that it is a duplicate.
+ */
 export function applyCommand(state: CoreState, input: Uint8Array, start: number, end: number): Reply {
   state.ordinal += 1;
   const reader = new ByteReader(input, start, end);
-  // As members read who know no longer ones.
+  // Refuse long lease ids exactly as members of earlier releases do.
   if (state.commonVersion < LONG_LEASES_SINCE) reader.takesLong = false;
   let first: number;
   let header: SessionHeader | undefined;
@@ -37,7 +39,7 @@ export function applyCommand(state: CoreState, input: Uint8Array, start: number,
   const kind = first & ~SESSION_FLAG;
   if (header === undefined) return Reply.of(carryOut(state, kind, reader, input));
   const { session, sequence, acknowledgedBelow } = header;
-  // Requests are numbered from 1.
+  // Sequence numbers start at 1.
   if (sequence === 0)
     return Reply.of(coreError('invalid-request', { detail: 'sequence 0 is not in use', outcome: 'not-applied' }));
   const verdict = state.sessions.receive(session, sequence, acknowledgedBelow);
@@ -48,7 +50,7 @@ export function applyCommand(state: CoreState, input: Uint8Array, start: number,
       return reply;
     }
     case 'unknown-session':
-      // It may have been carried out before the session was forgotten.
+      // The command may have been applied before the session was evicted.
       return Reply.of(coreError('session-expired', { outcome: 'unknown' }));
     case 'acknowledged':
       return Reply.of(
@@ -71,7 +73,7 @@ function refusal(error: unknown): CoreError {
 function carryOut(state: CoreState, code: number, reader: ByteReader, input: Uint8Array): Response | CoreError {
   const definition = commandOfCode(code);
   try {
-    // As members answer who do not know it: should it be in the log all the same, the states stay equal.
+    // Refuse the command exactly as a member that does not know it would, so that all states stay equal.
     if (definition === undefined || isTooNew(state, definition)) {
       if (code === Kind.onBehalf && state.commonVersion >= USERS_SINCE) return carryOutForCaller(state, reader);
       return unknownKind(reader, code, 'command');
@@ -85,7 +87,10 @@ function carryOut(state: CoreState, code: number, reader: ByteReader, input: Uin
   }
 }
 
-/** Who has asked is looked at here, and not where he asked: there it may not be known yet what he may no longer do. */
+/**
+ * Applies a command that names its caller. Permissions are checked here, because the node that accepted the request may
+ * not have seen the latest change to them.
+ */
 function carryOutForCaller(state: CoreState, reader: ByteReader): Response | CoreError {
   const caller = readCaller(reader);
   const code = reader.u8();
@@ -99,7 +104,7 @@ function carryOutForCaller(state: CoreState, reader: ByteReader): Response | Cor
   return answer;
 }
 
-/** What clients ask for, as opposed to what members do to keep the cluster going. */
+/** Whether the command needs an authenticated caller. The members' own maintenance commands do not. */
 function needsName({ fromClients, code }: CommandDefinition<Command, Response>): boolean {
   return fromClients || code === Kind.users;
 }
@@ -108,7 +113,7 @@ function isTooNew(state: CoreState, { since }: CommandDefinition<Command, Respon
   return since !== undefined && since > state.commonVersion;
 }
 
-/** What is said against a command before the state is looked into. */
+/** Returns the error from an active alarm or from validating the request, if any. */
 function objectTo(
   state: CoreState,
   definition: CommandDefinition<Command, Response>,

@@ -1,11 +1,11 @@
 /**
- * The core's replicated state machine: a function from log entries to state and answers. All members that have applied the same entries have equal
- * states, down to the bytes of their snapshots.
+ * The core's replicated state machine. Members that have applied the same entries have equal states, down to the bytes
+ * of their snapshots.
  *
- * Exactly once: a command that carries a session and a sequence number is carried out the first time it is applied; when it comes again, in whatever
- * later entry, it is answered from the session table. Sessions are forgotten least recently used first, by the order of the log, when
- * there are more than `SESSIONS_MAX` or their answers take more than `SESSION_REPLIES_BYTES_MAX`; a request of a forgotten session is refused with
- * `session-expired`. They do not expire with time: a client that sleeps for a day is as good as one that sleeps for a second.
+ * A command with a session and a sequence number is applied once; a duplicate is answered from the session table. The
+ * least recently used sessions are evicted when there are more than `SESSIONS_MAX`, or their responses exceed
+ * `SESSION_REPLIES_BYTES_MAX`. A request in an evicted session fails with `session-expired`. Sessions never expire by
+ * time.
  */
 import { ByteReader, BytesError } from '@quorate/patterns/base';
 import { malformed } from '../../protocol/codec/malformed.ts';
@@ -36,20 +36,23 @@ import { CoreState } from './state.ts';
 import { hashKeySpace, type StateHash } from './state-hash.ts';
 import { WatchHub } from './watch-hub.ts';
 
-/** The local end of an entry with a batch of commands. */
+/** Receives the responses to a batch of commands on the node that proposed it. */
 export interface CoreProposal extends Proposal {
   /** Called once for each command of the batch, in order, while the entry is applied. */
   reply(commandIndex: number, reply: Reply): void;
 }
 
 export interface CoreMachineOptions {
-  /** Hears of leases as they come and go. */
+  /** Notified when leases are granted and revoked. */
   readonly leases?: LeaseListener;
-  /** There is work though nothing was applied (a watch was created, resumed or asked for progress): call `work`, but not inside this call. */
+  /**
+   * Called when there is background work although nothing was applied, such as a new watch. Call `work` later, not from
+   * this callback.
+   */
   readonly wake?: () => void;
 }
 
-/** Changes pruned in one slice: about a millisecond's worth. */
+/** Changes pruned per slice, which takes about a millisecond. */
 const PRUNE_SLICE = 2048;
 
 export class CoreMachine implements StateMachine {
@@ -65,7 +68,7 @@ export class CoreMachine implements StateMachine {
     this.#state.leases.listener = this.#leaseListener;
   }
 
-  /** The last entry that the state contains. */
+  /** The index of the last entry applied. */
   get appliedIndex(): number {
     return this.#state.appliedIndex;
   }
@@ -74,22 +77,22 @@ export class CoreMachine implements StateMachine {
     return this.#state.space.revision;
   }
 
-  /** −1 when nothing was ever compacted. */
+  /** The compact revision, or −1 if nothing was ever compacted. */
   get compactRevision(): number {
     return this.#state.space.compactRevision;
   }
 
-  /** Bytes of keys, values and their bookkeeping, equal on all members: what a quota is about. */
+  /** The size of keys, values and their overhead, which counts against the quota. Equal on all members. */
   get sizeBytes(): number {
     return this.#state.space.sizeBytes;
   }
 
-  /** By how much `sizeBytes` would fall if that revision were compacted now. */
+  /** The bytes that compacting to this revision would subtract from `sizeBytes`. */
   bytesBelow(revision: number): number {
     return this.#state.space.bytesBelow(revision);
   }
 
-  /** Bytes allocated on this member for values, those included that have not been given back yet. */
+  /** The bytes allocated for values on this member, including space that has not been reclaimed yet. */
   get valueBytes(): number {
     return this.#state.space.arenaBytes;
   }
@@ -102,17 +105,17 @@ export class CoreMachine implements StateMachine {
     return [...this.#state.members.values()];
   }
 
-  /** The term whose leader times the leases: see `LeaseEpochCommand`. */
+  /** The term whose leader is responsible for lease expiry. See `LeaseEpochCommand`. */
   get leaseEpoch(): number {
     return this.#state.leases.epoch;
   }
 
-  /** The protocol version that all members speak: see `CommonVersionCommand`. */
+  /** The protocol version that all members support. See `CommonVersionCommand`. */
   get commonVersion(): number {
     return this.#state.commonVersion;
   }
 
-  /** Users, roles, and whether they count. */
+  /** Users, roles, and whether authentication is enabled. */
   get users(): ReplicatedUsers {
     return this.#state.users;
   }
@@ -133,7 +136,10 @@ export class CoreMachine implements StateMachine {
     return this.#state.leases.get(id);
   }
 
-  /** `data` is a batch, which must never be written to again: values stay where they are. An entry that cannot be read is answered with a refusal, on all members alike. */
+  /**
+   * Applies a batch of commands. `data` must never be modified afterwards, because values keep pointing into it. A
+   * malformed entry yields the same error on all members.
+   */
   apply(index: number, data: Uint8Array, local: Proposal | undefined): void {
     const proposal = local as CoreProposal | undefined;
     const state = this.#state;
@@ -155,19 +161,22 @@ export class CoreMachine implements StateMachine {
     }
   }
 
-  /** Tells watchers what the entries of this turn have changed. */
+  /** Delivers the changes of this turn's entries to watchers. */
   applied(_index: number): void {
     if (this.work()) this.#wake();
   }
 
-  /** Delivers to watchers, lets slow ones catch up, frees what was compacted: a slice of each. Returns whether there is more. */
+  /** Runs one slice of background work: watch delivery and freeing compacted versions. Returns whether more remains. */
   work(): boolean {
     const behind = this.#hub.flush();
     const prunable = this.#state.space.prune(PRUNE_SLICE);
     return behind || prunable;
   }
 
-  /** Reads this member's state. The answer refers to the state: encode it, or take `plainResponse` of it, before the turn ends. */
+  /**
+   * Reads this member's state. The response points into the state, so encode it or copy it with `plainResponse` before
+   * the event-loop turn ends.
+   */
   range(request: RangeRequest): RangeResponse | CoreError {
     const objection = checkRange(request);
     if (objection !== undefined) return objection;
@@ -175,12 +184,12 @@ export class CoreMachine implements StateMachine {
     return readRange(this.#state.space, request);
   }
 
-  /** Whether `range` would hold everything else up: then read with `longRange`. */
+  /** Whether `range` would block the event loop for too long. Use `longRange` then. */
   takesLong(request: RangeRequest): boolean {
     return takesLong(this.#state.space, request);
   }
 
-  /** As `range`, in slices: see `readLongRange`. */
+  /** Like `range`, but in slices. See `readLongRange`. */
   *longRange(request: RangeRequest, copies: boolean): Generator<undefined, RangeResponse | CoreError> {
     const objection = checkRange(request);
     if (objection !== undefined) return objection;
@@ -192,7 +201,7 @@ export class CoreMachine implements StateMachine {
     return this.#hub.watch(request, deliver);
   }
 
-  /** See `hashKeySpace`: run it in slices. */
+  /** Hashes the key space in slices. See `hashKeySpace`. */
   hash(revision: number): Generator<undefined, StateHash | CoreError> {
     return hashKeySpace(this.#state.space, revision);
   }
@@ -201,12 +210,12 @@ export class CoreMachine implements StateMachine {
     return snapshotChunks(freezeState(this.#state));
   }
 
-  /** A snapshot for people, to be kept outside the cluster. */
+  /** Streams a backup: a snapshot without the token signing key. */
   copy(): AsyncIterable<Uint8Array> {
     return copyChunks(this.#state);
   }
 
-  /** Costs O(leases + users); dispose of it soon, for nothing is freed meanwhile. */
+  /** Returns a consistent view in O(leases + users). Dispose of it soon, because no memory is freed while it exists. */
   freeze(): StateView {
     const { space, leases, appliedIndex, users } = this.#state;
     const frozen = space.freeze();
@@ -223,7 +232,7 @@ export class CoreMachine implements StateMachine {
     };
   }
 
-  /** The state with which a new cluster begins at `appliedIndex`: see `foundingSnapshot`. */
+  /** Streams the state for a new cluster that starts at `appliedIndex`. See `foundingSnapshot`. */
   foundingSnapshot(appliedIndex: number): AsyncIterable<Uint8Array> {
     return foundingChunks(this.#state, appliedIndex);
   }

@@ -5,37 +5,43 @@ import type { StoredUsers } from '../state-view.ts';
 import { recordsOf } from './snapshot-users.ts';
 import { snapshotChunks, type WrittenVersion } from './snapshot-writer.ts';
 
-/** A version of a key as another system has kept it. */
+/** A version of a key imported from another system. */
 export interface ForeignVersion {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly revision: number;
-  /** 0 where the key was deleted. */
+  /** 0 for a deletion. */
   readonly createRevision: number;
-  /** 0: deleted. */
+  /** 0 for a deletion. */
   readonly version: number;
-  /** 0: none. */
+  /** 0 if the key has no lease. */
   readonly lease: number;
-  /** How many changes its revision had before it: 0 if nothing is said. */
+  /** The change's position within its revision. Default 0. */
   readonly place?: number;
 }
 
-/** Keys with their history, leases, and users, from another system. All numbers are safe integers, and ids of leases what `leaseIdOf` makes of them. */
+/**
+ * Keys with their history, leases and users, imported from another system. Numbers are safe integers, and lease ids
+ * come from `leaseIdOf`.
+ */
 export interface ForeignState {
-  /** Not below any of a version. */
+  /** At least the revision of every version. */
   readonly revision: number;
-  /** −1 when nothing was ever compacted. */
+  /** −1 if nothing was ever compacted. */
   readonly compactRevision: number;
   readonly leases: readonly { readonly id: number; readonly ttlSeconds: number }[];
-  /** Their passwords must have been hashed with bcrypt. */
+  /** The password hashes must be bcrypt. */
   readonly storedUsers?: StoredUsers;
-  /** The versions in force at the compact revision that are older than it, in any order: one of each key, and no deletions. `undefined` is a pause. */
+  /**
+   * The versions that were current at the compact revision and are older than it: one per key, no deletions, in any
+   * order. `undefined` lets the event loop run.
+   */
   base(): Iterable<ForeignVersion | undefined>;
   /** All changes from the compact revision on, in order. */
   changes(): Iterable<ForeignVersion>;
 }
 
-/** A snapshot like one of ours: to be summed up, or to found a cluster with. What `state` throws comes out of it. */
+/** Encodes imported state as a snapshot, for a summary or a new cluster. Errors thrown by `state` propagate. */
 export function foreignSnapshot(state: ForeignState): AsyncIterable<Uint8Array> {
   const { revision, compactRevision, leases, storedUsers } = state;
   const users = storedUsers === undefined ? [] : recordsOf(storedUsers);
@@ -51,7 +57,7 @@ export function foreignSnapshot(state: ForeignState): AsyncIterable<Uint8Array> 
       release() {},
     },
     leases,
-    // Ids are made from it; it begins above what the other system may have given out.
+    // New ids are derived from this. Start above those that the other system may have issued.
     ordinal: revision,
     ...{ appliedIndex: 0, epoch: 0, members: [], alarms: [], sessions: [], epochs: [], users },
     commonVersion: PLACES_SINCE,
@@ -60,7 +66,7 @@ export function foreignSnapshot(state: ForeignState): AsyncIterable<Uint8Array> 
   return kept(chunks);
 }
 
-/** Whoever reads a state out of them keeps the values where they are, and our own chunks are written over by the next one. */
+/** Copies each chunk, because the snapshot reader keeps pointing into chunks and the writer reuses its buffer. */
 async function* kept(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   for await (const chunk of chunks) yield chunk.slice();
 }

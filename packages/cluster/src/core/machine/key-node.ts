@@ -1,25 +1,28 @@
-/** Nodes of a `KeyTree`, and how a key's place is found in one. */
+/** The nodes of a `KeyTree`. */
 
-/** A node is split when it has more. */
+/** A node with more keys than this is split. */
 export const NODE_KEYS_MAX = 64;
 
 /**
- * A leaf holds a value for each key, and no children. A branch holds one child more than keys: `keys[i]` is the greatest that may lie below
- * `children[i]`, and the last child takes what is greater than all of them.
+ * A leaf has one value per key and no children. A branch has one more child than keys: `keys[i]` is the inclusive upper
+ * bound of `children[i]`, and the last child holds all greater keys.
  */
 export class KeyNode<T> {
-  /** Whoever was frozen before this round may still read the node: it is copied before it is changed. */
+  /**
+   * The tree's round when this node was created. A node from an earlier round is shared with a frozen view, and must be
+   * copied before it is changed.
+   */
   readonly round: number;
   readonly keys: string[];
   readonly values: T[];
   readonly children: KeyNode<T>[];
-  /** How many keys count below each child; of a leaf, whether each key does. */
+  /** In a branch, the number of live keys below each child. In a leaf, 1 or 0 for whether each key is live. */
   readonly counts: number[];
-  /** All keys that can ever lie here begin with the same so many characters. */
+  /** The length of the prefix common to all keys that can belong in this node. */
   #shared = 0;
   /**
-   * Of each key, the four characters behind those, as a number in the same order. Keys lie all over the memory of a large heap, and each one that is
-   * looked at costs as much as all else here.
+   * For each key, the four bytes after the common prefix as an order-preserving integer. Comparing these avoids most
+   * cache misses from reading the key strings.
    */
   #hints: number[];
 
@@ -33,13 +36,13 @@ export class KeyNode<T> {
     this.#hints = like === undefined ? keys.map((key) => hintOf(key, 0)) : like.#hints.slice();
   }
 
-  /** For writers of `round`. */
+  /** Returns a copy that writers of `round` may change. */
   copy(round: number): KeyNode<T> {
     const { keys, values, children, counts } = this;
     return new KeyNode(round, keys.slice(), values.slice(), children.slice(), counts.slice(), this);
   }
 
-  /** The place of the first key that is not below `key`; the number of keys when there is none. */
+  /** The index of the first key that is not less than `key`, or the number of keys if there is none. */
   placeOf(key: string): number {
     const hints = this.#hints;
     const hint = hintOf(key, this.#shared);
@@ -64,7 +67,7 @@ export class KeyNode<T> {
     this.#hints.splice(at, 1);
   }
 
-  /** Keeps what is up to the key at `middle`, its greatest from now on, and moves the rest to a new node. */
+  /** Keeps the keys up to and including the one at `middle`, and moves the rest to a new node. */
   split(middle: number, round: number): { readonly limit: string; readonly right: KeyNode<T> } {
     const { keys, values, children, counts } = this;
     const from = middle + 1;
@@ -76,13 +79,13 @@ export class KeyNode<T> {
       children.splice(from),
       counts.splice(from),
     );
-    // In a branch the limit is the parent's alone.
+    // In a branch, the separator key moves up to the parent.
     keys.length = children.length === 0 ? from : middle;
     this.#hints.length = keys.length;
     return { limit, right };
   }
 
-  /** Takes over what `right` has. `limit` stood between the two. */
+  /** Merges `right` into this node. `limit` is the separator key between them. */
   append(limit: string, right: KeyNode<T>): void {
     if (this.children.length > 0) this.keys.push(limit);
     this.keys.push(...right.keys);
@@ -92,7 +95,7 @@ export class KeyNode<T> {
     this.#hint();
   }
 
-  /** From now on all keys here are greater than `low` and not greater than `high`; undefined: there is no such limit. */
+  /** Records that this node's keys are greater than `low` and at most `high`. `undefined` means unbounded. */
   confine(low: string | undefined, high: string | undefined): void {
     const shared = low === undefined || high === undefined ? 0 : sharedLength(low, high);
     if (shared === this.#shared) return;
@@ -105,14 +108,14 @@ export class KeyNode<T> {
   }
 }
 
-/** As `splice`, without the array that it returns. */
+/** Like `splice`, without allocating a result array. */
 export function insert<T>(items: T[], at: number, item: T): void {
   items.push(item);
   for (let i = items.length - 1; i > at; i--) items[i] = items[i - 1]!;
   items[at] = item;
 }
 
-/** The characters are bytes. As many as a small integer holds: a signed one, so that the highest bit is turned round. */
+/** Packs four bytes of a binary string into a signed 32-bit integer. Flipping the sign bit preserves their order. */
 function hintOf(key: string, from: number): number {
   const left = key.length - from;
   if (left >= 4) {

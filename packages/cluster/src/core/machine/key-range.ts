@@ -1,15 +1,15 @@
 import { binaryFromBytes } from '@quorate/patterns/base';
 
-/** Keys as the machine names them: binary strings. */
+/** A range of keys as binary strings, the form that the state machine uses. */
 export interface KeyRange {
   readonly low: string;
-  /** Exclusive; undefined: to the end. Not used when `single`. */
+  /** The exclusive end, or `undefined` for no upper bound. Ignored if `single` is set. */
   readonly high: string | undefined;
-  /** Just the one key `low`. */
+  /** Whether the range is just the key `low`. */
   readonly single: boolean;
 }
 
-/** No end, or an empty one: the one key. `[0]`: all keys from `key` on. Otherwise up to before `rangeEnd`. */
+/** Converts a request's range. An absent or empty `rangeEnd` selects one key, and `[0]` all keys from `key` on. */
 export function keyRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): KeyRange {
   const low = binaryFromBytes(key);
   if (rangeEnd === undefined || rangeEnd.length === 0) return { low, high: undefined, single: true };

@@ -1,4 +1,4 @@
-/** The revisioned key space: the versioned store with etcd's fields, and values kept in an arena. */
+/** The multi-version key space: a versioned store with etcd's fields, whose values live in an arena. */
 
 import type { RevisionLog } from '@quorate/patterns/leases';
 import { type FrozenStore, type PinnedStore, VersionedStore } from '@quorate/patterns/transactions';
@@ -8,9 +8,9 @@ import type { ReplicatedLeases } from './replicated-leases.ts';
 import { type KeyCell, StoredVersion } from './stored-version.ts';
 import { type Place, placeOf, ValueArena } from './value-arena.ts';
 
-/** What a version takes beside its key and value: the record, its places in the tree and in the log. */
+/** The memory that a version takes besides its key and value: its record and its slots in the tree and the log. */
 const VERSION_OVERHEAD_BYTES = 160;
-/** So many changes are looked through about as fast as one key. */
+/** Scanning this many log changes costs about as much as scanning one key. */
 const CHANGES_PER_KEY = 4;
 const NO_VALUE: Place = placeOf(new Uint8Array(0));
 
@@ -18,7 +18,7 @@ export class KeySpace {
   readonly #leases: ReplicatedLeases;
   readonly #arena = new ValueArena();
   readonly #store: VersionedStore<string, StoredVersion>;
-  /** Counts the keys that are there now. */
+  /** The index of keys. It also counts the keys that currently exist. */
   readonly #cells = new KeyTree<KeyCell>();
   #placesFrom = Number.POSITIVE_INFINITY;
   #loaded: StoredVersion | undefined;
@@ -35,27 +35,27 @@ export class KeySpace {
     );
   }
 
-  /** The last revision; 1 when nothing was ever written. */
+  /** The latest revision, which is 1 before the first write. */
   get revision(): number {
     return this.#store.revision;
   }
 
-  /** What a read without a revision sees: the coming revision once the open transaction has written. */
+  /** The revision that reads see. Once the open transaction has written, this is its upcoming revision. */
   get readRevision(): number {
     return this.#store.readRevision;
   }
 
-  /** −1 when nothing was ever compacted. */
+  /** The compact revision, or −1 if nothing was ever compacted. */
   get compactRevision(): number {
     return this.#store.compactRevision;
   }
 
-  /** From this revision on all members know each version's place, also once the others of its revision are compacted. */
+  /** The revision from which all members know each change's position within its revision, even after compaction. */
   get placesFrom(): number {
     return this.#placesFrom;
   }
 
-  /** Members may have begun with a snapshot that does not say what came before. */
+  /** Starts keeping positions. Older ones are not trusted, because members may have loaded a snapshot without them. */
   keepPlaces(from: number = Math.max(0, this.compactRevision)): void {
     this.#placesFrom = Math.min(this.#placesFrom, from);
   }
@@ -64,7 +64,7 @@ export class KeySpace {
     return this.#store.changes > 0;
   }
 
-  /** Bytes of all versions that can be read, with their bookkeeping: the same on all members. */
+  /** The size of all readable versions with their overhead. Equal on all members. */
   get sizeBytes(): number {
     return this.#store.weight;
   }
@@ -78,7 +78,7 @@ export class KeySpace {
     return this.#store.log;
   }
 
-  /** The version in force at `revision`, the present by default. */
+  /** Returns the key's version at `revision`, by default the latest. */
   at(key: string, revision: number = this.#store.readRevision): StoredVersion | undefined {
     return this.#store.at(key, revision);
   }
@@ -87,7 +87,7 @@ export class KeySpace {
     return this.#store.cell(key);
   }
 
-  /** Visits the versions in force at `revision`, in key order, until `visit` returns false. */
+  /** Visits the range's versions at `revision` in key order, until `visit` returns false. */
   scan(range: KeyRange, revision: number, visit: (version: StoredVersion) => boolean): void {
     if (!range.single) {
       this.#store.scan(range.low, range.high, revision, visit);
@@ -97,7 +97,7 @@ export class KeySpace {
     if (version !== undefined) visit(version);
   }
 
-  /** How many versions `scan` would visit, without visiting them if that is quicker. */
+  /** Counts the versions that `scan` would visit, without scanning if that is faster. */
   count(range: KeyRange, revision: number): number {
     const { low, high, single } = range;
     if (single) return this.#store.at(low, revision) === undefined ? 0 : 1;
@@ -109,7 +109,7 @@ export class KeySpace {
       this.#store.scan(low, high, revision, () => ++count > 0);
       return count;
     }
-    // Back from the present: what has come since was not there, and what has gone was.
+    // Start from the current count, and undo the creations and deletions since `revision`.
     for (let place = from; place < log.end; place++) {
       const { version, cell } = log.at(place);
       if (version > 1 || cell.key < low || (high !== undefined && cell.key >= high)) continue;
@@ -127,7 +127,10 @@ export class KeySpace {
     return this.#store.pin(revision);
   }
 
-  /** Keeps `value` where it is, or a copy: the buffer that it is in must not be written to any more. `lease` must exist, or be 0. The version that was replaced is the result's `previous`. */
+  /**
+   * Writes a new version, whose `previous` is the one it replaces. `lease` must exist or be 0. The value's buffer must
+   * not be modified afterwards, because it may be kept instead of copied.
+   */
   put(key: string, value: Place, lease: number): StoredVersion {
     const cell = this.#store.cellFor(key);
     const before = cell.newest;
@@ -164,7 +167,7 @@ export class KeySpace {
     return this.#store.compact(revision);
   }
 
-  /** By how much `sizeBytes` would fall if that revision were compacted now. */
+  /** The bytes that compacting to this revision would subtract from `sizeBytes`. */
   bytesBelow(revision: number): number {
     return this.#store.weightBelow(revision);
   }
@@ -177,12 +180,12 @@ export class KeySpace {
     return this.#store.freeze();
   }
 
-  /** Takes over where a snapshot stood; only when nothing was written yet. */
+  /** Sets the revisions from a snapshot's header. Allowed only before the first write. */
   reset(revision: number, compactRevision: number): void {
     this.#store.reset(revision, compactRevision);
   }
 
-  /** One version of a snapshot: its base first, then its changes, which come in the order of their places. Leases must be there already. */
+  /** Loads one version from a snapshot. Load the leases first, then the base, then the changes in order. */
   load(
     key: string,
     revision: number,

@@ -1,25 +1,25 @@
 import type { OrderedMap } from '@quorate/patterns/transactions';
 import { insert, KeyNode, NODE_KEYS_MAX } from './key-node.ts';
 
-/** A node with fewer keys looks for a neighbour to become one with. */
+/** A node with fewer keys tries to merge with a neighbour. */
 const SPARSE_KEYS_MAX: number = NODE_KEYS_MAX / 4;
-/** More would soon be parted again. */
+/** A merged node with more keys would soon be split again. */
 const MERGED_KEYS_MAX: number = (NODE_KEYS_MAX * 3) / 4;
 
 /**
- * Values by key, in the order of the keys, and how many in a range count: a B+ tree. Keys are texts whose characters are bytes.
+ * A copy-on-write B+ tree that also counts the live keys in a range. Keys are binary strings.
  *
- * Freezing is O(1): nodes are shared until they are written. The last search is remembered, since others follow on it: a key is looked for, then set,
- * then counted.
+ * Freezing is O(1), because nodes are shared until they are written. The last search path is cached, because a key is
+ * typically looked up, set and counted in a row.
  */
 export class KeyTree<T> implements OrderedMap<string, T> {
   #root: KeyNode<T> = new KeyNode<T>(0, [], [], [], []);
-  /** Branches above each leaf. */
+  /** The number of branch levels above the leaves. */
   #height = 0;
   #size = 0;
-  /** Raised by freezing. */
+  /** Incremented by each freeze. */
   #round = 0;
-  /** The way to the key `#sought`: the nodes from the root to a leaf, and the place in each. */
+  /** The cached path to the key `#sought`: the nodes from the root to a leaf, and the index in each. */
   readonly #path: KeyNode<T>[] = [];
   readonly #places: number[] = [];
   #sought: string | undefined;
@@ -34,7 +34,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     return leaf.keys[at] === key ? leaf.values[at] : undefined;
   }
 
-  /** A new key does not count. */
+  /** Sets a value. A new key is not counted as live until `recount` is called. */
   set(key: string, value: T): void {
     const at = this.#seek(key);
     const leaf = this.#writable();
@@ -70,13 +70,13 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     this.#sought = undefined;
   }
 
-  /** A key that is there counts from now on (1), or no longer (−1). */
+  /** Marks an existing key as live (1) or no longer live (−1). */
   recount(key: string, by: 1 | -1): void {
     this.#seek(key);
     for (let level = 0; level <= this.#height; level++) this.#path[level]!.counts[this.#places[level]!]! += by;
   }
 
-  /** The keys that count, from `low` to before `high` (undefined: to the end). O(log n). */
+  /** Counts the live keys from `low` up to but excluding `high` (`undefined` for no bound), in O(log n). */
   count(low: string, high: string | undefined): number {
     if (high !== undefined && high <= low) return 0;
     return (high === undefined ? sum(this.#root.counts) : this.#countBefore(high)) - this.#countBefore(low);
@@ -92,7 +92,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     return { [Symbol.iterator]: () => valuesOf(root) };
   }
 
-  /** Finds the way to `key`. Returns the place in the leaf. */
+  /** Caches the path to `key`, and returns its index in the leaf. */
   #seek(key: string): number {
     const [path, places, height] = [this.#path, this.#places, this.#height];
     if (this.#sought === key) return places[height]!;
@@ -117,7 +117,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     return count;
   }
 
-  /** The leaf at the end of the way, once all nodes on it are this tree's alone. */
+  /** Copies the shared nodes on the cached path, and returns its leaf. */
   #writable(): KeyNode<T> {
     const path = this.#path;
     for (let level = 0; level <= this.#height; level++) {
@@ -138,7 +138,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     const at = this.#places[up]!;
     const node = parent.children[at]!;
     const { length } = node.keys;
-    // Keys often come in order, above all from a snapshot: what they leave behind is left full.
+    // Keys often arrive in order, especially from a snapshot. Splitting at the end then leaves the left node full.
     const isAtEnd = this.#places[up + 1]! >= length - 1;
     const [low, high] = this.#limits(up, at);
     const { limit, right } = node.split(isAtEnd ? length - 2 : length >>> 1, this.#round);
@@ -150,7 +150,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     right.confine(limit, high);
   }
 
-  /** A new root above the one that there is. */
+  /** Adds a new root above the current one. */
   #grow(): void {
     const root = new KeyNode<T>(this.#round, [], [], [this.#root], [sum(this.#root.counts)]);
     this.#root = root;
@@ -159,7 +159,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     this.#places.unshift(0);
   }
 
-  /** Makes one of the node of the way at `level` and a neighbour, if that is not too much. */
+  /** Merges the path's node at `level` with a neighbour, unless the result would be too full. */
   #merge(level: number): void {
     const parent = this.#path[level - 1]!;
     const at = Math.min(this.#places[level - 1]!, parent.children.length - 2);
@@ -175,7 +175,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     left.confine(...this.#limits(level - 1, at));
   }
 
-  /** All keys below the child at `at` of the way's node at `level` are greater than the first, and not greater than the second. */
+  /** The exclusive lower and inclusive upper bound of child `at` of the path's node at `level`. */
   #limits(level: number, at: number): [string | undefined, string | undefined] {
     const node = this.#path[level]!;
     let [low, high] = [node.keys[at - 1], node.keys[at]];
@@ -194,7 +194,7 @@ function sum(counts: readonly number[], to: number = counts.length): number {
   return total;
 }
 
-/** False when `visit` has had enough. A limit is looked for only where it belongs. */
+/** Returns false once `visit` does. Each bound is passed only to the child that contains it. */
 function scan<T>(
   node: KeyNode<T>,
   low: string | undefined,

@@ -1,4 +1,4 @@
-/** What a caller's roles have to say against a command: etcd's rules, and in transactions also for what is nested in them. */
+/** Checks a caller's permissions for a command by etcd's rules, including the operations of nested transactions. */
 import { bytesFromBinary, unreachable } from '@quorate/patterns/base';
 import type { Command } from '../../commands/table.ts';
 import type { CoreError } from '../../protocol/errors.ts';
@@ -7,7 +7,7 @@ import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from '.
 import type { Caller } from '../../protocol/users.ts';
 import type { CoreState } from './state.ts';
 
-/** Undefined when the caller may have it carried out. */
+/** Returns the error, or `undefined` if the caller may run the command. */
 export function objectToCaller(state: CoreState, caller: Caller, command: Command): CoreError | undefined {
   const { users } = state;
   if (!users.enabled || caller.name === '') return undefined;
@@ -24,7 +24,7 @@ function mayCarryOut(state: CoreState, caller: Caller, command: Command): boolea
     case 'txn':
       return mayTransact(state, caller, command);
     case 'add':
-      // It says what the value is.
+      // The response reveals the value, so this needs read permission too.
       return mayBoth(state, caller, command.key);
     case 'lease-revoke':
       return mayUseLease(state, caller, command.id);
@@ -59,7 +59,7 @@ function mayDelete({ users }: CoreState, caller: Caller, { key, rangeEnd, prevKv
   return users.may(caller, 'write', key, rangeEnd) && (prevKv !== true || users.may(caller, 'read', key, rangeEnd));
 }
 
-/** Whoever can end a lease deletes its keys: so nobody may hang a key on one whose keys he could not delete himself. */
+/** Revoking a lease deletes its keys, so using or revoking one requires write permission on all of them. */
 function mayUseLease({ users, leases }: CoreState, caller: Caller, id: number): boolean {
   for (const cell of leases.get(id)?.keys ?? []) {
     if (!users.may(caller, 'write', bytesFromBinary(cell.key))) return false;
@@ -67,7 +67,7 @@ function mayUseLease({ users, leases }: CoreState, caller: Caller, id: number): 
   return true;
 }
 
-/** Both branches count, whichever will run: an answer would tell what the comparison has seen. */
+/** Checks both branches. Otherwise a permission error would reveal the result of the comparisons. */
 function mayTransact(state: CoreState, caller: Caller, { compare, success, failure }: TxnRequest): boolean {
   const mayRun = (operation: TxnOperation): boolean => {
     switch (operation.kind) {

@@ -3,11 +3,11 @@ import { type KeyRange, keyRange } from './key-range.ts';
 
 interface Interval {
   readonly low: string;
-  /** Exclusive; undefined: to the end. */
+  /** The exclusive end, or `undefined` for no upper bound. */
   readonly high: string | undefined;
 }
 
-/** The union of what several permissions allow: a range may lie across them, as long as they leave no gap. */
+/** The union of several permissions' ranges. A request may span several of them if there is no gap. */
 export class PermittedRanges {
   readonly #merged: readonly Interval[];
 
@@ -25,7 +25,7 @@ export class PermittedRanges {
     this.#merged = merged;
   }
 
-  /** O(log n). */
+  /** Whether the whole range is permitted. O(log n). */
   covers(range: KeyRange): boolean {
     const { low, high } = intervalOf(range);
     let from = 0;
@@ -38,7 +38,7 @@ export class PermittedRanges {
     const candidate = this.#merged[from - 1];
     if (candidate === undefined) return false;
     if (candidate.high === undefined) return true;
-    // An empty range is one at its beginning.
+    // An empty range is permitted if its start is.
     return low < candidate.high && high !== undefined && high <= candidate.high;
   }
 }
@@ -47,7 +47,7 @@ function intervalOf({ low, high, single }: KeyRange): Interval {
   return { low, high: single ? `${low}\0` : high };
 }
 
-/** Whether there are keys between that end and what begins at `low`. */
+/** Whether there is a gap between an interval that ends at `high` and one that starts at `low`. */
 function isBefore(high: string | undefined, low: string): boolean {
   return high !== undefined && high < low;
 }

@@ -8,8 +8,10 @@ import { KeyOnly, plainKeyValue, type StoredVersion } from './stored-version.ts'
 const NONE: readonly KeyValue[] = [];
 
 /**
- * Answers a range as etcd 3.4 does. `count` is of all keys in the range, before limit and filters. The limit is applied while keys are gathered,
- * unless a sort order or a filter is given; so with a sort target but no order, the first keys by name are the ones that get sorted.
+ * Reads a range as etcd 3.4 does. `count` covers the whole range, before the limit and filters.
+ *
+ * The limit applies while keys are collected, unless there is a sort order or a filter. So with a sort target but no
+ * order, only the first keys by name are sorted.
  */
 export function readRange(space: KeySpace, request: RangeRequest): RangeResponse | CoreError {
   const revision = revisionOf(space, request);
@@ -23,15 +25,15 @@ export function readRange(space: KeySpace, request: RangeRequest): RangeResponse
   return answerOf(request, space.readRevision, found, count);
 }
 
-/** Keys that are looked at in one go. */
+/** The most keys that a read may scan without being sliced. */
 const LOOKS_MAX = 4096;
-/** So many changes may lie between the present and a revision that is read in one go: they may all be of one key. */
+/** A read further than this many changes in the past is sliced, because they may all be versions of one key. */
 const CHANGES_MAX = 65_536;
-/** Copied between two pauses. */
+/** Keys and bytes copied per slice. */
 const COPIES_MAX = 2048;
 const COPIED_BYTES_MAX = 1024 * 1024;
 
-/** Whether `readRange` would hold everything else up for more than a few milliseconds. */
+/** Whether `readRange` would block the event loop for more than a few milliseconds. */
 export function takesLong(space: KeySpace, request: RangeRequest): boolean {
   const { revision = 0, limit = 0 } = request;
   if (revision > 0 && space.changesSince(revision) > CHANGES_MAX) return true;
@@ -41,8 +43,10 @@ export function takesLong(space: KeySpace, request: RangeRequest): boolean {
 }
 
 /**
- * As `readRange`, with a pause at each `undefined`: the answer is of the moment at which this began. With `copies`, keys and values are the reader's own;
- * without, they are good until the turn ends. To be run to its end, or returned.
+ * Like `readRange`, but yields between slices. The response reflects the state when the read started.
+ *
+ * With `copies`, the caller owns the keys and values; otherwise they are valid until the event-loop turn ends. Run the
+ * generator to its end or call `return`.
  */
 export function* readLongRange(
   space: KeySpace,
@@ -55,7 +59,7 @@ export function* readLongRange(
   const range = keyRange(request.key, request.rangeEnd);
   const countOnly = request.countOnly === true;
   const gatherMax = countOnly ? Number.POSITIVE_INFINITY : gatherMaxOf(request);
-  // Now, because that revision may be compacted when the first of them are found.
+  // Count now, because the revision may be compacted during the scan.
   const inAll = gatherMax < Number.POSITIVE_INFINITY ? space.count(range, revision) : 0;
   const pinned = space.pin(revision);
   try {
@@ -118,7 +122,7 @@ function answerOf(request: RangeRequest, present: number, found: StoredVersion[]
 /** Whether every key in the range must be collected before the limit applies, because of sorting or filtering. */
 export function gathersAll(request: RangeRequest): boolean {
   const order = request.sortOrder ?? 'none';
-  // In the order of their keys is how they come.
+  // The scan already returns keys in ascending order.
   const comesSorted = order === 'none' || (order === 'ascend' && (request.sortTarget ?? 'key') === 'key');
   return !comesSorted || filters(request);
 }
@@ -150,7 +154,7 @@ const orders: Readonly<Record<SortTarget, Order>> = {
   value: (a, b) => compareBytes(a.slab.bytes, a.start, a.length, b.slab.bytes, b.start, b.length),
 };
 
-/** In place; equal ones keep the order of their keys, which is how versions come. */
+/** Sorts in place. The sort is stable, so ties stay in key order. */
 function sort(request: RangeRequest, versions: StoredVersion[]): void {
   const target = request.sortTarget ?? 'key';
   const given = request.sortOrder ?? 'none';

@@ -1,22 +1,22 @@
 import type { KeyCell } from './stored-version.ts';
 
-/** A lease as all members know it. How long it still has is known to the leader alone. */
+/** The replicated part of a lease. Only the leader knows its remaining time. */
 export interface Lease {
   readonly id: number;
   readonly ttlSeconds: number;
   readonly keys: Set<KeyCell>;
 }
 
-/** What the machine tells whoever times the leases, as it applies; only the leader's listener does anything with it. */
+/** Notified as grants and revocations are applied. Only the leader acts on them. */
 export interface LeaseListener {
   granted(id: number, ttlSeconds: number): void;
   revoked(id: number): void;
 }
 
-/** The replicated part of leases: which there are, and which keys hang on them. */
+/** The replicated leases, and the keys attached to each. */
 export class ReplicatedLeases {
   readonly #leases = new Map<number, Lease>();
-  /** The term whose leader times the leases. */
+  /** The term whose leader is responsible for lease expiry. */
   epoch = 0;
   listener: LeaseListener | undefined = undefined;
 
@@ -32,7 +32,7 @@ export class ReplicatedLeases {
     return this.#leases.has(id);
   }
 
-  /** In the order in which they were granted. */
+  /** Iterates in the order in which the leases were granted. */
   all(): IterableIterator<Lease> {
     return this.#leases.values();
   }

@@ -5,18 +5,18 @@ import { type Caller, type Permission, ROOT, type ShownRole, type UsersCommand }
 import { type KeyRange, keyRange } from './key-range.ts';
 import { PermittedRanges } from './permitted-ranges.ts';
 
-/** Bounds of what is replicated: they must be the same on all members. */
+/** These limits are not options, because they must be equal on all members. */
 const USERS_MAX = 10_000;
 const ROLES_MAX = 10_000;
 const PERMISSIONS_MAX = 10_000;
 
 export interface User {
   readonly name: string;
-  /** Of the password; empty for a user who has none. */
+  /** The password hash, or empty for a user without a password. */
   readonly hash: string;
-  /** In order. */
+  /** Role names, sorted. */
   readonly roles: readonly string[];
-  /** The `authRevision` at which the password was set: what was proved with another one is void. */
+  /** The `authRevision` at which the password was set. Logins from another generation are invalid. */
   readonly generation: number;
 }
 
@@ -26,30 +26,30 @@ interface Allowed {
 }
 
 const NOTHING: Allowed = { read: new PermittedRanges([]), write: new PermittedRanges([]) };
-/** Written into no role: whoever has `root` may do everything. */
+/** The implicit permission of the `root` role. It is shown but never stored. */
 const EVERYTHING: Permission = { access: 'read-write', key: new Uint8Array(0), rangeEnd: new Uint8Array(1) };
 
-/** Users and roles, as all members know them, by etcd's rules. */
+/** The replicated users and roles, with etcd's rules. */
 export class ReplicatedUsers {
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, readonly Permission[]>();
-  /** What each user's roles allow together, worked out when it is first asked for. */
+  /** A cache of the combined permissions of each user's roles. */
   readonly #allowed = new Map<string, Allowed>();
-  /** Requests need a name. */
+  /** Whether authentication is enabled. */
   enabled = false;
-  /** Counts the changes. */
+  /** Increases with each change to users and roles. */
   authRevision = 1;
-  /** What tokens are signed with; empty until it is first needed, and while nobody has a password. */
+  /** The key for signing tokens. Empty until authentication is enabled, or while no imported user has a password. */
   secret = '';
-  /** Another object after every change, be it by a snapshot: for those who have to hear of it. */
+  /** Replaced on every change, including loading a snapshot, so that observers can detect changes by identity. */
   edition: object = {};
 
-  /** There is nothing that a snapshot would have to keep. */
+  /** Whether no user or role was ever created, so that snapshots can omit this state. */
   get isUnused(): boolean {
     return this.authRevision === 1;
   }
 
-  /** What tokens are signed with came with a copy of the state, and who has read that knows it. */
+  /** Whether the signing key was derived from a backup, and is therefore known to anyone who has read that backup. */
   get hasKnownSecret(): boolean {
     if (!this.enabled || this.secret === '') return false;
     for (const { hash } of this.#users.values()) if (hash === this.secret) return true;
@@ -60,7 +60,7 @@ export class ReplicatedUsers {
     return this.#users.get(name);
   }
 
-  /** By name. */
+  /** All users, sorted by name. */
   get users(): readonly User[] {
     return [...this.#users.values()].sort(byName);
   }
@@ -75,15 +75,15 @@ export class ReplicatedUsers {
     return { name, permissions: name === ROOT ? [EVERYTHING] : permissions };
   }
 
-  /** For a snapshot that is being read. */
+  /** Loads a user or role from a snapshot. */
   load(part: User | ShownRole): void {
     if ('permissions' in part) this.#roles.set(part.name, part.permissions);
     else this.#users.set(part.name, part);
   }
 
-  // --- What is allowed
+  // --- Permission checks
 
-  /** The caller has been deleted since, or has another password. */
+  /** Whether the user has been deleted, or has changed password, since authenticating. */
   isStale({ name, generation }: Caller): boolean {
     return this.#users.get(name)?.generation !== generation;
   }
@@ -120,7 +120,7 @@ export class ReplicatedUsers {
 
   // --- Changes
 
-  /** Returns a refusal, after which nothing has changed, or undefined. */
+  /** Applies a change. Returns an error, with the state unchanged, or `undefined`. */
   change(command: UsersCommand): CoreError | undefined {
     const { action, user, role } = command;
     switch (action) {
@@ -177,7 +177,7 @@ export class ReplicatedUsers {
 
   #setPassword(user: User): void {
     this.#users.set(user.name, user);
-    // Users from another system may count without one, when all of them came with certificates.
+    // An import whose users all use certificates has no signing key yet.
     if (this.enabled && this.secret === '') this.secret = user.hash;
   }
 
@@ -234,7 +234,9 @@ export class ReplicatedUsers {
   }
 }
 
-/** With `permission` in the place of the one at `at`, or in that of its key; or without the one at `at`. */
+/**
+ * Replaces the permission at `at`, or inserts it in key order if `at` is negative. Without `permission`, removes it.
+ */
 function changed(
   permissions: readonly Permission[],
   at: number,
@@ -257,7 +259,7 @@ function placeOf({ key, rangeEnd }: Permission): string {
   return `${low.length}:${low}${single ? '' : `-${high ?? ''}`}`;
 }
 
-/** As etcd: those of one key stay in the order in which they came. */
+/** Sorts by key only. As in etcd, permissions with the same key keep their insertion order. */
 function byKey(a: Permission, b: Permission): number {
   return compareBytes(a.key, b.key);
 }

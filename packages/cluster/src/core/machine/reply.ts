@@ -5,18 +5,15 @@ import { CoreError } from '../../protocol/errors.ts';
 import type { TxnOperationResponse } from '../../protocol/requests.ts';
 import { plainKeyValue } from './stored-version.ts';
 
-/** What a remembered answer counts beside its bytes. */
+/** The overhead counted for each response stored in a session. */
 const KEPT_REPLY_BYTES = 64;
 
-/** Where every answer is encoded, one at a time. */
+/** A shared buffer for encoding responses. */
 let encoding = new ByteWriter();
-/** After a larger answer its memory is given back. */
+/** The shared buffer is replaced after a response larger than this, to free its memory. */
 const ENCODING_BYTES_MAX = 64 * 1024;
 
-/**
- * The answer to one command. It is encoded when somebody wants the bytes, decoded when somebody wants the fields, each at most once:
- * on followers nobody wants either.
- */
+/** The response to one command. It is encoded or decoded on demand, at most once; followers usually need neither. */
 export class Reply {
   #response: Response | CoreError | undefined;
   #bytes: Uint8Array | undefined;
@@ -34,7 +31,7 @@ export class Reply {
     return new Reply(undefined, bytes);
   }
 
-  /** The encoded answer. Must not be changed. */
+  /** The encoded response. Must not be modified. */
   get bytes(): Uint8Array {
     if (this.#bytes === undefined) {
       encoding.reset();
@@ -45,19 +42,19 @@ export class Reply {
     return this.#bytes;
   }
 
-  /** Appends the encoded answer to a message that is being built: cheaper than `bytes` when they are wanted once. */
+  /** Appends the encoded response to `writer`. Cheaper than `bytes` if it is needed only once. */
   writeTo(writer: ByteWriter): void {
     if (this.#bytes !== undefined) writer.raw(this.#bytes);
     else writeResponse(writer, this.#response!);
   }
 
-  /** The answer, or the refusal, for a caller in this process: with keys and values of its own. */
+  /** The response or error for a caller in this process, with copied keys and values. */
   get value(): Response | CoreError {
     this.#response ??= decodeResponse(this.#bytes!);
     return plainResponse(this.#response);
   }
 
-  /** The same answer in the form in which it can be kept: not holding on to versions of keys. */
+  /** Returns a form of this response that can be stored, because it references no key versions. */
   kept(): Reply {
     if (this.#response !== undefined && isSmall(this.#response)) return this;
     if (this.#response === undefined) {
@@ -67,14 +64,17 @@ export class Reply {
     return Reply.encoded(this.bytes);
   }
 
-  /** Bytes that a kept answer takes, as a function of the answer alone. */
+  /**
+   * The size that this response counts for in a session. It depends only on the response, so it is equal on all
+   * members.
+   */
   get weight(): number {
     if (this.#response !== undefined && isSmall(this.#response)) return KEPT_REPLY_BYTES;
     return KEPT_REPLY_BYTES + this.bytes.length;
   }
 }
 
-/** An answer that is a few numbers: kept as it is. */
+/** Whether the response is only a few numbers, and can be stored without encoding. */
 function isSmall(response: Response | CoreError): boolean {
   if (response instanceof CoreError) return false;
   switch (response.kind) {
@@ -90,7 +90,7 @@ function isSmall(response: Response | CoreError): boolean {
   }
 }
 
-/** Copies of all keys and values, so that a caller can keep and change what it got. */
+/** Copies all keys and values, so that the caller may keep and modify the response. */
 export function plainResponse<T extends Response | CoreError>(response: T): T {
   if (response instanceof CoreError) return response;
   const known = response as Response;

@@ -1,11 +1,11 @@
-/** A session belongs to the user who opened it: its remembered answers are his, and so is what its numbers stand for. */
+/** A session belongs to the user that opened it, so that other users cannot read its responses or use its numbers. */
 import { SESSION_OWNERS_SINCE } from '../../commands/sessions.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { Caller } from '../../protocol/users.ts';
 import type { CoreState } from './state.ts';
 
-/** Members of earlier releases know of no owners: until all do, sessions have none. */
+/** Sessions have owners only once all members run a release that supports them. */
 function hasOwners({ users, commonVersion }: CoreState): boolean {
   return users.enabled && commonVersion >= SESSION_OWNERS_SINCE;
 }
@@ -15,8 +15,11 @@ export function giveSession(state: CoreState, session: number, { name }: Caller)
 }
 
 /**
- * What is said against a command in a session, before its earlier answer is looked for. To anybody but its owner there is no such session: so an honest client, whose
- * number has come to mean somebody else's in a cluster that was restored, opens another one. One from before names counted is its first user's.
+ * Checks the caller against the session's owner, before any stored response is looked up. A session from before
+ * authentication was enabled goes to its first user.
+ *
+ * Other users get `session-expired`. A client whose session id was reissued after a restore then simply opens a new
+ * session.
  */
 export function objectToStranger(state: CoreState, session: number, caller: Caller | undefined): CoreError | undefined {
   if (!hasOwners(state)) return undefined;

@@ -1,4 +1,4 @@
-/** What can be done with a copy of the state outside a running cluster: look at it, and found a new cluster with it. */
+/** A summary of a backup's content. */
 import { USERS_SINCE } from '../../commands/users.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
@@ -10,28 +10,28 @@ import { hashKeySpace } from './state-hash.ts';
 
 export interface SnapshotSummary {
   readonly revision: number;
-  /** −1 when nothing was ever compacted. */
+  /** −1 if nothing was ever compacted. */
   readonly compactRevision: number;
-  /** The last log entry that the state contains, in the cluster that it was taken of. */
+  /** The index of the last log entry that the backup contains. */
   readonly appliedIndex: number;
-  /** The term whose leader timed the leases. */
+  /** The term whose leader was responsible for lease expiry. */
   readonly leaseEpoch: number;
-  /** Keys that exist now, without the history of others. */
+  /** The number of keys that exist at `revision`. */
   readonly keys: number;
   readonly leases: number;
   readonly users: number;
   readonly roles: number;
-  /** Requests need a name. */
+  /** Whether authentication is enabled. */
   readonly usersEnabled: boolean;
-  /** Bytes of keys, values and bookkeeping: what counts against the quota. */
+  /** The size of keys, values and their overhead, which counts against the quota. */
   readonly sizeBytes: number;
-  /** Of all versions that can be read: what `Core.hash` says at that revision. */
+  /** The hash of all readable versions, as `Core.hash` returns it for that revision. */
   readonly hash: number;
 }
 
 const EVERYTHING = { low: '', high: undefined, single: false } as const;
 
-/** Reads a whole snapshot, O(size), whose chunks must stay as they are. Rejects with `CoreError` and the code `corrupt` when it is not one. */
+/** Reads and summarises a whole snapshot. The chunks must not be modified. Rejects with `corrupt` if it is invalid. */
 export async function summarizeSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<SnapshotSummary> {
   const state = await readSnapshot(chunks);
   const { space, leases, appliedIndex, users } = state;
@@ -68,8 +68,8 @@ function hashOf(space: Parameters<typeof hashKeySpace>[0]): number {
 }
 
 /**
- * The same keys, history and leases as the state with which a new cluster begins at `appliedIndex`. What belonged to the old cluster is left
- * behind: its members with what they have in common, its alarms, the owners of its partitions, the sessions of its clients, and its terms, which begin anew.
+ * Converts a snapshot into the initial state of a new cluster, at `appliedIndex`. Keys, history, leases and users are
+ * kept. Members, alarms, partition owners, sessions and terms are dropped.
  */
 export async function foundingSnapshot(
   chunks: AsyncIterable<Uint8Array>,
@@ -78,17 +78,17 @@ export async function foundingSnapshot(
   return foundingChunks(await readSnapshot(chunks), appliedIndex);
 }
 
-/** The same of a state that is in memory already. */
+/** Like {@link foundingSnapshot}, for a state that is already in memory. */
 export function foundingChunks(state: CoreState, appliedIndex: number): AsyncIterable<Uint8Array> {
   const frozen = freezeState(state);
-  // Its users and leases stay, and with them what concerns them, such as whose a session is.
+  // Keep the common version if the users or long lease ids depend on it.
   const since = frozen.users.length > 0 ? Math.max(USERS_SINCE, frozen.commonVersion) : 1;
   const commonVersion = frozen.commonVersion >= LONG_LEASES_SINCE ? frozen.commonVersion : since;
   const leftBehind = { members: [], alarms: [], sessions: [], epochs: [] };
   return snapshotChunks({ ...frozen, ...leftBehind, appliedIndex, epoch: 0, commonVersion });
 }
 
-/** The state for those who keep copies of it, or found another cluster with them. */
+/** Streams the state as a backup, without the token signing key. */
 export function copyChunks(state: CoreState): AsyncIterable<Uint8Array> {
   const frozen = freezeState(state);
   return snapshotChunks({ ...frozen, users: withoutSecret(frozen.users) });

@@ -17,7 +17,7 @@ import {
 import { readUsersRecord } from './snapshot-users.ts';
 import { CoreState } from './state.ts';
 
-/** Builds a state from a snapshot. Throws `CoreError` with the code `corrupt` when the bytes are not one, whole and of a known version. */
+/** Builds a state from a snapshot. Rejects with `corrupt` if it is malformed, truncated or of an unknown version. */
 export async function readSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<CoreState> {
   const reader = new SnapshotReader();
   try {
@@ -31,18 +31,17 @@ export async function readSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<C
 
 const LENGTH_BYTES = 4;
 
-/** Takes the bytes however they were cut. */
+/** Parses a snapshot from chunks of any size. */
 class SnapshotReader {
   readonly #state = new CoreState();
-  /** What came since the last whole block, in pieces. */
+  /** The bytes received since the last complete block. */
   #pieces: Uint8Array[] = [];
   #have = 0;
-  /** Bytes without which nothing more can be read. */
+  /** The number of buffered bytes needed to make progress. */
   #need = LENGTH_BYTES;
   #section = 0;
   #blocks = 0;
   #ended = false;
-  /** Of the format. */
   #formatVersion = 0;
 
   feed(chunk: Uint8Array): void {
@@ -54,14 +53,14 @@ class SnapshotReader {
       this.#take(joined(this.#pieces, this.#have));
       return;
     }
-    // Only the block that was cut is put together anew: values of the others stay where they are.
+    // Copy only the block that spans chunks. The values of the other blocks stay in their chunk.
     const end = this.#need - have;
     this.#pieces[this.#pieces.length - 1] = chunk.subarray(0, end);
     this.#take(joined(this.#pieces, this.#need));
     this.#take(chunk.subarray(end));
   }
 
-  /** Reads the whole blocks at the start of `bytes`, and keeps what is behind them. */
+  /** Parses the complete blocks at the start of `bytes`, and buffers the rest. */
   #take(bytes: Uint8Array): void {
     let at = 0;
     this.#need = LENGTH_BYTES;
@@ -174,7 +173,7 @@ class SnapshotReader {
     if (!fits || revision > space.revision) {
       throw new BytesError(`revision ${revision} does not belong here`, reader.offset);
     }
-    // The lease of a version that is past may be gone, and its key deleted with it by a later version.
+    // The lease of an old version may no longer exist; a later version then deletes the key.
     space.load(key, revision, createRevision, version, lease, value, place);
   }
 

@@ -1,4 +1,4 @@
-/** Users and roles in a snapshot: one record each, behind one about all of them. Passwords are there as hashes. */
+/** A snapshot has one record for the authentication settings, then one per user and role. Passwords are hashed. */
 import { type ByteReader, BytesError, type ByteWriter } from '@quorate/patterns/base';
 import { readRole, readTexts, writeRole, writeTexts } from '../../protocol/codec/users.ts';
 import type { ShownRole } from '../../protocol/users.ts';
@@ -22,15 +22,15 @@ export function freezeUsers(users: ReplicatedUsers): readonly UsersRecord[] {
   ];
 }
 
-/** The same for other forms than ours. */
+/** Returns the users in the form that exports to other formats use. */
 export function storedUsers({ enabled, authRevision, users, roles }: ReplicatedUsers): StoredUsers {
   return { enabled, authRevision, users, roles };
 }
 
-/** Users that another system has kept. */
+/** Converts users imported from another system to snapshot records. */
 export function recordsOf({ enabled, authRevision, users, roles }: StoredUsers): readonly UsersRecord[] {
   if (users.length + roles.length === 0) return [];
-  // From 2 on there is something to keep.
+  // Revision 1 would mean "never used", and the users would be left out of later snapshots.
   const revision = Math.max(2, authRevision);
   return [
     { part: 'all', enabled, authRevision: revision, secret: enabled ? secretFrom(users) : '' },
@@ -39,7 +39,7 @@ export function recordsOf({ enabled, authRevision, users, roles }: StoredUsers):
   ];
 }
 
-/** The same for a copy that leaves the cluster: whoever reads it is not to learn what tokens are signed with. */
+/** Replaces the token signing key, so that a backup does not reveal it. */
 export function withoutSecret(records: readonly UsersRecord[]): readonly UsersRecord[] {
   const users = records.flatMap((record) => (record.part === 'user' ? [record.user] : []));
   return records.map((record) =>
@@ -48,8 +48,8 @@ export function withoutSecret(records: readonly UsersRecord[]): readonly UsersRe
 }
 
 /**
- * What tokens are signed with must be the same on all members that are restored from one file, and nobody may guess it who has not seen the file. A hash of a
- * password is both, by its salt. The new cluster soon takes a secret of its own: see `OwnSecret`.
+ * Derives a temporary signing key that is equal on all members restored from one backup, and unguessable without that
+ * backup. A salted password hash is both. The new cluster soon replaces it: see `OwnSecret`.
  */
 function secretFrom(users: readonly StoredUser[]): string {
   return users.find(({ hash }) => hash !== '')?.hash ?? '';
@@ -93,6 +93,6 @@ export function readUsersRecord(reader: ByteReader, users: ReplicatedUsers): voi
       users.load(readRole(reader));
       break;
     default:
-      throw new BytesError(`${part} is no part of the users`, reader.offset);
+      throw new BytesError(`unknown kind of user record: ${part}`, reader.offset);
   }
 }

@@ -24,14 +24,14 @@ import {
 import { freezeUsers, type UsersRecord, writeUsersRecord } from './snapshot-users.ts';
 import type { CoreState } from './state.ts';
 
-/** A version that knows its record. */
+/** A key version that can encode itself. */
 export interface WrittenVersion {
   readonly revision: number;
   readonly place: number;
   writeTo(writer: ByteWriter): void;
 }
 
-/** The part of `FrozenStore` that a snapshot is made of. */
+/** The part of `FrozenStore` that a snapshot needs. */
 interface FrozenVersions {
   readonly revision: number;
   readonly compactRevision: number;
@@ -40,7 +40,7 @@ interface FrozenVersions {
   release(): void;
 }
 
-/** The state at one moment. Made at once, at the cost of O(leases + sessions); read later, at leisure. */
+/** The state at one moment. Freezing costs O(leases + sessions); the keys are read later. */
 interface FrozenState {
   readonly appliedIndex: number;
   readonly ordinal: number;
@@ -52,7 +52,7 @@ interface FrozenState {
   readonly members: readonly MemberRecord[];
   readonly alarms: readonly Alarm[];
   readonly sessions: Iterable<FrozenSession<Reply>>;
-  /** Empty when there never were any. */
+  /** Empty if no user or role was ever created. */
   readonly users: readonly UsersRecord[];
   readonly epochs: readonly EpochRecord[];
 }
@@ -74,7 +74,9 @@ export function freezeState(state: CoreState): FrozenState {
   };
 }
 
-/** The blocks of a snapshot, each made when it is asked for, and good until the next one is. An empty one is none: it only says that it takes longer. */
+/**
+ * Generates the blocks on demand. Each is valid until the next is requested. An empty one is only a chance to yield.
+ */
 function* snapshotBlocks(frozen: FrozenState): Generator<Uint8Array, void> {
   const block = new Block();
   let blocks = 0;
@@ -86,7 +88,10 @@ function* snapshotBlocks(frozen: FrozenState): Generator<Uint8Array, void> {
   yield block.close();
 }
 
-/** The same bytes in chunks of at most `CHUNK_BYTES_MAX`, or of none, each good until the next one is asked for, for one reader. The frozen store is released when it has read them, or says that it will not. */
+/**
+ * Streams a snapshot to one reader, in chunks of at most `CHUNK_BYTES_MAX` that may be empty. Each chunk is valid until
+ * the next is requested. The frozen store is released when the reader finishes or returns.
+ */
 export function snapshotChunks(frozen: FrozenState): AsyncIterable<Uint8Array> {
   const chunks = chunksOf(frozen);
   const iterator: AsyncIterator<Uint8Array, void> = {
@@ -95,7 +100,7 @@ export function snapshotChunks(frozen: FrozenState): AsyncIterable<Uint8Array> {
       if (next.done === true) frozen.store.release();
       return next;
     },
-    // A generator that was never started would not run its `finally`.
+    // Release explicitly, because a generator that was never started would not run a `finally` block.
     return: async () => {
       frozen.store.release();
       return chunks.return();
@@ -195,7 +200,7 @@ function* section<T>(
 const LENGTH_BYTES = 4;
 const NONE_YET = new Uint8Array(0);
 
-/** One buffer for all blocks. New ones would be as much garbage as there is state, faster than the collector takes it away. */
+/** One buffer reused for all blocks. A buffer per block would create garbage faster than it is collected. */
 class Block {
   readonly #writer = new ByteWriter(BLOCK_BYTES + 4096);
 
@@ -205,7 +210,7 @@ class Block {
     return this.#writer;
   }
 
-  /** Good until the next block is opened. */
+  /** Returns the block's bytes, which are valid until the next block is opened. */
   close(): Uint8Array {
     this.#writer.patchU32(0, this.#writer.length - LENGTH_BYTES);
     return this.#writer.lend();

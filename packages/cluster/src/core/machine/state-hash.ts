@@ -12,12 +12,12 @@ export interface StateHash {
   readonly compactRevision: number;
 }
 
-/** Bytes hashed between two pauses: well under a millisecond's worth. */
+/** Bytes hashed per slice, which takes well under a millisecond. */
 const SLICE_BYTES = 128 * 1024;
 
 /**
- * CRC-32C over all versions of all keys that can be read, up to `revision` (0: the present): equal on all members that have the same compact
- * revision. A generator, to be run in slices: it yields when it has worked for a while, and sees the state as it was at the first call.
+ * Computes a CRC-32C over all readable versions up to `revision` (0 for the latest). It is equal on all members with
+ * the same compact revision. The generator yields between slices, and sees the state as of its first step.
  */
 export function* hashKeySpace(space: KeySpace, revision: number): Generator<undefined, StateHash | CoreError> {
   if (revision > space.revision) return coreError('future-revision');

@@ -20,13 +20,13 @@ import type { Reply } from './reply.ts';
 import { applyTxn } from './txn.ts';
 import { applyDeleteRange, applyPut, objectToPut } from './writes.ts';
 
-/** Bounds of what is replicated; all members must have the same, so they are not options. */
+/** These limits are not options, because they must be equal on all members. */
 export const SESSIONS_MAX: number = 8192;
-/** Requests that one session may have unacknowledged. */
+/** Maximum number of unacknowledged requests in one session. */
 export const SESSION_WINDOW_MAX: number = 4096;
 export const SESSION_REPLIES_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** Everything that the log determines: equal on all members that have applied the same entries. */
+/** The replicated state, which is equal on all members that have applied the same entries. */
 export class CoreState implements ReplicatedState {
   readonly leases: ReplicatedLeases = new ReplicatedLeases();
   readonly space: KeySpace = new KeySpace(this.leases);
@@ -40,13 +40,13 @@ export class CoreState implements ReplicatedState {
     weightMax: SESSION_REPLIES_BYTES_MAX,
     weigh: (reply) => reply.weight,
   });
-  /** The protocol version that all members speak. Commands of later ones are refused. */
+  /** The protocol version that all members support. Commands from later versions are refused. */
   commonVersion = 1;
-  /** Commands seen so far, of whatever kind: what ids are made from, so that none is ever given out twice. */
+  /** The number of commands applied so far. Ids are derived from it, so that none is issued twice. */
   ordinal = 0;
-  /** The last entry that this state contains. */
+  /** The index of the last entry applied. */
   appliedIndex = 0;
-  /** What every put is read into; means nothing between two. */
+  /** A scratch object that each put is decoded into. */
   readonly put: KeyedPut = new KeyedPut();
 
   putKey(put: KeyedPut): PutResponse | CoreError {

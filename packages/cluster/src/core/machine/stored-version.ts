@@ -8,26 +8,26 @@ import type { Slab, Tenant } from './value-arena.ts';
 
 export type KeyCell = Cell<string, StoredVersion>;
 
-/** What stands beside a key and its value when they are encoded, at least: two lengths and four numbers. */
+/** The minimum encoding overhead of a key and value: two lengths and four numbers. */
 const MARKS_BYTES_MIN = 6;
 
 /**
- * A version of a key in memory, and at the same time a `KeyValue` that is encoded without being copied first. Of it, nothing changes but
- * where its bytes are and what is behind it.
+ * One version of a key in memory. It is also a `KeyValue` that encodes itself without copying. Only the location of its
+ * value and `previous` ever change.
  */
 export class StoredVersion implements Version<string, StoredVersion>, Tenant, SelfWritingKeyValue, VersionView {
   readonly cell: KeyCell;
-  /** Points to the version itself once that is unreachable. */
+  /** The next older version. Points to this version itself once it has been dropped. */
   previous: StoredVersion | undefined;
   readonly revision: number;
   readonly createRevision: number;
-  /** 0: deleted. */
+  /** 0 for a deletion. */
   readonly version: number;
   readonly lease: number;
   slab: Slab;
   start: number;
   readonly length: number;
-  /** How many changes its revision had before it. */
+  /** The change's position within its revision. */
   readonly place: number;
 
   constructor(
@@ -65,7 +65,7 @@ export class StoredVersion implements Version<string, StoredVersion>, Tenant, Se
     return this.revision;
   }
 
-  /** A copy. */
+  /** Returns a copy. */
   get key(): Uint8Array {
     return bytesFromBinary(this.cell.key);
   }
@@ -74,7 +74,7 @@ export class StoredVersion implements Version<string, StoredVersion>, Tenant, Se
     return this.cell.key.length + this.length + MARKS_BYTES_MIN;
   }
 
-  /** A copy. */
+  /** Returns a copy. */
   get value(): Uint8Array {
     return this.slab.bytes.slice(this.start, this.start + this.length);
   }
@@ -119,7 +119,7 @@ export class StoredVersion implements Version<string, StoredVersion>, Tenant, Se
   }
 }
 
-/** A record of its own, with its own bytes: for callers inside this process. */
+/** Copies a stored version to a plain object, for callers in this process. */
 export function plainKeyValue(kv: KeyValue): KeyValue {
   if (!(kv instanceof StoredVersion || kv instanceof KeyOnly)) return kv;
   const { key, value, createRevision, modRevision, version, lease } = kv;
@@ -165,7 +165,7 @@ export class KeyOnly implements SelfWritingKeyValue {
   }
 }
 
-/** What these take when they are encoded, or a little less. Nothing is copied for it. */
+/** A slight underestimate of the encoded size of `kvs`, computed without copying. */
 export function encodedBytes(kvs: readonly KeyValue[]): number {
   let bytes = 0;
   for (const kv of kvs) {

@@ -1,6 +1,6 @@
 /**
- * Transactions, in three passes over the request, as in etcd 3.4: all compares, nested ones too, on the state as it was; then what can be said
- * against the operations that will run; then the operations, where reads see the writes before them.
+ * Runs transactions in three passes, as etcd 3.4 does. First all comparisons, including nested ones, are evaluated on
+ * the initial state. Then the chosen operations are validated. Then they run, and reads see earlier writes.
  */
 import { unreachable } from '@quorate/patterns/base';
 import { KeyedPut } from '../../protocol/codec/key-requests.ts';
@@ -23,11 +23,11 @@ import type { StoredVersion } from './stored-version.ts';
 import { TxnReadBudget } from './txn-read-budget.ts';
 import { applyDeleteRange, applyPut, objectToPutInTxn } from './writes.ts';
 
-/** Which branch runs, at each level. */
+/** The branch that runs at each nesting level. */
 interface Plan {
   readonly succeeded: boolean;
   readonly operations: readonly TxnOperation[];
-  /** Of the operations that are transactions, in order. */
+  /** The plans of the nested transactions, in order. */
   readonly nested: readonly Plan[];
 }
 
@@ -63,7 +63,7 @@ function holds(space: KeySpace, compare: Compare): boolean {
     return all;
   });
   if (found) return all;
-  // A key that is not there has all marks zero, but no value, not even an empty one.
+  // A missing key has version, revisions and lease 0, and no value, not even an empty one.
   if (compare.target === 'value') return false;
   return accepts(compare, compare.target === 'lease' ? compareLeaseIds(0, compare.operand) : 0 - compare.operand);
 }
@@ -140,7 +140,7 @@ function run(space: KeySpace, plan: Plan, reads: TxnReadBudget): TxnResponse {
         responses.push(applyPut(space, KeyedPut.of(operation)));
         break;
       case 'range':
-        // Its revision has been checked, and writing only raises what can be read.
+        // The revision was validated above, and writes cannot invalidate it.
         responses.push(reads.read(operation));
         break;
       case 'delete-range':
@@ -153,6 +153,6 @@ function run(space: KeySpace, plan: Plan, reads: TxnReadBudget): TxnResponse {
         unreachable(operation);
     }
   }
-  // A nested answer says nothing of the revision, in etcd neither; the outermost is given its own.
+  // As in etcd, nested responses have no revision. `applyTxn` sets the outermost one.
   return { kind: 'txn', revision: 0, succeeded: plan.succeeded, responses };
 }

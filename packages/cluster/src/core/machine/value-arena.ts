@@ -1,24 +1,23 @@
 /**
- * Where values live: not in typed arrays of their own, which cost more than a hundred bytes each, but as places in slabs that many share.
+ * Stores values in shared slabs, because a typed array per value costs over a hundred bytes.
  *
- * A value that came in a large buffer stays there, and the buffer becomes a slab: the log holds the same bytes until its next snapshot, and
- * memory that is touched for the first time costs more than anything that is done with it. When the next buffer comes and less than half of
- * the last one are values, these are copied out after all, so that a small value does not pin a large entry or the network's
- * buffer. So are small values at once, into slabs of the arena's own.
+ * A value that arrives in a large buffer stays there, and the buffer is adopted as a slab. The log holds the same bytes
+ * anyway, and touching fresh memory is expensive. If values make up less than half of an adopted buffer, they are
+ * copied out when the next one arrives, so that they do not pin it. Small values are always copied.
  *
- * A slab is let go when its last value is dropped; one that has become mostly empty is emptied into the current one.
+ * A slab is freed when its last value is dropped. A mostly empty slab is evacuated into the current one.
  */
 import { assert } from '@quorate/patterns/base';
 
 const SLAB_BYTES = 256 * 1024;
-/** Larger values that are copied get a slab of their own. */
+/** A larger copied value gets a slab of its own. */
 const SHARED_VALUE_BYTES_MAX = 16 * 1024;
-/** Smaller ones are outweighed by what stands around them in an entry. */
+/** Smaller values are copied, because the log entry around them would be mostly overhead. */
 const ADOPTED_VALUE_BYTES_MIN = 128;
-/** For smaller buffers a slab is not worth its record. */
+/** Smaller buffers are not worth adopting. */
 const ADOPTED_BUFFER_BYTES_MIN = 16 * 1024;
 
-/** Where a value is: in `bytes`, from `start`, `length` long. */
+/** The `length` bytes of `bytes` from `start`. */
 export interface Place {
   readonly bytes: Uint8Array;
   readonly start: number;
@@ -32,13 +31,16 @@ export function placeOf(bytes: Uint8Array): Place {
 export interface Slab {
   readonly bytes: Uint8Array;
   used: number;
-  /** Bytes of values that are still in use. */
+  /** The bytes of values that are still in use. */
   live: number;
-  /** All that were ever put here, dropped ones too; bounded by the slab's size except for empty values, which are not put into slabs. */
+  /**
+   * Every value ever placed here, including dropped ones. Empty values are left out, so the slab's size bounds this
+   * list.
+   */
   readonly tenants: Tenant[];
 }
 
-/** Whoever owns a value: the arena moves it by writing these. */
+/** The owner of a value. The arena moves the value by updating `slab` and `start`. */
 export interface Tenant {
   slab: Slab;
   start: number;
@@ -53,24 +55,27 @@ function slabOf(bytes: Uint8Array): Slab {
 const EMPTY: Slab = slabOf(new Uint8Array(0));
 
 export class ValueArena {
-  /** Takes copies. */
+  /** The slab that receives copied values. */
   #current: Slab = EMPTY;
-  /** Over the buffer that values come in at present. */
+  /** The slab over the buffer that values currently arrive in. */
   #adopted: Slab = EMPTY;
   #slabBytes = 0;
   #placedAt = 0;
 
-  /** Bytes of all slabs that hold values: what is allocated, against what is used. */
+  /** The total size of all slabs, including unused space. */
   get slabBytes(): number {
     return this.#slabBytes;
   }
 
-  /** Where in its slab the value starts that was stored last. */
+  /** The offset in its slab of the value stored last. */
   get placedAt(): number {
     return this.#placedAt;
   }
 
-  /** Takes a value in, for a tenant that `settle` then registers. Returns its slab. The buffer that it is in must not be written to any more. */
+  /**
+   * Stores a value and returns its slab; call `settle` with its owner next. The value's buffer must not be modified
+   * afterwards.
+   */
   store(value: Place): Slab {
     const { bytes, start, length } = value;
     const { buffer } = bytes;
@@ -88,9 +93,9 @@ export class ValueArena {
     if (tenant.length > 0) tenant.slab.tenants.push(tenant);
   }
 
-  /** The tenant's value is not needed any more. `tenant.dropped` must hold by now. */
+  /** Frees a value. `tenant.dropped` must already be true. */
   drop(tenant: Tenant): void {
-    assert(tenant.dropped, 'a value is dropped by a tenant that knows it');
+    assert(tenant.dropped, 'a value must be marked as dropped before it is freed');
     const { slab } = tenant;
     if (slab === EMPTY) return;
     slab.live -= tenant.length;
@@ -122,13 +127,13 @@ export class ValueArena {
       const full = this.#current;
       this.#current = slabOf(new Uint8Array(SLAB_BYTES));
       this.#slabBytes += SLAB_BYTES;
-      // It may have been emptied while it was current.
+      // Its values may have been dropped while it was the current slab.
       this.#reclaim(full, 1 / 4);
     }
     return this.#current;
   }
 
-  /** Lets go of a slab without values, and empties one of which less than a `share` are values. */
+  /** Frees an empty slab, and evacuates one whose live fraction is below `share`. */
   #reclaim(slab: Slab, share: number): void {
     if (slab.live === 0) this.#slabBytes -= slab.bytes.length;
     else if (slab.live < slab.bytes.length * share) this.#evacuate(slab);

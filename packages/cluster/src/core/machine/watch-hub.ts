@@ -1,4 +1,4 @@
-/** Watches of the key space: the state watch, with etcd's filters and previous values. */
+/** Watches on the key space: the State Watch pattern with etcd's filters and previous values. */
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { type CancelReason, StateWatch, type Watcher, type WatchNotice } from '@quorate/patterns/leases';
 import { versionBefore } from '@quorate/patterns/transactions';
@@ -14,7 +14,7 @@ const WITHOUT_PUTS = 2;
 const WITHOUT_DELETES = 4;
 const VARIANTS = 8;
 
-/** In etcd's words. */
+/** etcd's messages for each reason. */
 const REASONS: Readonly<Record<CancelReason, string>> = {
   compacted: errorText('compacted'),
   'too-many-watchers': errorText('too-many-requests'),
@@ -28,15 +28,15 @@ export class WatchHub {
   readonly #wake: () => void;
   #space: KeySpace;
   /**
-   * What lies behind versions from before this revision may have been pruned. It lags behind the key space's by one flush, because nothing is pruned
-   * before it has been told.
+   * Versions before this revision may have been pruned. It follows the compact revision one flush late, because pruning
+   * happens only after delivery.
    */
   #prunedTo: number;
-  /** The notice that was rendered last, and its forms: all watchers of a group get it one after the other. */
+  /** The last notice, and its message for each option variant. All watchers of a range receive it in a row. */
   #rendered: WatchNotice<StoredVersion> | undefined;
   readonly #forms: (WatchMessage | undefined)[] = new Array<undefined>(VARIANTS).fill(undefined);
 
-  /** `wake` is called when there is something to deliver though nothing was applied: then call `flush`, later. */
+  /** `wake` is called when there is something to deliver although nothing was applied. Call `flush` later. */
   constructor(space: KeySpace, wake: () => void) {
     this.#space = space;
     this.#wake = wake;
@@ -44,14 +44,14 @@ export class WatchHub {
     this.#watch = new StateWatch<StoredVersion>(space, { keyOf: (version) => version.cell.key });
   }
 
-  /** Watchers that have not been canceled. */
+  /** The number of active watchers. */
   get size(): number {
     return this.#watch.size;
   }
 
   /**
-   * Messages are delivered during `flush` only. One message object goes to all watchers of the same range with the same options: it, and the bytes
-   * in it, must not be changed.
+   * Starts a watch. Messages are delivered only during `flush`. Watchers with the same range and options share one
+   * message object, which must not be modified.
    */
   watch(request: WatchRequest, deliver: (message: WatchMessage) => void): WatchHandle {
     const variant =
@@ -67,14 +67,14 @@ export class WatchHub {
     return new HubHandle(watcher, this.#wake);
   }
 
-  /** Delivers what is due, in slices. Returns whether there is more to do now. */
+  /** Delivers one slice of pending events. Returns whether more remain. */
   flush(): boolean {
     const more = this.#watch.flush();
     this.#prunedTo = this.#space.compactRevision;
     return more;
   }
 
-  /** Goes on with the key space that a snapshot brought. */
+  /** Continues all watches on the key space loaded from a snapshot. */
   rebase(space: KeySpace): void {
     this.#watch.rebase(space);
     this.#space = space;

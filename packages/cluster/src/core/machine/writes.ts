@@ -1,4 +1,4 @@
-/** Puts and deletes on the key space, as they are asked for on their own and in a transaction. Nothing is committed here. */
+/** Puts and deletes, on their own or inside a transaction. The caller commits. */
 
 import type { KeyedPut } from '../../protocol/codec/key-requests.ts';
 import type { CoreError } from '../../protocol/errors.ts';
@@ -10,12 +10,12 @@ import type { ReplicatedLeases } from './replicated-leases.ts';
 import type { StoredVersion } from './stored-version.ts';
 import { type Place, placeOf } from './value-arena.ts';
 
-/** What the state has to say against a put on its own. etcd looks for the lease first. */
+/** Validates a standalone put against the state. As in etcd, the lease is checked first. */
 export function objectToPut(space: KeySpace, leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
   return objectToLease(leases, put) ?? objectToKey(space, put);
 }
 
-/** What the state has to say against a put in a transaction. etcd looks for the key first. */
+/** Validates a put in a transaction against the state. As in etcd, the key is checked first. */
 export function objectToPutInTxn(space: KeySpace, leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
   return objectToKey(space, put) ?? objectToLease(leases, put);
 }
@@ -29,7 +29,7 @@ function objectToKey(space: KeySpace, put: KeyedPut): CoreError | undefined {
   return keeps && space.at(put.key) === undefined ? coreError('key-not-found') : undefined;
 }
 
-/** Carries out a put that nothing was said against. */
+/** Applies a validated put. */
 export function applyPut(space: KeySpace, put: KeyedPut): PutResponse {
   let value: Place = put;
   let { lease } = put;

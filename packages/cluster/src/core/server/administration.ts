@@ -10,10 +10,10 @@ import type { CoreBackend } from '../service/core-backend.ts';
 import type { Answering, Body } from './answering.ts';
 import { SnapshotStreams } from './snapshot-streams.ts';
 
-/** Requests that come seldom: through `Core` and its promises. */
+/** Serves the infrequent requests of a connection through the promise-based `Core` API. */
 export class Administration {
   readonly #backend: CoreBackend;
-  /** For whoever has the connection now. */
+  /** Returns the core for the connection's current user. */
   readonly #core: () => Core;
   readonly #answering: Answering;
   readonly #snapshots: SnapshotStreams;
@@ -25,7 +25,7 @@ export class Administration {
     this.#snapshots = new SnapshotStreams((serializable) => core().snapshot({ serializable }));
   }
 
-  /** Throws `BytesError` on a malformed body, `CoreError` on an operation that is not known. */
+  /** Throws `BytesError` for a malformed body, and `CoreError` for an unknown operation. */
   serve(id: number, operation: number, body: ByteReader): void {
     const core = this.#core();
     switch (operation) {

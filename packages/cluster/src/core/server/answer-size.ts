@@ -1,4 +1,4 @@
-/** Answers that are too large for a frame are refused, as far as can be told before anything is lost for them. */
+/** Refuses responses that do not fit into a frame, if possible before the request has any effect. */
 import { ByteReader } from '@quorate/patterns/base';
 import { readBody, readHeader } from '../../commands/encoding.ts';
 import { SESSION_FLAG } from '../../protocol/codec/kinds.ts';
@@ -8,18 +8,18 @@ import { FRAME_BYTES_MAX } from '../../wire/index.ts';
 import { encodedBytes } from '../machine/stored-version.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 
-/** One answer, or one message of a watch: a frame's worth, less what may be in the frame already. */
+/** Maximum size of a response or watch message: a frame, minus room for what the frame already holds. */
 export const ANSWER_BYTES_MAX: number = FRAME_BYTES_MAX - 1024 * 1024;
 
 export function answerTooLarge(bytes: number, outcome: Outcome): CoreError {
-  const what = outcome === 'applied' ? 'the request was carried out, but its answer has' : 'the answer would have';
-  const detail = `${what} ${bytes} bytes, and at most ${ANSWER_BYTES_MAX} can be sent: ask for less at once`;
+  const what = outcome === 'applied' ? 'the request was applied, but its response has' : 'the response would have';
+  const detail = `${what} ${bytes} bytes, and at most ${ANSWER_BYTES_MAX} can be sent: request fewer keys at a time`;
   return coreError('request-too-large', { detail, outcome });
 }
 
 /**
- * Somebody who wants to have what a deletion removes would lose it if it could not be sent: then nothing is to be deleted. It goes by what this
- * node knows now; what is written meanwhile can still make the answer too large.
+ * Refuses a delete whose previous values could not be returned, because the caller would lose them. This uses the
+ * node's current state, so concurrent writes can still make the response too large.
  */
 export function deletesTooMuch(backend: Pick<CoreBackend, 'readNow'>, encoded: Uint8Array): CoreError | undefined {
   const reader = new ByteReader(encoded);

@@ -2,10 +2,10 @@ import type { ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { CoreError } from '../../protocol/errors.ts';
 
-/** How an answer's body is written; the status is `ok`. */
+/** Writes the body of a successful response. */
 export type Body = (writer: ByteWriter) => void;
 
-/** Where a request's answer goes. */
+/** Sends the response or error for a request. */
 export interface Answering {
   answer(id: number, body: Body): void;
   refuse(id: number, error: CoreError, leader?: NodeId): void;

@@ -17,7 +17,7 @@ const NAMES: ReadonlyMap<number, string> = new Map(
   Object.entries(Operation).map(([name, code]) => [code, name.replace(/[A-Z]/g, (c) => `-${c.toLowerCase()}`)]),
 );
 
-/** What one native client asks for, until its outcome is known. There is none where nobody wants to know. */
+/** Tracks one native client's requests until their outcome can be audited. Exists only if auditing is enabled. */
 export class ClientTrail {
   readonly #audit: Audit;
   readonly #address: string;
@@ -31,7 +31,7 @@ export class ClientTrail {
   }
 
   asked(id: number, operation: number, payload: Uint8Array, start: number, end: number): void {
-    // It has the number of its watch.
+    // An unwatch request has the id of its watch.
     if (operation === Operation.unwatch) return this.forget(id);
     const asked = described(operation, payload.subarray(start, end));
     if (asked !== undefined) this.#asked.set(id, asked);
@@ -48,7 +48,7 @@ export class ClientTrail {
   refused(id: number, error: CoreError): void {
     const asked = this.#take(id);
     if (asked === undefined) return;
-    // It goes to the leader then, and has its outcome there.
+    // Skip redirects: the client retries on the leader, which audits the outcome.
     if (asked.isChange ? !isAboutLeader(error) || error.outcome !== 'not-applied' : isAboutRights(error)) {
       this.#record(asked, { error: error.message });
     }
@@ -59,7 +59,7 @@ export class ClientTrail {
   }
 
   closed(): void {
-    const error = 'the connection ended before the answer: it may have been done';
+    const error = 'the connection closed before the response: the request may have been applied';
     for (const asked of this.#asked.values()) if (asked.isChange) this.#record(asked, { error });
     this.#asked.clear();
   }
@@ -75,7 +75,7 @@ export class ClientTrail {
   }
 }
 
-/** Undefined for what changes nothing, whoever asks. What cannot be read is refused for that. */
+/** Describes a request for the audit log. Returns `undefined` if it is never audited or is malformed. */
 function described(operation: number, body: Uint8Array): Asked | undefined {
   try {
     return operation === Operation.write ? ofWrite(body) : ofOthers(operation, new ByteReader(body));

@@ -12,31 +12,31 @@ import { ANSWER_BYTES_MAX } from './answer-size.ts';
 import type { WatchEncoder } from './watch-encoder.ts';
 import { inTwo } from './watch-parts.ts';
 
-/** Watches of one connection beyond which more are refused. */
+/** Maximum number of watches per connection. */
 const CONNECTION_WATCHES_MAX = 65_536;
 
 interface WatchSink {
-  /** Sends a watch's message. Returns false when the client does not keep up. */
+  /** Sends a watch message. Returns false if the client is not keeping up. */
   message(id: number, encoded: Uint8Array): boolean;
   failed(id: number, error: CoreError, leader: NodeId | undefined): void;
   over(id: number): void;
 }
 
-/** Paused by whom: the watch runs when neither holds it. */
+/** A watch runs only while it is neither paused by the client nor held back by a congested socket. */
 interface Watch {
   handle: WatchHandle | undefined;
   pausedByClient: boolean;
 }
 
-/** The watches of one connection: many streams on one socket. */
+/** The watches of one connection. */
 export class ClientWatches {
   readonly #backend: CoreBackend;
-  /** For whoever has the connection now. */
+  /** Returns the core for the connection's current user. */
   readonly #core: () => CheckedCore;
   readonly #encoder: WatchEncoder;
   readonly #sink: WatchSink;
   readonly #watches: Map<number, Watch> = new Map();
-  /** The socket is full. */
+  /** Whether the socket's write buffer is full. */
   #congested = false;
 
   constructor(backend: CoreBackend, core: () => CheckedCore, encoder: WatchEncoder, sink: WatchSink) {
@@ -54,7 +54,7 @@ export class ClientWatches {
   serve(id: number, operation: number, body: ByteReader): void {
     if (operation === Operation.watch) return this.#begin(id, readWatchRequest(body));
     const watch = this.#watches.get(id);
-    // One that has just ended: the client did not know yet.
+    // The watch has just ended, and the client does not know yet.
     if (watch === undefined) return;
     switch (operation) {
       case Operation.unwatch:
@@ -76,8 +76,8 @@ export class ClientWatches {
     const watch: Watch = { handle: undefined, pausedByClient: false };
     this.#watches.set(id, watch);
     if ((request.startRevision ?? 0) !== 0) return this.#start(id, watch, request);
-    // "From now on" must not be this node's now, which may be behind what the client has seen; nor the moment at which that is certain: what the
-    // client has changed since it asked must not be missed.
+    // A watch "from now" needs a read barrier, because this node may be behind what the client has seen. A confirmed
+    // leader starts from its revision before the barrier, so that writes made during it are not missed.
     const { reads, view } = this.#backend;
     if (view.leader === undefined) return this.#refuse(id, coreError('no-leader'));
     const { settled } = reads;
@@ -94,7 +94,7 @@ export class ClientWatches {
     if (refused !== undefined) this.#refuse(id, refused);
   }
 
-  /** The client goes on from what `created` says, should it have to begin anew before anything else has come. */
+  /** Starts after `revision`, and reports that revision in `created`, because the client resumes from it. */
   #startAfter(id: number, watch: Watch, request: WatchRequest, revision: number): void {
     this.#start(id, watch, { ...request, startRevision: revision + 1 }, { kind: 'created', revision });
   }
@@ -122,7 +122,7 @@ export class ClientWatches {
     else if (!this.#sink.message(id, encoded)) this.pauseAll();
   }
 
-  /** The client may begin it again elsewhere, or later. */
+  /** Ends a watch with an error. The client may retry it later or on another server. */
   #refuse(id: number, error: CoreError): void {
     this.#watches.delete(id);
     this.#sink.failed(id, error, this.#backend.view.leader);
@@ -145,12 +145,12 @@ export class ClientWatches {
     for (const watch of this.#watches.values()) if (!watch.pausedByClient) watch.handle?.resume();
   }
 
-  /** Each hears how far it has come, once it has caught up. */
+  /** Sends each watch a progress message once it has caught up. */
   tellProgress(): void {
     for (const watch of this.#watches.values()) watch.handle?.requestProgress();
   }
 
-  /** Ends all of them; the client may begin them again elsewhere. */
+  /** Ends all watches with an error. The client may resume them on another server. */
   end(error: CoreError): void {
     for (const [id, { handle }] of [...this.#watches]) {
       handle?.[Symbol.dispose]();

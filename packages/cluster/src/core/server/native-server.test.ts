@@ -159,7 +159,7 @@ describe('a connection that breaks the protocol is closed with the reason', () =
 
   scenario('a frame of a kind that only nodes may send', async (app, raw) => {
     raw.frame(FrameKind.peerMessage, bytes('hello'));
-    await refused(app, raw, /must not come from a client/);
+    await refused(app, raw, /unexpected frame of kind \d+ from a client/);
   });
 });
 

@@ -7,17 +7,17 @@ import { LeaderAbsence } from '../service/leader-absence.ts';
 import { ServedClient } from './served-client.ts';
 import { WatchEncoder } from './watch-encoder.ts';
 
-/** Between two times that all watches hear how far they have come. */
+/** Minimum interval between progress messages to all watches. */
 const PROGRESS_EVERY_MS = 5000;
 
-/** Serves native clients. To be given to the transport as its `onClient`. */
+/** Serves native clients. Pass `accept` to the transport as `onClient`. */
 export class NativeServer {
   readonly #env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>;
   readonly #backend: CoreBackend;
   readonly #audit: Audit | undefined;
   readonly #sessions: Set<ServedClient> = new Set();
   readonly #encoder: WatchEncoder = new WatchEncoder();
-  /** Those with answers that have not been written yet. */
+  /** Clients with buffered responses. */
   readonly #dirty: Set<ServedClient> = new Set();
   readonly #subscription: Disposable;
   readonly #absence: LeaderAbsence;
@@ -26,13 +26,13 @@ export class NativeServer {
   #progressAt: Instant | undefined;
   #stopped = false;
 
-  /** `audit` hears what clients change. */
+  /** `audit` receives the clients' changes. */
   constructor(env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>, backend: CoreBackend, audit?: Audit) {
     this.#env = env;
     this.#audit = audit;
     this.#backend = backend;
     this.#compactRevision = backend.compactRevision;
-    // Answers to writes leave in the turn in which they were applied, and not a turn later.
+    // Flush write responses in the turn that applied them, instead of one turn later.
     this.#subscription = backend.onApplied(() => {
       for (const session of this.#dirty) session.flush();
       if (backend.compactRevision !== this.#compactRevision) this.#compacted();
@@ -46,8 +46,8 @@ export class NativeServer {
   }
 
   /**
-   * A watch without events would begin anew, after its connection has ended, from where it once began, and that is about to be compacted: so its client
-   * hears how far it has seen everything.
+   * Sends progress messages after a compaction. Otherwise an idle watch would resume from its compacted start revision
+   * after a reconnect, and fail.
    */
   #compacted(): void {
     this.#compactRevision = this.#backend.compactRevision;
@@ -76,7 +76,7 @@ export class NativeServer {
     return session;
   }
 
-  /** Answers nothing more. Connections are the transport's to close. */
+  /** Stops serving. The transport closes the connections. */
   stop(): void {
     this.#stopped = true;
     this.#subscription[Symbol.dispose]();

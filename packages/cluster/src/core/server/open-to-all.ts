@@ -1,7 +1,7 @@
 import { Operation } from '../../protocol/operations.ts';
 import type { RangeRequest } from '../../protocol/requests.ts';
 
-/** How this member is and who the members are tells nothing of what is stored; and a range may be no more than a look. */
+/** Status and the member list reveal no stored data. Ranges check permissions themselves, to allow revision probes. */
 const OPEN: readonly number[] = [
   Operation.authenticate,
   Operation.status,
@@ -10,12 +10,12 @@ const OPEN: readonly number[] = [
   Operation.serializableRange,
 ];
 
-/** Whether the operation needs no name, or looks itself at who asks. */
+/** Whether the operation needs no authentication, or checks permissions itself. */
 export function isOpenToAll(operation: number): boolean {
   return OPEN.includes(operation);
 }
 
-/** Clients and nodes ask so what the present revision is: they get it, and nothing else, whoever they are. */
+/** Whether the range is the probe that clients and nodes send to learn the current revision. Anyone may send it. */
 export function isLook({ key, rangeEnd, countOnly }: RangeRequest): boolean {
   return countOnly === true && key.length === 1 && key[0] === 0 && (rangeEnd === undefined || rangeEnd.length === 0);
 }

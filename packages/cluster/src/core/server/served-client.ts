@@ -1,9 +1,9 @@
 /**
- * One native client's connection on the server: reads its requests, hands them to the core, and gathers the answers of a turn into one
- * write. A request that cannot be served is answered with an error and disturbs no other; a frame that cannot be read ends the connection.
+ * Serves one native client connection, and sends the responses of each event-loop turn in one write. A request that
+ * fails gets an error response; a malformed frame closes the connection.
  *
- * Back-pressure: beyond a bound of unanswered requests or bytes the socket is not read; while the client does not read its answers, its
- * watches are paused.
+ * Back-pressure: the socket is not read while too many requests or bytes are pending, and watches are paused while the
+ * client does not read its responses.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
@@ -38,10 +38,10 @@ import { ClientWatches } from './client-watches.ts';
 import { isLook, isOpenToAll } from './open-to-all.ts';
 import type { WatchEncoder } from './watch-encoder.ts';
 
-/** Unanswered requests of one connection beyond which it is not read; half of it lets it be read again. */
+/** Pending requests and bytes at which the connection stops being read. Reading resumes at half of these. */
 const CONNECTION_REQUESTS_MAX = 16_384;
 export const CONNECTION_BYTES_MAX: number = 32 * 1024 * 1024;
-/** One frame may bring more than that; beyond this its requests are refused. */
+/** A single frame can exceed that limit. Requests beyond this one are refused. */
 const CONNECTION_REQUESTS_HARD_MAX: number = 4 * CONNECTION_REQUESTS_MAX;
 
 interface ServedClientParts {
@@ -50,9 +50,9 @@ interface ServedClientParts {
   readonly encoder: WatchEncoder;
   readonly connection: ClientConnection;
   readonly gone: () => void;
-  /** Where this is entered while it has answers to write: `flush` may be called before the end of the turn. */
+  /** The set of clients with buffered responses, which the server may flush before the turn ends. */
   readonly dirty: Set<ServedClient>;
-  /** Hears what is changed. */
+  /** Receives this client's changes. */
   readonly audit?: Audit | undefined;
 }
 
@@ -65,17 +65,17 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   readonly #replies: ItemWriter = new ItemWriter(new ByteWriter(1024), ClientFrame.replies);
   readonly #watches: ClientWatches;
   readonly #administration: Administration;
-  /** For whom requests are served: until somebody says his password, for the name in the certificate, if there is one. */
+  /** The core for the current user: the name in the client certificate, if any, until the client logs in. */
   #core: CheckedCore;
   readonly #trail: ClientTrail | undefined;
-  /** Requests that wait for a leader's word, and may be repeated anywhere. */
+  /** Requests that wait for the leader's confirmation and are safe to retry on another server. */
   readonly #unconfirmed: Set<{ readonly id: number }> = new Set();
   #flushing = false;
   #closed = false;
   #unanswered = 0;
   #unansweredBytes = 0;
   #paused = false;
-  /** Whether something may still look into the frame that is being read. */
+  /** Whether a request still references the current frame's buffer. */
   #keepsFrame = false;
   readonly #run: () => void = () => this.flush();
 
@@ -93,12 +93,12 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     this.#trail = parts.audit && new ClientTrail(parts.audit, host, () => this.#core.access.name);
   }
 
-  // --- From the connection
+  // --- Events from the connection
 
   frame(kind: number, payload: Uint8Array): void {
     if (this.#closed) return;
     if (kind !== ClientFrame.requests)
-      throw new WireError('unexpected', `a frame of kind ${kind} must not come from a client`);
+      throw new WireError('unexpected', `unexpected frame of kind ${kind} from a client`);
     this.#keepsFrame = false;
     readItems(payload, this);
     if (!this.#keepsFrame) this.#connection.release(payload);
@@ -115,12 +115,12 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     this.#watches.tellProgress();
   }
 
-  /** This node may have been left behind: the client must watch from another one. */
+  /** Ends the watches, because this node may be partitioned. The client resumes them on another one. */
   endWatches(): void {
     this.#watches.end(coreError('no-leader'));
   }
 
-  /** This node knows no leader any more, and may be the only one that does not: what waits for one is better asked elsewhere. */
+  /** Refuses the requests that wait for a leader, because another server may still know one. */
   leaderLost(): void {
     for (const { id } of this.#unconfirmed) this.#refuseElsewhere(id);
     this.#unconfirmed.clear();
@@ -154,7 +154,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   }
 
   #serve(id: number, code: number, payload: Uint8Array, start: number, end: number): void {
-    // The bytes of a write are copied at once; of all else, what was read may be a view.
+    // A write's bytes are copied immediately. Other requests may keep views of the frame.
     if ((code & ~FORWARD) !== Operation.write) this.#keepsFrame = true;
     const forward = (code & FORWARD) !== 0;
     const { access } = this.#core;
@@ -162,7 +162,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
       const objection = access.toAnything();
       if (objection !== undefined) return this.#refuseCaller(id, code & ~FORWARD, objection);
     }
-    // The client knows better than this node where else to ask, and how long.
+    // Refuse instead of waiting, because the client knows the other servers and its own deadline.
     if (this.#backend.view.leader === undefined && needsLeader(code & ~FORWARD)) return this.#refuseElsewhere(id);
     switch (code & ~FORWARD) {
       case Operation.write:
@@ -190,14 +190,17 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     }
   }
 
-  /** A watch has its own way to be refused, since nothing else answers it. */
+  /** Refuses a request for lack of permission. Watch control messages get no response, and a new watch fails. */
   #refuseCaller(id: number, operation: number, objection: CoreError): void {
     if (!this.#watches.serves(operation)) return this.refuse(id, objection);
     this.#unanswered -= 1;
     if (operation === Operation.watch) this.failed(id, objection, undefined);
   }
 
-  /** While names do not count, any will do, as the client was told to say one; once they do, it has to come again. */
+  /**
+   * Logs the connection in. While authentication is disabled any credentials are accepted, and the client must log in
+   * again once it is enabled.
+   */
   #authenticate(id: number, name: string, password: string): void {
     const { users } = this.#backend;
     users.authenticate(name, password, this.#connection.connection.remote.host).then(
@@ -208,17 +211,17 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
       (error: unknown) => {
         const refusal = asCoreError(error);
         if (refusal.code !== 'users-off') return this.refuse(id, refusal);
-        // Who has said a name is nobody else: not the one in his certificate either.
+        // A client that has sent credentials is no longer identified by its certificate.
         this.#core = users.checked(undefined);
         this.answer(id, () => {});
       },
     );
   }
 
-  /** Watches have no one answer, and say nothing to what comes after their beginning; the rest is for operators. */
+  /** Serves watch requests, which have no single response, and administrative requests. */
   #other(id: number, operation: number, body: ByteReader): void {
     if (this.#watches.serves(operation)) {
-      // Throws when it is malformed, and is then answered as all else is.
+      // A malformed request throws before the count is decremented, and gets a normal error response.
       this.#watches.serve(id, operation, body);
       this.#unanswered -= 1;
     } else this.#administration.serve(id, operation, body);
@@ -310,7 +313,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   #found(id: number, answer: RangeResponse | CoreError): void {
     if (answer instanceof CoreError) return this.refuse(id, answer);
     const { kvs } = answer;
-    // One key always fits. Of more, what is too much is not even written down: that could take a while.
+    // One key always fits. For more, check the size first, because encoding a huge response is slow.
     const sizeBytes = kvs.length > 1 ? encodedBytes(kvs) : 0;
     if (sizeBytes > ANSWER_BYTES_MAX) return this.refuse(id, answerTooLarge(sizeBytes, 'not-applied'));
     this.answer(id, (writer) => writeResponse(writer, answer));
@@ -328,7 +331,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     });
   }
 
-  // --- Answers
+  // --- Responses
 
   answer(id: number, body: Body): void {
     if (this.#closed) return;
@@ -337,14 +340,17 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     try {
       body(writer);
     } catch (error) {
-      // Half an answer must not leave: a refusal takes its place.
+      // Replace the partly encoded response with an error.
       this.#replies.cancel();
       return this.refuse(id, asCoreError(error));
     }
     this.#endAnswer(id, 'not-applied');
   }
 
-  /** A frame that is too long would end the connection, with everything else that is under way on it. */
+  /**
+   * Finishes a response, or replaces it with an error if it is too large. An oversized frame would close the
+   * connection.
+   */
   #endAnswer(id: number, outcome: Outcome): void {
     const bodyBytes = this.#replies.length - this.#replies.bodyStart;
     if (bodyBytes > ANSWER_BYTES_MAX) {
@@ -361,7 +367,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     this.failed(id, error, leader);
   }
 
-  /** Also the end of a watch that could not begin, or may not go on. */
+  /** Sends an error for a request, or for a watch that cannot start or continue. */
   failed(id: number, error: CoreError, leader: NodeId | undefined): void {
     if (this.#closed) return;
     this.#trail?.refused(id, error);
@@ -370,12 +376,12 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     this.#replies.end();
   }
 
-  /** A watch has ended by itself. */
+  /** Called when the server has canceled a watch. */
   over(id: number): void {
     this.#trail?.forget(id);
   }
 
-  /** A watch's message; whether the client still keeps up. */
+  /** Sends a watch message. Returns whether the client is keeping up. */
   message(id: number, encoded: Uint8Array): boolean {
     this.#replies.begin(id, Status.watch).raw(encoded);
     this.#replies.end();
@@ -383,9 +389,9 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     return !this.#connection.connection.congested;
   }
 
-  /** One request less is unanswered. */
+  /** Counts a request as answered. */
   #answered(): void {
-    // Requests are taken to be of equal size: the sum is what counts, and it is right again when all are answered.
+    // Subtract the average request size. The estimate is exact again once all requests are answered.
     this.#unansweredBytes -= this.#unansweredBytes / this.#unanswered;
     this.#unanswered -= 1;
     this.#flushSoon();
@@ -398,7 +404,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     this.#env.tasks.defer(this.#run);
   }
 
-  /** Writes all answers gathered so far. Without any, does nothing. */
+  /** Writes the buffered responses, if any. */
   flush(): void {
     this.#flushing = false;
     this.#dirty.delete(this);
@@ -409,7 +415,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     this.#considerPause();
   }
 
-  /** Reads on only as long as the client takes its answers, and few enough of them are owed. */
+  /** Pauses reading while the client is not reading its responses, or too many requests are pending. */
   #considerPause(): void {
     const { connection } = this.#connection;
     const share = this.#paused ? 0.5 : 1;

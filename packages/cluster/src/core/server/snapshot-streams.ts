@@ -1,11 +1,11 @@
 import { coreError } from '../../protocol/messages.ts';
 
-/** Snapshots that one connection may read at the same time. */
+/** Maximum number of concurrent snapshot streams per connection. */
 const STREAMS_MAX = 2;
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 
-/** Snapshots on their way to a client, who asks for them chunk by chunk: its pace is the flow control. */
+/** The snapshots that a client is downloading. It requests each chunk, which provides flow control. */
 export class SnapshotStreams {
   readonly #open: (serializable: boolean) => AsyncIterable<Uint8Array>;
   readonly #streams: Map<number, AsyncIterator<Uint8Array>> = new Map();
@@ -15,7 +15,7 @@ export class SnapshotStreams {
     this.#open = open;
   }
 
-  /** Throws `too-many-requests` beyond the bound. */
+  /** Opens a stream and returns its id. Throws `too-many-requests` beyond `STREAMS_MAX`. */
   open(serializable = false): number {
     if (this.#streams.size >= STREAMS_MAX) throw coreError('too-many-requests');
     const id = this.#next;
@@ -24,7 +24,7 @@ export class SnapshotStreams {
     return id;
   }
 
-  /** Resolves with the next chunk; empty at the end. */
+  /** Resolves with the next chunk, or an empty one at the end. */
   async next(id: number): Promise<Uint8Array> {
     const stream = this.#streams.get(id);
     if (stream === undefined) throw coreError('invalid-request', { detail: `there is no snapshot ${id}` });

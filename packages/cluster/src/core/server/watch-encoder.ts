@@ -2,7 +2,7 @@ import { ByteWriter } from '@quorate/patterns/base';
 import { writeWatchMessage } from '../../protocol/codec/watches.ts';
 import type { WatchMessage } from '../../protocol/requests.ts';
 
-/** Encodes a message once when it goes to many watchers: the hub gives the same one to all who watch the same keys. */
+/** Caches the last encoded message, because watchers of the same range receive the same message object. */
 export class WatchEncoder {
   readonly #writer: ByteWriter = new ByteWriter(4096);
   #message: WatchMessage | undefined;

@@ -1,8 +1,10 @@
 import type { WatchEvent, WatchMessage } from '../../protocol/requests.ts';
 
 /**
- * A message that is too large for a frame, as two that say the same; undefined when it cannot be divided. It is cut between two revisions if there
- * are several. The first part of a single one claims the revision before: it is not complete until the last part has come.
+ * Splits a message that is too large for a frame in two. Returns `undefined` if it cannot be split.
+ *
+ * It splits between revisions if possible. Within one revision, the first part reports the previous revision, so that
+ * the client waits for the rest.
  */
 export function inTwo(message: WatchMessage): readonly [WatchMessage, WatchMessage] | undefined {
   if (message.kind !== 'events' || message.events.length < 2) return undefined;
@@ -16,7 +18,7 @@ export function inTwo(message: WatchMessage): readonly [WatchMessage, WatchMessa
   ];
 }
 
-/** Where a revision begins, as near to the middle as there is one. */
+/** Returns the revision boundary nearest to the middle, if there is one. */
 function between(events: readonly WatchEvent[]): number | undefined {
   const begins = (at: number): boolean => events[at]!.kv.modRevision !== events[at - 1]!.kv.modRevision;
   const middle = events.length >> 1;

@@ -1,7 +1,7 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 
-/** After this long a write that was carried out is answered, however far behind this node is. */
+/** After this long, an applied write is answered even if this node has not caught up. */
 const CATCH_UP_MS = 1000;
 
 interface Time {
@@ -10,28 +10,28 @@ interface Time {
 }
 
 interface Held {
-  /** The entry that the answer comes from. */
+  /** The index of the entry that produced the response. */
   readonly index: number;
   readonly until: Instant;
   readonly reply: () => void;
 }
 
-/** What this node has applied. */
+/** This node's progress in applying the log. */
 export interface AppliedLog {
   readonly appliedIndex: number;
-  /** Called when that has moved. */
+  /** Calls the listener when `appliedIndex` advances. */
   onApplied(listener: () => void): Disposable;
 }
 
 /**
- * Answers that another node gave, held back until this one has applied what they speak of: whoever has one, and then looks at this
- * node's own state, finds what he wrote.
+ * Delays the responses to forwarded writes until this node has applied them too, so that a serializable read here sees
+ * the caller's own write.
  */
 export class AppliedReplies implements Disposable {
   readonly #env: Time;
   readonly #log: AppliedLog;
   readonly #subscription: Disposable;
-  /** In the order in which they came: so do their times run out. */
+  /** In arrival order, which is also the order of their deadlines. */
   #held: Held[] = [];
   #timer: Disposable | undefined;
 
@@ -41,7 +41,7 @@ export class AppliedReplies implements Disposable {
     this.#subscription = log.onApplied(() => this.#release());
   }
 
-  /** Calls `reply` once: now, if the entry at `index` has been applied here. */
+  /** Calls `reply` once the entry at `index` has been applied here, which may be immediately. */
   when(index: number, reply: () => void): void {
     if (index <= this.#log.appliedIndex) return reply();
     this.#held.push({ index, until: Instant.add(this.#env.clock.monotonic(), CATCH_UP_MS), reply });
@@ -63,7 +63,7 @@ export class AppliedReplies implements Disposable {
     for (const held of before) if (go(held)) held.reply();
   }
 
-  /** One timer at a time; one that finds nothing to do is put off. */
+  /** Arms a single timer for the oldest held response. */
   #arm(): void {
     const first = this.#held[0];
     if (first === undefined || this.#timer !== undefined) return;
@@ -73,7 +73,7 @@ export class AppliedReplies implements Disposable {
     });
   }
 
-  /** What is held is known, and is said. */
+  /** Releases all held responses, because their writes have been applied. */
   [Symbol.dispose](): void {
     this.#subscription[Symbol.dispose]();
     this.#timer?.[Symbol.dispose]();

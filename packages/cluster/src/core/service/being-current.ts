@@ -4,12 +4,12 @@ import type { CoreError } from '../../protocol/errors.ts';
 import type { LeaderView } from './leader-view.ts';
 import type { ReadQueue } from './read-queue.ts';
 
-/** How far a node may be behind in time; more than this is not what is in flight. */
+/** A node whose read barrier takes longer than this counts as lagging. */
 const BEHIND_MAX_MS = 5000;
 
 /**
- * Whether this node has its data: all that was acknowledged when it came to know a leader has been applied here, and since then it has never been long
- * behind. The indexes at hand cannot tell: a node that has just started knows neither how far the others are, nor how much an entry holds.
+ * Tracks whether this node is up to date: its last read barrier succeeded, and no barrier has been pending for long.
+ * Log indexes cannot tell that, because a node that has just started does not know how far ahead the others are.
  */
 export class BeingCurrent implements Disposable {
   readonly #env: Pick<Env, 'clock'>;
@@ -18,7 +18,7 @@ export class BeingCurrent implements Disposable {
   readonly #onConfirmed: (() => void) | undefined;
   readonly #subscription: Disposable;
   #confirmed = false;
-  /** When the barrier that is still open was asked for. */
+  /** When the pending barrier was requested. */
   #askedAt: Instant | undefined;
   #stopped = false;
 
@@ -36,7 +36,7 @@ export class BeingCurrent implements Disposable {
     this.#look();
   }
 
-  /** Every look asks anew, so that the next one knows. */
+  /** Whether the node is up to date. Each read also starts a new barrier, to refresh the value. */
   get value(): boolean {
     this.#look();
     const waitedMs = this.#askedAt === undefined ? 0 : this.#env.clock.monotonic() - this.#askedAt;
@@ -51,7 +51,7 @@ export class BeingCurrent implements Disposable {
   #ask(): void {
     this.#askedAt = this.#env.clock.monotonic();
     const refused = this.#reads.add({ ready: (error) => this.#answered(error) });
-    // Too many others ask: that says nothing of the data.
+    // A full read queue says nothing about whether this node is behind.
     if (refused !== undefined) this.#askedAt = undefined;
   }
 

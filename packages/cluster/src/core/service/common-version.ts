@@ -6,25 +6,24 @@ import type { MemberRecord } from '../../protocol/requests.ts';
 
 interface CommonVersionParts {
   readonly self: NodeId;
-  /** What all members are known to speak, as this node has applied it. */
+  /** Returns the common version in this node's state. */
   readonly present: () => number;
   readonly members: () => readonly MemberRecord[];
-  /** Undefined for a node that is not connected. */
+  /** Returns a member's protocol version, or `undefined` if it is not connected. */
   readonly versionOf: (member: NodeId) => number | undefined;
   readonly write: (command: CommonVersionCommand) => Promise<unknown>;
-  /** Resolves after a moment in which members may connect. */
+  /** Waits briefly, to give members time to connect. */
   readonly pause: () => Promise<void>;
 }
 
-/** How often a member that is not connected is waited for: in a cluster that has just started it soon will be. */
+/** How many pauses to wait for a member to connect, which it soon will in a cluster that has just started. */
 const PAUSES_MAX = 20;
 
 /**
- * Lets commands into the log that earlier releases do not know. A member that does not know a command leaves it out, and has another state than the others for
- * good. So the first use of such a command begins with a look at all members; that they all know it is then replicated, and stays so whoever is away: a node
- * that is too old is not talked to any more.
+ * Gates commands that earlier releases do not know. A member that skipped such a command would diverge permanently.
  *
- * Not before the first use: until then the earlier release can be gone back to.
+ * The first use checks that all members support the version, and records that in the log. From then on, older nodes are
+ * refused. The version is not raised earlier, so that a downgrade stays possible until then.
  */
 export class CommonVersion {
   readonly #parts: CommonVersionParts;
@@ -34,14 +33,14 @@ export class CommonVersion {
     this.#parts = parts;
   }
 
-  /** Whether a command that came with that version can be written at once. Otherwise `raise` first. */
+  /** Whether commands from version `since` may be written. If not, call `raise` first. */
   has(since: number): boolean {
     return since <= this.#parts.present();
   }
 
   /**
-   * Resolves when all members are known to speak that version; rejects with a `CoreError` that names one that does not. `better`: to be taken instead, if they
-   * all speak that already.
+   * Raises the common version, to `better` if all members support that and otherwise to `version`. Rejects with a
+   * `CoreError` that names a member that is too old or unreachable.
    */
   async raise(version: number, better: number = version): Promise<void> {
     while (this.#raising !== undefined && this.#raising.version !== version) await this.#raising.done.catch(() => {});
@@ -55,7 +54,7 @@ export class CommonVersion {
     return this.#raising.done;
   }
 
-  /** For what is good to have and not worth a wait, nor an error. */
+  /** Raises the version only if that needs no waiting, and ignores failures. For optional features. */
   async raiseIfAllAreThere(version: number): Promise<void> {
     if (!this.has(version) && this.#objection(version) === undefined) await this.raise(version).catch(() => {});
   }

@@ -3,11 +3,11 @@ import { Instant } from '@quorate/patterns/base';
 import type { CoreMachine } from '../machine/index.ts';
 import type { LeaderView } from './leader-view.ts';
 
-/** How much history is kept. What is left out, or 0, sets no limit; the quota always does. */
+/** How much history to keep. An absent or 0 value sets no limit; the quota always applies. */
 export interface HistoryLimits {
-  /** Revisions that were replaced longer ago are compacted, up to a tenth later. */
+  /** Versions superseded more than this many milliseconds ago are compacted, up to 10% later. */
   readonly keepMs?: number;
-  /** So many of the last revisions are kept, and up to a tenth more. */
+  /** The number of recent revisions to keep. Up to 10% more may be kept. */
   readonly keepRevisions?: number;
 }
 
@@ -22,25 +22,25 @@ interface CompactorParts {
   readonly compact: (revision: number) => Promise<unknown>;
 }
 
-/** Looks at the age of history in the time that is kept. */
+/** The number of checks per retention period. */
 const LOOKS = 10;
 const LOOK_MS_MIN = 100;
-/** Of the room that living data leaves under the quota, history may take so much; then it is cut to half of that. */
+/** History may fill this share of the space that live data leaves under the quota. It is then cut to half of that. */
 const HISTORY_SHARE = 3 / 4;
-/** After a compaction that failed. */
+/** Delay after a failed compaction. */
 const RETRY_MS = 1000;
 
 /**
- * Compacts history that nobody is expected to ask for any more: what is too old, what is too much, and in any case what would fill the quota. The
- * leader proposes it as any client could, so that the members need not agree on these limits.
+ * Compacts history that exceeds the age or revision limit, or that would fill the quota. The leader proposes an
+ * ordinary compaction, so members need not agree on the limits.
  */
 export class Compactor implements Disposable {
   readonly #parts: CompactorParts;
   readonly #keepMs: number;
   readonly #keepRevisions: number;
-  /** Which revision was the last at which time, on this member: followers know it, too, should they come to lead. */
+  /** Samples of the revision over time. Followers keep them too, in case they become the leader. */
   readonly #seen: { readonly at: Instant; readonly revision: number }[] = [];
-  /** Everything below is too old. */
+  /** Revisions below this one are older than `keepMs`. */
   #outdated = 0;
   #timer: Disposable | undefined;
   #compacting = false;
@@ -53,12 +53,12 @@ export class Compactor implements Disposable {
     if (this.#keepMs > 0) this.#look();
   }
 
-  /** To be called whenever entries have been applied. */
+  /** Compacts if necessary. Call it after entries have been applied. */
   check(): void {
     if (this.#compacting) return;
     const { machine, view, quotaBytes } = this.#parts;
     const { leads } = view;
-    // A leader that does not look after the quota is helped.
+    // A follower compacts only when over its quota, in case the leader does not.
     if (!leads && machine.sizeBytes <= quotaBytes) return;
     const before = machine.compactRevision;
     const revision = Math.max(leads ? this.#outdated : 0, leads ? this.#surplus(before) : 0, this.#filling());
@@ -71,12 +71,12 @@ export class Compactor implements Disposable {
     return surplus >= Math.max(compactRevision, 1) + this.#keepRevisions / LOOKS ? surplus : 0;
   }
 
-  /** The first revision whose compaction makes enough room, when there is little left. */
+  /** Returns the lowest revision whose compaction frees enough space, or 0 if space is not short. */
   #filling(): number {
     const { machine, quotaBytes } = this.#parts;
     const { sizeBytes } = machine;
     if (sizeBytes <= quotaBytes * HISTORY_SHARE) return 0;
-    // Once writes are refused, an operator is at work: his own compaction must not come too late.
+    // During an alarm, leave compaction to the operator, whose own command would otherwise fail as already compacted.
     if (machine.alarms.length > 0) return 0;
     const history = machine.bytesBelow(machine.revision);
     const room = quotaBytes - (sizeBytes - history);

@@ -10,7 +10,7 @@ import type { LeaderView } from './leader-view.ts';
 import type { ReadQueue } from './read-queue.ts';
 import type { WriteQueue } from './write-queue.ts';
 
-/** The parts of a node's core that the native server works with directly, so that its requests cost no promise. */
+/** The parts of the core that the native server uses directly, to avoid a promise per request. */
 export interface CoreBackend {
   readonly core: Core;
   readonly view: LeaderView;
@@ -19,16 +19,19 @@ export interface CoreBackend {
   readonly leaderLeases: LeaderLeases;
   readonly commonVersion: CommonVersion;
   readonly users: UsersService;
-  /** The last one that this node has applied. */
+  /** The latest revision that this node has applied. */
   readonly revision: number;
-  /** As this node has applied it; −1 when nothing was ever compacted. */
+  /** This node's compact revision, or −1 if nothing was ever compacted. */
   readonly compactRevision: number;
-  /** What this node's state says now. */
+  /** Reads this node's current state. */
   readNow(request: RangeRequest): RangeResponse | CoreError;
-  /** Returns false, and does nothing, when `readNow` is quickly done. Otherwise reads in slices; `done` hears the answer, which is good until the turn ends. */
+  /**
+   * Reads a large range in slices, and passes `done` a response that is valid until the turn ends. Returns false, and
+   * does nothing, if `readNow` would be fast enough.
+   */
   readLong(request: RangeRequest, isAwaited: () => boolean, done: (answer: RangeResponse | CoreError) => void): boolean;
-  /** Called when a turn's entries have been applied: their answers are all there. */
+  /** Calls the listener after each turn's entries have been applied and their responses produced. */
   onApplied(listener: () => void): Disposable;
-  /** Where that member's native protocol listens, if it is known. */
+  /** Returns a member's native address, if it is known. */
   addressOf(member: NodeId | undefined): Address | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * The consistent core on one of its nodes: the replicated state machine, its Raft group, and the way to the other members, behind the
- * interface that gateways and the native server use.
+ * The consistent core on one node. It combines the state machine, its Raft group and the peer transport behind the
+ * interface that the gateways and the native server use.
  */
 import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -58,13 +58,13 @@ import { Slices } from './slices.ts';
 import { WriteForwarding } from './write-forwarding.ts';
 import { WriteQueue } from './write-queue.ts';
 
-/** Calls of this process's own (gateways, the embedding application) that may wait at the same time. */
+/** Maximum number of pending calls from this process, such as from gateways or the embedding application. */
 const CALLS_WAITING_MAX = 131_072;
-/** Between two looks at whether a member has answered a new leader. */
+/** Interval for checking whether a member has responded to a new leader. */
 const MEMBERS_PAUSE_MS = 10;
-/** Between two looks at whether a member has connected, which the first use of a new command needs. */
+/** Interval for checking whether a member has connected, which the first use of a new command requires. */
 const VERSION_PAUSE_MS = 50;
-/** How long a change that has been carried out may be kept back until this node knows it. */
+/** How long the response to a membership change waits for this node to apply it. */
 const CATCH_UP_MS = 1000;
 export const QUOTA_BYTES_DEFAULT: number = 2 * 1024 * 1024 * 1024;
 
@@ -74,34 +74,34 @@ export interface CoreServiceParts {
   readonly machine: ServedMachine;
   readonly transport: PeerTransport & {
     isReachable(peer: NodeId): boolean;
-    /** Absent: the members' versions are not known, and commands that came after the first one are refused. */
+    /** A peer's protocol version. Without this method, commands newer than version 1 are refused. */
     versionOf?(peer: NodeId): number | undefined;
   };
   readonly clusterId: number;
-  /** This node, as the others are to know it. */
+  /** This node's member record. */
   readonly self: MemberRecord;
-  /** The members that the cluster was founded with; none on a node that was added later. */
+  /** The founding members. Empty on a node that joined later. */
   readonly founders: readonly MemberRecord[];
   readonly version: string;
   /** Shown in `status`. */
   readonly pagesUrl?: string;
   readonly isStarting?: (() => boolean) | undefined;
-  /** Asked anew whenever somebody looks. */
+  /** Returns the current latency measurements. */
   readonly measured?: () => CoreMeasurements;
   readonly quotaBytes?: number;
-  /** Default: an hour of it. */
+  /** How much history to keep. Default: one hour. */
   readonly history?: HistoryLimits;
   /** The group's election timeout. Default 300. */
   readonly electionTimeoutMs?: number;
-  /** Without it there can be no users. */
+  /** Required for authentication. */
   readonly passwords?: Passwords | undefined;
-  /** See `CoreUsers.isBehind`. Absent: never. */
+  /** See `CoreUsers.isBehind`. Default: always false. */
   readonly areUsersBehind?: () => boolean;
-  /** See `CoreUsers.isUnknown`. Absent: never. */
+  /** See `CoreUsers.isUnknown`. Default: always false. */
   readonly areUsersUnknown?: () => boolean;
-  /** Hears whenever this node is found to have applied all that was acknowledged. */
+  /** Called whenever a read barrier confirms that this node is up to date. */
   readonly onCurrent?: () => void;
-  /** Hears who the members are whenever that changes. */
+  /** Called with the member list whenever it changes. */
   readonly onMembers?: (members: readonly MemberRecord[]) => void;
 }
 
@@ -190,7 +190,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       pause: () => this.#pause(MEMBERS_PAUSE_MS),
       barrier: () => this.#localReads.barrier('change the members'),
     });
-    const catchUp = (): Promise<void> => this.barrier('know the members', { timeoutMs: CATCH_UP_MS });
+    const catchUp = (): Promise<void> => this.barrier('catch up with the member list', { timeoutMs: CATCH_UP_MS });
     this.#memberCalls = new MemberCalls({ line, calls, membership, view: this.view, self, catchUp });
     this.#quota = new QuotaWatch({
       quotaBytes: this.quotaBytes,
@@ -214,7 +214,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       commonVersion: this.commonVersion,
       passwords: parts.passwords,
       isBehind: parts.areUsersBehind,
-      // Looking asks anew, where the last question found no answer.
+      // Reading `isCurrent` starts a new barrier if the last one failed.
       isUnknown: () => parts.areUsersUnknown?.() === true && !this.isCurrent,
     });
     this.#subscribe();
@@ -224,7 +224,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       );
   }
 
-  /** @deprecated Called `leaderLeases` now. */
+  /** @deprecated Use {@link leaderLeases}. */
   get leaseKeeping(): LeaderLeases {
     return this.leaderLeases;
   }
@@ -318,7 +318,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.commonVersion.raise(since).then(() => this.#submitAs(request, access, options));
   }
 
-  /** Without `access` the request is this process's own. */
+  /** Without `access`, the request comes from this process and is not checked. */
   #submitAs(request: Command, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
     const encoded = encodeCommand(request);
     if (access === undefined) return this.submit(request.kind, byItself(this.#machine.users, encoded), options);
@@ -348,7 +348,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return { [Symbol.dispose]: () => void this.#usersListeners.delete(listener) };
   }
 
-  /** Every watch wants to hear of it, and there may be many: so they are asked only when there is something to hear. */
+  /** Notifies the listeners only if the users have changed, because every watch has one. */
   #lookAtUsers(): void {
     const { edition } = this.#machine.users;
     if (edition === this.#usersEdition) return;
@@ -397,7 +397,9 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.leaderLeases.statusCall(leaseId, options);
   }
 
-  /** No such lease was ever granted, and the leader may be of a release that cannot read its id. */
+  /**
+   * Whether the id is long although no long lease can exist yet. A leader of an earlier release could not decode it.
+   */
   #isUnheardOf(leaseId: number): boolean {
     return isLongLease(leaseId) && !this.commonVersion.has(LONG_LEASES_SINCE);
   }
@@ -439,10 +441,10 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.#memberCalls.moveLeader(to, options);
   }
 
-  /** Everything acknowledged before this call is in it, unless it is to be what this node has. */
+  /** Streams a backup with everything acknowledged before the call, or with `serializable` this node's state. */
   async *snapshot(options?: { readonly serializable?: boolean }): AsyncGenerator<Uint8Array, void> {
     if (options?.serializable !== true) await this.#localReads.barrier('snapshot');
-    // Whoever asked may collect them.
+    // Copy each chunk, because the caller may keep it and the buffer is reused.
     for await (const chunk of this.#machine.copy()) {
       if (chunk.length > 0) yield chunk.slice();
       else await this.#pause();
@@ -463,7 +465,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.#machine.freeze();
   }
 
-  /** Lets sockets and timers have their turn. */
+  /** Yields to the event loop. */
   #pause(ms = 0): Promise<void> {
     const { clock, timers } = this.#parts.env;
     return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), ms), resolve));
@@ -473,18 +475,20 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.#parts.machine.onApplied(listener);
   }
 
-  /** Writes or calls are under way. */
+  /** Whether writes or other calls are in flight. */
   get busy(): boolean {
     return this.writes.inFlight > 0 || this.#calls.size > 0;
   }
 
-  /** If this node leads and another one can: lets it. Rejects when that has not happened in time. */
+  /**
+   * Transfers leadership if this node leads and there is another voter. Rejects if that takes longer than `timeoutMs`.
+   */
   async handOver(timeoutMs: number): Promise<void> {
     if (!this.view.leads || this.#parts.group.status.configuration.voters.length < 2) return;
     await this.moveLeader(0, { timeoutMs });
   }
 
-  /** Takes no more requests, and rejects those that wait. The group is its owner's to stop. */
+  /** Refuses new requests and rejects pending ones. The caller must stop the Raft group. */
   stop(): void {
     this.writes.stop();
     this.#appliedReplies[Symbol.dispose]();

@@ -3,7 +3,7 @@ import { coreError } from '../../protocol/messages.ts';
 import { GroupError } from '../../raft/errors.ts';
 import { TransportError } from '../../transport/errors.ts';
 
-/** What a Raft group says, in the core's words. */
+/** Converts a Raft group's error to a `CoreError`. */
 export function fromGroupError(error: Error): CoreError {
   if (error instanceof CoreError) return error;
   if (!(error instanceof GroupError)) return coreError('unavailable', { detail: error.message, cause: error });
@@ -20,7 +20,7 @@ export function fromGroupError(error: Error): CoreError {
   }
 }
 
-/** What the way to another node says, in the core's words. */
+/** Converts a transport error to a `CoreError`. */
 export function fromTransportError(error: Error): CoreError {
   if (!(error instanceof TransportError)) {
     return coreError('unavailable', { detail: error.message, cause: error, outcome: 'unknown' });

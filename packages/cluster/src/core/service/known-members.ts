@@ -7,8 +7,8 @@ import type { RaftGroup } from '../../raft/types.ts';
 import type { PeerTransport } from '../../transport/types.ts';
 
 /**
- * Who the members are, as this node knows it: the replicated records, and until there are some, those that the node was started with. Keeps the
- * transport's peers up to date.
+ * This node's member list: the replicated records, plus the founding members that have none yet. Keeps the transport's
+ * peers up to date.
  */
 export class KnownMembers {
   readonly #group: RaftGroup;
@@ -36,19 +36,19 @@ export class KnownMembers {
     this.refresh();
   }
 
-  /** To be called when the configuration has changed. */
+  /** Call this when the Raft configuration has changed. */
   configurationChanged(): void {
     this.#seen = undefined;
     this.refresh();
   }
 
-  /** To be called when the records may have changed. Cheap when they have not. */
+  /** Call this when the records may have changed. It is cheap if they have not. */
   refresh(): void {
     const records = this.#records();
     if (this.#seen !== undefined && isSame(records, this.#seen)) return;
     this.#seen = records;
     const placed = membersOf(this.#group.status.configuration);
-    // A founder that has not been able to say where it is yet is where the others were told.
+    // A founding member that has not published its record yet keeps its configured address.
     const unrecorded = this.#founders.filter(({ id }) => !records.some((record) => record.id === id));
     const missing = unrecorded.filter(({ id }) => placed.has(NodeId.of(id)));
     this.#all = [...records, ...missing].sort((a, b) => a.id - b.id);
@@ -58,11 +58,11 @@ export class KnownMembers {
       if (id !== this.#transport.self && address !== undefined) peers.set(NodeId.of(id), address);
     }
     this.#transport.setPeers(peers);
-    // Until the log has begun, what this node was told is all that it will know after a restart.
+    // Before there is a Raft configuration, save all initial members, because a restart has no other source for them.
     this.#changed?.(placed.size === 0 ? [...records, ...unrecorded] : this.#all);
   }
 
-  /** One that has a record but no place in the configuration, yet or any more, votes as little as a learner. */
+  /** The member list. A member that has a record but is not in the Raft configuration is reported as a learner. */
   get members(): readonly MemberStatus[] {
     const { configuration } = this.#group.status;
     return this.#all.map((record) => ({ ...record, isLearner: !isVoter(configuration, NodeId.of(record.id)) }));

@@ -2,12 +2,12 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { LeaderView } from './leader-view.ts';
 
-/** How long a node may know no leader before it stops pretending to be up to date; etcd's tolerance for streams. */
+/** How long a node may be without a leader before it assumes that it is stale. It matches etcd's limit for streams. */
 const LEADER_ABSENCE_MS = 3000;
 
 /**
- * Calls `absent` when no leader has been known for `LEADER_ABSENCE_MS`, and again after each such time while that lasts: for whoever is
- * served from this node's own state, which may be standing still while the cluster goes on without it.
+ * Calls `absent` every `LEADER_ABSENCE_MS` while no leader is known. The node may be partitioned, so clients served
+ * from its local state should move to another one.
  */
 export class LeaderAbsence implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;

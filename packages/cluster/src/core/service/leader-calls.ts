@@ -5,23 +5,26 @@ import type { CallOptions } from '../../protocol/statuses.ts';
 import { Waiter, type WaitingList } from '../../protocol/waiting-list.ts';
 import { type LeaderLine, malformedAnswer } from './leader-line.ts';
 
-/** Between attempts, while there is no leader or it cannot be reached. */
+/** Delay between attempts while the leader is unknown or unreachable. */
 const RETRY_MS = 50;
-/** After this long without one the asker is told: another server may know a leader, and the asker must have the time to go there. */
+/** After this long without a leader the call fails, so that the client still has time to try another server. */
 const LEADER_WAIT_MS = 2000;
 export const DEFAULT_TIMEOUT_MS = 5000;
 
 interface LeaderCall<T> {
-  /** For messages. */
+  /** Names the call in error messages. */
   readonly what: string;
   readonly question: number;
   readonly body: Uint8Array;
   readonly decode: (answer: ByteReader) => T;
-  /** What is to be said when nobody knows whether the leader heard it. `not-applied` when it changes nothing, so that it may be repeated. */
+  /**
+   * The outcome to report if it is unknown whether the leader received the call. `not-applied` for a read-only call,
+   * which may be retried.
+   */
   readonly inDoubt: Outcome;
 }
 
-/** Calls that the leader answers, wherever it is: tried again, while that is safe, for a while. */
+/** Sends calls to the leader, and retries them for a limited time where that is safe. */
 export class LeaderCalls {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #waiting: WaitingList;

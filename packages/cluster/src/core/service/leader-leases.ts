@@ -1,9 +1,9 @@
 /**
- * Leases on the leader: how long each still has, who may renew it, and the revocation of those that have run out.
+ * Lease timing on the leader: renewals, remaining time and expiry.
  *
- * A leader may be deposed without knowing. So that it never extends a lease that its successor is about to let expire, a keep-alive is answered
- * only after a read barrier: a majority confirmed, after the request had come, that this node still led. A new leader writes
- * `lease-epoch` before it times anything, and gives every lease its full time from then on: what its predecessor may have promised lies before.
+ * A deposed leader must not renew a lease that its successor is about to expire, so each renewal waits for a read
+ * barrier. A new leader first writes `lease-epoch` and then restarts every lease's TTL, which covers any renewal by its
+ * predecessor.
  */
 import type { Env } from '@quorate/env';
 import { type ByteReader, ByteWriter, bytesFromBinary, Instant } from '@quorate/patterns/base';
@@ -33,16 +33,16 @@ export interface LeaderLeasesParts {
   readonly reads: ReadQueue;
   readonly line: LeaderLine;
   readonly calls: LeaderCalls;
-  /** How long a deposed leader can go on without knowing: its election timeout. */
+  /** Extra time given to leases after a takeover: the election timeout, for which a deposed leader may not know it. */
   readonly extendMs: number;
 }
 
-/** `ttlSeconds` is 0 when there is no such lease. */
+/** `ttlSeconds` is 0 if the lease does not exist. */
 type KeptAlive = (error: CoreError | undefined, ttlSeconds: number, revision: number) => void;
 
-/** After this long without an outcome, taking the leases over is tried again. */
+/** Delay before a failed takeover is retried. */
 const RETRY_MS = 500;
-/** Renewals that wait for the take-over; more are refused with `too-many-requests`. */
+/** Maximum number of renewals waiting for the takeover. More are refused with `too-many-requests`. */
 const EARLY_RENEWALS_MAX = 65_536;
 
 export class LeaderLeases implements LeaseListener, Disposable {
@@ -50,16 +50,18 @@ export class LeaderLeases implements LeaseListener, Disposable {
   readonly #table: LeaseTable = new LeaseTable();
   readonly #effects: LeaseTableEffect[] = [];
   readonly #subscription: Disposable;
-  /** Leases whose revocation of this term is on its way. A second one might come after a client has granted the id anew, and would end that lease. */
+  /** Leases whose revocation is in flight in this term. A second revocation could hit a new lease with the same id. */
   #expiring = new Set<number>();
   #timer: Disposable | undefined;
   #timerAt: Instant | undefined;
   #retry: Disposable | undefined;
-  /** A `lease-epoch` of this node is on its way. */
+  /** Whether this node's `lease-epoch` command is in flight. */
   #takingOver = false;
-  /** From then on writes are refused, and would be tried again for ever. */
+  /** Stops retries, which would otherwise continue forever because writes are refused. */
   #disposed = false;
-  /** Renewals that came before the take-over was through: until then a late revocation of the predecessor may still count. */
+  /**
+   * Renewals that arrived before the takeover completed. Until then a late expiry from the previous leader may apply.
+   */
   #early: { readonly id: number; readonly done: KeptAlive }[] = [];
 
   constructor(parts: LeaderLeasesParts) {
@@ -116,7 +118,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
     this.#answerEarly((done, id) => this.#renew(id, done));
   }
 
-  // --- From the state machine, as it applies
+  // --- Events from the state machine
 
   granted(id: number, ttlSeconds: number): void {
     this.#step({ kind: 'granted', id, ttlMs: ttlSeconds * 1000 });
@@ -126,7 +128,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
     this.#step({ kind: 'revoked', id });
   }
 
-  // --- Time
+  // --- Expiry
 
   #step(input: LeaseTableInput): void {
     const now = this.#parts.env.clock.monotonic();
@@ -146,7 +148,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
     });
   }
 
-  /** The table asks again for what is not gone after a while, so that a refusal needs no care here. */
+  /** Proposes a revocation. Failures are ignored, because the table reports the lease again if it still exists. */
   #expire(id: number, leaderTerm: number): void {
     const { writes, machine } = this.#parts;
     const expiring = this.#expiring;
@@ -159,7 +161,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
 
   // --- Renewal
 
-  /** `done` is called once, perhaps inside this call. */
+  /** Renews a lease. `done` is called once, possibly synchronously. */
   keepAlive(id: number, done: KeptAlive): void {
     if (this.#parts.view.leads) this.#renew(id, done);
     else {
@@ -218,7 +220,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
     return { id, grantedSeconds: ttlSeconds, remainingSeconds: Math.min(ttlSeconds, remaining), keys: attached };
   }
 
-  /** Calls `then` once it is certain that this node led when this was called, and still does. */
+  /** Calls `then` once a read barrier confirms that this node has been the leader since this call. */
   #whileLeading(
     done: (error: CoreError, ttlSeconds: number, revision: number) => void,
     then: (now: Instant) => void,
@@ -228,7 +230,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
     const refused = reads.add({
       ready: (error) => {
         if (error !== undefined) done(error, 0, 0);
-        // A barrier succeeds on a follower too: what counts is that this node has led all the while.
+        // A barrier also succeeds on a follower, so check that this node still leads in the same term.
         else if (!view.leads || view.term !== term) done(coreError('not-leader'), 0, 0);
         else then(env.clock.monotonic());
       },

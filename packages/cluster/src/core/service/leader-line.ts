@@ -1,9 +1,9 @@
 /**
- * What one member asks of the leader, over the channel between nodes: a byte that says what, and a body. The answer is a byte,
+ * Requests from a member to the leader. A request is one byte for its kind, then a body. A response is
  *
- *     0, then the body of the answer      or      1, an error, and the leader's id as far as the answering node knows it (0: not)
+ *     0 · body      or      1 · error · the leader's id according to the responder (0 if unknown)
  *
- * The leader asks itself without a detour.
+ * The leader serves its own requests directly.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
@@ -16,7 +16,7 @@ import type { PeerTransport } from '../../transport/types.ts';
 import { fromTransportError } from './group-errors.ts';
 import type { LeaderView } from './leader-view.ts';
 
-/** By their number on the wire. A number is never reused. */
+/** The request kinds by wire code. Codes are never reused. */
 export const LeaderQuestion = {
   writes: 1,
   keepAlive: 2,
@@ -32,10 +32,10 @@ const OK = 0;
 const FAILED = 1;
 
 export type Answered = (error: CoreError | undefined, answer: ByteReader | undefined) => void;
-/** Answers a question on the leader; `reply` is called once, at once or later. */
+/** Serves one kind of request on the leader. Calls `reply` once, synchronously or later. */
 export type Responder = (body: ByteReader, reply: (answer: CoreError | Uint8Array) => void) => void;
 
-/** What a leader had to say before it was followed by another one has arrived this long after that, or will not. */
+/** How long to wait for a former leader's responses after a new leader is known. */
 const LAST_WORDS_MS = 250;
 
 interface Question {
@@ -48,7 +48,7 @@ export class LeaderLine implements Disposable {
   readonly #transport: PeerTransport;
   readonly #view: LeaderView;
   readonly #responders: Map<number, Responder> = new Map();
-  /** Put to other nodes, and not answered yet. */
+  /** Requests to other nodes that have no response yet. */
   readonly #open: Set<Question> = new Set();
   readonly #subscription: Disposable;
   #timer: Disposable | undefined;
@@ -61,7 +61,7 @@ export class LeaderLine implements Disposable {
     transport.answer(Channels.core, (_from, payload, reply) => this.#asked(payload, reply));
   }
 
-  /** The former leader may be cut off with its connection open: then only time would tell, and much of it. */
+  /** Fails the requests to a former leader after a short wait. It may be partitioned, and their timeouts are long. */
   #leaderChanged(): void {
     if (this.#view.leader === undefined || this.#open.size === 0 || this.#timer !== undefined) return;
     this.#timer = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), LAST_WORDS_MS), () => {
@@ -84,7 +84,7 @@ export class LeaderLine implements Disposable {
     this.#responders.set(question, responder);
   }
 
-  /** Asks the leader known now. `done` is called once, never inside this call when the leader is another node. */
+  /** Sends a request to the current leader. `done` is called once, and asynchronously if the leader is another node. */
   ask(question: number, body: Uint8Array, timeoutMs: number, done: Answered): void {
     const { leader, leads } = this.#view;
     if (leader === undefined) return done(coreError('no-leader'), undefined);
@@ -92,7 +92,7 @@ export class LeaderLine implements Disposable {
     this.askNode(leader, question, body, timeoutMs, done);
   }
 
-  /** Asks that node, which may find that it does not lead. */
+  /** Sends a request to the given node, which may reply that it is not the leader. */
   askNode(leader: NodeId, question: number, body: Uint8Array, timeoutMs: number, done: Answered): void {
     const payload = new Uint8Array(body.length + 1);
     payload[0] = question;
@@ -128,7 +128,7 @@ export class LeaderLine implements Disposable {
     };
     const responder = this.#responders.get(payload[0] ?? 0);
     if (responder === undefined)
-      return respond(coreError('invalid-request', { detail: 'unknown question to a leader' }));
+      return respond(coreError('invalid-request', { detail: 'unknown kind of request to the leader' }));
     if (!this.#view.leads) return respond(coreError(this.#view.leader === undefined ? 'no-leader' : 'not-leader'));
     try {
       responder(new ByteReader(payload, 1), respond);
@@ -153,7 +153,7 @@ function readAnswer(reply: Uint8Array, done: Answered): void {
   done(error, undefined);
 }
 
-/** What the other node did with the question is anybody's guess. */
+/** The error for a malformed response. Whether the leader applied the request is unknown. */
 export function malformedAnswer(detail: string): CoreError {
-  return coreError('unavailable', { detail: `the leader's answer cannot be read, ${detail}`, outcome: 'unknown' });
+  return coreError('unavailable', { detail: `the leader's response is malformed, ${detail}`, outcome: 'unknown' });
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { GroupStatus, RaftGroup } from '../../raft/types.ts';
 
-/** Who leads, as this node knows it: kept at hand, because a group's full status costs more than a look per request should. */
+/** Caches the current leader and term, because building the group's full status is too slow to do per request. */
 export class LeaderView implements Disposable {
   readonly #self: NodeId;
   readonly #subscription: Disposable;
@@ -20,7 +20,7 @@ export class LeaderView implements Disposable {
     this.#subscription = group.onChange((status) => this.#changed(status));
   }
 
-  /** This node itself, when it leads. */
+  /** The leader's id, which may be this node's. */
   get leader(): NodeId | undefined {
     return this.#leads ? this.#self : this.#leader;
   }
@@ -33,7 +33,7 @@ export class LeaderView implements Disposable {
     return this.#term;
   }
 
-  /** How many times a leader has become known that was not before. */
+  /** The number of times a different leader has become known. */
   get changes(): number {
     return this.#changes;
   }

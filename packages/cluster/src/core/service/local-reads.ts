@@ -8,10 +8,10 @@ import { DEFAULT_TIMEOUT_MS } from './leader-calls.ts';
 import type { ReadJob, ReadQueue } from './read-queue.ts';
 import type { Slices } from './slices.ts';
 
-/** What the caller's permissions have to say at the moment of the reading. */
+/** Checks the caller's permissions at the moment of the read. */
 type Objection = (() => CoreError | undefined) | undefined;
 
-/** One that waits for the barrier before it reads. */
+/** A range read that runs after its read barrier. */
 class LinearizableRange extends Waiter<RangeResponse> implements ReadJob {
   readonly #request: RangeRequest;
   readonly #machine: CoreMachine;
@@ -46,7 +46,7 @@ class LinearizableRange extends Waiter<RangeResponse> implements ReadJob {
   }
 }
 
-/** Waits for the barrier, and then for nothing more. */
+/** A call that only waits for a read barrier. */
 class Barrier extends Waiter<void> implements ReadJob {
   ready(error: CoreError | undefined): void {
     if (error === undefined) this.resolve();
@@ -54,7 +54,7 @@ class Barrier extends Waiter<void> implements ReadJob {
   }
 }
 
-/** Reads asked for on this node, through `Core`. */
+/** Serves the reads that this process makes through `Core`. */
 export class LocalReads {
   /** Range reads received so far. `CoreService.readLong` adds those of the native protocol. */
   count = 0;

@@ -9,14 +9,14 @@ import type { LeaderView } from './leader-view.ts';
 import type { WriteSink } from './write-batch.ts';
 import type { WriteQueue } from './write-queue.ts';
 
-/** A write that found no leader is tried again after this long, or as soon as a leader is known. */
+/** A write that found no leader is retried after this long, or as soon as a leader is known. */
 const RETRY_MS = 50;
 
 class LocalWrite extends Waiter<unknown> {
   readonly command: Uint8Array;
-  /** Handed to the queue, which has not said yet what became of it. */
+  /** Whether the write is in the queue and has no outcome yet. */
   queued = false;
-  /** Why it is to be tried again. */
+  /** The error that made the last attempt fail. */
   trouble: CoreError | undefined;
   readonly #owner: LocalWrites;
   constructor(what: string, command: Uint8Array, owner: LocalWrites) {
@@ -29,7 +29,7 @@ class LocalWrite extends Waiter<unknown> {
     return this.queued;
   }
 
-  /** One that has not even been put to a leader failed for want of one. */
+  /** A write that never reached a leader fails with `no-leader` instead of a timeout. */
   override expire(trouble: CoreError | undefined): void {
     if (this.trouble?.code === 'too-many-requests') this.reject(this.trouble);
     else if (this.outcome === 'not-applied') {
@@ -39,14 +39,14 @@ class LocalWrite extends Waiter<unknown> {
   }
 }
 
-/** A leader that has just started refuses writes until it has applied most of its log. */
+/** Whether the error is transient. A new leader refuses writes until it has applied most of its log. */
 function isPassing(error: CoreError): boolean {
   return isAboutLeader(error) || error.code === 'too-many-requests';
 }
 
 /**
- * Writes asked for on this node, through `Core`. One that was certainly not applied, for want of a leader that has time, is tried again until its deadline;
- * one whose fate nobody knows is never repeated: its caller hears `unknown`.
+ * Serves the writes that this process makes through `Core`. A write that was certainly not applied is retried until its
+ * deadline. One with an unknown outcome is never retried.
  */
 export class LocalWrites implements WriteSink, Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -56,7 +56,7 @@ export class LocalWrites implements WriteSink, Disposable {
   readonly #subscription: Disposable;
   readonly #parked: Set<LocalWrite> = new Set();
   #retry: Disposable | undefined;
-  /** Writes whose time was over before there was a leader. */
+  /** The number of writes that timed out without a leader. */
   leaderless = 0;
 
   constructor(env: Pick<Env, 'clock' | 'timers'>, calls: WaitingList, queue: WriteQueue, view: LeaderView) {
@@ -103,7 +103,7 @@ export class LocalWrites implements WriteSink, Disposable {
     this.#park(write);
   }
 
-  /** The write of that tag, which the queue is done with; undefined when its caller has given up. */
+  /** Returns the write that the queue has finished with, or `undefined` if its caller has given up. */
   #heard(tag: number): LocalWrite | undefined {
     const write = this.#calls.find(tag) as LocalWrite | undefined;
     if (write === undefined) this.#calls.settleLate(tag);

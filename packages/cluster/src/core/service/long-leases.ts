@@ -3,15 +3,17 @@ import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
 import { isLong, LONG_LEASES_SINCE, NOBODYS_LEASE } from '../../protocol/lease-id.ts';
 import type { Compare, TxnOperation, TxnRequest, WriteRequest } from '../../protocol/requests.ts';
 
-/** A request as all members can read it, once the common version is `since`. */
+/** A request that all members can decode once the common version is at least `since`. */
 interface Readable {
   readonly request: WriteRequest;
   readonly since?: number;
 }
 
 /**
- * While the common version is older than long ids, no lease has one, and to ask for one is no reason to shut earlier releases out: such a put or revocation
- * names one instead that they can read, and that does not exist either. So it is refused where it would be otherwise, after its user's permissions.
+ * Adapts a request with a long lease id while the common version does not support those yet.
+ *
+ * No such lease can exist, so a put or revocation gets a short id that does not exist either. It then fails in the same
+ * way, without raising the version and locking out earlier releases.
  */
 export function readableByAll(request: WriteRequest): Readable {
   if (!namesLongLease(request)) return { request };
@@ -23,7 +25,7 @@ export function readableByAll(request: WriteRequest): Readable {
 /** Commands that may name a lease. */
 const KINDS: ReadonlySet<number> = new Set([Kind.put, Kind.txn, Kind.leaseGrant, Kind.leaseRevoke]);
 
-/** The same for an encoded command. Undefined when it says nothing of such a lease, or cannot be read at all. */
+/** Like `readableByAll`, for an encoded command. Returns `undefined` if it has no long id or is malformed. */
 export function encodedReadableByAll(encoded: Uint8Array): { command: Uint8Array; since?: number } | undefined {
   if (!KINDS.has(encoded[0]! & ~SESSION_FLAG)) return undefined;
   let decoded: DecodedCommand;
@@ -38,7 +40,7 @@ export function encodedReadableByAll(encoded: Uint8Array): { command: Uint8Array
   return request === asked ? undefined : { command: encodeCommand(request, decoded.header) };
 }
 
-/** Whether a request says anything of a lease whose id earlier releases cannot read. */
+/** Whether the request contains a lease id that earlier releases cannot decode. */
 function namesLongLease(request: WriteRequest): boolean {
   switch (request.kind) {
     case 'put':

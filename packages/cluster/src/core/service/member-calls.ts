@@ -11,10 +11,10 @@ import type { LeaderView } from './leader-view.ts';
 import type { Membership } from './membership.ts';
 
 const NOTHING: Uint8Array = new Uint8Array(0);
-/** A change of the configuration takes several rounds, and disks that are slow to catch up. */
+/** The default timeout. A membership change takes several round trips and may wait for slow disks. */
 const CHANGE_TIMEOUT_MS = 10_000;
 
-/** Changes of the membership from any member: carried out by the leader, wherever it is. */
+/** Forwards membership changes from any member to the leader. */
 export class MemberCalls {
   readonly #calls: LeaderCalls;
   readonly #membership: Membership;
@@ -28,7 +28,7 @@ export class MemberCalls {
     readonly membership: Membership;
     readonly view: LeaderView;
     readonly self: number;
-    /** Resolves when what has been carried out by now is known here, or rejects after a while. */
+    /** Resolves when this node has applied all changes so far, or rejects after a short timeout. */
     readonly catchUp: () => Promise<void>;
   }) {
     const { line, membership } = parts;
@@ -56,7 +56,7 @@ export class MemberCalls {
     return this.#change('promote a member', LeaderQuestion.promoteMember, number(id), nothing, options);
   }
 
-  /** A leader that is to go first hands over, and then the new one removes it. */
+  /** Removes a member. If it is the leader, leadership is transferred first. */
   async remove(id: number, options: CallOptions | undefined): Promise<void> {
     if (this.#view.leader === id) await this.#handOver(id, options);
     const isLeaving = id === this.#self;
@@ -71,7 +71,10 @@ export class MemberCalls {
     return this.#change('move the leader', LeaderQuestion.moveLeader, number(to), nothing, options);
   }
 
-  /** 0 asks the leader to choose its successor itself. Not being able to is no reason not to remove it: it steps down then. */
+  /**
+   * Tries to transfer leadership; 0 lets the leader choose. Failure is ignored, because a removed leader steps down
+   * anyway.
+   */
   async #handOver(id: number, options: CallOptions | undefined): Promise<void> {
     try {
       const successor = id === this.#self ? this.#membership.successor() : undefined;
@@ -81,7 +84,7 @@ export class MemberCalls {
     }
   }
 
-  /** Whoever looks at the members of this node next finds the change, unless it is this node that is gone. */
+  /** Runs a change on the leader, then waits until this node's member list shows it, unless this node was removed. */
   async #change<T>(
     what: string,
     question: number,

@@ -1,7 +1,9 @@
 /**
- * Changes of the membership, on the leader: one at a time. A member has a record in the replicated state (what it is called, where it
- * listens) and a place in Raft's configuration. The record comes first and goes last, so that whoever is in the configuration can be found. When a leader
- * is lost in between, a record without a place is left: nobody votes or learns under its id, and the next addition of that name replaces it.
+ * Performs membership changes on the leader, one at a time.
+ *
+ * A member has a replicated record with its name and addresses, and an entry in the Raft configuration. The record is
+ * added first and removed last, so that every configured member can be reached. A leader failure in between leaves an
+ * unused record, which the next addition with that name replaces.
  */
 import { membersOf, NodeId } from '@quorate/patterns/consensus/raft';
 import { majoritySize } from '@quorate/patterns/quorum';
@@ -14,10 +16,10 @@ import type { MemberStatus } from '../../protocol/statuses.ts';
 import type { RaftGroup } from '../../raft/types.ts';
 import { fromGroupError } from './group-errors.ts';
 
-/** A learner may be promoted when it lacks at most this many entries, and at most this share of the log. */
+/** A learner may be promoted if it lags by at most this many entries, and by at most this share of the log. */
 const LAG_ENTRIES_MAX = 1000;
 const LAG_SHARE_MAX = 0.1;
-/** How often a member that is reached, and has not answered since, is waited for. */
+/** How many pauses to wait for a connected member's first response to this leader. */
 const PAUSES_MAX = 50;
 
 interface MembershipParts {
@@ -26,13 +28,13 @@ interface MembershipParts {
   readonly clusterId: number;
   /** The replicated records. */
   readonly records: () => readonly MemberRecord[];
-  /** Those, and the founders that have not written theirs yet. */
+  /** The replicated records, plus the founding members that have none yet. */
   readonly members: () => readonly MemberRecord[];
   readonly write: (request: WriteRequest) => Promise<unknown>;
   readonly isReachable: (member: NodeId) => boolean;
-  /** Resolves after a moment in which members may answer. */
+  /** Waits briefly, to give members time to respond. */
   readonly pause: () => Promise<void>;
-  /** Resolves once everything that was acknowledged before has been applied here: a new leader may not know all records yet. */
+  /** A read barrier. A new leader may not have applied all member records yet. */
   readonly barrier: () => Promise<void>;
 }
 
@@ -77,7 +79,7 @@ export class Membership {
     });
   }
 
-  /** Not for this node itself while it leads: see `successor`. */
+  /** Removes a member. To remove the leader itself, transfer leadership first: see `successor`. */
   async remove(id: number): Promise<void> {
     return this.#alone(async () => {
       const { voters, learners } = this.#parts.group.status.configuration;
@@ -103,7 +105,7 @@ export class Membership {
     });
   }
 
-  /** 0: to whomever suits best. */
+  /** Transfers leadership. With 0, to the best successor. */
   async moveLeader(to: number): Promise<void> {
     const { group } = this.#parts;
     if (to === 0) return this.moveLeader(this.successor() ?? -1);
@@ -113,7 +115,7 @@ export class Membership {
     });
   }
 
-  /** Who should lead instead of this node: the reachable voter that holds most of the log. */
+  /** Returns the reachable voter with the longest log. */
   successor(): NodeId | undefined {
     const { group, isReachable } = this.#parts;
     const { progress, configuration } = group.status;
@@ -146,7 +148,9 @@ export class Membership {
     await this.#parts.write({ kind: 'member-remove', id }).catch(() => {});
   }
 
-  /** Not to be used again: whether somebody has had data or votes under such an id is not known. */
+  /**
+   * Removes records left by interrupted additions. Their ids are not reused, because a node may have voted under them.
+   */
   async #forgetPlaceless(member: Omit<MemberRecord, 'id'>): Promise<void> {
     const { records, group, write } = this.#parts;
     for (const record of records()) {
@@ -156,14 +160,17 @@ export class Membership {
     }
   }
 
-  /** Never the same for two attempts, also of two nodes that both believe to lead: the one that fails takes its record back. */
+  /**
+   * Returns an id that differs for each attempt, even between two nodes that both believe they lead, because a failed
+   * attempt removes its record.
+   */
   #newId({ name, peerAddress }: Omit<MemberRecord, 'id'>): NodeId {
     const { clusterId, self, group } = this.#parts;
     const { term, lastIndex } = group.status;
     return NodeId.of(idOf(...[clusterId, name, peerAddress, lastIndex, term, self].map(String)));
   }
 
-  /** One that has come back tells what it has when it is written to, and in a cluster without other writes that would never happen. */
+  /** Triggers a write, because a returning member reports its progress only when the leader sends it entries. */
   async #hearFrom(id: number): Promise<void> {
     const { records, write, pause } = this.#parts;
     const member = records().find((record) => record.id === id);
@@ -185,10 +192,12 @@ export class Membership {
     }
   }
 
-  /** With these voters there must still be a majority that can vote: otherwise the change would be the last one ever. */
+  /**
+   * Requires that a majority of these voters can vote. Otherwise the change would leave the cluster without a quorum.
+   */
   async #expectQuorum(voters: readonly NodeId[]): Promise<void> {
     const { self, isReachable, pause, group } = this.#parts;
-    // Who has lost his data says so when this leader first writes to him.
+    // A member that has lost its data reports that in its first response to this leader.
     for (let paused = 0; paused < PAUSES_MAX && voters.some((voter) => this.#isUnheard(voter)); paused++) await pause();
     const damaged = new Set(group.status.progress.flatMap((peer) => (peer.damaged ? [peer.id] : [])));
     const present = voters.filter((voter) => voter === self || (isReachable(voter) && !damaged.has(voter))).length;
@@ -211,7 +220,7 @@ function without(ids: readonly NodeId[], id: number): readonly NodeId[] {
 
 type Said = Pick<MemberRecord, 'name' | 'peerAddress'>;
 
-/** One added through etcd's interface has no name before it has started: such members differ by their addresses. */
+/** Whether two records conflict. Members added through the etcd API have empty names, which do not conflict. */
 function isMistakable(a: Said, b: Said): boolean {
   return a.peerAddress === b.peerAddress || (a.name === b.name && a.name !== '');
 }

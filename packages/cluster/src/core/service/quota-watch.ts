@@ -3,16 +3,16 @@ import type { Alarm } from '../../protocol/requests.ts';
 interface QuotaParts {
   readonly quotaBytes: number;
   readonly sizeBytes: () => number;
-  /** Of these, what a compaction would free: that comes before a refusal. */
+  /** The bytes that a compaction would free. Compaction is tried before writes are refused. */
   readonly historyBytes: () => number;
   readonly alarms: () => readonly Alarm[];
-  /** Raises the alarm, for all members. */
+  /** Raises the alarm for the whole cluster. */
   readonly raise: () => Promise<unknown>;
 }
 
 /**
- * Raises `no-space` when the state has outgrown its quota, history aside; from then on the state machine refuses what would make it larger, on all
- * members alike, until an operator has made room and taken the alarm back.
+ * Raises the `no-space` alarm when the live data exceeds the quota. All members then refuse writes that grow the state,
+ * until an operator frees space and clears the alarm.
  */
 export class QuotaWatch {
   readonly #parts: QuotaParts;
@@ -22,7 +22,7 @@ export class QuotaWatch {
     this.#parts = parts;
   }
 
-  /** To be called now and then while writes come in. */
+  /** Checks the quota. Call it regularly while writes arrive. */
   check(): void {
     const { quotaBytes, sizeBytes, historyBytes, alarms, raise } = this.#parts;
     if (this.#raising || sizeBytes() <= quotaBytes || sizeBytes() - historyBytes() <= quotaBytes) return;
@@ -31,7 +31,7 @@ export class QuotaWatch {
     const over = (): void => {
       this.#raising = false;
     };
-    // Without success it is raised with one of the next writes.
+    // After a failure, a later write triggers another attempt.
     raise().then(over, over);
   }
 }

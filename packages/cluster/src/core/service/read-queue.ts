@@ -4,16 +4,16 @@ import type { RaftGroup } from '../../raft/types.ts';
 import { fromGroupError } from './group-errors.ts';
 import type { LeaderView } from './leader-view.ts';
 
-/** Something to be done once everything acknowledged before it was asked for has been applied here. */
+/** Work to run once this node has applied everything that was acknowledged before the job was added. */
 export interface ReadJob {
-  /** With an error when that point could not be reached; nothing may be read then. */
+  /** Called with an error if the barrier failed, in which case nothing may be read. */
   ready(error: CoreError | undefined): void;
 }
 
-/** Jobs that wait, of all askers together, beyond which more are refused with `too-many-requests`. */
+/** Maximum number of waiting jobs across all clients. More are refused with `too-many-requests`. */
 export const READS_WAITING_MAX = 131_072;
 
-/** Linearizable reads. The group lets all that come in one turn wait for one barrier (Ongaro's thesis, section 6.4). */
+/** Queues linearizable reads. All reads of one event-loop turn share a barrier (Ongaro's thesis, section 6.4). */
 export class ReadQueue {
   readonly #group: RaftGroup;
   readonly #view: Pick<LeaderView, 'leads' | 'term'>;
@@ -26,8 +26,8 @@ export class ReadQueue {
   }
 
   /**
-   * This node leads, and has applied all that was acknowledged under leaders before it: what it has applied at any moment is what has been
-   * acknowledged by then, provided that it still leads in the same term after a job's barrier.
+   * Whether this node leads and has applied all entries from earlier terms. Its state then includes every acknowledged
+   * write, provided that a later barrier confirms the same term.
    */
   get settled(): boolean {
     return this.#view.leads && this.#view.term === this.#settledTerm;
@@ -37,7 +37,7 @@ export class ReadQueue {
     return this.#waiting;
   }
 
-  /** Returns a refusal, and then nothing else happens, or undefined. */
+  /** Queues the job, or returns the reason why it is refused. */
   add(job: ReadJob): CoreError | undefined {
     if (this.#waiting >= READS_WAITING_MAX) return coreError('too-many-requests');
     this.#waiting += 1;

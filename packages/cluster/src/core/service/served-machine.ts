@@ -3,7 +3,7 @@ import type { Proposal, StateMachine } from '../../raft/types.ts';
 import { CoreMachine } from '../machine/index.ts';
 import type { LeaseListener } from '../machine/replicated-leases.ts';
 
-/** The state machine as the Raft group drives it, with what has to happen around it on this node. */
+/** Connects the state machine to its Raft group, and runs its background work and listeners on this node. */
 export class ServedMachine implements StateMachine {
   readonly machine: CoreMachine;
   readonly #tasks: Tasks;
@@ -26,12 +26,12 @@ export class ServedMachine implements StateMachine {
     return this.machine.appliedIndex;
   }
 
-  /** Who times the leases. */
+  /** Sets the listener that times the leases. */
   set leases(listener: LeaseListener) {
     this.#leases = listener;
   }
 
-  /** Called after the entries of a turn have been applied, or a snapshot has been taken over. */
+  /** Calls the listener after each turn's entries have been applied, or a snapshot has been restored. */
   onApplied(listener: () => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
@@ -55,7 +55,7 @@ export class ServedMachine implements StateMachine {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Slices of what the machine has to do besides applying, one per turn so that sockets are looked at in between. */
+  /** Runs the machine's background work, one slice per event-loop turn so that I/O is served in between. */
   #work(): void {
     if (this.#working) return;
     this.#working = true;

@@ -5,7 +5,7 @@ interface Job {
   readonly step: () => boolean;
 }
 
-/** Long work on the one thread that everything has: a slice per turn, of one job after the other, so that heartbeats and short requests come in between. */
+/** Runs long jobs round-robin, one slice per event-loop turn, so that heartbeats and short requests are not delayed. */
 export class Slices {
   readonly #env: Pick<Env, 'tasks'>;
   #jobs: Job[] = [];
@@ -15,7 +15,9 @@ export class Slices {
     this.#env = env;
   }
 
-  /** `done` hears the result, in a later turn. The work is given up, without a word, once nobody waits for it. */
+  /**
+   * Runs `work`, and passes its result to `done` in a later turn. The job is dropped once `isAwaited` returns false.
+   */
   run<T>(work: Generator<undefined, T>, isAwaited: () => boolean, done: (result: T) => void): void {
     const step = (): boolean => {
       if (!isAwaited()) {

@@ -6,15 +6,17 @@ import type { ProposalRefusal } from '../../raft/types.ts';
 import type { CoreProposal } from '../machine/core-machine.ts';
 import type { Reply } from '../machine/reply.ts';
 
-/** Who asked for a write. Hears, exactly once and never inside the call that asked, what became of it. */
+/** Receives the outcome of a write, exactly once and never synchronously. */
 export interface WriteSink {
-  /** The state machine's answer, which may be that it refuses. */
+  /** Receives the state machine's response, which may be an error. */
   written(tag: number, reply: Reply): void;
-  /** The state machine has not seen it, or nobody knows whether it has: see the error's outcome. `leader`: where to go, if known. */
+  /**
+   * The write did not reach the state machine, or its outcome is unknown. `leader` is the node to retry on, if known.
+   */
   refused(tag: number, error: CoreError, leader: NodeId | undefined): void;
 }
 
-/** The askers of one entry's writes, in the order of its commands. */
+/** The callers of one log entry's writes, in command order. */
 export class WriteBatch implements CoreProposal {
   readonly #sinks: WriteSink[] = [];
   readonly #tags: number[] = [];
@@ -22,11 +24,11 @@ export class WriteBatch implements CoreProposal {
   /** The encoded entry, once it has been closed. */
   payload: Uint8Array | undefined;
   #done = false;
-  /** It was refused, or nobody knows what became of it. */
+  /** Whether the entry was refused or has an unknown outcome. */
   failed = false;
   #replied = 0;
 
-  /** `settled` is called once, when the outcome is there, before the last asker hears of it. */
+  /** `settled` is called once when the outcome is known, before the last caller is notified. */
   constructor(settled: (batch: WriteBatch) => void) {
     this.#settled = settled;
   }
@@ -35,13 +37,13 @@ export class WriteBatch implements CoreProposal {
     return this.#sinks.length;
   }
 
-  /** The next command's asker, and what it calls it. */
+  /** Registers the caller of the next command. `tag` is passed back to it. */
   add(sink: WriteSink, tag: number): void {
     this.#sinks.push(sink);
     this.#tags.push(tag);
   }
 
-  /** From the state machine: one answer per command, in order. */
+  /** Called by the state machine once per command, in order. */
   reply(commandIndex: number, reply: Reply): void {
     assert(commandIndex === this.#replied, 'the commands of an entry must be answered in order, each once');
     this.#replied += 1;
@@ -49,7 +51,7 @@ export class WriteBatch implements CoreProposal {
     this.#sinks[commandIndex]!.written(this.#tags[commandIndex]!, reply);
   }
 
-  /** All commands fail alike. */
+  /** Fails all commands with the same error. */
   fail(error: CoreError, leader: NodeId | undefined): void {
     this.failed = true;
     this.#finish();
@@ -57,7 +59,7 @@ export class WriteBatch implements CoreProposal {
   }
 
   refused({ reason, leader }: ProposalRefusal): void {
-    // Whoever is handing over is the leader still, but must not be asked again: who comes next is not known yet.
+    // During a leadership transfer, do not redirect to the old leader. The new one is not known yet.
     const next = reason === 'transferring' ? undefined : leader;
     this.fail(refusal(reason, next), next);
   }

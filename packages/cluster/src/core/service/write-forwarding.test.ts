@@ -45,7 +45,7 @@ test('an answer that does not fit into a frame is replaced by an error that says
   const error = decodeResponse(second!);
   expect(error).toBeInstanceOf(CoreError);
   expect(error).toMatchObject({ code: 'request-too-large', outcome: 'applied', retryable: false });
-  expect((error as CoreError).message).toMatch(/it was carried out, but its answer has 16777216 bytes/);
+  expect((error as CoreError).message).toMatch(/the request was applied, but its response has 16777216 bytes/);
 });
 
 test('so are those that do not fit together', () => {

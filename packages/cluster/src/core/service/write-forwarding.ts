@@ -10,16 +10,17 @@ import type { AppliedReplies } from './applied-replies.ts';
 import { type LeaderLine, LeaderQuestion, malformedAnswer } from './leader-line.ts';
 import { WriteBatch, type WriteSink } from './write-batch.ts';
 
-/** After this long without an answer the outcome of forwarded writes is unknown. */
+/** After this long without a response, the outcome of forwarded writes is unknown. */
 const FORWARD_TIMEOUT_MS = 5000;
 
-/** What answers may take together: a frame's worth, less what is around each of them and the errors that replace some. */
+/** Maximum total size of a batch's responses: a frame, minus room for framing and for errors that replace some. */
 const ANSWERS_BYTES_MAX = FRAME_BYTES_MAX - 1024 * 1024;
 
 /**
- * Passes whole batches on to the leader as they are, and proposes those that other nodes pass on to this one. Commands and answers are moved as
- * bytes, each answer behind its length; then comes the index of their entry, up to which the asking node waits until it has applied the log itself.
- * (A leader of an earlier release does not say it.)
+ * Forwards whole batches to the leader, and proposes the batches that other nodes forward to this one.
+ *
+ * The reply has each command's length-prefixed response, then the entry's index, which the forwarding node waits to
+ * apply. Leaders of earlier releases omit the index.
  */
 export class WriteForwarding {
   readonly #line: LeaderLine;
@@ -30,7 +31,7 @@ export class WriteForwarding {
     this.#replies = replies;
     line.respond(LeaderQuestion.writes, (body, reply) => {
       const payload = body.rest();
-      // Nodes of an earlier release pass on such entries.
+      // Nodes of earlier releases can forward oversized entries.
       if (payload.length > ENTRY_BYTES_MAX) return reply(coreError('request-too-large'));
       const count = countCommands(payload);
       const answers = new ForwardedAnswers(count, (answer) => {
@@ -56,15 +57,15 @@ export class WriteForwarding {
   }
 }
 
-/** A frame that is too long would end the connection, with everything else that is under way on it. */
+/** The error for an oversized response, which would otherwise close the connection between the nodes. */
 function tooLarge(bytes: number): CoreError {
-  const detail = `it was carried out, but its answer has ${bytes} bytes, too many to be passed on between nodes: ask the leader itself, or for less`;
+  const detail = `the request was applied, but its response has ${bytes} bytes, too many to forward between nodes: send it to the leader, or request fewer keys`;
   return coreError('request-too-large', { detail, outcome: 'applied' });
 }
 
 interface Answers {
   readonly replies: readonly Reply[];
-  /** Of the entry that they come from; 0 when the leader did not say. */
+  /** The index of the entry, or 0 if the leader did not send it. */
   readonly index: number;
 }
 
@@ -79,7 +80,7 @@ function readAnswers(reader: ByteReader, count: number): Answers | CoreError {
   }
 }
 
-/** Throws `BytesError` when the payload is not a batch of at least one command: then nothing of it is proposed. */
+/** Throws `BytesError` unless the payload is a batch of at least one command. */
 function countCommands(payload: Uint8Array): number {
   const reader = new ByteReader(payload);
   let count = 0;
@@ -90,14 +91,14 @@ function countCommands(payload: Uint8Array): number {
   return count;
 }
 
-/** Gathers the answers of a forwarded batch, which come in order, to send them back as one. */
+/** Collects the responses of a forwarded batch into one reply. */
 class ForwardedAnswers implements WriteSink {
   readonly #writer: ByteWriter = new ByteWriter();
   #bytes = 0;
   readonly #reply: (answer: CoreError | ByteWriter) => void;
   #left: number;
 
-  /** `reply` is called once, and with answers while their entry is applied. */
+  /** `reply` is called once. On success that happens while the entry is being applied. */
   constructor(count: number, reply: (answer: CoreError | ByteWriter) => void) {
     this.#left = count;
     this.#reply = reply;

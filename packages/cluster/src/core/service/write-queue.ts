@@ -1,9 +1,9 @@
 /**
- * All writes of a node, whoever asked for them, gathered per turn of the event loop into one log entry (Joshi, "Patterns of Distributed
- * Systems", Request Batch, Singular Update Queue). The bytes of a command are copied once, from where they came in to the entry.
+ * Batches all of a node's writes in one event-loop turn into one log entry (Joshi, "Patterns of Distributed Systems",
+ * Request Batch and Singular Update Queue). Each command is copied once, into the entry.
  *
- * The leader proposes the entry; any other node passes the same bytes on to the leader. Nothing waits here for a leader: without one,
- * writes are refused, and whether to try again is the asker's business.
+ * The leader proposes the entry, and any other node forwards it. Without a leader, writes are refused; retrying is up
+ * to the caller.
  */
 import type { Env, Tasks } from '@quorate/env';
 import { ByteWriter } from '@quorate/patterns/base';
@@ -15,17 +15,17 @@ import type { RaftGroup } from '../../raft/types.ts';
 import type { LeaderView } from './leader-view.ts';
 import { WriteBatch, type WriteSink } from './write-batch.ts';
 
-/** An entry is closed when it has grown to this: a follower can then work on one while the next is on its way. */
+/** An entry is closed at this size, so that a follower can process one while the next is in flight. */
 const ENTRY_BYTES_SOFT: number = 512 * 1024;
-/** So that it fits behind whatever an open entry has. Clients over the network are held to less; those within the node are not. */
+/** Leaves room for the rest of an open entry. Network clients have a lower limit; callers in this process do not. */
 const COMMAND_BYTES_MAX: number = ENTRY_BYTES_MAX - 2 * ENTRY_BYTES_SOFT;
-/** Writes without an outcome yet, of all askers together, beyond which more are refused with `too-many-requests`. */
+/** Maximum number of writes in flight across all clients. More are refused with `too-many-requests`. */
 const WRITES_IN_FLIGHT_MAX = 131_072;
-/** The group takes as much that is not committed, and refuses what is more without looking whose it is. */
+/** Matches the Raft group's limit on uncommitted bytes, beyond which it refuses every client. */
 const WRITE_BYTES_IN_FLIGHT_MAX: number = 64 * 1024 * 1024;
-/** What clients may take who have much under way already. The rest is for the others. */
+/** The share of those limits available to clients with many writes in flight. The rest is reserved for the others. */
 const SHARE_OF_GREEDY = 7 / 8;
-/** What is not much. */
+/** A client with at most this many requests and bytes in flight may use the reserve. */
 const FEW_REQUESTS = 1024;
 const FEW_BYTES: number = 1024 * 1024;
 
@@ -39,12 +39,12 @@ export class WriteQueue {
   readonly #forward: (leader: NodeId, payload: Uint8Array, batch: WriteBatch) => void;
   readonly #ended: (() => void) | undefined;
   readonly #writer: ByteWriter = new ByteWriter(64 * 1024);
-  /** The entry that is being gathered; its bytes are in the writer. */
+  /** The entry being built, whose bytes are in `#writer`. */
   #open: WriteBatch | undefined;
-  /** The next entry will be about as long as the last one: its buffer need not grow, which would copy it. */
+  /** A size estimate from the previous entry, so that the buffer need not grow and be copied. */
   #expectedBytes = 0;
   #stopped = false;
-  /** Writes that the state machine is not known to have seen. */
+  /** The number of writes that were refused or have an unknown outcome. */
   failed = 0;
   #inFlight = 0;
   #bytesInFlight = 0;
@@ -55,7 +55,7 @@ export class WriteQueue {
     readonly tasks: Tasks;
     readonly group: RaftGroup;
     readonly view: LeaderView;
-    /** Passes an entry's bytes on to the leader; the batch must hear the outcome. */
+    /** Forwards an entry to the leader, and must report the outcome to the batch. */
     readonly forward: (leader: NodeId, payload: Uint8Array, batch: WriteBatch) => void;
     /** Called when an entry has been applied, or refused. */
     readonly ended?: () => void;
@@ -77,8 +77,8 @@ export class WriteQueue {
   }
 
   /**
-   * Whether a client who has so many requests under way here, with so many bytes, may ask for more: one that asks without end is refused before the queue is
-   * full, and does not shut out the others.
+   * Whether a client with this many requests and bytes in flight may send more. A client that floods the queue is
+   * refused before it is full.
    */
   hasRoomFor(requests: number, bytes: number): boolean {
     if (requests <= FEW_REQUESTS && bytes <= FEW_BYTES) return true;
@@ -88,12 +88,12 @@ export class WriteQueue {
     );
   }
 
-  /** Queues the encoded command `bytes`. Returns a refusal, and then nothing else happens, or undefined. */
+  /** Queues an encoded command, or returns the reason why it is refused. */
   add(bytes: Uint8Array, sink: WriteSink, tag: number): CoreError | undefined {
     if (this.#stopped) return coreError('stopped');
     if (bytes.length > COMMAND_BYTES_MAX)
       return coreError('request-too-large', {
-        detail: `${bytes.length} bytes, and at most ${COMMAND_BYTES_MAX} are taken`,
+        detail: `the request has ${bytes.length} bytes, and at most ${COMMAND_BYTES_MAX} are allowed`,
       });
     if (this.#inFlight >= WRITES_IN_FLIGHT_MAX || this.bytesInFlight >= WRITE_BYTES_IN_FLIGHT_MAX) {
       return coreError('too-many-requests');
@@ -102,12 +102,12 @@ export class WriteQueue {
     this.#writer.bytes(bytes);
     batch.add(sink, tag);
     this.#inFlight += 1;
-    // A full entry waits for the end of the turn, too, but the next one is begun.
+    // A full entry is still submitted at the end of the turn. Later commands start a new one.
     if (this.#writer.length >= ENTRY_BYTES_SOFT) this.#close(batch);
     return undefined;
   }
 
-  /** The leader's entry is put together when the group takes it, at the end of the turn; another node sends it then. */
+  /** Opens an entry. At the end of the turn the leader proposes it, or a follower forwards it. */
   #begin(): WriteBatch {
     const openedMs = this.#clock?.monotonic() ?? 0;
     const batch = new WriteBatch((settled) => this.#settled(settled, openedMs));
@@ -122,12 +122,12 @@ export class WriteQueue {
     const payload = this.#close(batch);
     const { leader } = this.#view;
     if (leader === undefined) batch.fail(coreError('no-leader'), undefined);
-    // It may have come to lead since.
+    // This node may have become the leader during the turn.
     else if (this.#view.leads) this.#group.propose(payload, batch);
     else this.#forward(leader, payload, batch);
   }
 
-  /** The entry's bytes; nothing is added to it any more. */
+  /** Closes the entry and returns its bytes. Idempotent. */
   #close(batch: WriteBatch): Uint8Array {
     if (batch.payload !== undefined) return batch.payload;
     const payload = this.#writer.take();
@@ -139,7 +139,7 @@ export class WriteQueue {
   }
 
   #settled(batch: WriteBatch, openedMs: number): void {
-    // It may have been refused before anybody asked for its bytes.
+    // The entry may have been refused before it was closed.
     this.#bytesInFlight -= this.#close(batch).length;
     this.#inFlight -= batch.count;
     if (batch.failed) this.failed += batch.count;
@@ -150,7 +150,7 @@ export class WriteQueue {
     this.#ended?.();
   }
 
-  /** Refuses what comes from now on. What is under way hears from the group as it stops. */
+  /** Refuses new writes. Those in flight fail when the Raft group stops. */
   stop(): void {
     this.#stopped = true;
   }

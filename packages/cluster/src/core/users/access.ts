@@ -7,7 +7,9 @@ import type { ReplicatedUsers } from '../machine/replicated-users.ts';
 
 const PENDING = 'this member cannot check permissions until it has caught up with the leader';
 
-/** What one caller may do, by what this member knows now. As long as names do not count, everything. */
+/**
+ * Checks one caller's permissions against this member's state. Everything is allowed while authentication is disabled.
+ */
 export class Access {
   readonly #users: () => ReplicatedUsers;
   readonly #who: Who;
@@ -19,7 +21,7 @@ export class Access {
     this.#who = who;
   }
 
-  /** Who asks, as far as he has said; while names do not count, nobody. */
+  /** The caller's name, or `undefined` if it is anonymous or authentication is disabled. */
   get name(): string | undefined {
     if (!this.enabled) return undefined;
     return typeof this.#who === 'string' ? this.#who : this.#who?.name;
@@ -44,7 +46,7 @@ export class Access {
     return user && { name: who, generation: user.generation };
   }
 
-  /** To what any user may do. */
+  /** Returns the error for an operation that any authenticated user may perform, if there is one. */
   toAnything(): CoreError | undefined {
     if (this.isPending) return coreError('unavailable', { detail: PENDING });
     const users = this.#users();
@@ -62,12 +64,12 @@ export class Access {
     return this.#unless((users, caller) => users.may(caller, 'write', key, rangeEnd));
   }
 
-  /** To what concerns the whole cluster. */
+  /** Returns the error for administering the cluster, unless the caller has the root role. */
   toAdministration(): CoreError | undefined {
     return this.#unless((users, caller) => users.isRoot(caller));
   }
 
-  /** To hearing of a user: himself, or anybody. */
+  /** Returns the error for viewing a user, unless the caller is that user or has the root role. */
   toSeeingUser(name: string): CoreError | undefined {
     return this.#unless((users, caller) => caller.name === name || users.isRoot(caller));
   }
@@ -83,14 +85,16 @@ export class Access {
     return isAllowed(users, this.#caller!) ? undefined : coreError('permission-denied');
   }
 
-  /** The command as it goes into the log: with its caller, once that counts. Without one it will be refused there. */
+  /**
+   * Adds the caller to an encoded command if authentication is enabled. An anonymous command is refused when applied.
+   */
   signed(command: Uint8Array): Uint8Array {
     const caller = this.enabled ? this.#caller : undefined;
     return caller === undefined ? command : onBehalfOf(caller, command);
   }
 }
 
-/** The same for what the cluster does by itself. */
+/** Marks an encoded command as the cluster's own if authentication is enabled. */
 export function byItself({ enabled }: Pick<ReplicatedUsers, 'enabled'>, command: Uint8Array): Uint8Array {
   return enabled ? onBehalfOf(ITSELF, command) : command;
 }

@@ -86,6 +86,6 @@ test('what waits to be looked at is bounded, for one address and for all', async
     }
   }
   for (let i = 0; i < 50; i++) await undefined;
-  expect(outcomes.some((text) => text.includes('from one address'))).toBe(true);
-  expect(outcomes.some((text) => text.includes('wait to be looked at: try again'))).toBe(true);
+  expect(outcomes.some((text) => text.includes('from this address'))).toBe(true);
+  expect(outcomes.some((text) => text.includes('are pending: try again'))).toBe(true);
 });

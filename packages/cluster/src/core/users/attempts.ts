@@ -3,29 +3,32 @@ import { Instant } from '@quorate/patterns/base';
 import { coreError } from '../../protocol/messages.ts';
 
 interface Patience {
-  /** Wrong passwords that cost no time: people mistype. */
+  /** The number of wrong passwords without a delay, to allow for typos. */
   readonly free: number;
   readonly firstMs: number;
   readonly mostMs: number;
-  /** Passwords looked at, or held back for being wrong, at the same time. */
+  /** The number of attempts that may be checked or delayed concurrently. */
   readonly places: number;
-  /** Others that wait for one of these places. */
+  /** The number of further attempts that may wait for a slot. */
   readonly waitingMax: number;
 }
 
-/** With one user's passwords from one address: who guesses gets ten seconds for each of four guesses. */
+/** Limits per user and address. An attacker ends up with four guesses every ten seconds. */
 const WITH_USER: Patience = { free: 3, firstMs: 250, mostMs: 10_000, places: 4, waitingMax: 32 };
-/** With all users' together: who tries one password with many names. Others at the same address, behind the same proxy perhaps, wait seconds at most. */
+/**
+ * Limits per address, against trying one password with many names. The delay is short, because clients may share a
+ * proxy.
+ */
 const WITH_ADDRESS: Patience = { free: 20, firstMs: 250, mostMs: 2000, places: 16, waitingMax: 64 };
 
-/** After this long without another wrong password, all is forgotten. */
+/** Failures are forgotten after this long without another one. */
 const FORGIVEN_MS = 600_000;
 const LINES_MAX = 10_000;
 const NAME_LENGTH_MAX = 1024;
-/** Of all clients together. A password takes tens of milliseconds. */
+/** Maximum number of concurrent password checks across all clients. Each takes tens of milliseconds. */
 const LOOKS_MAX = 100;
 
-/** Who stands for the same wrong passwords: one name at one address, or all names there. */
+/** The failure count and attempt queue of one user at one address, or of a whole address. */
 class Line {
   readonly #patience: Patience;
   readonly #waiting: (() => void)[] = [];
@@ -42,14 +45,14 @@ class Line {
     return this.#taken === 0;
   }
 
-  /** Resolves when there is a place, which it takes. */
+  /** Waits for a free slot and takes it. */
   async enter(): Promise<void> {
     const { places, waitingMax } = this.#patience;
     if (this.#taken < places) {
       this.#taken += 1;
       return;
     }
-    if (this.#waiting.length >= waitingMax) throw tooMany('too many passwords from one address wait to be looked at');
+    if (this.#waiting.length >= waitingMax) throw tooMany('too many login attempts from this address are pending');
     await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
@@ -59,7 +62,7 @@ class Line {
     else next();
   }
 
-  /** How long one more wrong password is held back. */
+  /** Records a failure, and returns the delay for its response in milliseconds. */
   punish(now: Instant): number {
     this.wrong += 1;
     this.lastWrongAt = now;
@@ -70,14 +73,16 @@ class Line {
 }
 
 /**
- * Holds wrong passwords back, the longer the more of them came from the same address, and for the same user above all. It is the answer that waits, and few may
- * wait at a time: so who has the right password is let in at once, also beside somebody who guesses, and others notice nothing.
+ * Throttles password guessing, per address and per user at an address.
+ *
+ * Responses to wrong passwords are delayed exponentially, and only a few attempts may be pending at a time. A correct
+ * password is not delayed.
  */
 export class Attempts {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
-  /** In the order of their last use. */
+  /** In least-recently-used order. */
   readonly #lines: Map<string, Line> = new Map();
-  /** What is being tried, so that many clients that say the same are one attempt. */
+  /** Pending attempts, so that clients with the same credentials share one check. */
   readonly #same: Map<string, Promise<boolean>> = new Map();
   #looks = 0;
 
@@ -85,10 +90,10 @@ export class Attempts {
     this.#env = env;
   }
 
-  /** `digest` stands for the password. `look` resolves with whether it is right, and takes a while. */
+  /** Runs one attempt. `digest` identifies the password, and `look` performs the slow check. */
   make(from: string, name: string, digest: string, look: () => Promise<boolean>): Promise<boolean> {
     const address = networkOf(from);
-    // Nobody is called by more, and it is kept.
+    // No user has such a long name, so do not store it.
     const what = `${address} ${name.length > NAME_LENGTH_MAX ? '' : name}`;
     const same = `${digest} ${what}`;
     const known = this.#same.get(same);
@@ -103,7 +108,7 @@ export class Attempts {
   async #make(user: Line, address: Line, look: () => Promise<boolean>): Promise<boolean> {
     await user.enter();
     try {
-      // With its own password a client makes good for nothing but guesses of that one.
+      // A correct password resets only this user's failures, not those of the address.
       const isRight = await this.#at(address, look);
       if (isRight) user.wrong = 0;
       else await this.#pause(user.punish(this.#env.clock.monotonic()));
@@ -125,7 +130,7 @@ export class Attempts {
   }
 
   async #look(look: () => Promise<boolean>): Promise<boolean> {
-    if (this.#looks >= LOOKS_MAX) throw tooMany('too many passwords wait to be looked at');
+    if (this.#looks >= LOOKS_MAX) throw tooMany('too many login attempts are pending');
     this.#looks += 1;
     try {
       return await look();
@@ -150,7 +155,7 @@ export class Attempts {
     return line;
   }
 
-  /** The one that was not heard of for the longest, and is not in use: there are fewer in use than there may be. */
+  /** Evicts the least recently used entry that has no attempt pending. */
   #forget(): void {
     for (const [key, line] of this.#lines) {
       if (!line.isEmpty) continue;

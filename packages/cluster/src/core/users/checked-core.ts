@@ -26,7 +26,7 @@ interface CheckedCoreParts {
   readonly tasks: Pick<Tasks, 'defer'>;
 }
 
-/** The core for one caller. How this member is, and who the members are, anybody may ask. */
+/** The core with one caller's permissions enforced. Status and the member list are open to everyone. */
 export class CheckedCore implements Core {
   readonly #parts: CheckedCoreParts;
   readonly #core: UncheckedCore;
@@ -79,8 +79,8 @@ export class CheckedCore implements Core {
     options?: CallOptions,
   ): Promise<WriteResponseOf[K]> {
     if (!this.access.isPending) return this.#write(request, options);
-    // It would go into the log without its caller, or with a password of before.
-    return this.#core.barrier('look at the users', options).then(() => this.#write(request, options));
+    // Catch up first, or the command would enter the log without its caller or with an outdated password generation.
+    return this.#core.barrier('check permissions', options).then(() => this.#write(request, options));
   }
 
   #write<Response>(request: WriteRequest, options: CallOptions | undefined): Promise<Response> {
@@ -97,7 +97,7 @@ export class CheckedCore implements Core {
 
   async grantLease(request: Omit<LeaseGrantRequest, 'kind'>, options?: CallOptions): Promise<LeaseGrantResponse> {
     if (this.access.isPending) await this.#catchUp(options);
-    // Before what is wrong with the request, as etcd.
+    // As in etcd, authentication errors come before validation errors.
     permit(this.access.toAnything());
     return this.write({ kind: 'lease-grant', ...request }, options);
   }
@@ -111,7 +111,7 @@ export class CheckedCore implements Core {
     return this.#core.keepAlive(leaseId, options);
   }
 
-  /** The names of a lease's keys are for those who may read them. */
+  /** Listing a lease's keys requires read permission on all of them. */
   async leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus> {
     if (this.access.isPending) await this.#catchUp(options);
     permit(this.access.toAnything());
@@ -186,10 +186,12 @@ export class CheckedCore implements Core {
     permit(this.access.toAdministration());
   }
 
-  /** What has been taken away a moment ago may not be known here yet; where a command is applied, that is certain without. */
+  /**
+   * Waits for a read barrier, so that a permission revoked a moment ago is known here. Writes are checked when applied.
+   */
   async #catchUp(options: CallOptions | undefined): Promise<void> {
     if (this.access.isPending || this.#parts.users.authRevision > 1)
-      await this.#core.barrier('look at the permissions', options);
+      await this.#core.barrier('check permissions', options);
   }
 }
 

@@ -4,7 +4,7 @@ import type { WatchMessage, WatchRequest } from '../../protocol/requests.ts';
 import type { WatchHandle } from '../core.ts';
 import type { UncheckedCore } from './unchecked-core.ts';
 
-/** A watch that ends when its caller may no longer read what it watches: with the next event, or before there is one. */
+/** A watch that is canceled as soon as its caller loses read permission on its range. */
 export class CheckedWatch implements WatchHandle {
   readonly #core: UncheckedCore;
   readonly #objection: () => CoreError | undefined;
@@ -25,7 +25,7 @@ export class CheckedWatch implements WatchHandle {
     this.#deliver = deliver;
     const refused = objection();
     if (refused !== undefined) {
-      // Never inside the call.
+      // Messages are never delivered synchronously.
       tasks.defer(() => this.#refuse(refused));
       return;
     }
@@ -37,7 +37,7 @@ export class CheckedWatch implements WatchHandle {
     });
   }
 
-  /** Whether the watch goes on. */
+  /** Checks the permission, and returns whether the watch continues. */
   #check(): boolean {
     if (this.#ended) return false;
     const objection = this.#objection();

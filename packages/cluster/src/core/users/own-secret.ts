@@ -15,10 +15,10 @@ interface OwnSecretParts {
   readonly passwords: Pick<Passwords, 'secret'>;
 }
 
-/** Nobody waits for it. When it comes to nothing, the next leader sees to it. */
+/** The proposal's outcome is ignored. If it is lost, the next leader tries again. */
 const UNHEARD = { reply() {}, refused() {}, lost() {} };
 
-/** Sees to it that a cluster whose state came from a copy does not go on signing tokens with what can be read there. */
+/** Replaces the token signing key after a restore, because the initial one can be read from the backup. */
 export class OwnSecret implements Disposable {
   readonly #parts: OwnSecretParts;
   readonly #subscriptions: readonly Disposable[];
@@ -37,8 +37,8 @@ export class OwnSecret implements Disposable {
   #look(): void {
     if (this.#isReplacing || !this.#isNeeded) return;
     this.#isReplacing = true;
-    // A leader that has just started may not know yet that it has been done.
-    const known = this.#parts.core.barrier('look at the users').then(() => this.#replace());
+    // Catch up first, because a new leader may not have applied an earlier replacement yet.
+    const known = this.#parts.core.barrier('check the signing key').then(() => this.#replace());
     known
       .catch(() => {})
       .finally(() => {
@@ -47,8 +47,8 @@ export class OwnSecret implements Disposable {
   }
 
   /**
-   * By commands that all releases know: names stop counting and count again. They are one entry, so that nobody is served in between. Whoever has them stop
-   * counting at this very moment has to say it once more.
+   * Disables and re-enables authentication, which all releases understand. Both commands are in one entry, so no
+   * request runs in between. A concurrent `auth disable` is undone and must be repeated.
    */
   #replace(): void {
     if (!this.#isNeeded) return;

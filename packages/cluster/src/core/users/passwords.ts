@@ -1,10 +1,10 @@
-/** What keeping secrets takes from outside: simulations have a cheap one. */
+/** The cryptography that authentication needs. Simulations use a cheap implementation. */
 export interface Passwords {
-  /** Of a password, to be kept instead of it: slow on purpose. */
+  /** Hashes a password for storage. Deliberately slow. */
   hash(password: string): Promise<string>;
   matches(password: string, hash: string): Promise<boolean>;
-  /** A short text that only who knows `secret` can find for `text`. Fast. */
+  /** Computes a message authentication code for `text`. Must be fast. */
   sign(secret: string, text: string): string;
-  /** A text that nobody can guess. */
+  /** Generates a random secret. */
   secret(): string;
 }

@@ -5,9 +5,9 @@ import type { Caller } from '../../protocol/users.ts';
 import type { ReplicatedUsers } from '../machine/replicated-users.ts';
 import type { Passwords } from './passwords.ts';
 
-/** How long a token is good for after it was given, and at one member after it was last used there. As etcd's. */
+/** How long a token is valid after it is issued, and on each member after its last use there. It matches etcd. */
 const TOKEN_MS = 300_000;
-/** Tokens in use that a member remembers; those that it has forgotten are good for their own time. */
+/** Maximum number of tokens whose last use a member tracks. An evicted token is valid until its original expiry. */
 const REMEMBERED_MAX = 10_000;
 
 interface Remembered {
@@ -16,15 +16,15 @@ interface Remembered {
 }
 
 /**
- * What a user shows instead of his password: his name, which password it was, until when, and a signature with a secret that all members share. So any member
- * takes what another one has given, and nothing has to be kept.
+ * Issues and verifies signed tokens that hold the user's name, password generation and expiry time. All members share
+ * the signing key, so any member accepts any token without storing it.
  */
 export class Tokens {
   readonly #clock: Pick<Clock, 'wall' | 'monotonic'>;
   readonly #users: () => ReplicatedUsers;
   readonly #passwords: Pick<Passwords, 'sign'>;
   readonly #used: Map<string, Remembered> = new Map();
-  /** With which those in `#used` were signed. */
+  /** The key that the tokens in `#used` were signed with. */
   #secret = '';
 
   constructor(
@@ -42,7 +42,7 @@ export class Tokens {
     return `${text}.${this.#passwords.sign(this.#users().secret, text)}`;
   }
 
-  /** Whose it is. The caller may have been deleted since: that is looked at with every request. */
+  /** Returns the token's user. Whether that user still exists is checked with each request. */
   read(token: string): Caller | CoreError {
     const { secret } = this.#users();
     if (secret !== this.#secret) {
@@ -72,7 +72,7 @@ export class Tokens {
   }
 }
 
-/** Takes as long whatever is wrong. */
+/** Compares two strings in constant time. */
 export function isSame(a: string, b: string): boolean {
   let difference = a.length ^ b.length;
   for (let i = 0; i < a.length; i++) difference |= a.charCodeAt(i) ^ b.charCodeAt(i);

@@ -6,25 +6,25 @@ import type { Core, CoreUsers } from '../core.ts';
 import type { StateView } from '../state-view.ts';
 import type { Access } from './access.ts';
 
-/** The core, with what a check has to happen in between. */
+/** The core's methods that `CheckedCore` needs to check permissions at the right moment. */
 export interface UncheckedCore extends Core {
   freeze(): StateView;
   keepPlaces(): Promise<void>;
   writeAs(request: WriteRequest, access: Access, options: CallOptions | undefined): Promise<unknown>;
-  /** `objection` is asked at the moment of the reading. */
+  /** Reads a range, and calls `objection` at the moment of the read to check permissions. */
   rangeIf(
     request: RangeRequest,
     objection: () => CoreError | undefined,
     options: (CallOptions & { serializable?: boolean }) | undefined,
   ): Promise<RangeResponse>;
   barrier(what: string, options?: CallOptions): Promise<void>;
-  /** An encoded command, as it is. */
+  /** Submits an encoded command unchanged. */
   submit(what: string, command: Uint8Array, options: CallOptions | undefined): Promise<unknown>;
-  /** Called when who may do what has changed. */
+  /** Calls the listener when users, roles or the authentication setting change. */
   onUsersChanged(listener: () => void): Disposable;
 }
 
-/** Users, with what a caller may do with them. Without `access`: whatever this process wants. */
+/** User administration on behalf of a caller. Without `access`, nothing is checked. */
 export interface UncheckedUsers extends CoreUsers {
   changeAs(access: Access | undefined, change: UserChange, options: CallOptions | undefined): Promise<UsersResponse>;
   showTo(access: Access | undefined, subject: UserSubject, options: CallOptions | undefined): Promise<ShownUsers>;

@@ -31,7 +31,7 @@ interface UsersServiceParts {
   readonly machine: CoreMachine;
   readonly core: UncheckedCore;
   readonly commonVersion: { has(version: number): boolean; raise(version: number, better?: number): Promise<void> };
-  /** Absent on a node that was started without: then there can be no users. */
+  /** Absent if the node was started without it. Authentication is then unavailable. */
   readonly passwords: Passwords | undefined;
   readonly isBehind?: (() => boolean) | undefined;
   readonly isUnknown?: (() => boolean) | undefined;
@@ -39,7 +39,7 @@ interface UsersServiceParts {
 
 const CATCH_UP_MS = 1000;
 
-/** A password that was right, so that it need not take as long again. */
+/** A fast digest of a verified password, so that later logins skip the slow hash. */
 interface Known {
   readonly generation: number;
   readonly digest: string;
@@ -50,9 +50,9 @@ export class UsersService implements UncheckedUsers {
   readonly #tokens: Tokens | undefined;
   readonly #attempts: Attempts;
   readonly #known: Map<string, Known> = new Map();
-  /** Of this process alone. */
+  /** A key for password digests that only this process knows. */
   #digestSecret = '';
-  /** Of a password that nobody knows. */
+  /** The hash of a random password, for `#standIn`. */
   #ownHash: string | undefined;
 
   constructor(parts: UsersServiceParts) {
@@ -81,7 +81,9 @@ export class UsersService implements UncheckedUsers {
   get #passwords(): Passwords {
     const { passwords } = this.#parts;
     if (passwords === undefined) {
-      throw coreError('invalid-request', { detail: 'this node was started without a way to keep passwords' });
+      throw coreError('invalid-request', {
+        detail: 'this node was started without the passwords option, so it cannot manage users',
+      });
     }
     return passwords;
   }
@@ -101,7 +103,7 @@ export class UsersService implements UncheckedUsers {
     const known = this.#recognise(name, digest);
     if (known !== undefined) return known;
     const isRight = await this.#attempts.make(from, name, digest, async () => {
-      // It may have turned out to be right while this one waited.
+      // Another attempt may have verified the same password while this one waited.
       if (this.#recognise(name, digest) !== undefined) return true;
       return (await this.#look(name, password, digest)) || (await this.#lookAgain(name, password, digest));
     });
@@ -115,9 +117,11 @@ export class UsersService implements UncheckedUsers {
     return this.#passwords.sign(this.#digestSecret, password);
   }
 
-  /** This member may be behind. Without a majority it goes by what it knows. */
+  /** Catches up, in case authentication was just enabled. Without a majority, uses this member's state. */
   async #areEnabledByNow(): Promise<boolean> {
-    await this.#parts.core.barrier('look whether there are users', { timeoutMs: CATCH_UP_MS }).catch(() => {});
+    await this.#parts.core
+      .barrier('check whether authentication is enabled', { timeoutMs: CATCH_UP_MS })
+      .catch(() => {});
     return this.enabled;
   }
 
@@ -128,7 +132,7 @@ export class UsersService implements UncheckedUsers {
     return isSame(known.digest, digest) ? { name, generation: known.generation } : undefined;
   }
 
-  /** Takes as long for a name that nobody has, so that nobody learns from it which there are. */
+  /** Checks a password. An unknown user takes just as long, so that timing does not reveal which users exist. */
   async #look(name: string, password: string, digest: string): Promise<boolean> {
     const user = this.#parts.machine.users.user(name);
     const standIn = await this.#standIn();
@@ -138,7 +142,7 @@ export class UsersService implements UncheckedUsers {
     return true;
   }
 
-  /** A hash that takes as long as those of the users, who may have come with theirs from elsewhere. */
+  /** A hash to check unknown users against. Root's is preferred, because imported hashes may have a different cost. */
   async #standIn(): Promise<string> {
     const hash = this.#parts.machine.users.user(ROOT)?.hash;
     if (hash !== undefined && hash !== '') return hash;
@@ -146,11 +150,11 @@ export class UsersService implements UncheckedUsers {
     return this.#ownHash;
   }
 
-  /** This member may be behind: a password that was set a moment ago counts everywhere. */
+  /** Catches up and checks again, so that a password set a moment ago works on every member. */
   async #lookAgain(name: string, password: string, digest: string): Promise<boolean> {
     const { core, machine } = this.#parts;
     const before = machine.users.user(name)?.generation;
-    await core.barrier('look at a password');
+    await core.barrier('check a password');
     return machine.users.user(name)?.generation !== before && this.#look(name, password, digest);
   }
 
@@ -169,7 +173,7 @@ export class UsersService implements UncheckedUsers {
     return this.checked(who);
   }
 
-  /** For the native server, which looks at the caller's access itself. */
+  /** Like `as`, with the concrete type, because the native server uses `access` directly. */
   checked(who: Who): CheckedCore {
     const { core, env, machine } = this.#parts;
     const access = new Access(() => machine.users, who, this.#isPending);
@@ -189,7 +193,7 @@ export class UsersService implements UncheckedUsers {
     return this.changeAs(undefined, change, options);
   }
 
-  /** For a caller, or for the process that this node is in. */
+  /** Changes the users on behalf of a caller, or of this process if `access` is `undefined`. */
   async changeAs(
     access: Access | undefined,
     change: UserChange,
@@ -201,7 +205,7 @@ export class UsersService implements UncheckedUsers {
     const { commonVersion, machine, core } = this.#parts;
     const command = await this.#commandOf(change);
     if (!commonVersion.has(USERS_SINCE)) await commonVersion.raise(USERS_SINCE, SESSION_OWNERS_SINCE);
-    // Until all members know of it, everything goes on without.
+    // Session owners are optional, so do not wait for all members to support them.
     else if (!commonVersion.has(SESSION_OWNERS_SINCE)) commonVersion.raise(SESSION_OWNERS_SINCE).catch(() => {});
     const encoded = encodeCommand(command);
     const signed = access === undefined ? byItself(machine.users, encoded) : access.signed(encoded);
@@ -226,7 +230,7 @@ export class UsersService implements UncheckedUsers {
     options: CallOptions | undefined,
   ): Promise<ShownUsers> {
     const { core, machine } = this.#parts;
-    await core.barrier('look at the users', options);
+    await core.barrier('list the users', options);
     const objection = access && objectionTo(access, subject);
     if (objection !== undefined) throw objection;
     const { users, revision } = machine;
@@ -251,7 +255,7 @@ function objectionTo(access: Access, { user, role }: UserSubject): CoreError | u
   return role === undefined ? access.toAdministration() : access.toSeeingRole(role);
 }
 
-/** What others may see of a user. */
+/** Returns a user without its password hash. */
 function shownUser({ name, roles }: User): ShownUser {
   return { name, roles };
 }
