@@ -21,7 +21,7 @@ test('who waits in vain is told who is there, or that the wait was ended', async
   await expect(ready({ timeoutMs: 5000 })).rejects.toMatchObject({
     code: 'timed-out',
     retryable: true,
-    message: expect.stringMatching(/3 processes: .*within 5000 ms \(there are a:7500, b:7500; the others need .*seeds/),
+    message: expect.stringMatching(/3 processes: .*within 5000 ms \(present: a:7500, b:7500; the others need .*seeds/),
   });
   await expect(ready({ members: 0 })).rejects.toThrow(/^members must be a whole number from 1 on, not 0/);
   await expect(ready({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'aborted' });

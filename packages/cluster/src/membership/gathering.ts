@@ -1,16 +1,16 @@
-/** Calls that wait until enough processes are there: for whoever starts several at once. */
+/** Options for waiting until enough processes have joined. */
 import type { Env } from '@quorate/env';
 import { CoreError } from '../protocol/errors.ts';
 import { Waiter, WaitingList, type WaitOptions } from '../protocol/waiting-list.ts';
 
 export interface ReadyOptions extends WaitOptions {
-  /** So many processes, this one included. */
+  /** The number of processes to wait for, including this one. */
   readonly members: number;
-  /** Default 30,000. */
+  /** Milliseconds after which the wait rejects with `timed-out`. Default 30,000. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** The default of `timeoutMs`. */
+/** The default of `ReadyOptions.timeoutMs`. */
 export const READY_MS = 30_000;
 const WAITING_MAX = 1000;
 
@@ -23,12 +23,13 @@ class Awaited extends Waiter<void> {
   }
 }
 
+/** Lets callers wait until a given number of processes have joined. */
 export class Gathering implements Disposable {
   readonly #present: () => readonly string[];
   readonly #seen: () => readonly string[];
   readonly #waiting: WaitingList;
 
-  /** `present`: who is there, this process included. `seen`: also those whose data is not yet. */
+  /** `present` lists the ready processes, including this one. `seen` also lists those whose data has not arrived. */
   constructor(
     env: Pick<Env, 'clock' | 'timers'>,
     present: () => readonly string[],
@@ -39,7 +40,10 @@ export class Gathering implements Disposable {
     this.#waiting = new WaitingList(env, WAITING_MAX, () => this.#missing());
   }
 
-  /** Resolves when so many are there. Rejects with `CoreError`: `timed-out`, `aborted`, or `stopped` when this process has left. */
+  /**
+   * Resolves when enough processes are present. Rejects with `timed-out`, `aborted`, or `stopped` if this process
+   * stops.
+   */
   until({ members, ...options }: ReadyOptions): Promise<void> {
     const awaited = new Awaited(members);
     const refusal = this.#waiting.enter(awaited, options, READY_MS);
@@ -48,7 +52,7 @@ export class Gathering implements Disposable {
     return awaited.promise;
   }
 
-  /** To be called when somebody has come. */
+  /** Checks the waiters again. Call it when a process has joined. */
   look(): void {
     if (this.#waiting.size === 0) return;
     const { length } = this.#present();
@@ -61,12 +65,12 @@ export class Gathering implements Disposable {
 
   #missing(): CoreError {
     const present = this.#present();
-    const there = present.length === 1 ? `only this one, ${present[0]}, is there` : `there are ${present.join(', ')}`;
+    const there = present.length === 1 ? `only this process, ${present[0]}, is present` : `present: ${present.join(', ')}`;
     const coming = this.#seen().filter((each) => !present.includes(each));
     const advice =
       coming.length > 0
-        ? `the data of ${coming.join(', ')} has not arrived yet: that needs a longer timeoutMs, or a way for TCP`
-        : 'the others need one of these among their seeds, the same cluster, the same key, and a way for UDP as for TCP';
+        ? `the data of ${coming.join(', ')} has not arrived yet: raise timeoutMs, or check that the port is open for TCP`
+        : 'the others need one of these among their seeds, the same cluster, the same key, and the port open for both UDP and TCP';
     return new CoreError('unavailable', `${there}; ${advice}`);
   }
 }

@@ -1,6 +1,4 @@
-/**
- * Who is here: SWIM over datagrams. A member's name is the address at which it is reached, over UDP for this and over TCP for all else.
- */
+/** Options for {@link Members}. */
 import type { Address, DatagramSocket, Env } from '@quorate/env';
 import { BytesError, Instant, InvariantError } from '@quorate/patterns/base';
 import { type MemberState, Swim, type SwimEffect, type SwimInput, type SwimOptions } from '@quorate/patterns/detection';
@@ -14,56 +12,64 @@ import { SeedNames } from './seed-names.ts';
 export interface MembersOptions {
   readonly env: Env;
   readonly listen: Address;
-  /** What others are told to call. Default: where it listens. */
+  /** The address to announce to other members. Default: the listening address. */
   readonly advertise?: Address | undefined;
   readonly clusterId: number;
-  /** Some that may be there already, `host:port`. Those that do not answer are asked again from time to time. */
+  /** The `host:port` of members to contact first. Seeds that do not respond are retried periodically. */
   readonly seeds: readonly string[];
-  /** Default: a checksum. */
+  /** Protects packets. Default: a checksum only. */
   readonly seal?: PacketSeal | undefined;
-  /** Times and bounds of the protocol. */
+  /** The SWIM protocol's timeouts and limits. */
   readonly swim?: Omit<Partial<SwimOptions>, 'self' | 'epoch' | 'random'> | undefined;
 }
 
-/** What is known here of a member, itself included. */
+/** This process's view of one member, which may be itself. */
 export interface MemberView {
   readonly member: string;
   readonly state: MemberState;
-  /** Wall clock at which it came into this state, as far as it was told here. */
+  /** The wall-clock time at which this process learned of the member's current state. */
   readonly sinceMs: number;
 }
 
+/** A change of a member's state. `before` is `undefined` for a new member. */
 export interface MemberChange {
   readonly member: string;
   readonly state: MemberState;
   readonly before: MemberState | undefined;
 }
 
-/** As many as fit into a datagram, a few times a second: so a change is known to a thousand members within two seconds. */
+/**
+ * The default gossip rate: a full datagram five times a second, so that a change reaches 1,000 members within 2
+ * seconds.
+ */
 export const PACE: { readonly gossipMs: number; readonly maxUpdates: number } = { gossipMs: 200, maxUpdates: 24 };
-/** Those that have not answered are asked again soon at first, for they may be about to start; then like all others, now and then. */
+/** Backoff for seeds that have not responded. It starts short, because they may be about to start. */
 const AGAIN_MS = 500;
 const AGAIN_MAX_MS = 8000;
-/** When the last seed has gone: it may be back in a moment, know of nobody, and serve without the data until it is asked. */
+/**
+ * When the last seed is lost, contact it often for a while. If it restarts, it knows no members and would serve without
+ * data until contacted.
+ */
 const RECALL_MS = 500;
 const RECALLS = 240;
-/** Beyond those that it began with. All are asked again as long as they do not answer. */
+/** Maximum number of discovered seeds, in addition to the configured ones. */
 const SEEDS_MAX = 100;
-/** The version of a packet, and no packet. */
+/** A packet with only a version byte, sent to show a stranger that the keys differ. */
 const NOTHING: Uint8Array = Uint8Array.of(1);
-/** Sealed it is shorter, and what a process begins with is longer. */
+/** Separates a sealed `NOTHING`, which is shorter, from a process's first real packet, which is longer. */
 const HEARD_BYTES_MAX = 48;
-/** The worst delay of the event loop is seen for about a second: within this time one that is no longer is the same one. */
+/** The event loop reports its worst delay for about a second, so a similar delay within this time is the same pause. */
 const SAME_DELAY_MS = 1500;
-/** Two processes that tell one address would answer each other as fast as they can. */
+/** Rate-limits reactions to an address conflict, which two processes would otherwise repeat in a tight loop. */
 const CLASH_MS = 1000;
 
+/** Group membership by SWIM over UDP. A member's name is its address, which it also uses for TCP. */
 export class Members {
   readonly self: string;
   readonly #options: MembersOptions;
   readonly #context: PacketContext;
   readonly #seal: PacketSeal;
-  /** Undefined where anybody can seal a packet. */
+  /** Absent without a shared key, because anyone could forge packets then. */
   readonly #guard: ReplayGuard | undefined;
   readonly #complaints: RarelyLog;
   readonly #socket: DatagramSocket;
@@ -82,7 +88,7 @@ export class Members {
   #renewedAt = Number.NEGATIVE_INFINITY;
   #answeredAt = Number.NEGATIVE_INFINITY;
   #closed = false;
-  /** When this process last stood still, as far as the protocol was told, and for how long. */
+  /** The time and duration of this process's last pause that was reported to the protocol. */
   #stoodStill: { readonly at: Instant; readonly forMs: number } = {
     at: Instant.of(Number.NEGATIVE_INFINITY),
     forMs: 0,
@@ -112,7 +118,7 @@ export class Members {
     this.#names = new SeedNames(options.env, options.seeds, socket.address.host, (addresses) => this.seek(addresses));
   }
 
-  /** Binds the port, and asks the seeds. Rejects with `NetError`. */
+  /** Binds the port and contacts the seeds. Rejects with `NetError`. */
   static async start(options: MembersOptions): Promise<Members> {
     let members: Members | undefined;
     const socket = await options.env.net.bind(options.listen, (from, payload) => {
@@ -127,51 +133,54 @@ export class Members {
     }
   }
 
-  /** Where it listens, with the port that the system chose when 0 was asked for. */
+  /** The listening address, with the actual port if 0 was configured. */
   get address(): Address {
     return this.#socket.address;
   }
 
-  /** All others that are there, as far as is known here; those under suspicion too. */
+  /** The other members that are alive or suspected. */
   get others(): ReadonlySet<string> {
     return this.#there;
   }
 
-  /** Its seeds on other machines, as long as it knows of nobody: it may be the first, or cut off. */
+  /** The seeds on other machines, if no other member is known. This process may then be the first, or partitioned. */
   get unanswered(): readonly string[] {
     if (this.all.some(({ member }) => member !== this.self)) return [];
     const isFar = ({ host }: Address): boolean => host !== parseAddress(this.self).host && !isLoopback(host);
     return this.#options.seeds.filter((seed) => isFar(parseAddress(seed)));
   }
 
-  /** The number of this run of this member, later than that of any run before. */
+  /** Identifies this run of the member. It is higher than that of every earlier run at the same address. */
   get epoch(): number {
     return this.#epoch;
   }
 
-  /** Whether that run of a member, this one included, is there. */
+  /** Whether that run of a member, possibly this one, is alive or suspected. */
   isThere(member: string, epoch: number): boolean {
     const state = this.#swim.members.get(member);
     return state !== undefined && state.epoch === epoch && isPresent(state);
   }
 
-  /** Of the last run of a member that is known here. */
+  /** The epoch of the latest known run of a member. */
   epochOf(member: string): number | undefined {
     return this.#swim.members.get(member)?.epoch;
   }
 
-  /** Whether there has been that run of a member, or a later one. */
+  /** Whether that run of a member, or a later one, is known. */
   knows(member: string, epoch: number): boolean {
     const state = this.#swim.members.get(member);
     return state !== undefined && state.epoch >= epoch;
   }
 
-  /** How much this process distrusts itself, because it stood still or others did not answer: 0 when all is well, at most 7. It then gives others more time. */
+  /**
+   * The local health score, from 0 (healthy) to 7. It rises after pauses and missed responses, and lengthens the
+   * timeouts for other members.
+   */
   get healthScore(): number {
     return this.#swim.healthScore;
   }
 
-  /** All that are known, by name: those who are there, and those who have gone within a day. */
+  /** All known members sorted by name, including those that left or failed within the last day. */
   get all(): MemberView[] {
     const known = [...this.#swim.members.entries()];
     return known
@@ -184,19 +193,19 @@ export class Members {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Calls `listener` when this member has begun another run, with another epoch: its clock had been set back. */
+  /** Calls `listener` when this member takes a new epoch, for example because its clock was set back. */
   onRenewed(listener: () => void): void {
     this.#renewed.add(listener);
   }
 
-  /** Looks for others at these addresses too, from now on. */
+  /** Adds seed addresses and contacts them. */
   seek(seeds: readonly string[]): void {
     const { seeds: first } = this.#options;
     this.#seeds = [...new Set([...first, ...seeds, ...this.#seeds])].slice(0, first.length + SEEDS_MAX);
     this.#seek(AGAIN_MS);
   }
 
-  /** Tells others that this member goes on purpose, and ends. Idempotent. */
+  /** Announces that this member is leaving, and stops. Idempotent. */
   close(): void {
     if (this.#closed) return;
     this.#step({ kind: 'leave' });
@@ -208,7 +217,7 @@ export class Members {
     this.#socket.close();
   }
 
-  /** A run of its own, with whoever is known from before. */
+  /** Starts the protocol with a new epoch. */
   #begin(epoch: number, seeds: readonly string[]): void {
     const { env, swim } = this.#options;
     const stream = env.random.stream('membership');
@@ -249,7 +258,7 @@ export class Members {
       else if (this.unanswered.length > 0)
         this.#complaints.warn('no seed has answered, so this process is alone', {
           seeds: this.unanswered.join(),
-          advice: `if others run: open the port for UDP as well as TCP, give all the same cluster, and see that they can resolve and reach ${this.self}`,
+          advice: `if other processes are running: open the port for UDP as well as TCP, set the same cluster on all, and check that they can resolve and reach ${this.self}`,
         });
     });
   }
@@ -285,12 +294,12 @@ export class Members {
       this.#step({ kind: 'message', ...received });
     } catch (error) {
       if (!(error instanceof BytesError || error instanceof InvariantError)) throw error;
-      this.#options.env.log.debug('a membership packet cannot be read', { reason: error.message });
+      this.#options.env.log.debug('ignoring a malformed membership packet', { reason: error.message });
     }
   }
 
   #note({ member, state, before }: MemberChange): void {
-    // A refutation changes the state, and not what it is.
+    // A refutation changes only the sequence number, so it does not reset the time.
     if (before?.rank !== state.rank || before.epoch !== state.epoch)
       this.#since.set(member, this.#options.env.clock.wall());
     if (this.#since.size <= 2 * this.#swim.members.size) return;
@@ -300,8 +309,8 @@ export class Members {
   #refused(sender: Address, sealed: Uint8Array): void {
     const reason = this.#seal.objectionTo?.(sealed);
     if (reason === undefined) return;
-    this.#complaints.warn('a process that looks for others cannot take part', { at: formatAddress(sender), reason });
-    // So that it hears, too, that there is somebody with whom it has no key in common. An answer to this would be answered for ever.
+    this.#complaints.warn('rejected a membership packet from another process', { at: formatAddress(sender), reason });
+    // Reply, so that the sender also logs the key mismatch. Never reply to such a reply, or the two would loop.
     const answer = this.#seal.seal(NOTHING);
     if (sealed.length > Math.max(HEARD_BYTES_MAX, answer.length)) this.#socket.send(sender, answer);
   }
@@ -317,7 +326,7 @@ export class Members {
     this.#timer = timers.at(this.#swim.deadline, () => this.#step({ kind: 'tick' }));
   }
 
-  /** Before anything else is judged: what others have answered meanwhile may lie unread behind a timer that is late. */
+  /** Reports an event-loop pause before any timeout is evaluated, because responses may be waiting unread. */
   #tellOfDelay(now: Instant): void {
     const { env, swim } = this.#options;
     const delayMs = env.loop.delayMs();
@@ -345,10 +354,10 @@ export class Members {
         return;
       }
       case 'superseded':
-        // The wall clock has been set back since an earlier run at this address.
+        // An earlier run at this address had a higher epoch, for example because the clock was set back.
         this.#complaints.warn('another process has used this address, or the clock was set back', {
           address: this.self,
-          advice: 'where several machines have it, say with `advertise` how others reach this one',
+          advice: 'if several machines have this address, set `advertise` to one that reaches only this machine',
         });
         this.#renew(effect.epoch + 1);
     }

@@ -1,5 +1,6 @@
 /**
- * Membership's datagrams: version, cluster, sender, one message. What does not fit into one goes in several: news needs no order, and what is lost of it comes again.
+ * A membership datagram holds a version, the cluster id, the sender and one message. Updates that do not fit are split
+ * across datagrams, which is safe because gossip tolerates reordering and loss.
  */
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { SwimMessage } from '@quorate/patterns/detection';
@@ -7,13 +8,13 @@ import { readMessage, readName, writeKind, writeUpdate } from './swim-codec.ts';
 
 const VERSION = 1;
 const NEWS: SwimMessage = { kind: 'news', updates: [] };
-/** For the number of updates, which is written before them. */
+/** Space reserved for the number of updates. */
 const COUNT_BYTES = 3;
 
 export interface PacketContext {
-  /** Keeps clusters apart whose members come by each other's addresses. */
+  /** Keeps clusters apart if their members reach each other's addresses. */
   readonly clusterId: number;
-  /** By how much a packet grows until it leaves. */
+  /** The bytes that sealing and replay protection add to a packet. */
   readonly overheadBytes: number;
 }
 
@@ -22,10 +23,10 @@ export interface Received {
   readonly message: SwimMessage;
 }
 
-/** Whole within an MTU of 1,280, the least of IPv6 and that of many tunnels: fragments are often dropped. */
+/** Fits into IPv6's minimum MTU of 1,280, which many tunnels also have. Fragments are often dropped. */
 const PACKET_MAX_BYTES = 1200;
 
-/** The datagrams of one message. The last one has its kind; those before it are news. */
+/** Encodes a message as datagrams. The last has the message's kind; any earlier ones carry only updates. */
 export function packetsOf(from: string, message: SwimMessage, context: PacketContext): Uint8Array[] {
   const bare = headOf(from, message, context);
   const roomBytes = PACKET_MAX_BYTES - context.overheadBytes - bare.length - COUNT_BYTES;
@@ -47,7 +48,9 @@ export function packetsOf(from: string, message: SwimMessage, context: PacketCon
   return packets;
 }
 
-/** Undefined for what another cluster, or nobody, has sent. Throws `BytesError` for what no member has written. */
+/**
+ * Returns `undefined` for an empty packet, another version or another cluster. Throws `BytesError` if it is malformed.
+ */
 export function readPacket(packet: Uint8Array, { clusterId }: PacketContext): Received | undefined {
   if (packet.length === 0) return undefined;
   const reader = new ByteReader(packet);
@@ -58,7 +61,7 @@ export function readPacket(packet: Uint8Array, { clusterId }: PacketContext): Re
   return { from, message };
 }
 
-/** All but the updates. */
+/** Encodes everything before the updates. */
 function headOf(from: string, message: SwimMessage, { clusterId }: PacketContext): Uint8Array {
   const writer = new ByteWriter(64);
   writer.u8(VERSION);

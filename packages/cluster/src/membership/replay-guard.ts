@@ -1,33 +1,33 @@
 /**
- * Lets each packet count once, and for nobody but the run of the process that it was meant for: whoever records packets and sends them again, at once or next year,
- * changes nothing. Needs no clock that is right.
+ * Rejects replayed membership packets, without relying on clocks.
  *
- * Each run of a process has a number drawn by lot. A packet names the run of who gets it, that of who sends it, and how many that one has sent. Who does not know
- * yet, or not any more, with which run it speaks, is told, and sends again what got no answer: one more packet at the first contact.
+ * Each run of a process draws a random number. A packet carries the recipient's number, the sender's number and a
+ * counter. A sender that uses an unknown or outdated recipient number is told the current one, and resends its
+ * unanswered packets. That costs one extra packet on first contact.
  */
 import type { RandomStream } from '@quorate/env';
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { readName } from './swim-codec.ts';
 
-/** No packet without these begins with it. */
+/** The first byte of a guarded packet. Unguarded packets never start with it. */
 const VERSION = 2;
-/** `VERSION`, and numbers of 48 bits in seven bytes each. The sender's name comes on top. */
+/** `VERSION` and three 48-bit numbers of up to seven bytes each. The sender's name follows. */
 const NUMBERS_BYTES = 1 + 3 * 7;
-/** Packets of one sender that may overtake each other. */
+/** The number of packets from one sender that may arrive out of order. */
 const RECENT = 32;
-/** Others that are remembered. With one more all are forgotten, and this run takes another number. */
+/** Maximum number of senders tracked. Beyond it all are forgotten, and this run draws a new number. */
 const RUNS_MAX = 20_000;
-/** To somebody from whom nothing has come since. */
+/** Maximum number of packets kept for resending to a peer that has not responded. */
 const UNANSWERED_MAX = 8;
 
 interface Heard {
-  /** Counts up to this one are not taken any more. */
+  /** Counters up to this value are rejected. */
   floor: number;
   readonly recent: number[];
 }
 
 interface Partner {
-  /** 0 as long as it is not known. */
+  /** The peer's run number, or 0 while it is unknown. */
   run: number;
   readonly unanswered: Uint8Array[];
 }
@@ -37,13 +37,16 @@ export class ReplayGuard {
   readonly #random: RandomStream;
   readonly #send: (to: string, packet: Uint8Array) => void;
   readonly #answeredAs: ((name: string) => void) | undefined;
-  /** By the run of who sends. */
+  /** The counters seen, by the sender's run number. */
   readonly #heard: Map<number, Heard> = new Map();
   readonly #partners: Map<string, Partner> = new Map();
   #run: number;
   #count = 0;
 
-  /** `send` seals a packet and lets it go. `answeredAs` hears the name of one that was asked by another, as a seed may be: what it was sent then has not counted. */
+  /**
+   * `send` seals and sends a packet. `answeredAs` receives the real name of a peer that was contacted under another
+   * one, as a seed may be; the packets sent to it were not accepted.
+   */
   constructor(
     self: string,
     random: RandomStream,
@@ -68,7 +71,9 @@ export class ReplayGuard {
     this.#send(to, this.#wrapped(partner.run, packet));
   }
 
-  /** What a packet holds; undefined when it must not count, or holds nothing. Throws `BytesError` for what no member has written. */
+  /**
+   * Returns the packet's content, or `undefined` if it is rejected or empty. Throws `BytesError` if it is malformed.
+   */
   receive(wrapped: Uint8Array): Uint8Array | undefined {
     const reader = new ByteReader(wrapped);
     if (reader.u8() !== VERSION) return undefined;
@@ -129,7 +134,7 @@ export class ReplayGuard {
   #partner(name: string): Partner {
     const found = this.#partners.get(name);
     if (found !== undefined) return found;
-    // Whoever is forgotten tells again who it is.
+    // A forgotten peer sends its run number again.
     if (this.#partners.size >= RUNS_MAX) this.#partners.clear();
     const made: Partner = { run: 0, unanswered: [] };
     this.#partners.set(name, made);

@@ -1,9 +1,9 @@
-/** Seeds whose names stand for many machines, as those of services in Kubernetes and Compose do: any of them may be the one that answers, and they change. */
+/** Resolves seed names that map to many changing addresses, such as Kubernetes and Compose services. */
 import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { formatAddress, parseAddress } from '../protocol/addresses.ts';
 
-/** Soon at first: those who start together get their names one after the other. */
+/** Backoff for resolving again. It starts short, because processes that start together appear in DNS one by one. */
 const AGAIN_MS = 1000;
 const AGAIN_MAX_MS = 30_000;
 
@@ -13,13 +13,13 @@ export class SeedNames implements Disposable {
   readonly #found: (addresses: readonly string[]) => void;
   readonly #family: 4 | 6;
   #known: ReadonlySet<string> = new Set();
-  /** By seed, of those that stand for one machine: where that is, and what its member calls itself. */
+  /** For each seed with a single address: that address, and the name of the member there. */
   readonly #sole = new Map<string, Address>();
   readonly #members = new Map<string, string>();
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  /** `listening`: the address of the socket that asks them. `found` hears of addresses that are new. */
+  /** `listening` is the local socket's host, which selects the IP family. `found` receives new addresses. */
   constructor(
     env: Pick<Env, 'clock' | 'timers' | 'net'>,
     seeds: readonly string[],
@@ -29,7 +29,7 @@ export class SeedNames implements Disposable {
     this.#env = env;
     this.#seeds = seeds;
     this.#found = found;
-    // Only one for all addresses takes both families.
+    // A socket bound to `::` accepts both families, so IPv4 is used there too.
     this.#family = listening.includes(':') && listening !== '::' ? 6 : 4;
     if (env.net.addressesOf !== undefined) void this.#look(AGAIN_MS);
   }
@@ -39,7 +39,10 @@ export class SeedNames implements Disposable {
       if (from.host === host && from.port === port) this.#members.set(seed, member);
   }
 
-  /** Who was heard from there last. It may call itself by an address where the seed is a name, or the other way round. */
+  /**
+   * The name of the member last heard at this seed's address. It can differ from the seed, for example an IP for a
+   * hostname.
+   */
   memberAt(seed: string): string {
     return this.#members.get(seed) ?? seed;
   }
@@ -60,7 +63,7 @@ export class SeedNames implements Disposable {
     this.#timer = timers.at(at, () => void this.#look(Math.min(2 * againMs, AGAIN_MAX_MS)));
   }
 
-  /** None for a seed that stands for one machine: that is asked by its name. */
+  /** Resolves a seed. Returns nothing if it has a single address, because it is then contacted by name. */
   async #addressesOf(seed: string): Promise<string[]> {
     const { host, port } = parseAddress(seed);
     const hosts = await this.#env.net.addressesOf!(host, this.#family);

@@ -1,8 +1,10 @@
 /**
- * Who has just fallen silent. SWIM and the connection take seconds to give up on a process that is paused or cut off; calls can go round it long before.
+ * Detects unresponsive peers quickly, so that calls can avoid them. SWIM and the transport take seconds to give up on a
+ * paused or partitioned process.
  *
- * There are no heartbeats while all is well, for any answer shows that its sender is there. One that is waited for and says nothing is probed with a question that takes no work, and
- * a φ accrual detector, which has learned how long its probes take, says how surprising the silence is. The detector's clock runs only while a probe is under way.
+ * There are no heartbeats, because any response proves liveness. A peer that owes a response and stays silent is
+ * probed, and a φ accrual detector rates the silence against earlier probe times. The detector's clock runs only during
+ * probes.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -10,34 +12,35 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { PhiAccrualDetector } from '@quorate/patterns/detection';
 import { Channels, type PeerTransport, TransportError } from '../transport/index.ts';
 
-/** One that is waited for, and has said nothing for so long, is probed. */
+/** A peer that owes a response is probed after this much silence. */
 const QUIET_MS = 50;
-/** Who was heard no longer ago is taken to be there without a probe. */
+/** A peer heard from within this time is assumed to be alive without a probe. */
 const FRESH_MS = 250;
 const PROBE_MS = 5000;
 const THRESHOLD = 8;
-/** Where answers take a millisecond, the threshold is reached after some 100 ms. */
+/** With response times of a millisecond, the threshold is reached after about 100 ms. */
 const DETECTOR = { threshold: THRESHOLD, firstIntervalMs: 20, minDeviationMs: 18, maxSamples: 32 } as const;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 interface Watched {
   readonly detector: PhiAccrualDetector;
-  /** The detector's clock when the last probe was answered. */
+  /** The detector's clock at the last answered probe. */
   probedMs: number;
-  /** Undefined while no probe is under way. */
+  /** When the pending probe was sent, if there is one. */
   probedAt: Instant | undefined;
   heardAt: Instant;
-  /** Questions that it has not answered, and since when there have been any. */
+  /** The number of unanswered requests, and since when there have been any. */
   waiting: number;
   waitingSince: Instant;
-  /** Called when it is heard, or found silent. */
+  /** Callbacks to run when the peer responds or is found to be silent. */
   readonly undecided: (() => void)[];
 }
 
+/** A fast failure detector for peers that owe a response. */
 export class Suspicions implements Disposable {
   readonly #env: Env;
   readonly #transport: PeerTransport;
-  /** Of those that there is a connection with. */
+  /** The state of each connected peer. */
   readonly #watched: Map<NodeId, Watched> = new Map();
   readonly #listening: Disposable;
   #timer: Disposable | undefined;
@@ -52,7 +55,10 @@ export class Suspicions implements Disposable {
     });
   }
 
-  /** φ: 0 for one that is not waited for, 8 where such a silence is as likely as one in 10^8. The time for which this process itself stood still does not count. */
+  /**
+   * The suspicion level φ. It is 0 without a pending probe, and 8 if the silence has a probability of 10^-8. This
+   * process's own pauses do not count.
+   */
   of(peer: NodeId): number {
     const watched = this.#watched.get(peer);
     if (watched?.probedAt === undefined) return 0;
@@ -64,7 +70,7 @@ export class Suspicions implements Disposable {
     return this.of(peer) >= THRESHOLD;
   }
 
-  /** An answer is waited for, until the function that is returned is called. */
+  /** Marks a response as expected, until the returned function is called. */
   expect(peer: NodeId): () => void {
     const watched = this.#watched.get(peer);
     if (watched === undefined) return () => {};
@@ -82,7 +88,10 @@ export class Suspicions implements Disposable {
     decide(watched);
   }
 
-  /** Before something is asked that cannot be asked of another one afterwards: resolves when it is heard, silent or gone. Undefined when that is known already. */
+  /**
+   * Probes a peer before a request that cannot be retried elsewhere. Resolves when the peer responds, is found silent
+   * or disconnects. Returns `undefined` if its state is already known.
+   */
   ascertain(peer: NodeId): Promise<void> | undefined {
     const watched = this.#watched.get(peer);
     if (watched === undefined || this.#env.clock.monotonic() - watched.heardAt <= FRESH_MS) return undefined;
@@ -127,19 +136,19 @@ export class Suspicions implements Disposable {
     watched.probedAt = probedAt;
     this.#transport.request(peer, Channels.probes, NOTHING, PROBE_MS, (error) => {
       watched.probedAt = undefined;
-      // A release that knows no probes says so, which is an answer too.
+      // A release without probes replies `no-handler`, which also proves liveness.
       if (error !== undefined && !(error instanceof TransportError && error.code === 'no-handler'))
         return decide(watched);
       watched.probedMs += this.#ownSince(probedAt);
       const wasLate = !watched.detector.available(Instant.of(watched.probedMs));
       watched.detector.heartbeat(Instant.of(watched.probedMs));
       this.heard(peer);
-      // The next one tells an outage from a slow link: else some outages in a row would be learned as its pace.
+      // Probe again to tell an outage from a slow link. Otherwise repeated outages would be learned as normal latency.
       if (wasLate) this.#probe(peer, watched);
     });
   }
 
-  /** How long this process has been listening since then. */
+  /** The time elapsed since `since`, minus this process's own pause. */
   #ownSince(since: number): number {
     const { clock, loop } = this.#env;
     return Math.max(0, clock.monotonic() - since - loop.delayMs());

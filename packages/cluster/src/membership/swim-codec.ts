@@ -1,21 +1,21 @@
-/** Messages of the membership protocol as bytes. */
+/** Encodes and decodes SWIM messages. */
 import { type ByteReader, BytesError, type ByteWriter } from '@quorate/patterns/base';
 import type { MemberRank, MemberUpdate, SwimMessage } from '@quorate/patterns/detection';
 import { findAddress } from '../protocol/addresses.ts';
 
-/** By their number on the wire. A number is never reused. */
+/** Encoded by index. An index is never reused. */
 const KINDS = ['ping', 'ping-req', 'ack', 'nack', 'sync', 'synced', 'news'] as const;
 const RANKS: readonly MemberRank[] = ['alive', 'suspect', 'dead', 'left'];
 const NAME_BYTES_MAX = 300;
 
-/** All but the updates, which follow behind their number. */
+/** Writes a message without its updates, which follow after their count. */
 export function writeKind(message: SwimMessage, writer: ByteWriter): void {
   writer.u8(KINDS.indexOf(message.kind));
   if ('seq' in message) writer.uint(message.seq);
   if ('target' in message) writer.text(message.target);
 }
 
-/** Throws `BytesError` for what no member of this version has written. */
+/** Throws `BytesError` if the message is malformed. */
 export function readMessage(reader: ByteReader): SwimMessage {
   const kind = KINDS[reader.u8()];
   switch (kind) {
@@ -30,7 +30,7 @@ export function readMessage(reader: ByteReader): SwimMessage {
     case 'news':
       return { kind, updates: readUpdates(reader) };
     default:
-      throw new BytesError('no kind of message', 0);
+      throw new BytesError('unknown kind of membership message', 0);
   }
 }
 
@@ -47,10 +47,10 @@ function readUpdates(reader: ByteReader): MemberUpdate[] {
   return Array.from({ length: reader.count() }, () => {
     const member = readName(reader);
     const epoch = reader.uint();
-    // One that can still be exceeded, by whom it accuses.
+    // Leave room for the accused member to refute with a higher sequence number.
     const sequence = reader.uint(Number.MAX_SAFE_INTEGER - 1);
     const rank = RANKS[reader.u8()];
-    if (rank === undefined) throw new BytesError('no rank of a member', 0);
+    if (rank === undefined) throw new BytesError('unknown member state', 0);
     const accuser = reader.text();
     const goneMs = reader.uint();
     const state = { epoch, sequence, rank };
@@ -58,9 +58,9 @@ function readUpdates(reader: ByteReader): MemberUpdate[] {
   });
 }
 
-/** It is the address at which that member is called. */
+/** Reads a member's name, which must be a valid address. */
 export function readName(reader: ByteReader): string {
   const name = reader.text(NAME_BYTES_MAX);
-  if (findAddress(name) === undefined) throw new BytesError('no name of a member', 0);
+  if (findAddress(name) === undefined) throw new BytesError('a member name is not an address', 0);
   return name;
 }

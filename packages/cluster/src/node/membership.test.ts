@@ -186,7 +186,7 @@ describe('initialCluster, kept up to date after the founding', () => {
       cluster.world.node('a').kill();
       cluster.start('a', { name: 'b', initialCluster: { ...cluster.founders, d: addressOf('d') } });
       await app.until(() => cluster.world.failures.length > 0);
-      expect(String(cluster.world.failures[0]!.error)).toMatch(/give the initialCluster .* it was founded with/);
+      expect(String(cluster.world.failures[0]!.error)).toMatch(/set the initialCluster .* it was founded with/);
     },
     { onProcessError: 'exit' },
   );

@@ -1,12 +1,15 @@
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 
-/** A timer later than this means that the event loop stood still: what has arrived meanwhile gets one more turn before the clock counts. */
+/**
+ * A timer that is this late indicates an event-loop pause. Pending messages then get a turn before timeouts are
+ * checked.
+ */
 const STALL_MS = 30;
 
 /**
- * One timer for the least of many deadlines. It may fire early, since deadlines mostly move away while it runs; the
- * caller looks at what is really due.
+ * One timer for the earliest of many deadlines. It may fire early, because deadlines usually move later; the caller
+ * checks what is due.
  */
 export class Alarm implements Disposable {
   readonly #env: Env;
@@ -19,7 +22,7 @@ export class Alarm implements Disposable {
     this.#ring = ring;
   }
 
-  /** Rings at `next` or before. */
+  /** Makes the timer fire no later than `next`. */
   arm(next: Instant | undefined): void {
     if (next === undefined || (this.#at !== undefined && this.#at <= next)) return;
     this.#timer?.[Symbol.dispose]();

@@ -6,11 +6,11 @@ import type { Restored } from './restart.ts';
 import { Trail } from './trail.ts';
 import type { StateMachine } from './types.ts';
 
-/** How much one turn may apply, over all groups, before the sockets are looked at again. */
+/** How much all groups together may apply in one turn before I/O is served again. */
 export interface ApplyBudget {
   entries: number;
   bytes: number;
-  /** Not looked at more often than once per entry. */
+  /** The time limit, checked once per entry. */
   readonly until: Instant;
   readonly now: () => Instant;
 }
@@ -22,49 +22,47 @@ export function isSpent({ entries, bytes, until, now }: ApplyBudget): boolean {
 interface ApplierParts {
   readonly machine: StateMachine;
   readonly proposals: PendingProposals;
-  /** Where the state machine stands at the start. */
+  /** The state machine's initial position. */
   readonly mark: SnapshotMark;
-  /** Of the snapshot that brought it there; 0 without one. */
+  /** The size of the snapshot it was restored from, or 0. */
   readonly snapshotSizeBytes: number;
   readonly snapshotEntries: number;
   readonly snapshotBytes: number;
   readonly trailingBytes: number;
-  /** Enough has been applied since the last snapshot. The state machine stands at `mark` until this returns. */
+  /** Called when a snapshot is due. The state machine stays at `mark` until this returns. */
   readonly takeSnapshot: (mark: SnapshotMark) => void;
-  /** In [0, 1), and another sequence on every member. */
+  /** Returns a number in [0, 1), from a sequence that differs between members. */
   readonly random: () => number;
-  /** Feeds the newest snapshot on disk to the state machine. */
+  /** Restores the state machine from the newest snapshot on disk. */
   readonly restore: () => Promise<Restored>;
-  /** The state machine has moved: report `applied.index`, and look whether there is more to do. */
+  /** Called when `applied` has advanced, so that the owner reports it and checks for more work. */
   readonly moved: () => void;
-  /** The state machine is unusable. */
+  /** Called when a restore has failed and left the state machine unusable. */
   readonly failed: (error: unknown) => void;
 }
 
-/** Snapshots up to this size are taken as often as the options say. */
+/** Snapshots up to this size are taken exactly as the options specify. */
 const SMALL_SNAPSHOT_BYTES: number = 4 * 1024 * 1024;
 /**
- * A snapshot writes the whole state: a larger one waits until the log has grown by so many times its size. While a state grows, snapshots
- * then write 1.5 bytes for each byte of the log (2 with a factor of 1); the price is that a restart replays two and a half times the state at most.
- * Drawn anew for each: members that have applied the same would else all be busy with it at the same time.
+ * A larger snapshot waits until the log has grown by 1.5 to 2.5 times its size, because it writes the whole state.
+ *
+ * A growing state then costs about 1.5 snapshot bytes per log byte, and a restart replays at most 2.5 times the state.
+ * The factor is random, so that members do not all take snapshots at once.
  */
 const LOG_GROWTH_FACTOR = { least: 1.5, range: 1 } as const;
 
-/** Feeds what is committed to a group's state machine, in slices, and decides when a snapshot is due. */
+/** Applies committed entries to a group's state machine in slices, and decides when a snapshot is due. */
 export class Applier {
   readonly #parts: ApplierParts;
   readonly #committed: ApplyQueue = new ApplyQueue();
-  /**
-   * The last applied entry, with the configuration in force there: what a snapshot taken now is marked with. May lie ahead of what was committed
-   * here: see `restore`.
-   */
+  /** The last applied entry and the configuration at that point. It can be ahead of the commit index: see `restore`. */
   #applied: SnapshotMark;
-  /** Snapshots being fed to the state machine: nothing is applied meanwhile. */
+  /** The number of restores in progress. Nothing is applied meanwhile. */
   #restores = 0;
   #restoring: Promise<void> = Promise.resolve();
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
-  /** Bytes of log after which a snapshot is due, if the last one was large. */
+  /** The log growth in bytes required before the next snapshot, if the last one was large. */
   #growthBytes = 0;
   readonly #trail: Trail;
   #stopped = false;
@@ -80,7 +78,7 @@ export class Applier {
     return this.#applied;
   }
 
-  /** Bytes that wait to be applied. */
+  /** The bytes waiting to be applied. */
   get backlogBytes(): number {
     return this.#committed.sizeBytes;
   }
@@ -93,7 +91,7 @@ export class Applier {
     return this.#restores > 0;
   }
 
-  /** From here on the applied entries hold no more than `trailingBytes`, about. */
+  /** The index from which the applied entries total about `trailingBytes` at most. */
   get trailFrom(): number {
     return this.#trail.keepFrom;
   }
@@ -114,8 +112,10 @@ export class Applier {
   }
 
   /**
-   * A received snapshot, which is durable, takes the place of everything up to its mark. The newest on disk may be another one by now, or have been
-   * before: one that the kernel would not hear of at the time. It is as good, and what it holds beyond is not applied again.
+   * Replaces the state with a received snapshot that is already durable.
+   *
+   * It loads the newest snapshot on disk, which may be later than the one the kernel accepted. Entries that it already
+   * contains are then skipped.
    */
   restore(): void {
     this.#committed.clear();
@@ -130,14 +130,14 @@ export class Applier {
       );
   }
 
-  /** A snapshot of that size is durable. */
+  /** Records the size of a snapshot that has become durable. */
   snapshotTaken(sizeBytes: number): void {
     const isLarge = sizeBytes > SMALL_SNAPSHOT_BYTES;
     const { least, range } = LOG_GROWTH_FACTOR;
     this.#growthBytes = isLarge ? (least + range * this.#parts.random()) * sizeBytes : 0;
   }
 
-  /** The last snapshot attempt failed: the next one is due after a tenth of the usual distance. */
+  /** Schedules the next snapshot after a tenth of the usual interval, because the last one failed. */
   snapshotFailed(): void {
     this.#entriesSinceSnapshot = Math.floor(this.#parts.snapshotEntries * 0.9);
     this.#bytesSinceSnapshot = Math.floor(Math.max(this.#parts.snapshotBytes, this.#growthBytes) * 0.9);

@@ -1,11 +1,11 @@
 import { clear } from '@quorate/patterns/base';
 import type { Entry } from '@quorate/patterns/consensus/raft';
 
-/** Committed entries that the state machine has yet to consume, in order. Bounded by the log behind the last snapshot. */
+/** Committed entries waiting to be applied, in order. Bounded by the log since the last snapshot. */
 export class ApplyQueue {
   readonly #runs: (readonly Entry[])[] = [];
   #head = 0;
-  /** Within the run at `#head`. */
+  /** The position within the run at `#head`. */
   #at = 0;
   #sizeBytes = 0;
 
@@ -13,7 +13,7 @@ export class ApplyQueue {
     return this.#runs.length === 0;
   }
 
-  /** Bytes of data that wait. */
+  /** The total size of the waiting entries' data. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }

@@ -1,6 +1,8 @@
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 
-/** Who has asked for a vote since a leader was last known, and where their logs ended: it tells which of them have data. At most as many as may connect. */
+/**
+ * The last log index of each node that has requested a vote since a leader was last known. It shows which have data.
+ */
 export class Candidates {
   readonly #lastIndexes: Map<NodeId, number> = new Map();
 
@@ -8,7 +10,7 @@ export class Candidates {
     return this.#lastIndexes;
   }
 
-  /** True when it was not known whether that one has data, or known otherwise. */
+  /** Records a vote request. Returns true if it changes what is known about whether that node has data. */
   asked(from: NodeId, lastIndex: number): boolean {
     const before = this.#lastIndexes.get(from);
     this.#lastIndexes.set(from, lastIndex);

@@ -15,7 +15,7 @@ interface Transfer extends Waiting {
   readonly deadline: Instant;
 }
 
-/** Configuration changes and transfers that may wait at the same time. */
+/** Maximum number of pending configuration changes, and of pending transfers. */
 const CHANGES_MAX = 64;
 
 const REASONS: Readonly<Record<RefusalReason, GroupErrorCode>> = {
@@ -26,14 +26,14 @@ const REASONS: Readonly<Record<RefusalReason, GroupErrorCode>> = {
   'invalid-configuration': 'invalid-configuration',
 };
 
-/** Configuration changes and leadership transfers, from the call until the outcome. */
+/** Tracks configuration changes and leadership transfers until their outcome is known. */
 export class Changes {
   readonly #self: NodeId;
   readonly #inputs: RaftInput[];
   readonly #configuring: Map<number, ConfigurationChange> = new Map();
   #transfers: Transfer[] = [];
 
-  /** What is to be stepped is appended to `inputs`. */
+  /** Inputs for the kernel are appended to `inputs`. */
   constructor(self: NodeId, inputs: RaftInput[]) {
     this.#self = self;
     this.#inputs = inputs;
@@ -46,7 +46,7 @@ export class Changes {
   configure(id: number, voters: readonly NodeId[], learners: readonly NodeId[]): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#configuring.size >= CHANGES_MAX) {
-        reject(new GroupError('configuration-in-progress', `${CHANGES_MAX} configuration changes wait already`));
+        reject(new GroupError('configuration-in-progress', `${CHANGES_MAX} configuration changes are already pending`));
         return;
       }
       const change = { voters: ascending(voters), learners: ascending(learners), resolve, reject };
@@ -58,7 +58,7 @@ export class Changes {
   transfer(to: NodeId, deadline: Instant): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#transfers.length >= CHANGES_MAX) {
-        reject(new GroupError('transferring', `${CHANGES_MAX} transfers wait already`));
+        reject(new GroupError('transferring', `${CHANGES_MAX} leadership transfers are already pending`));
         return;
       }
       this.#transfers.push({ to, deadline, resolve, reject });

@@ -5,21 +5,22 @@ interface Timed {
 }
 
 /**
- * Which of many members has the least deadline (a binary heap). Deadlines move with every message, nearly always to later, so the heap
- * keeps the instant under which a member was filed and looks at the real one only when that comes up: a later deadline costs
- * nothing until then. O(log n) per member that comes up or moves forward.
+ * A binary heap that finds the member with the earliest deadline.
+ *
+ * Deadlines move with every message, nearly always later. The heap therefore keeps the deadline that a member was filed
+ * under, and reads the real one only when that is reached. Postponing is free; other updates are O(log n).
  */
 export class Deadlines<T extends Timed> {
   readonly #heap: { readonly at: Instant; readonly member: T }[] = [];
-  /** The earliest instant under which a member is filed. A member may be filed more than once; only the earliest counts. */
+  /** The earliest deadline that each member is filed under. Its other heap entries are stale. */
   readonly #filed: Map<T, Instant> = new Map();
 
-  /** Not later than the least deadline. */
+  /** A lower bound of the earliest deadline. */
   get next(): Instant | undefined {
     return this.#heap[0]?.at;
   }
 
-  /** To be called whenever the member's deadline may have moved forward. */
+  /** Call this whenever the member's deadline may have become earlier. */
   update(member: T): void {
     const deadline = member.deadline;
     if (deadline === undefined) return;
@@ -29,11 +30,11 @@ export class Deadlines<T extends Timed> {
     this.#push({ at: deadline, member });
   }
 
-  /** Takes out the members whose deadline has come; each must be given to `update` again. */
+  /** Removes the members that are due and appends them to `out`. Pass each to `update` again afterwards. */
   due(now: Instant, out: T[]): void {
     while (this.#heap.length > 0 && this.#heap[0]!.at <= now) {
       const { at, member } = this.#pop();
-      // An entry that is not the member's earliest is left over from before it moved forward.
+      // Skip a stale entry, left from before the member's deadline became earlier.
       if (this.#filed.get(member) !== at) continue;
       this.#filed.delete(member);
       const deadline = member.deadline;

@@ -3,9 +3,10 @@ import { DiskError } from '@quorate/env';
 const CAUSES_MAX = 8;
 
 /**
- * True when the disk failed to read, write or sync, as opposed to being full. Nothing is known any more of what was written, by whomever, and
- * a later sync that succeeds says nothing about it (Rebello et al., ATC 2020): the node must stop. A full disk under a snapshot harms nobody:
- * the log still has the entries.
+ * Whether the error is an I/O failure, as opposed to a full disk.
+ *
+ * After an I/O failure it is unknown what was written, even if a later sync succeeds (Rebello et al., ATC 2020), so the
+ * node must stop. A full disk during a snapshot is harmless, because the log still has the entries.
  */
 export function isDiskFailure(error: unknown): boolean {
   let cause = error;

@@ -2,7 +2,7 @@ export type GroupErrorCode =
   /** No leader could be reached within the time allowed. */
   | 'no-leader'
   | 'not-leader'
-  /** Leadership moved while this was under way: it may have happened, or may happen yet. */
+  /** The leader changed while the operation was in flight. It may have been applied, or may still be. */
   | 'leader-changed'
   | 'timed-out'
   | 'configuration-in-progress'
@@ -21,12 +21,12 @@ const RETRYABLE: ReadonlySet<GroupErrorCode> = new Set([
   'overloaded',
 ]);
 
-/** How a group's read barriers, configuration changes and leadership transfers fail. */
+/** The error of a group's read barriers, configuration changes and leadership transfers. */
 export class GroupError extends Error {
   override readonly name = 'GroupError';
   readonly code: GroupErrorCode;
   readonly retryable: boolean;
-  /** Only a configuration change or a transfer can be in doubt; a read has no effect to be in doubt about. */
+  /** Only a configuration change or a transfer can have an unknown outcome. */
   readonly outcome: 'not-applied' | 'unknown';
   constructor(code: GroupErrorCode, message: string, outcome: 'not-applied' | 'unknown' = 'not-applied') {
     super(message);

@@ -12,7 +12,7 @@ import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotRefusal, SnapshotSender } from './snapshot-sender.ts';
 import { takeSnapshot } from './snapshot-taking.ts';
 
-/** A follower that has refused a snapshot, because its disk is full for instance, is not sent it all again at once. */
+/** Delay before resending a snapshot that a follower refused, for example because its disk is full. */
 const REFUSED_PAUSE_MS = 500;
 
 interface GroupSnapshotsParts {
@@ -21,16 +21,15 @@ interface GroupSnapshotsParts {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
   readonly group: (id: GroupId) => HostedGroup | undefined;
-  /** The disk failed while a snapshot was written: the node must stop. */
+  /** Called when the disk fails while a snapshot is written. The node must stop. */
   readonly fatal: (reason: Error) => void;
 }
 
 /**
- * The snapshots of all groups on this node: taken in the background, sent to followers that are too far behind, received from leaders.
- * One at a time writes to a group's place in the store.
+ * Takes, sends and receives the snapshots of all groups on this node. Each group has one writer at a time.
  *
- * Order, on which crash safety rests: a snapshot is durable before the kernel forgets entries, before the log releases them, and
- * before the log restarts after it.
+ * Crash safety requires that a snapshot is durable before the kernel drops entries, and before the log releases them or
+ * restarts after it.
  */
 export class GroupSnapshots {
   readonly #parts: GroupSnapshotsParts;
@@ -54,7 +53,7 @@ export class GroupSnapshots {
     });
     parts.transport.answer(Channels.snapshot, (from, payload, reply) => {
       const request = decodeSnapshotRequest(payload);
-      // The chunk is a view of what arrived, which nobody changes; the writer may keep it.
+      // A chunk is a view of the received frame, which is never modified, so the writer may keep it.
       void this.#receiver.handle(from, request).then((answer) => reply(encodeSnapshotReply(answer)));
     });
   }
@@ -67,7 +66,10 @@ export class GroupSnapshots {
     return this.#receiver.received;
   }
 
-  /** The state machine stands at `mark` and is frozen before this returns. `trailing`: how many entries stay in the log behind it. */
+  /**
+   * Freezes the state machine, which must be at `mark`, and writes a snapshot in the background. `trailing` entries are
+   * kept.
+   */
   take(group: HostedGroup, mark: SnapshotMark, trailing: number): void {
     const { id, machine } = group;
     if (this.#stopped || this.#taking.has(id)) return;
@@ -82,7 +84,7 @@ export class GroupSnapshots {
       })
       .catch((error: unknown) => {
         if (this.#stopIfFinal(id, error)) return;
-        env.log.error('a snapshot could not be taken: the log grows until one can', {
+        env.log.error('a snapshot could not be taken: the log will grow until one succeeds', {
           group: id,
           reason: String(error),
         });
@@ -92,7 +94,10 @@ export class GroupSnapshots {
     this.#taking.set(id, taken);
   }
 
-  /** Lets go of all entries up to `mark`, where the state machine stands; with a new snapshot only if there is none yet at that place. */
+  /**
+   * Releases all entries up to `mark`, the state machine's position. Takes a snapshot first if there is none that
+   * recent.
+   */
   letGo(group: HostedGroup, mark: SnapshotMark): void {
     const latest = this.#parts.snapshots.latest(group.id);
     if (latest !== undefined && latest.index >= mark.index) this.#release(group, mark, 0);
@@ -108,7 +113,7 @@ export class GroupSnapshots {
         const failed = (): void => {
           if (wanted()) group.enqueue({ kind: 'snapshot-sent', to, index: 0, delivered: false });
         };
-        // A stream that broke off is taken up again as soon as the follower can be heard.
+        // An interrupted transfer resumes as soon as the follower is reachable. A refused one waits first.
         if (error instanceof SnapshotRefusal) this.#later(REFUSED_PAUSE_MS, failed);
         else failed();
       },
@@ -120,14 +125,14 @@ export class GroupSnapshots {
     timers.at(Instant.add(clock.monotonic(), ms), action);
   }
 
-  /** Feeds the newest snapshot to the state machine. */
+  /** Restores the state machine from the newest snapshot. */
   async restore(group: HostedGroup): Promise<Restored> {
     const restored = await restoreMachine(group.id, this.#parts.snapshots, group.machine);
     if (restored === undefined) throw new Error('the snapshot is gone');
     return restored;
   }
 
-  /** A failed write or sync is final, whatever it was for. */
+  /** Stops the node if the cause is an I/O failure, and returns whether it was. */
   #stopIfFinal(group: GroupId, cause: unknown): boolean {
     if (!isDiskFailure(cause)) return false;
     const why = cause instanceof Error ? cause.message : String(cause);

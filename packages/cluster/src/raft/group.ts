@@ -20,29 +20,29 @@ import { ReadBarriers } from './read-barriers.ts';
 import type { Restored } from './restart.ts';
 import type { GroupStatus, Proposal, RaftGroup, StateMachine } from './types.ts';
 
-/** The longest entry: it must fit into one frame with what surrounds it. */
+/** Maximum size of an entry. It must fit into one frame together with its message. */
 export const ENTRY_BYTES_MAX: number = 8 * 1024 * 1024;
-/** The ticket of what the kernel need not hear back about. */
+/** The ticket for writes whose completion the kernel does not wait for. */
 const UNASKED = 0;
 
-/** Over all groups of a host. */
+/** Counters shared by all groups of a host. */
 export interface GroupCounts {
-  /** Entries that were to be proposed here. */
+  /** The number of entries proposed on this node. */
   proposals: number;
-  /** Turns of a group in which there were any. */
+  /** The number of batches that they were proposed in. */
   batches: number;
 }
 
-/** What a group asks of the host that runs it. */
+/** The host's services for a group. */
 export interface GroupPort {
   readonly self: NodeId;
   readonly counts: GroupCounts;
   now(): Instant;
   defer(fn: () => void): void;
-  /** The group has something queued: step it at the end of this turn. */
+  /** Schedules a step of the group at the end of this turn. */
   schedule(group: HostedGroup): void;
   send(to: NodeId, group: GroupId, message: RaftMessage): void;
-  /** Joins this turn's batch; `HostedGroup.durable(ticket)` follows. */
+  /** Adds a write to this turn's batch. `HostedGroup.durable(ticket)` follows. */
   persist(group: HostedGroup, ticket: number, request: PersistRequest): void;
   sendSnapshot(group: HostedGroup, to: NodeId, term: number): void;
   takeSnapshot(group: HostedGroup, mark: SnapshotMark): void;
@@ -54,16 +54,16 @@ interface GroupParts {
   readonly kernel: RaftKernel;
   readonly machine: StateMachine;
   readonly options: ResolvedGroupOptions;
-  /** Where the state machine stands, and where the log ends. */
+  /** The state machine's position, and the log's last index. */
   readonly mark: SnapshotMark;
   readonly lastIndex: number;
-  /** Of the snapshot that the state machine was fed; 0 without one. */
+  /** The size of the snapshot that the state machine was restored from, or 0. */
   readonly snapshotSizeBytes: number;
-  /** In [0, 1): spreads the snapshots of the members. */
+  /** Returns a number in [0, 1), to stagger the members' snapshots. */
   readonly random: () => number;
 }
 
-/** One group: its kernel, what waits to be stepped, and what its effects have set in motion. Driven by `RaftHost`. */
+/** One Raft group: its kernel, its queued inputs, and the work that its effects started. Driven by `RaftHost`. */
 export class HostedGroup implements RaftGroup {
   readonly id: GroupId;
   readonly machine: StateMachine;
@@ -93,7 +93,7 @@ export class HostedGroup implements RaftGroup {
   #changed = false;
   #tellsCommit = false;
   #stopped = false;
-  /** In the host's list of groups to step. */
+  /** Whether the group is in the host's list of groups to step. */
   scheduled = false;
 
   constructor(port: GroupPort, id: GroupId, parts: GroupParts) {
@@ -118,7 +118,7 @@ export class HostedGroup implements RaftGroup {
     this.#applier = this.#makeApplier(parts);
   }
 
-  // --- The owner's side.
+  // --- API for the group's owner
 
   get status(): GroupStatus {
     const { role, term, leader, commitIndex, lastIndex, configuration, damaged, progress } = this.#kernel.status;
@@ -126,7 +126,7 @@ export class HostedGroup implements RaftGroup {
     const snapshotIndex = this.#snapshotIndex;
     const stopped = this.#stopped;
     return {
-      // Whoever has stopped leads nothing and follows nobody, whatever its last step left behind.
+      // A stopped group reports no leader, whatever the kernel's last state was.
       role: stopped ? 'follower' : role,
       term,
       leader: stopped ? undefined : leader,
@@ -179,7 +179,7 @@ export class HostedGroup implements RaftGroup {
     const { role, leader, configuration } = this.#kernel.status;
     if (leader === to) return Promise.resolve();
     if (role !== 'leader') {
-      const message = leader === undefined ? 'no leader is known' : `node ${leader} is the leader: ask it`;
+      const message = leader === undefined ? 'no leader is known' : `node ${leader} is the leader: send the request there`;
       return Promise.reject(new GroupError('not-leader', message));
     }
     if (!configuration.voters.includes(to)) {
@@ -198,20 +198,22 @@ export class HostedGroup implements RaftGroup {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  // --- The host's side.
+  // --- API for the host
 
-  /** When `step` with a tick is next useful. */
+  /** When the next tick is due. */
   get deadline(): Instant | undefined {
     if (this.#stopped) return undefined;
     return least(this.#kernel.deadline, least(this.#reads.deadline, this.#changes.deadline));
   }
 
-  /** Something waits for `apply`. */
+  /** Whether `apply` has anything to do. */
   get hasWork(): boolean {
     return this.#applier.hasWork || this.#reads.hasReady(this.#applier.applied.index);
   }
 
-  /** Where the state machine stands; undefined while a snapshot takes its place, or has brought it beyond what is committed here. */
+  /**
+   * The state machine's position. `undefined` during a restore, or if a snapshot has put it ahead of the commit index.
+   */
   get applied(): SnapshotMark | undefined {
     const { isRestoring, applied } = this.#applier;
     return isRestoring || applied.index > this.#commitIndex ? undefined : applied;
@@ -232,14 +234,14 @@ export class HostedGroup implements RaftGroup {
     this.#port.schedule(this);
   }
 
-  /** Everything up to and including `ticket` is on disk. */
+  /** Reports that all writes up to and including `ticket` are durable. */
   durable(ticket: number): void {
     if (this.#stopped || ticket <= this.#durableTicket) return;
     this.#durableTicket = ticket;
     this.#port.schedule(this);
   }
 
-  /** Steps everything queued; then, if `tick`, lets time pass. Messages that have arrived are seen before the clock is. */
+  /** Steps all queued inputs, and then a tick if `tick` is set. Messages are thus seen before timeouts. */
   step(now: Instant, tick: boolean): void {
     const kernel = this.#kernel;
     const out = this.#out;
@@ -261,7 +263,7 @@ export class HostedGroup implements RaftGroup {
       this.#port.counts.batches += 1;
       kernel.step({ kind: 'propose', id, data: this.#proposals.takeBatch(id) }, now, out);
     }
-    // After the proposals, whose requests may have carried it.
+    // After the proposals, whose append requests may already carry the commit index.
     if (this.#tellsCommit) kernel.step({ kind: 'tell-commit' }, now, out);
     this.#tellsCommit = false;
     if (tick) this.#tick(now);
@@ -271,13 +273,13 @@ export class HostedGroup implements RaftGroup {
     this.#proposals.flushTurnedAway();
   }
 
-  /** Feeds committed entries to the state machine until there are none or the budget is spent; then tells readers. */
+  /** Applies committed entries within the budget, then completes the read barriers that have been reached. */
   apply(budget: ApplyBudget): void {
     this.#applier.run(budget);
     this.#reads.complete(this.#applier.applied.index);
   }
 
-  /** Tells listeners of a change, once per turn. */
+  /** Notifies the listeners if the status has changed. Called once per turn. */
   announce(): void {
     if (!this.#changed) return;
     this.#changed = false;
@@ -286,8 +288,8 @@ export class HostedGroup implements RaftGroup {
   }
 
   /**
-   * A snapshot of the state machine at `mark` is durable here; `trailing` entries stay behind it. Returns up to where the log may be
-   * forgotten.
+   * Compacts the log after a snapshot at `mark` is durable, keeping `trailing` entries. Returns the last index to
+   * release.
    */
   compacted(mark: SnapshotMark, trailing: number): number {
     this.#snapshotIndex = Math.max(this.#snapshotIndex, mark.index);
@@ -316,7 +318,7 @@ export class HostedGroup implements RaftGroup {
     this.#listeners.clear();
   }
 
-  // --- Inside.
+  // --- Internals
 
   #makeApplier({ mark, snapshotSizeBytes, random }: GroupParts): Applier {
     const port = this.#port;
@@ -398,7 +400,7 @@ export class HostedGroup implements RaftGroup {
 
   #persist(ticket: number, request: Omit<PersistRequest, 'group' | 'commit'>): void {
     this.#logLast = request.entries[request.entries.length - 1]?.index ?? this.#logLast;
-    // What is committed may not be in this log yet; recovery must find every entry that the record speaks of.
+    // Cap the commit index at this log's end, because recovery treats missing committed entries as damage.
     const commit = Math.min(this.#commitIndex, this.#logLast);
     this.#port.persist(this, ticket, { group: this.id, ...request, commit });
   }
@@ -422,7 +424,7 @@ export class HostedGroup implements RaftGroup {
     this.#changes.role(leader);
   }
 
-  /** The snapshot at `mark` is durable in the snapshot store already; now the log restarts after it and the machine is replaced. */
+  /** Restarts the log after a received snapshot that is already durable, and restores the state machine from it. */
   #restore({ ticket, mark, state }: Extract<RaftEffect, { kind: 'restore' }>): void {
     this.#commitIndex = Math.max(this.#commitIndex, mark.index);
     this.#snapshotIndex = mark.index;

@@ -6,7 +6,7 @@ interface Held {
   readonly message: RaftMessage;
 }
 
-/** Messages that say what the disk must hold first, in the order of their tickets. Bounded by what the kernel has under way. */
+/** Messages that must not be sent until a log write is durable, in ticket order. The kernel bounds their number. */
 export class HeldMessages {
   readonly #held: Held[] = [];
 
@@ -14,7 +14,7 @@ export class HeldMessages {
     this.#held.push({ after, to, message });
   }
 
-  /** Hands over all that wait for `ticket` or an earlier one. */
+  /** Sends all messages that wait for `ticket` or an earlier one. */
   release(ticket: number, send: (to: NodeId, message: RaftMessage) => void): void {
     let released = 0;
     while (released < this.#held.length && this.#held[released]!.after <= ticket) {

@@ -18,11 +18,11 @@ import { recover, restoreMachine } from './restart.ts';
 import { takeSnapshot } from './snapshot-taking.ts';
 import type { RaftGroup, StateMachine } from './types.ts';
 
-/** What one turn applies before sockets are looked at again, over all groups. */
+/** How much all groups together apply in one turn before I/O is served again. */
 const APPLY_ENTRIES_PER_TURN = 4096;
 const APPLY_BYTES_PER_TURN: number = 4 * 1024 * 1024;
 const APPLY_MS_PER_TURN = 8;
-/** A turn's effects may cause further steps (what is applied is reported to the kernel); after this many the next turn goes on. */
+/** A step's effects can cause further steps. After this many rounds, the rest waits for the next turn. */
 const ROUNDS_PER_TURN = 4;
 
 export interface RaftHostParts {
@@ -31,21 +31,23 @@ export interface RaftHostParts {
   readonly transport: PeerTransport;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
-  /** Default: `Raft` of the patterns. Tests put defective ones in its place. */
+  /** Creates the Raft state machine. Default: `Raft` from the patterns. Tests substitute faulty ones. */
   readonly createKernel?: CreateKernel;
-  /** Beyond this size of the log, groups that keep its oldest part in use are made to take a snapshot. Default 512 MiB. */
+  /** Above this log size, the groups that pin its oldest segment are forced to take a snapshot. Default 512 MiB. */
   readonly logBytesMax?: number;
-  /** The disk failed or an invariant broke: everything here has stopped, nothing is acknowledged any more, the process must end. Called once. */
+  /**
+   * Called once if the disk fails or an invariant is violated. The host has then stopped, and the process must exit.
+   */
   readonly onFatal: (reason: Error) => void;
 }
 
 export interface RaftCounters {
-  /** Entries that were to be proposed here, and in how many batches. */
+  /** The number of entries proposed on this node, and of the batches that carried them. */
   readonly proposals: number;
   readonly batches: number;
-  /** Turns in which something was stepped. */
+  /** The number of event-loop turns in which the host ran. */
   readonly turns: number;
-  /** Calls of `LogStore.persist`, each for all groups of a turn. */
+  /** Calls of `LogStore.persist`. Each covers all groups. */
   readonly persists: number;
   readonly frames: number;
   readonly messages: number;
@@ -56,11 +58,11 @@ export interface RaftCounters {
 }
 
 /**
- * Runs many Raft groups over one log, one socket per peer and one timer (singular update queue). Everything that arrives during one turn
- * of the event loop is stepped when it ends; the effects of all groups leave together: one frame per peer and lane, one batch to the
- * disk. Then committed entries are applied, in slices.
+ * Runs many Raft groups over one log, one socket per peer and one timer (Singular Update Queue).
  *
- * The order within a turn: messages, then proposals, then time; network, then disk (both only start here), then the state machine.
+ * Inputs are stepped at the end of each event-loop turn: messages, then proposals, then timeouts. The effects of all
+ * groups leave together, as one frame per peer and lane and then one batch to the disk. Committed entries are applied
+ * last, in slices.
  */
 export class RaftHost {
   readonly #parts: RaftHostParts;
@@ -118,8 +120,8 @@ export class RaftHost {
   }
 
   /**
-   * Starts a group from what the disk holds of it, or, when that is nothing, from `initial` (empty on a node that is to be added to a
-   * running group). Resolves once the state machine has been restored. Rejects when that fails.
+   * Starts a group from its data on disk or, if there is none, from `initial` (empty on a joining node). Resolves once
+   * the state machine has been restored.
    */
   async addGroup(
     id: GroupId,
@@ -131,7 +133,7 @@ export class RaftHost {
     if (this.#groups.has(id)) throw new RangeError(`group ${id} is hosted here already`);
     const { restart, reset } = recover(id, { log, snapshots }, initial, env.log);
     const restored = await restoreMachine(id, snapshots, machine);
-    // From the first start on, the configuration that the group began with is on disk, and `initial` no longer matters.
+    // A first start stores the initial configuration in a snapshot, so later starts ignore `initial`.
     const isIntact = restart.founding === true || !restart.damaged;
     const fresh = isIntact && !log.recovered.has(id) && snapshots.latest(id) === undefined;
     if (fresh && initial.voters.length > 0) {
@@ -156,13 +158,13 @@ export class RaftHost {
     return group;
   }
 
-  /** Stops all groups: proposals and reads hear that this node is stopping. Log, snapshots and transport stay the owner's to close. */
+  /** Stops all groups and fails pending proposals and reads. The caller must close the log, snapshots and transport. */
   async stop(): Promise<void> {
     this.#halt();
     await this.#snapshots.stop();
   }
 
-  // --- What comes in.
+  // --- Inputs
 
   #receive(from: NodeId, payload: Uint8Array): void {
     if (this.#stopped) return;
@@ -198,7 +200,7 @@ export class RaftHost {
     this.#parts.env.tasks.defer(this.#run);
   }
 
-  // --- The turn.
+  // --- The turn
 
   #turn(): void {
     this.#deferred = false;
@@ -213,7 +215,7 @@ export class RaftHost {
       };
       for (let round = 0; round < ROUNDS_PER_TURN; round++) {
         this.#step();
-        // A follower's way is longer than the own disk's; both only start here.
+        // Send first, because a follower's round trip takes longer than the local write. Both are asynchronous.
         this.#outbox.flush();
         this.#batch.flush();
         if (!this.#apply(budget) && this.#toStep.length === 0) break;
@@ -234,7 +236,7 @@ export class RaftHost {
     const groups = this.#toStep;
     this.#toStep = this.#stepping;
     this.#stepping = groups;
-    // Messages first: one that has arrived may move a deadline away.
+    // Step messages before ticks, because a message may postpone a deadline.
     for (const group of groups) {
       group.scheduled = false;
       this.#stepOne(group, now, false);
@@ -262,23 +264,23 @@ export class RaftHost {
   }
 
   /**
-   * An older copy of the directory was put in the place of the one that acknowledged more. Durably noted, so that the next start knows that it must be
-   * repaired before it votes.
+   * Handles a log that lacks acknowledged entries, as when an older copy of the directory was put back. Records that
+   * durably, so that after a restart the node does not vote until it has caught up.
    */
   #forgot(group: HostedGroup, error: LostDataError): void {
     group.stop();
-    const advice = 'start the node again: it votes once it has caught up';
+    const advice = 'start the node again: it will vote once it has caught up';
     const reason = new Error(`${error.message}; is this an older copy of its directory? ${advice}`, { cause: error });
     const note = { group: group.id, entries: [], state: undefined, commit: error.commit };
     this.#parts.log.persist([note], () => this.#fatal(reason));
   }
 
-  /** True when something was applied. */
+  /** Returns whether anything was applied. */
   #apply(budget: ApplyBudget): boolean {
     if (this.#toApply.size === 0 || isSpent(budget)) return false;
     for (const group of this.#toApply) {
       group.apply(budget);
-      // One that is not done goes to the end of the row.
+      // Move a group with more work to the end, so that groups take turns.
       this.#toApply.delete(group);
       if (group.hasWork) this.#toApply.add(group);
       if (isSpent(budget)) break;
@@ -286,7 +288,7 @@ export class RaftHost {
     return true;
   }
 
-  // --- What groups ask for.
+  // --- Services for groups
 
   #makePort(): GroupPort {
     const { env, self } = this.#parts;
@@ -308,7 +310,7 @@ export class RaftHost {
     };
   }
 
-  /** A group that hardly writes can keep the oldest segment of the common log in use for ever: it is made to let go. */
+  /** Forces snapshots of idle groups, which could otherwise pin the shared log's oldest segment forever. */
   #relieveLog(): void {
     const { log, logBytesMax = LOG_BYTES_MAX } = this.#parts;
     if (log.sizeBytes <= logBytesMax) return;
@@ -318,11 +320,11 @@ export class RaftHost {
     }
   }
 
-  // --- The end.
+  // --- Shutdown
 
   #fatal(reason: Error): void {
     if (this.#stopped) return;
-    this.#parts.env.log.error('this node stops: it can no longer keep its promises', { reason: reason.message });
+    this.#parts.env.log.error('this node is stopping after a fatal error', { reason: reason.message });
     this.#halt();
     this.#parts.onFatal(reason);
   }

@@ -1,21 +1,22 @@
 import type { RaftOptions } from '@quorate/patterns/consensus/raft';
 
+/** Options for one Raft group. */
 export interface GroupOptions extends Omit<RaftOptions, 'id' | 'random'> {
-  /** A snapshot is taken once this many entries were applied since the last one. Default 100,000. */
+  /** A snapshot is taken after this many entries have been applied since the last one. Default 100,000. */
   readonly snapshotEntries?: number;
-  /** … or once they hold this many bytes. Default 64 MiB. */
+  /** A snapshot is also taken after this many bytes of entries. Default 64 MiB. */
   readonly snapshotBytes?: number;
-  /** Entries kept behind a snapshot, so that a follower that is a little behind need not be sent one. Default 10,000. */
+  /** Entries kept before a snapshot, so that a slightly lagging follower does not need the snapshot. Default 10,000. */
   readonly trailingEntries?: number;
-  /** … but no more bytes of them than this, about. Default 16 MiB. */
+  /** Approximate limit on the size of those entries. Default 16 MiB. */
   readonly trailingBytes?: number;
-  /** A read barrier that is not reached by then fails. Default 5,000. */
+  /** Timeout of a read barrier, in milliseconds. Default 5,000. */
   readonly readTimeoutMs?: number;
-  /** A leadership transfer that has not happened by then fails. Default 4 election timeouts. */
+  /** Timeout of a leadership transfer, in milliseconds. Default: four election timeouts. */
   readonly transferTimeoutMs?: number;
-  /** Bytes committed and not yet applied beyond which proposals are refused as `overloaded`. Default 64 MiB. */
+  /** Proposals are refused as `overloaded` while more committed bytes than this wait to be applied. Default 64 MiB. */
   readonly applyBacklogBytesMax?: number;
-  /** Proposals queued within one turn beyond which more are refused as `overloaded`. Default 65,536. */
+  /** Maximum number of proposals per event-loop turn. More are refused as `overloaded`. Default 65,536. */
   readonly queuedProposalsMax?: number;
 }
 

@@ -4,7 +4,7 @@ import { Channels } from '../transport/channels.ts';
 import type { Lane, PeerTransport } from '../transport/types.ts';
 import { EntryEncoder, RaftFrame } from '../wire/index.ts';
 
-/** Beyond this a frame is closed and another begun, so that an urgent frame never waits behind more of one frame than this. */
+/** A bulk frame is closed at this size, which bounds how long an urgent frame waits behind it. */
 const FRAME_BYTES_SOFT_MAX = 1024 * 1024;
 
 interface PeerFrames {
@@ -14,7 +14,7 @@ interface PeerFrames {
   touched: boolean;
 }
 
-/** What this turn sends: the messages of all groups to one node leave as one frame per lane. */
+/** Collects a turn's outgoing messages. Those of all groups to one node leave as one frame per lane. */
 export class Outbox {
   readonly #transport: PeerTransport;
   readonly #entries: EntryEncoder = new EntryEncoder();
@@ -39,7 +39,7 @@ export class Outbox {
       this.#touched.push(peer);
     }
     this.messages += 1;
-    // Appends stay in order among themselves: one that overtakes another looks like a gap to the follower.
+    // All appends use the bulk lane, because a reordered append looks like a gap to the follower.
     if (message.kind !== 'append-request') peer.urgent.add(group, message);
     else {
       peer.bulk.add(group, message);
@@ -47,7 +47,7 @@ export class Outbox {
     }
   }
 
-  /** Hands everything to the sockets. */
+  /** Sends all collected frames. */
   flush(): void {
     if (this.#touched.length === 0) return;
     for (const peer of this.#touched) {

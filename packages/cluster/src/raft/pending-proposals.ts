@@ -1,7 +1,7 @@
 import { assert, clear } from '@quorate/patterns/base';
 import type { Proposal, ProposalRefusal } from './types.ts';
 
-/** Consecutive entries of one batch: proposal `i` stands at `firstIndex + i`. */
+/** The consecutive entries of one batch. Proposal `i` has index `firstIndex + i`. */
 interface Run {
   readonly firstIndex: number;
   readonly term: number;
@@ -9,24 +9,23 @@ interface Run {
 }
 
 /**
- * The local ends of a group's proposals, from the call until the outcome (request waiting list). Each leaves in exactly one of three ways:
- * `claim` hands it to the state machine, or it hears `refused` or `lost`.
+ * Tracks a group's local proposals until their outcome (Request Waiting List). Each is either claimed for the state
+ * machine, `refused` or `lost`.
  *
- * A leader that is deposed loses all that it has not seen committed, at once: whether they are committed by its successor it may learn
- * much later or never, and their owners have better things to do than to wait for it. Bounded by `queuedMax` per turn, and in the log by
- * the kernel's bound on uncommitted bytes.
+ * A deposed leader reports all its uncommitted proposals as lost immediately, because it may never learn their fate.
+ * The list is bounded by `queuedMax` per turn and by the kernel's limit on uncommitted bytes.
  */
 export class PendingProposals {
   readonly #queuedMax: number;
   #data: (Uint8Array | (() => Uint8Array))[] = [];
   #queued: Proposal[] = [];
-  /** Refused within `add`, which must not call back: they hear of it at the end of the turn. */
+  /** Proposals refused by `add`. They are notified at the end of the turn, because `add` must not call back. */
   #turnedAway: { readonly proposal: Proposal; readonly refusal: ProposalRefusal }[] = [];
   readonly #asked: Map<number, readonly Proposal[]> = new Map();
-  /** Ascending by index; before `#head` they have been claimed. */
+  /** In ascending index order. Those before `#head` have been claimed. */
   #runs: Run[] = [];
   #head = 0;
-  /** Within the run at `#head`: how many have been claimed. */
+  /** The number of claimed proposals in the run at `#head`. */
   #claimed = 0;
 
   constructor(queuedMax: number) {
@@ -49,7 +48,7 @@ export class PendingProposals {
     this.#turnedAway.push({ proposal, refusal });
   }
 
-  /** Everything queued becomes the batch `id`, to be answered by `accepted` or `refused`. */
+  /** Turns all queued proposals into batch `id`. `accepted` or `refused` must follow. */
   takeBatch(id: number): readonly Uint8Array[] {
     const data = this.#data;
     this.#asked.set(id, this.#queued);
@@ -58,7 +57,7 @@ export class PendingProposals {
     return data.map((item) => (typeof item === 'function' ? item() : item));
   }
 
-  /** Tells those that `add` turned away. */
+  /** Notifies the proposals that `add` refused. */
   flushTurnedAway(): void {
     if (this.#turnedAway.length === 0) return;
     const turnedAway = this.#turnedAway;
@@ -66,7 +65,7 @@ export class PendingProposals {
     for (const { proposal, refusal } of turnedAway) proposal.refused(refusal);
   }
 
-  /** False when the batch is not one of these. */
+  /** Returns false if `id` is not a batch of proposals. */
   accepted(id: number, firstIndex: number, lastIndex: number, term: number): boolean {
     const proposals = this.#asked.get(id);
     if (proposals === undefined) return false;
@@ -84,7 +83,7 @@ export class PendingProposals {
     return true;
   }
 
-  /** The proposal that stands at a committed entry, if it was made here. Entries are claimed in order, each once. */
+  /** Returns the local proposal for a committed entry, if any. Entries must be claimed once each, in order. */
   claim(index: number, term: number): Proposal | undefined {
     for (;;) {
       const run = this.#runs[this.#head];
@@ -94,7 +93,7 @@ export class PendingProposals {
         this.#loseRest(run);
         continue;
       }
-      // Entries between the last claim and this one were skipped over by a snapshot.
+      // A snapshot skipped the entries between the last claim and this one.
       for (let i = this.#claimed; i < at; i++) run.proposals[i]!.lost();
       this.#claimed = at + 1;
       const proposal = run.proposals[at]!;
@@ -105,7 +104,7 @@ export class PendingProposals {
     }
   }
 
-  /** Leadership is gone: whatever stands above `commitIndex` is lost; what stands at or below it will be claimed. */
+  /** Reports the proposals above `commitIndex` as lost, after leadership has ended. The others will be claimed. */
   loseAfter(commitIndex: number): void {
     const kept: Run[] = [];
     const lost: Proposal[] = [];
@@ -116,14 +115,14 @@ export class PendingProposals {
       for (let i = cut; i < run.proposals.length; i++) lost.push(run.proposals[i]!);
       if (cut > start) kept.push({ ...run, proposals: run.proposals.slice(0, cut) });
     }
-    // Runs ascend, so the first one kept, if any, is the one that claims have begun on.
+    // If any run is kept, the first is the partly claimed one, so `#claimed` stays valid.
     if (kept.length === 0) this.#claimed = 0;
     this.#runs = kept;
     this.#head = 0;
     for (const proposal of lost) proposal.lost();
   }
 
-  /** No further answer will come: what is in the log is lost, the rest refused. */
+  /** Reports the proposals in the log as lost, and refuses the queued ones. */
   stop(): void {
     this.flushTurnedAway();
     const queued = this.#queued;

@@ -6,12 +6,12 @@ interface Ticket {
   readonly ticket: number;
 }
 
-/** What this turn writes to the log: the requests of all groups as one unit. */
+/** Collects a turn's log writes from all groups into one batch. */
 export class PersistBatch {
   readonly #log: LogStore;
   #requests: PersistRequest[] = [];
   #tickets: Ticket[] = [];
-  /** Calls of `LogStore.persist`. */
+  /** The number of calls of `LogStore.persist`. */
   count = 0;
 
   constructor(log: LogStore) {
@@ -23,7 +23,7 @@ export class PersistBatch {
     this.#tickets.push({ group, ticket });
   }
 
-  /** Hands everything to the log. Each group hears of its tickets when they are durable; a stopped one does not listen. */
+  /** Writes the batch, and reports each group's tickets once it is durable. */
   flush(): void {
     if (this.#requests.length === 0) return;
     const requests = this.#requests;

@@ -3,7 +3,7 @@ import { GroupError } from './errors.ts';
 
 type Done = (error: Error | undefined) => void;
 
-/** Reads that began to wait in the same turn. */
+/** The reads added in one turn. */
 interface Batch {
   readonly dones: Done[];
   readonly deadline: Instant;
@@ -11,7 +11,7 @@ interface Batch {
 
 interface Round {
   readonly batches: readonly Batch[];
-  /** Without an answer by then it is asked again: a follower's question or its answer may have been lost. */
+  /** When to repeat the round, because a follower's request or its response may have been lost. */
   readonly askAgainAt: Instant;
 }
 
@@ -29,12 +29,12 @@ interface ReadBarrierTimes {
   readonly retryMs: number;
 }
 
-/** Reads that may wait at the same time; one more fails as `overloaded`. */
+/** Maximum number of waiting reads. More fail as `overloaded`. */
 export const READS_WAITING_MAX = 262_144;
 
 /**
- * Reads waiting for a point in the log that is not older than they are (thesis 6.4, ReadIndex). All that come in one turn share one
- * round; each waits for the round's answer, then for the state machine to have applied up to it.
+ * Linearizable reads by ReadIndex (Ongaro's thesis, section 6.4). All reads of a turn share one round, which yields a
+ * log index. They complete once the state machine has applied that index.
  */
 export class ReadBarriers {
   readonly #times: ReadBarrierTimes;
@@ -52,7 +52,7 @@ export class ReadBarriers {
 
   add(done: Done, now: Instant): void {
     if (this.#count >= READS_WAITING_MAX) {
-      this.#fail(done, new GroupError('overloaded', `${READS_WAITING_MAX} reads wait already: try again later`));
+      this.#fail(done, new GroupError('overloaded', `${READS_WAITING_MAX} reads are already waiting: try again later`));
       return;
     }
     this.#count += 1;
@@ -60,21 +60,21 @@ export class ReadBarriers {
     this.#waiting.dones.push(done);
   }
 
-  /** `complete(appliedIndex)` would call somebody. */
+  /** Whether `complete(appliedIndex)` has any read to complete or fail. */
   hasReady(appliedIndex: number): boolean {
     return this.#failed.length > 0 || this.#ready.some((r) => r.index <= appliedIndex);
   }
 
-  /** When `expire` is next useful. */
+  /** When `expire` is next due. */
   get deadline(): Instant | undefined {
-    // Rounds are kept in the order in which they were asked, so the first one's time is the least.
+    // Rounds are in request order, so the first has the earliest deadline.
     for (const round of this.#rounds.values()) {
       return this.#retryAt === undefined || round.askAgainAt < this.#retryAt ? round.askAgainAt : this.#retryAt;
     }
     return this.#retryAt;
   }
 
-  /** True when a read with this `id` is to be put to the kernel, for all that wait. */
+  /** Starts a round for all waiting reads. Returns true if the caller must send the kernel a read with this `id`. */
   ask(id: number, now: Instant): boolean {
     const due = this.#retryAt !== undefined && this.#retryAt <= now;
     if (this.#waiting === undefined && !(due && this.#again.length > 0)) return false;
@@ -105,12 +105,12 @@ export class ReadBarriers {
     }
   }
 
-  /** There is a leader now: what failed for want of one is asked again with the next `ask`. */
+  /** Makes the next `ask` retry the reads that failed for lack of a leader. */
   leaderKnown(now: Instant): void {
     if (this.#again.length > 0) this.#retryAt = now;
   }
 
-  /** Repeats rounds that were not answered, gives up reads whose time is over. */
+  /** Retries unanswered rounds, and fails the reads that have timed out. */
   expire(now: Instant): void {
     for (const [id, round] of this.#rounds) {
       if (round.askAgainAt > now) continue;
@@ -120,7 +120,7 @@ export class ReadBarriers {
     }
   }
 
-  /** Calls those whose point in the log has been applied. */
+  /** Completes the reads whose index has been applied, and reports failures. */
   complete(appliedIndex: number): void {
     if (this.#failed.length > 0) {
       const failed = this.#failed;

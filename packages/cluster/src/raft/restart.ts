@@ -5,34 +5,36 @@ import type { GroupId, LogStore, PersistRequest, RecoveredGroup, SnapshotStore }
 import type { StateMachine } from './types.ts';
 
 const FRESH: HardState = { term: 0, vote: undefined };
-/** How much of a snapshot is read at a time. */
+/** Bytes of a snapshot read at a time. */
 const READ_BYTES = 256 * 1024;
 
 export interface Recovered {
   readonly restart: RaftRestart;
-  /** What the log must be told before anything else: that it starts after the snapshot. */
+  /** A write that restarts the log after the snapshot. If present, it must be persisted first. */
   readonly reset: PersistRequest | undefined;
-  /** Why acknowledged entries may be missing; undefined when none are. */
+  /** Why acknowledged entries may be missing, or `undefined` if none are. */
   readonly damage: string | undefined;
 }
 
-/** A snapshot that a state machine was fed. */
+/** A snapshot that a state machine was restored from. */
 export interface Restored {
-  /** Where the state machine stands now. */
+  /** The state machine's new position. */
   readonly mark: SnapshotMark;
   readonly sizeBytes: number;
 }
 
-/** What the disk holds of a group. */
+/** A node's log and snapshot stores. */
 export interface Stores {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
 }
 
 /**
- * Puts together what a group left on disk: the newest snapshot and the log behind it. The order of writing (snapshot durable first, then the
- * log restarts after it) leaves three states that are not damage: the log still begins before the snapshot; it ends before
- * it; it holds, at the snapshot's index, an entry of another term, which was never committed. In the last two the log restarts now.
+ * Recovers a group from its newest snapshot and the log after it.
+ *
+ * A snapshot becomes durable before the log restarts after it, so a crash can leave three undamaged states: the log
+ * starts before the snapshot, ends before it, or has an uncommitted entry of another term at its index. In the last
+ * two, the log is restarted now.
  */
 export function recover(group: GroupId, stores: Stores, initial: Configuration, log: Log): Recovered {
   const found = stores.log.recovered.get(group);
@@ -43,10 +45,10 @@ export function recover(group: GroupId, stores: Stores, initial: Configuration, 
     found === undefined
       ? stores.log.damage
       : (missing(found, mark) ?? unreadable(stores.snapshots.damaged.get(group), found));
-  // Also when the disk is no longer new: who has voted may still have nothing.
+  // A node that has voted but has no entries is still founding, even though its disk is no longer new.
   const founding = (damage === undefined || damage === NEW_DISK) && mark.index === 0 && entries.length === 0;
   if (damage === NEW_DISK && !founding) {
-    log.warn('this node has not caught up yet since its disk was new: until then it neither votes nor leads', {
+    log.warn('this node started with an empty disk and has not caught up yet: until then it neither votes nor leads', {
       group,
     });
   } else if (damage !== undefined && !founding) {
@@ -60,7 +62,7 @@ export function recover(group: GroupId, stores: Stores, initial: Configuration, 
   }
   return {
     restart: { state, mark, entries, applied: mark.index, damaged: damage !== undefined, founding },
-    // Should the damage not be repaired before the next start, the log must still say how far it once reached.
+    // Keep recording how far the log once reached, in case the node restarts before it is repaired.
     reset: reset ? { group, restart: mark, entries: [], state, commit: acknowledged(found, mark, damage) } : undefined,
     damage,
   };
@@ -69,7 +71,7 @@ export function recover(group: GroupId, stores: Stores, initial: Configuration, 
 function usable(entries: readonly Entry[], mark: SnapshotMark): { entries: readonly Entry[]; reset: boolean } {
   const first = entries[0];
   const last = entries[entries.length - 1];
-  // An empty log may still end before the snapshot, and what is written next must not leave a gap.
+  // An empty log may still end before the snapshot, and the next write must not leave a gap.
   if (first === undefined || last === undefined) return { entries: [], reset: mark.index > 0 };
   if (first.index > mark.index + 1 || last.index < mark.index) return { entries: [], reset: true };
   if (first.index === mark.index + 1) return { entries, reset: false };
@@ -88,7 +90,7 @@ function missing(found: RecoveredGroup, mark: SnapshotMark): string | undefined 
   return `entries up to ${found.commit} were committed, only those up to ${last} are here`;
 }
 
-/** A snapshot that cannot be read is no loss while the log holds everything from the beginning. */
+/** An unreadable snapshot is not damage if the log still has every entry from index 1. */
 function unreadable(why: string | undefined, found: RecoveredGroup): string | undefined {
   return found.entries[0]?.index === 1 ? undefined : why;
 }
@@ -98,7 +100,7 @@ function acknowledged(found: RecoveredGroup | undefined, mark: SnapshotMark, dam
   return Math.max(found.commit, found.entries[found.entries.length - 1]?.index ?? 0);
 }
 
-/** Feeds the newest snapshot of a group to its state machine; undefined when there is none. */
+/** Restores a state machine from the group's newest snapshot. Returns `undefined` if there is none. */
 export async function restoreMachine(
   group: GroupId,
   snapshots: SnapshotStore,

@@ -2,9 +2,11 @@ import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { decoding, readSnapshotMark, WireError, writeSnapshotMark } from '../wire/index.ts';
 
-/** A snapshot on its way to a follower, as requests on one channel. A stream is named by its group and its mark's index and term. */
+/**
+ * The requests that transfer a snapshot to a follower. A transfer is identified by its group and the snapshot's index.
+ */
 export type SnapshotRequest =
-  /** `term` is the sender's as leader. Answered with the position to start from. */
+  /** Starts or resumes a transfer. `term` is the leader's. The reply gives the position to send from. */
   | {
       readonly kind: 'offer';
       readonly group: number;
@@ -19,15 +21,15 @@ export type SnapshotRequest =
       readonly position: number;
       readonly bytes: Uint8Array;
     }
-  /** All chunks have been sent. Answered once the snapshot is durable. */
+  /** Ends a transfer. The reply comes once the snapshot is durable. */
   | { readonly kind: 'finish'; readonly group: number; readonly index: number };
 
 export type SnapshotReply =
-  /** Send what is at `position`. */
+  /** Continue sending from `position`. */
   | { readonly kind: 'continue'; readonly position: number }
-  /** It is durable there, or not needed any more. */
+  /** The snapshot is durable on the follower, or is no longer needed. */
   | { readonly kind: 'done' }
-  /** Not now: another stream is under way, or this one is not known (any more). */
+  /** The follower cannot accept the snapshot now, for example because it does not know this transfer. */
   | { readonly kind: 'rejected'; readonly reason: string };
 
 const OFFER = 1;

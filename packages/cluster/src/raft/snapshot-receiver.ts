@@ -4,19 +4,19 @@ import type { NodeId, SnapshotMark } from '@quorate/patterns/consensus/raft';
 import type { GroupId, SnapshotStore, SnapshotWriter } from '../storage/types.ts';
 import type { SnapshotReply, SnapshotRequest } from './snapshot-messages.ts';
 
-/** A stream of which nothing was heard for this long is given up. */
+/** A transfer is aborted after this long without a request. */
 const IDLE_MS = 30_000;
-/** Streams of all groups together. */
+/** Maximum number of concurrent transfers across all groups. */
 const RECEPTIONS_MAX = 8;
 
 interface ReceiverOwner {
-  /** The snapshot would bring the group nothing: it has all of it. */
+  /** Whether the group has already committed this index. */
   has(group: GroupId, index: number): boolean;
-  /** Why a snapshot of the group cannot be written now; undefined when it can. */
+  /** Why the group cannot receive a snapshot now, or `undefined` if it can. */
   objection(group: GroupId): string | undefined;
-  /** The snapshot is durable: the newest in the store. */
+  /** Called when the snapshot is durable. */
   received(group: GroupId, from: NodeId, term: number, mark: SnapshotMark): void;
-  /** The snapshot could not be written. */
+  /** Called when the snapshot could not be written. */
   failed(group: GroupId, error: unknown): void;
 }
 
@@ -26,18 +26,18 @@ interface Reception {
   readonly mark: SnapshotMark;
   readonly sizeBytes: number;
   readonly writer: SnapshotWriter;
-  /** Everything up to here has been handed to the writer. */
+  /** The number of bytes handed to the writer. */
   position: number;
-  /** In how many pieces that came. */
+  /** The number of chunks received. */
   chunks: number;
-  /** Writes are one after the other. */
+  /** Serialises the writes. */
   tail: Promise<void>;
   idle: Disposable;
 }
 
 const rejected = (reason: string): SnapshotReply => ({ kind: 'rejected', reason });
 
-/** Writes snapshots that leaders send. A stream that breaks off may be taken up where it stood, by the same sender, until it is given up. */
+/** Receives snapshots from leaders. The same sender can resume an interrupted transfer until it times out. */
 export class SnapshotReceiver {
   readonly #env: Env;
   readonly #snapshots: SnapshotStore;
@@ -56,14 +56,14 @@ export class SnapshotReceiver {
     return this.#receptions.has(group) || this.#opening.has(group);
   }
 
-  /** Never rejects: a failure of the disk becomes a reply, and the owner, who may have to stop, hears of it. */
+  /** Never rejects. A disk failure becomes a reply, and is reported to the owner. */
   async handle(from: NodeId, request: SnapshotRequest): Promise<SnapshotReply> {
     const group = request.group as GroupId;
     try {
       if (request.kind === 'offer') return await this.#offered(group, from, request);
       const reception = this.#receptions.get(group);
       if (reception === undefined || reception.from !== from || reception.mark.index !== request.index) {
-        return rejected('this stream is not known here: offer the snapshot again');
+        return rejected('unknown snapshot transfer: offer the snapshot again');
       }
       this.#stayAwake(group, reception);
       return request.kind === 'chunk'
@@ -133,15 +133,15 @@ export class SnapshotReceiver {
     await reception.tail;
     return this.#receptions.get(group) === reception
       ? { kind: 'continue', position: position + bytes.length }
-      : rejected('another stream has taken the place of this one');
+      : rejected('another transfer has replaced this one');
   }
 
   async #finish(group: GroupId, reception: Reception): Promise<SnapshotReply> {
     await reception.tail;
     if (reception.position !== reception.sizeBytes) {
-      return rejected(`${reception.position} of ${reception.sizeBytes} bytes have come`);
+      return rejected(`only ${reception.position} of ${reception.sizeBytes} bytes have arrived`);
     }
-    if (this.#receptions.get(group) !== reception) return rejected('another stream has taken the place of this one');
+    if (this.#receptions.get(group) !== reception) return rejected('another transfer has replaced this one');
     this.#opening.add(group);
     this.#forget(group, reception);
     try {

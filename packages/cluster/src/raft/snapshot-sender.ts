@@ -10,11 +10,11 @@ import {
 } from './snapshot-messages.ts';
 
 const CHUNK_BYTES = 256 * 1024;
-/** Chunks under way and not yet written by the receiver. */
+/** Maximum number of chunks sent but not yet written by the receiver. */
 const CHUNKS_IN_FLIGHT = 4;
-/** Streams to all followers of all groups together. */
+/** Maximum number of concurrent transfers across all groups and followers. */
 const SENDS_MAX = 4;
-/** A chunk is answered when it is written, the last request when all is synced and verified. */
+/** A chunk is acknowledged once it is written, and the final request once the whole snapshot is synced and verified. */
 const CHUNK_TIMEOUT_MS = 10_000;
 const FINISH_TIMEOUT_MS = 60_000;
 
@@ -22,16 +22,16 @@ interface SendJob {
   readonly group: GroupId;
   readonly to: NodeId;
   readonly term: number;
-  /** False once this node is no longer the leader of `term`: the stream is given up. */
+  /** Returns false once this node no longer leads in `term`, which aborts the transfer. */
   readonly wanted: () => boolean;
 }
 
-/** The follower will not have it, at present: its reason is the message. */
+/** The follower refused the snapshot for now. The message is its reason. */
 export class SnapshotRefusal extends Error {
   override readonly name = 'SnapshotRefusal';
 }
 
-/** Streams the newest snapshot of a group to a follower, at the pace at which that writes it down. */
+/** Streams a group's newest snapshot to a follower, as fast as the follower writes it. */
 export class SnapshotSender {
   readonly #transport: PeerTransport;
   readonly #snapshots: SnapshotStore;
@@ -43,11 +43,11 @@ export class SnapshotSender {
     this.#snapshots = snapshots;
   }
 
-  /** Resolves with the index of the snapshot that is durable there. Rejects, with the reason, when it is not. */
+  /** Resolves with the snapshot's index once it is durable on the follower. */
   async send(job: SendJob): Promise<number> {
     const name = `${job.group}/${job.to}`;
-    if (this.#running.has(name)) throw new Error('a snapshot is on its way already');
-    if (this.#running.size >= SENDS_MAX) throw new Error(`${SENDS_MAX} snapshots are on their way already`);
+    if (this.#running.has(name)) throw new Error('a snapshot is already being sent to this follower');
+    if (this.#running.size >= SENDS_MAX) throw new Error(`${SENDS_MAX} snapshots are already being sent`);
     this.#running.add(name);
     try {
       await using reader = await this.#snapshots.open(job.group);
@@ -72,14 +72,14 @@ export class SnapshotSender {
       if (inFlight.length >= CHUNKS_IN_FLIGHT) expectPosition(await inFlight.shift()!);
       const bytes = await reader.read(position, CHUNK_BYTES);
       const chunk = this.#ask(job, { kind: 'chunk', group, index: mark.index, position, bytes }, CHUNK_TIMEOUT_MS);
-      // Those behind a failed one fail as well; the first is heard.
+      // Avoid unhandled rejections: after one chunk fails the later ones do too, and only the first is awaited.
       chunk.catch(() => {});
       inFlight.push(chunk);
       position += bytes.length;
     }
     for (const chunk of inFlight) expectPosition(await chunk);
     const finished = await this.#ask(job, { kind: 'finish', group, index: mark.index }, FINISH_TIMEOUT_MS);
-    if (finished.kind === 'continue') throw new Error('not finished');
+    if (finished.kind === 'continue') throw new Error('the follower did not finish the snapshot');
     if (finished.kind === 'rejected') throw new SnapshotRefusal(finished.reason);
   }
 

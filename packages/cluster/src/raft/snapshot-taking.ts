@@ -4,9 +4,9 @@ import type { GroupId, SnapshotStore } from '../storage/types.ts';
 import type { StateMachine } from './types.ts';
 
 /**
- * Streams the state machine's snapshot into the store. The state is frozen before this returns its promise: the first chunk is asked for at
- * once, so that even a machine whose `snapshot` is a generator begins now and not in a later turn. Resolves with its size in bytes, or
- * with undefined when it was stopped.
+ * Writes the state machine's snapshot to the store. Resolves with its size, or `undefined` if it was stopped.
+ *
+ * The first chunk is requested synchronously, so that the state is frozen now even if `snapshot` is a generator.
  */
 export function takeSnapshot(
   group: GroupId,
@@ -29,7 +29,7 @@ async function stream(
   },
 ): Promise<number | undefined> {
   const { chunks, snapshots, tasks, stopped } = parts;
-  // Whatever becomes of the store, the first chunk's failure must not go unheard.
+  // Avoid an unhandled rejection if the store fails before the first chunk is awaited.
   parts.first.catch(() => {});
   const writer = await snapshots.create(group, mark);
   let sizeBytes = 0;

@@ -1,13 +1,13 @@
-/** Bytes between two points that are remembered: the precision of `keepFrom`. */
+/** Bytes between two recorded points, which is the precision of `keepFrom`. */
 const STEP_BYTES = 64 * 1024;
 
 interface Point {
   readonly index: number;
-  /** Bytes of all entries before `index` since the start. */
+  /** The total size of the entries before `index`. */
   readonly before: number;
 }
 
-/** Knows, of the entries applied lately, from which one on they hold about so many bytes. Remembers `bytesMax / 64 KiB` points. */
+/** Finds the index from which the recently applied entries total about `bytesMax`. Keeps `bytesMax / 64 KiB` points. */
 export class Trail {
   readonly #bytesMax: number;
   #points: Point[] = [];
@@ -19,7 +19,7 @@ export class Trail {
     this.#bytesMax = bytesMax;
   }
 
-  /** The next entry, of so many bytes. */
+  /** Records the next applied entry and its size. */
   add(index: number, bytes: number): void {
     if (this.#sincePoint >= STEP_BYTES) {
       this.#points.push({ index, before: this.#total });
@@ -30,7 +30,10 @@ export class Trail {
     this.#sincePoint += bytes;
   }
 
-  /** Entries from here on hold at most `bytesMax`, give or take a step. Entries from before the start are not counted. */
+  /**
+   * The entries from this index on total at most `bytesMax`, within one step. Entries from before the start do not
+   * count.
+   */
   get keepFrom(): number {
     for (let i = this.#head; i < this.#points.length; i++) {
       const { index, before } = this.#points[i]!;

@@ -1,28 +1,31 @@
 import type { Configuration, NodeId, RaftRole } from '@quorate/patterns/consensus/raft';
 
-/** What a group replicates. All calls are synchronous and deterministic functions of the log, save the snapshot's streaming. */
+/**
+ * The state that a group replicates. It must depend only on the log. All methods except those for snapshots are
+ * synchronous.
+ */
 export interface StateMachine {
   /**
-   * Consumes one committed entry. `local` is what this node attached when it proposed the entry, or undefined when another node
-   * (or an earlier life of this one) did; the machine hands the outcome to it. Nobody writes to `data` again: it may be kept.
+   * Applies one committed entry. `local` is the proposal if this process proposed the entry, and receives the result.
+   * `data` is never modified afterwards, so it may be kept.
    */
   apply(index: number, data: Uint8Array, local: Proposal | undefined): void;
-  /** All entries of this turn have been applied: flush replies, wake watchers. */
+  /** Called after a turn's entries have been applied, to flush responses and notify watchers. */
   applied(index: number): void;
   /**
-   * Freezes the state as of now, cheaply, and streams it in chunks of at most 256 KiB as the consumer asks. A chunk is good until the next one
-   * is asked for. An empty chunk says that the next one takes longer: others are given their turn first.
+   * Freezes the current state cheaply, and streams it on demand in chunks of at most 256 KiB. A chunk is valid until
+   * the next is requested. An empty chunk lets the consumer yield to the event loop.
    */
   snapshot(): AsyncIterable<Uint8Array>;
-  /** Replaces the state by a snapshot's, whose chunks it may keep. Rejects when it cannot be decoded; the state is then unusable. */
+  /** Replaces the state with a snapshot, and may keep its chunks. If it rejects, the state is unusable. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
-/** A proposal's local end. Exactly one of: the machine's `apply` sees it, `refused`, `lost`. */
+/** Receives a proposal's outcome. Exactly one happens: it is passed to `StateMachine.apply`, is refused, or is lost. */
 export interface Proposal {
-  /** Not in the log and never will be. */
+  /** The entry is not in the log and never will be. */
   refused(reason: ProposalRefusal): void;
-  /** It was in the log of a leader that has since been deposed: it may yet be applied, or not. */
+  /** The entry was in the log of a deposed leader. It may or may not be applied. */
   lost(): void;
 }
 
@@ -31,6 +34,7 @@ export interface ProposalRefusal {
   readonly leader: NodeId | undefined;
 }
 
+/** The Raft state of one group on this node. */
 export interface GroupStatus {
   readonly role: RaftRole;
   readonly term: number;
@@ -41,33 +45,37 @@ export interface GroupStatus {
   readonly snapshotIndex: number;
   readonly configuration: Configuration;
   readonly damaged: boolean;
-  /** On the leader: what each follower is known to hold. */
+  /** Each follower's replication progress. Only on the leader. */
   readonly progress: readonly {
     readonly id: NodeId;
     readonly matchIndex: number;
     readonly state: 'probe' | 'replicate' | 'snapshot';
-    /** It lacks what it may have acknowledged, and does not vote until it has caught up. */
+    /** Whether the follower may have lost acknowledged entries. It does not vote until it has caught up. */
     readonly damaged: boolean;
   }[];
 }
 
-/** One group, as its owner on this node sees it. */
+/** The API of one Raft group on this node. */
 export interface RaftGroup {
   readonly status: GroupStatus;
-  /** While no leader is known: who has asked for a vote here, and where their logs ended. 0 is that of a member without data. */
+  /**
+   * While there is no leader: the last log index of each node that has requested a vote. 0 means that it has no data.
+   */
   readonly candidates: ReadonlyMap<NodeId, number>;
   /**
-   * Queued; everything proposed in one turn of the event loop is one batch. Never calls back inside this call. A function as `data` is called once,
-   * when the batch is put together at the end of the turn (not at all when the proposal is refused before): so that one entry can gather what comes until then.
+   * Queues an entry. All proposals of one event-loop turn form one batch. Never calls back synchronously.
+   *
+   * If `data` is a function, it is called once at the end of the turn, so that the entry can grow until then. It is not
+   * called if the proposal is refused earlier.
    */
   propose(data: Uint8Array | (() => Uint8Array), proposal: Proposal): void;
-  /** Resolves once everything acknowledged before this call has been applied here. Rejects with a retryable error. One round serves all that wait. */
+  /** Calls `done` once this node has applied everything acknowledged before the call, or with a retryable error. */
   readBarrier(done: (error: Error | undefined) => void): void;
-  /** On the leader: the others are told at the end of this turn how far the log is committed, for somebody waits there. Usually they hear within a millisecond. */
+  /** Makes the leader send its commit index at the end of this turn, because a follower is waiting for it. */
   tellCommit(): void;
-  /** Resolves when the new configuration is committed and, if it was joint, left. */
+  /** Changes the membership. Resolves when the final, non-joint configuration is committed. */
   configure(voters: readonly NodeId[], learners: readonly NodeId[]): Promise<void>;
   transferLeadership(to: NodeId): Promise<void>;
-  /** Called after a change of role, term, leader or configuration, or of which candidates have data, outside any step. */
+  /** Calls the listener after a change of role, term, leader, configuration or `candidates`, outside any step. */
   onChange(listener: (status: GroupStatus) => void): Disposable;
 }

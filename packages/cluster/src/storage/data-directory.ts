@@ -4,30 +4,32 @@ import { makeDurableDirectory } from './durable-directory.ts';
 import { StorageError } from './errors.ts';
 import type { LogOwner } from './log-recovery.ts';
 
-/** Version of the directory's layout. A release reads this one and the one before it. */
+/** The version of the directory's layout. */
 const DATA_FORMAT_VERSION = 1;
 
 const VERSION_FILE = 'quorate.json';
 const LOCK_FILE = 'lock';
-/** There once `recoverDataDirectory` has prepared all that is to take the place of the rest. */
+/** This file exists once `recoverDataDirectory` has prepared the directory's new content. */
 export const RECOVERY_PLAN = 'recovery/plan.json';
 
-/** One node's directory, locked against every other process. */
+/** A node's data directory, locked against other processes. */
 export interface DataDirectory extends AsyncDisposable {
   readonly path: string;
   readonly logPath: string;
   readonly snapshotsPath: string;
-  /** False when this is the first start in it. */
+  /** False on the first start in this directory. */
   readonly existed: boolean;
-  /** After a first start that came to nothing: the directory is nobody's again. Only before anything else is written to it. */
+  /** Removes the owner file after a failed first start. Call it only before anything else has been written. */
   disclaim(): Promise<void>;
-  /** Writes anew whose it is; undefined unless that could not be read. Only once its log has shown that. */
+  /** Rewrites a damaged owner file; `undefined` if it is intact. Call it only once the log has confirmed the owner. */
   readonly reclaim: (() => Promise<void>) | undefined;
 }
 
 /**
- * Locks the directory for this process and makes sure that it is this node's. Creates it, and the file that says whose it is, at the
- * first start. Rejects with `StorageError`: `in-use`, `foreign`, `version`, `damaged`. Disposing gives the lock back.
+ * Locks a data directory and checks that it belongs to this node. On the first start, creates the directory and its
+ * owner file. Disposing releases the lock.
+ *
+ * Rejects with a `StorageError`: `in-use`, `foreign`, `version` or `damaged`.
  */
 export async function openDataDirectory(
   env: Pick<Env, 'disk'>,
@@ -64,18 +66,18 @@ export async function openDataDirectory(
   }
 }
 
-/** Whose directory it is, or undefined when it is nobody's yet. Needs no lock. Rejects with `StorageError`: `version`, `damaged`. */
+/** Reads a directory's owner without locking it, or `undefined` if it has none. Rejects with `version` or `damaged`. */
 export async function readDataDirectoryOwner(env: Pick<Env, 'disk'>, path: string): Promise<LogOwner | undefined> {
   const { disk } = env;
   const name = `${path}/${VERSION_FILE}`;
   if (!(await disk.exists(name))) {
     if (await disk.exists(`${path}/${RECOVERY_PLAN}`)) {
-      throw new StorageError('damaged', `quorate recover was interrupted in ${path}: run it again, and it goes on`);
+      throw new StorageError('damaged', `quorate recover was interrupted in ${path}: run it again to finish the recovery`);
     }
     if (!(await disk.exists(`${path}/log`))) return undefined;
     throw new StorageError(
       'damaged',
-      `${path} holds a log, but ${VERSION_FILE}, which says whose it is, is missing: restore that file`,
+      `${path} holds a log, but ${VERSION_FILE}, which names its owner, is missing: restore that file`,
     );
   }
   const file = await disk.open(name, 'read');
@@ -86,7 +88,7 @@ export async function readDataDirectoryOwner(env: Pick<Env, 'disk'>, path: strin
   }
 }
 
-/** For this process alone; given back by disposing. Rejects with `StorageError` `in-use`. The directory must exist. */
+/** Locks an existing directory until the result is disposed of. Rejects with the `StorageError` `in-use`. */
 export async function lockDataDirectory(disk: Disk, path: string): Promise<AsyncDisposable> {
   try {
     return await disk.lock(`${path}/${LOCK_FILE}`);
@@ -117,7 +119,7 @@ function parseOwner(text: string, name: string): LogOwner {
   if (check !== checkOf({ format, clusterId, nodeId })) {
     throw new StorageError(
       'damaged',
-      `${name} is damaged: restore it, or let the node join anew with an empty directory`,
+      `${name} is damaged: restore it, or let the node join again with an empty directory`,
     );
   }
   if (format !== DATA_FORMAT_VERSION) {
@@ -146,7 +148,7 @@ function refuseForeign(path: string, found: LogOwner, owner: LogOwner): void {
   if (found.clusterId !== owner.clusterId) {
     throw new StorageError(
       'foreign',
-      `${path} belongs to cluster ${found.clusterId}, and this node is configured for cluster ${owner.clusterId}: give the initialCluster and the clusterToken that it was founded with, or another directory`,
+      `${path} belongs to cluster ${found.clusterId}, and this node is configured for cluster ${owner.clusterId}: set the initialCluster and the clusterToken that it was founded with, or use another directory`,
     );
   }
   if (found.nodeId !== owner.nodeId) {

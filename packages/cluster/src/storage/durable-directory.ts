@@ -1,8 +1,8 @@
 import { type Disk, DiskError } from '@quorate/env';
 
 /**
- * Creates a directory and its missing parents, durably. All parents are synced also when the directory exists: the life that
- * created them may have been killed before it could.
+ * Creates a directory and its missing parents durably. The parents are synced even if it exists, because the process
+ * that created it may have been killed before syncing.
  */
 export async function makeDurableDirectory(disk: Disk, path: string): Promise<void> {
   await disk.makeDirectory(path);
@@ -12,7 +12,7 @@ export async function makeDurableDirectory(disk: Disk, path: string): Promise<vo
   }
 }
 
-/** Where we may not look we have created nothing. */
+/** Ignores permission errors, because this process cannot have created anything in such a directory. */
 async function syncIfOurs(disk: Disk, path: string): Promise<void> {
   try {
     await disk.syncDirectory(path);

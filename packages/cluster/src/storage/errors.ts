@@ -1,17 +1,17 @@
 export type StorageErrorCode =
   /** The directory belongs to another cluster or another node. */
   | 'foreign'
-  /** Written by a release that is newer than this one, or by one that is too old. */
+  /** The data was written by a newer release, or by one that is too old. */
   | 'version'
   /** Another process uses the directory. */
   | 'in-use'
-  /** Bytes on disk are not what was written. */
+  /** The data on disk is corrupt. */
   | 'damaged'
   /** The disk refused an operation. */
   | 'disk'
   | 'closed';
 
-/** Why storage cannot be opened or used. Never retryable: somebody must look. */
+/** Storage cannot be opened or used. Never retryable: an operator must intervene. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
   readonly code: StorageErrorCode;

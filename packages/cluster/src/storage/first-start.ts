@@ -2,19 +2,21 @@ import type { Disk } from '@quorate/env';
 import type { DataDirectory } from './data-directory.ts';
 
 /**
- * What the log says of itself until its node has taken part in founding its cluster, or has caught up with one that was there. Known by this text; an
- * earlier release takes it for damage, and waits to be repaired.
+ * The damage marker of a new log, until its node has founded a cluster or caught up with one.
+ *
+ * This text is part of the log format and is compared on recovery, so it must not change. Earlier releases treat it as
+ * ordinary damage and wait for repair.
  */
 export const NEW_DISK =
   'there was nothing in this directory: it is the first start of this member, or its disk was replaced';
 
 const MARK_FILE = 'begun';
-/** Written by every release soon after the first start: the members, and a snapshot of the state that the group begins with. */
+/** Every release writes this file, and an initial snapshot, soon after the first start. */
 const MEMBERS_FILE = 'members.json';
 
 /**
- * The other files say that there was a log, and there is none. Not so after a crash during the very first start: the log is made before any of them, and
- * before the node promises anything.
+ * Whether the log is missing although other files show that it existed. A crash during the first start cannot cause
+ * this, because the log is created before those files.
  */
 export async function hasLostItsLog(
   disk: Disk,
@@ -29,14 +31,15 @@ export async function hasLostItsLog(
   return false;
 }
 
-/** There is no log, and there never was one. */
+/** Whether the directory has never had a log. */
 export async function isFirstStart(disk: Disk, directory: DataDirectory): Promise<boolean> {
   return !(await hasLog(disk, directory.logPath)) && !(await hasLostItsLog(disk, directory));
 }
 
+/** Whether the directory has the marker file that `markBegun` creates. */
 export const hasBegun = (disk: Disk, path: string): Promise<boolean> => disk.exists(`${path}/${MARK_FILE}`);
 
-/** From now on there is a log. */
+/** Creates the marker file that records that the directory has a log. */
 export async function markBegun(disk: Disk, { path }: DataDirectory): Promise<void> {
   if (await hasBegun(disk, path)) return;
   const file = await disk.open(`${path}/${MARK_FILE}`, 'create');

@@ -5,7 +5,7 @@ import { makeDurableDirectory } from './durable-directory.ts';
 const NAME = /^log-([0-9a-f]{8})\.wal$/;
 const TEMPORARY = '.tmp';
 
-/** The directory that holds the log's segments, and nothing else but copies of damaged ones. */
+/** The directory of the log's segments and of copies of damaged ones. */
 export class LogDirectory {
   readonly path: string;
   readonly #disk: Disk;
@@ -19,7 +19,7 @@ export class LogDirectory {
     return `${this.path}/log-${segment.toString(16).padStart(8, '0')}.wal`;
   }
 
-  /** Numbers of the segments, ascending. Removes what an interrupted creation left. */
+  /** Returns the segment numbers in ascending order, and removes leftover temporary files. */
   async open(): Promise<readonly number[]> {
     await makeDurableDirectory(this.#disk, this.path);
     const segments: number[] = [];
@@ -28,12 +28,12 @@ export class LogDirectory {
       if (match !== null) segments.push(Number.parseInt(match[1]!, 16));
       else if (name.endsWith(TEMPORARY)) await this.#disk.remove(`${this.path}/${name}`);
     }
-    // The life before may have been killed between a rename and its sync.
+    // The previous process may have been killed between a rename and its sync.
     await this.#disk.syncDirectory(this.path);
     return segments.sort((a, b) => a - b);
   }
 
-  /** The whole segment; in `room`, if it is long enough. */
+  /** Reads a whole segment, into `room` if it fits. */
   async read(segment: number, room: Uint8Array): Promise<Uint8Array> {
     const file = await this.#disk.open(this.pathOf(segment), 'read');
     try {
@@ -48,7 +48,7 @@ export class LogDirectory {
     return this.#disk.open(this.pathOf(segment), 'write');
   }
 
-  /** A segment appears under its name complete and durable, or not at all. */
+  /** Creates a segment atomically and durably. */
   async create(header: SegmentHeader, first: BatchBytes): Promise<File> {
     const path = this.pathOf(header.segment);
     const temporary = path + TEMPORARY;
@@ -63,13 +63,13 @@ export class LogDirectory {
     return this.openForAppend(header.segment);
   }
 
-  /** Durable before it returns, so that segments vanish in the order in which they are removed. */
+  /** Removes a segment durably, so that a crash cannot leave a gap between segments. */
   async remove(segment: number): Promise<void> {
     await this.#disk.remove(this.pathOf(segment));
     await this.#disk.syncDirectory(this.path);
   }
 
-  /** Keeps a copy of a damaged segment for whoever wants to know what happened. The segment itself stays part of the log. */
+  /** Saves a copy of a damaged segment for diagnosis. The segment itself stays in the log. */
   async keepAside(segment: number, bytes: Uint8Array): Promise<string> {
     const path = `${this.pathOf(segment)}.damaged`;
     if (await this.#disk.exists(path)) return path;

@@ -5,7 +5,7 @@ import { writeCarry, writeShare } from './log-records.ts';
 import type { RecoveringGroup } from './recovering-group.ts';
 import type { PersistRequest, RecoveredGroup } from './types.ts';
 
-/** What the log must know of a group to begin a new segment, and to notice a request that would leave a gap. */
+/** The log's state for one group, needed to start a new segment and to detect a write that would leave a gap. */
 export class LogGroup {
   #ordinal = 0;
   #state: HardState = { term: 0, vote: undefined };
@@ -15,7 +15,7 @@ export class LogGroup {
   #lastIndex = 0;
   #damage: string | undefined;
 
-  /** `damage`: the group may have been there before, and have lost everything. */
+  /** With `damage`, the group may have existed before and lost all its records. */
   constructor(damage: string | undefined) {
     this.#damage = damage;
   }
@@ -31,7 +31,7 @@ export class LogGroup {
     return group;
   }
 
-  /** As the log says so far: what the next recovery will find once the last batch is durable. */
+  /** The released index as written so far, which recovery will see once the last batch is durable. */
   get writtenBase(): number {
     return this.#writtenBase;
   }
@@ -40,7 +40,7 @@ export class LogGroup {
     return this.#commit;
   }
 
-  /** False when that much was released already. */
+  /** Releases the entries up to `index`. Returns false if they were already released. */
   release(index: number): boolean {
     if (index <= this.#base) return false;
     this.#base = index;

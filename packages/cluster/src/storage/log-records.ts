@@ -1,4 +1,6 @@
-/** What the log's records mean: one record per group and persist request, and one per group at the head of each segment. */
+/**
+ * The log's record formats: one record per group and persist request, and one per group at the start of each segment.
+ */
 import { assert, ByteReader, type ByteWriter } from '@quorate/patterns/base';
 import { type Entry, type HardState, NodeId } from '@quorate/patterns/consensus/raft';
 import type { BatchWriter, RecoveredRecord } from '@quorate/patterns/log';
@@ -6,8 +8,8 @@ import { readConfiguration, writeConfiguration } from '../wire/raft-entries.ts';
 import type { PersistRequest } from './types.ts';
 
 /**
- * `share`: one group's share of a batch. `carry`: all that must be known of a group besides its entries, as a segment begins.
- * `loss`: records of unknown groups were lost at some time before.
+ * A share is one group's part of a batch. A carry repeats a group's state, without entries, at the start of a segment.
+ * A loss records that records of unknown groups were lost earlier.
  */
 export const RECORD_SHARE = 1;
 export const RECORD_CARRY = 2;
@@ -28,21 +30,21 @@ const ENTRY_SAME_TERM = 16;
 
 const DAMAGE_TEXT_MAX = 150;
 
-/** The note of a share. `ordinal` counts a group's shares without gaps: a lost one shows. */
+/** A share's metadata. `ordinal` numbers a group's shares consecutively, so that a lost one is detected. */
 export interface ShareNote {
   readonly ordinal: number;
   readonly commit: number;
   readonly state: HardState | undefined;
-  /** The log restarts behind this index. */
+  /** The log restarts after this index. */
   readonly restart: number | undefined;
-  /** Entries up to here are not needed any more. */
+  /** Entries up to this index have been released. */
   readonly base: number | undefined;
   readonly entries: { readonly firstIndex: number; readonly count: number } | undefined;
   readonly repaired: boolean;
 }
 
 export interface CarryNote {
-  /** Of the last share before. */
+  /** The ordinal of the group's last share. */
   readonly ordinal: number;
   readonly commit: number;
   readonly state: HardState;
@@ -132,7 +134,7 @@ export function readLossNote(bytes: Uint8Array): string {
   return damage;
 }
 
-/** Cut to what a note holds. */
+/** Writes the damage description as ASCII, truncated to fit the metadata. */
 function writeDamage(w: ByteWriter, damage: string): void {
   w.text(damage.slice(0, DAMAGE_TEXT_MAX).replace(/[^ -~]/g, '?'));
 }
@@ -152,12 +154,12 @@ function readState(r: ByteReader, flags: number): HardState {
   return { term, vote: flags & HAS_VOTE ? NodeId.of(r.uint()) : undefined };
 }
 
-/** Indexes are not written: they follow from the note. */
+/** Indexes are not written, because they follow from the share's metadata. */
 function writeEntries(batch: BatchWriter, w: ByteWriter, entries: readonly Entry[]): void {
   let term = 0;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i]!;
-    assert(i === 0 || entry.index === entries[i - 1]!.index + 1, 'the entries of a request must follow on one another');
+    assert(i === 0 || entry.index === entries[i - 1]!.index + 1, 'the entries of a request must be consecutive');
     const kind = entry.kind === 'data' ? ENTRY_DATA : entry.kind === 'empty' ? ENTRY_EMPTY : ENTRY_CONFIGURATION;
     if (entry.term === term) w.u8(kind | ENTRY_SAME_TERM);
     else {
@@ -172,9 +174,9 @@ function writeEntries(batch: BatchWriter, w: ByteWriter, entries: readonly Entry
   }
 }
 
-/** Throws `BytesError` when the body does not hold what the note says. Data are views of one copy of the body. */
+/** Throws `BytesError` if the body does not match the metadata. Entry data are views of one copy of the body. */
 export function readEntries(record: RecoveredRecord, firstIndex: number, count: number): Entry[] {
-  // A copy: a view would keep the whole segment in memory for the sake of one entry.
+  // Copy, because a view would keep the whole segment in memory.
   const r = new ByteReader(record.body.slice());
   const entries: Entry[] = [];
   let term = 0;

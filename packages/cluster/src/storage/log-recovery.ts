@@ -1,4 +1,4 @@
-/** Reads the whole log at start: what each group had, where to go on writing, and what was lost. */
+/** Reads the whole log at startup to find each group's state, the position to write at, and any damage. */
 import type { Env } from '@quorate/env';
 import { BytesError, InvariantError } from '@quorate/patterns/base';
 import {
@@ -24,7 +24,7 @@ import {
 } from './log-records.ts';
 import { RecoveringGroup } from './recovering-group.ts';
 
-/** Whose log it is. */
+/** The node that a log belongs to. */
 export interface LogOwner {
   readonly clusterId: number;
   readonly nodeId: number;
@@ -35,15 +35,15 @@ export interface LogRecovery {
   readonly lowWaterMark: LowWaterMark;
   /** Bytes in use, by segment. */
   readonly sizes: Map<number, number>;
-  /** The newest segment; undefined when there is none, or its header is unreadable. */
+  /** The newest segment, or `undefined` if there is none or its header is unreadable. */
   readonly newest:
     | { readonly header: SegmentHeader; readonly scan: ScanResult; readonly sizeBytes: number }
     | undefined;
-  /** What is said of a loss of records of unknown groups. */
+  /** Describes a loss of records whose groups are unknown. */
   readonly loss: string | undefined;
-  /** Some segment is damaged, whether or not a group lost anything that it needs. */
+  /** Whether any segment is damaged, even if no group lost anything that it needs. */
   readonly damaged: boolean;
-  /** What the next segment must carry. */
+  /** The header values for the next segment. */
   readonly next: { readonly segment: number; readonly sequence: number; readonly previousCrc: number };
 }
 
@@ -77,7 +77,7 @@ class Recovery implements RecoveryVisitor {
 
   async run(): Promise<LogRecovery> {
     const segments = await this.#directory.open();
-    // One for all segments: what is kept of them is copied, and new memory costs more than reading into it.
+    // Reuse one buffer for all segments, because allocating is slower than reading and entries are copied out.
     let room: Uint8Array = new Uint8Array(0);
     for (const [i, segment] of segments.entries()) {
       const bytes = await this.#directory.read(segment, room);
@@ -100,7 +100,7 @@ class Recovery implements RecoveryVisitor {
     };
   }
 
-  /** False when the segment is damaged. */
+  /** Scans one segment. Returns false if it is damaged. */
   #scan(segment: number, bytes: Uint8Array, first: boolean, last: boolean): boolean {
     const gap = !first && segment !== this.#segment + 1;
     this.#segment = segment;
@@ -118,7 +118,7 @@ class Recovery implements RecoveryVisitor {
     this.#refuseForeign(header);
     const follows = header.baseSequence === this.#sequence && header.previousCrc === this.#previousCrc;
     if (gap || (!first && !follows))
-      this.#suspectAll(`${this.#directory.pathOf(segment)} does not follow on the one before`);
+      this.#suspectAll(`${this.#directory.pathOf(segment)} does not continue the previous segment`);
     const order = { ...header, sequence: header.baseSequence, last };
     const scan = scanSegment(bytes, order, this);
     this.#sequence = scan.sequence;
@@ -152,7 +152,7 @@ class Recovery implements RecoveryVisitor {
     else this.#suspectAll(why);
   }
 
-  /** `why` is not empty when the body cannot be relied on. */
+  /** Recovers a share. `why` is non-empty if its body is damaged. */
   #share(record: RecoveredRecord, why: string): void {
     const note = this.#trusted(() => readShareNote(record.note));
     const { entries } = note;
@@ -178,7 +178,7 @@ class Recovery implements RecoveryVisitor {
     for (const group of this.#groups.values()) group.suspect(why);
   }
 
-  /** Under a good CRC there is what the writer wrote. */
+  /** Decodes a record whose CRC is valid. A failure therefore means another format, not corruption. */
   #trusted<T>(read: () => T): T {
     try {
       return read();

@@ -9,7 +9,7 @@ import {
   type SegmentHeader,
 } from '@quorate/patterns/log';
 
-/** The segment that is written to. One call at a time. */
+/** The segment being written. Calls must not overlap. */
 export class ActiveSegment {
   readonly file: File;
   readonly segment: number;
@@ -18,13 +18,13 @@ export class ActiveSegment {
   #previousCrc: number;
   #end: number;
   #sealed = false;
-  /** Zeros reach up to here. Invariant: no write of zeros is under way below it, or reaches below `#end`. */
+  /** The file is zeroed up to this offset. A pending write of zeros never reaches below it or below `#end`. */
   #zeroedTo: number;
   readonly #zeroAheadBytes: number;
   #zeroing: Promise<void> | undefined;
   #zeroingFailed: unknown;
 
-  /** A segment just created with its first batch. */
+  /** Wraps a segment that was just created with its first batch. */
   constructor(file: File, header: SegmentHeader, first: BatchBytes, zeroAheadBytes: number) {
     this.file = file;
     this.segment = header.segment;
@@ -36,7 +36,7 @@ export class ActiveSegment {
     this.#zeroAheadBytes = zeroAheadBytes;
   }
 
-  /** Goes on in the newest segment after a start. What an interrupted life left behind the last batch is cut. */
+  /** Reopens the newest segment after a restart, and truncates a torn write after the last batch. */
   static async resume(
     file: File,
     header: SegmentHeader,
@@ -49,7 +49,7 @@ export class ActiveSegment {
     active.#sequence = scan.sequence;
     if (scan.torn) await file.truncate(scan.validBytes);
     else active.#zeroedTo = Math.max(scan.validBytes, Math.floor(sizeBytes / 512) * 512);
-    // The life before may have been killed between a write and its sync.
+    // The previous process may have been killed between a write and its sync.
     await file.sync();
     return active;
   }
@@ -72,15 +72,15 @@ export class ActiveSegment {
     };
   }
 
-  /** What the segment after this one must carry. */
+  /** The header values for the next segment. */
   get next(): { readonly segment: number; readonly sequence: number; readonly previousCrc: number } {
     return { segment: this.segment + 1, sequence: this.#sequence, previousCrc: this.#previousCrc };
   }
 
-  /** Durable when it resolves. */
+  /** Appends a batch. It is durable when this resolves. */
   async append(batch: BatchBytes): Promise<void> {
     const end = this.#end + batch.sizeBytes;
-    // A write of zeros that is under way must not come down on the batch.
+    // Wait for a pending write of zeros, which could overwrite the batch.
     if (end > this.#zeroedTo || this.#zeroingFailed !== undefined) await this.settle();
     await this.file.writeDurably(batch.chunks, this.#end);
     this.#end = end;
@@ -92,8 +92,8 @@ export class ActiveSegment {
   }
 
   /**
-   * Marks the last batch as acknowledged. Neither synced nor counted: the next batch takes its place, and when it gets lost
-   * nothing is.
+   * Writes a marker that the last batch was acknowledged. It is not synced: the next batch overwrites it, and losing it
+   * loses no data.
    */
   async seal(batch: BatchWriter): Promise<void> {
     if (this.#sealed) return;
@@ -105,14 +105,14 @@ export class ActiveSegment {
   }
 
   /**
-   * Takes back what a failed write or sync may have left. The system may show it to the next start, although it is not on the device
-   * and no further sync would bring it there (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
+   * Truncates what a failed write or sync may have left. The page cache could otherwise show the next start data that
+   * is not on the device (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
    */
   async disown(): Promise<void> {
     await this.file.truncate(this.#end);
   }
 
-  /** Waits for a write of zeros that is under way. Rejects when it, or one before, has failed. */
+  /** Waits for a pending write of zeros. Rejects if any such write has failed. */
   async settle(): Promise<void> {
     await this.#zeroing;
     if (this.#zeroingFailed !== undefined) throw this.#zeroingFailed;

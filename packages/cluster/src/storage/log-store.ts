@@ -1,9 +1,9 @@
 /**
- * One write-ahead log for all groups of a node. Joshi, "Patterns of Distributed Systems": Write-Ahead Log, Segmented
- * Log, Low-Water Mark.
+ * Options for the write-ahead log that all groups of a node share (Joshi, "Patterns of Distributed Systems",
+ * Write-Ahead Log, Segmented Log and Low-Water Mark).
  *
- * Group commit without a timer: one batch is in flight, and all that is queued meanwhile is the next one. An idle store
- * writes as soon as the function that queued has ended, with all that it has queued.
+ * The log uses group commit without a timer: one batch is in flight, and everything queued meanwhile forms the next. An
+ * idle log starts writing in the next microtask.
  */
 import type { Env, File, Histogram } from '@quorate/env';
 import { assert, Instant } from '@quorate/patterns/base';
@@ -18,21 +18,21 @@ import { ActiveSegment } from './log-segment.ts';
 import { GroupId, type LogStore, type PersistRequest, type RecoveredGroup } from './types.ts';
 
 export interface LogStoreOptions extends LogOwner {
-  /** What is to be said of every group when there is no log yet: that it may have been there, and have lost everything. Default: that it is new. */
+  /** The damage to report for every group if there is no log yet. Default: none, so that groups count as new. */
   readonly loss?: string | undefined;
-  /** A segment that has reached this size is closed and a new one begun. Default 64 MiB. */
+  /** The size at which a new segment is started. Default 64 MiB. */
   readonly segmentBytes?: number;
-  /** A batch takes no more requests once it has this size. Default 4 MiB. */
+  /** The size at which a batch accepts no more requests. Default 4 MiB. */
   readonly batchBytesMax?: number;
-  /** Zeros written ahead of the log, so that most batches need not change the file's size. 0: none. Default 1 MiB. */
+  /** Bytes zeroed ahead of the log, so that most writes do not change the file's size. 0 disables it. Default 1 MiB. */
   readonly zeroAheadBytes?: number;
-  /** Takes how long each batch needed to be on the disk. */
+  /** Records how long each batch took to become durable. */
   readonly writes?: Histogram | undefined;
 }
 
 type StorageEnv = Pick<Env, 'disk' | 'log' | 'random' | 'clock' | 'timers' | 'tasks'>;
 
-/** Opens the log in `directory`, which is created if need be. Rejects with `StorageError`, or `DiskError`. */
+/** Opens the log in `directory`, creating it if necessary. Rejects with `StorageError` or `DiskError`. */
 export async function openLogStore(env: StorageEnv, directory: string, options: LogStoreOptions): Promise<LogStore> {
   const store = new SegmentedLogStore(env, new LogDirectory(env, directory), options);
   await store.open();
@@ -50,7 +50,7 @@ const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const ZERO_AHEAD_BYTES = 1024 * 1024;
 /** After this long without a write the last batch is sealed. */
 const SEAL_AFTER_MS = 100;
-/** A failed disk may also hang: the node stops without having taken back what failed. */
+/** How long to wait for the truncation after a failed write, because a failed disk may also hang. */
 const DISOWN_MAX_MS = 1000;
 
 class SegmentedLogStore implements LogStore {
@@ -67,7 +67,7 @@ class SegmentedLogStore implements LogStore {
   #sizes = new Map<number, number>();
   #lowWaterMark!: LowWaterMark;
   #active!: ActiveSegment;
-  /** Bounded by those who ask: each group limits what it has outstanding. */
+  /** Bounded by the callers, because each group limits its outstanding writes. */
   #queue: Unit[] = [];
   #pumping: Promise<void> | undefined;
   #freeing: Promise<void> = Promise.resolve();
@@ -113,7 +113,7 @@ class SegmentedLogStore implements LogStore {
       const file = await this.#directory.openForAppend(header.segment);
       this.#active = await ActiveSegment.resume(file, header, scan, sizeBytes, this.#options.zeroAheadBytes);
     }
-    // A new segment carries that there is damage: the next start must know even when the damaged part has been overwritten by then.
+    // Record the damage in a new segment, so that the next start sees it even if the damaged part is overwritten.
     if (
       recovery.newest === undefined ||
       recovery.damaged ||
@@ -146,7 +146,7 @@ class SegmentedLogStore implements LogStore {
     if (this.#failure !== undefined || this.#closing !== undefined) return;
     const group = this.#groups.get(id);
     if (group === undefined || !group.release(index) || this.#sizes.size < 2) return;
-    // The release must be durable before the entries go: afterwards nobody could tell whether they ought to be there.
+    // Persist the release before deleting segments, or recovery would report the entries as lost.
     this.#queue.push({
       requests: [{ group: id, entries: [], state: undefined, commit: group.commit }],
       durable: NOTHING,
@@ -167,7 +167,8 @@ class SegmentedLogStore implements LogStore {
     try {
       while (this.#queue.length > 0 && this.#failure === undefined) {
         await this.#writeBatch();
-        // A write may block the thread: what arrived meanwhile shall be in the next batch, and nobody shall starve.
+        // Yield to the event loop, because a write may block the thread. Requests that arrive meanwhile join the next
+        // batch.
         if (this.#queue.length > 0) await new Promise<void>((turned) => this.#env.tasks.defer(turned));
       }
       this.#idleSince = this.#env.clock.monotonic();
@@ -199,7 +200,7 @@ class SegmentedLogStore implements LogStore {
       const startedAt = clock.monotonic();
       await active.append(batch.finish(active.position));
       this.#writes?.add(clock.monotonic() - startedAt);
-      // Something else may have failed meanwhile, and the batch have been taken back.
+      // Another operation may have failed meanwhile and truncated this batch.
       if (this.#failure !== undefined) return;
       this.#sizes.set(active.segment, active.sizeBytes);
       this.#mark(units);
@@ -207,7 +208,7 @@ class SegmentedLogStore implements LogStore {
     for (const unit of units) unit.durable();
   }
 
-  /** What has just become durable decides which segments are needed. */
+  /** Updates which segments are needed, after a batch has become durable. */
   #mark(units: readonly Unit[]): void {
     const lowWaterMark = this.#lowWaterMark;
     for (const { requests } of units) {
@@ -220,7 +221,7 @@ class SegmentedLogStore implements LogStore {
     if (lowWaterMark.removable !== undefined) this.#free();
   }
 
-  /** Begins a segment: its first batch carries all that must be known of the groups besides their entries. */
+  /** Starts a new segment. Its first batch repeats each group's state, so that older segments can be deleted. */
   async #begin(next: { segment: number; sequence: number; previousCrc: number }): Promise<void> {
     const header = {
       segment: next.segment,
@@ -297,7 +298,7 @@ class SegmentedLogStore implements LogStore {
     this.#sealTimer?.[Symbol.dispose]();
     const message = `the log cannot be written any more, this node must stop: ${this.#failure.message}`;
     this.#env.log.error(message);
-    // Whether or not that succeeds: nothing of what failed was acknowledged.
+    // Report the failure even if the truncation fails, because the failed write was never acknowledged.
     const announce = (): void => this.#announceFailure(new StorageError('disk', message, { cause }));
     this.#active.disown().then(announce, announce);
     const { clock, timers } = this.#env;

@@ -2,29 +2,29 @@ import type { Entry, HardState } from '@quorate/patterns/consensus/raft';
 import type { CarryNote, ShareNote } from './log-records.ts';
 import type { RecoveredGroup } from './types.ts';
 
-/** The place of an entry that cannot be read. */
+/** A placeholder for an unreadable entry. */
 interface Lost {
   readonly kind: 'lost';
   readonly why: string;
 }
 
-/** One group's log and state, as they grow while its records are read in the order in which they were written. */
+/** Rebuilds one group's log and state from its records, in the order in which they were written. */
 export class RecoveringGroup {
   #ordinal: number;
   #state: HardState = { term: 0, vote: undefined };
   #commit = 0;
-  /** Entries up to here are not needed. */
+  /** Entries up to this index have been released. */
   #base = 0;
   /** `#slots[i]` is the entry with index `#firstIndex + i`. */
   #firstIndex = 1;
   #slots: (Entry | Lost)[] = [];
   #damage: string | undefined;
-  /** Something unknown was lost; the next record tells by its ordinal whether it was one of this group's. */
+  /** Describes a loss of unknown records. The next record's ordinal shows whether any belonged to this group. */
   #suspicion: string | undefined;
 
   /**
-   * A group that is first met at the head of the oldest segment has a carry; any other must start with its first share.
-   * `loss`: it may have been there before, among records that were lost.
+   * A group starts either with a carry at the head of the oldest segment, or with its first share. With `loss`, it may
+   * have had earlier records that were lost.
    */
   constructor(carry: CarryNote | undefined, loss: string | undefined) {
     this.#ordinal = carry?.ordinal ?? 0;
@@ -52,7 +52,7 @@ export class RecoveringGroup {
 
   carry(carry: CarryNote): void {
     this.#follow(carry.ordinal, this.#ordinal);
-    // A life that began with damage went on from what was left before it.
+    // A process that started with damage continued from the entries before the damage.
     if (carry.damage !== undefined) this.#cut(carry.lastIndex + 1);
     if (this.lastIndex !== carry.lastIndex) {
       this.#damaged(`the log reaches to ${this.lastIndex} where it should reach to ${carry.lastIndex}`);
@@ -60,7 +60,7 @@ export class RecoveringGroup {
     this.#adopt(carry);
   }
 
-  /** `entries` is undefined when the record's body is unreadable; `why` then says where. */
+  /** Applies a share. If its body is unreadable, `entries` is `undefined` and `why` gives the location. */
   share(note: ShareNote, entries: readonly Entry[] | undefined, why: string): void {
     this.#follow(note.ordinal, this.#ordinal + 1);
     if (note.repaired) this.#repaired();
@@ -126,7 +126,7 @@ export class RecoveringGroup {
     else for (let i = 0; i < count; i++) this.#slots.push(entries[i]!);
   }
 
-  /** Voids all entries from `index` on. */
+  /** Discards all entries from `index` on. */
   #cut(index: number): void {
     if (index > this.lastIndex) return;
     this.#slots.length = Math.max(0, index - this.#firstIndex);

@@ -16,14 +16,14 @@ import {
 } from './snapshot-format.ts';
 import type { SnapshotReader } from './types.ts';
 
-/** A whole snapshot, opened for reading. Nothing is returned whose CRC has not been checked. */
+/** A complete snapshot file, opened for reading. All data is checked against its CRC before it is returned. */
 export class SnapshotFile implements SnapshotReader {
   readonly mark: SnapshotMark;
   readonly sizeBytes: number;
   readonly #file: File;
   readonly #headerCrc: number;
   readonly #digest: number;
-  /** The chunk read last: consumers read on from where they were. */
+  /** The last chunk read, cached because readers are sequential. */
   #cached: { readonly chunk: number; readonly content: Uint8Array } | undefined;
 
   private constructor(file: File, mark: SnapshotMark, headerCrc: number, sizeBytes: number, digest: number) {
@@ -34,7 +34,10 @@ export class SnapshotFile implements SnapshotReader {
     this.#digest = digest;
   }
 
-  /** Checks header and footer. Rejects with `StorageError` when the file is not a whole snapshot, or somebody else's. */
+  /**
+   * Checks the header and footer. Rejects with `StorageError` if the file is incomplete or belongs to another node or
+   * group.
+   */
   static async open(disk: Disk, path: string, owner: LogOwner & { readonly group: number }): Promise<SnapshotFile> {
     const file = await disk.open(path, 'read');
     try {
@@ -65,7 +68,7 @@ export class SnapshotFile implements SnapshotReader {
     return this.#cached.content.subarray(from, from + lengthBytes);
   }
 
-  /** Reads everything once. Rejects with `StorageError` on damage. */
+  /** Reads and checks the whole file. Rejects with `StorageError` if it is damaged. */
   async verify(): Promise<void> {
     let digest = 0;
     const room = new Uint8Array(Math.min(CHUNK_BYTES, this.sizeBytes) + CRC_BYTES);

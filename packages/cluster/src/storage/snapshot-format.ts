@@ -1,12 +1,12 @@
 /**
- * How a snapshot file looks. Little-endian.
+ * The layout of a snapshot file. Numbers are little-endian.
  *
  *     header   magic, version, cluster, node, group, mark, CRC; padded to 4 KiB
- *     chunks   content of up to 256 KiB, each but the last full, each followed by its CRC
- *     footer   magic, content bytes, number of chunks, CRC of the chunks' CRCs, CRC
+ *     chunks   up to 256 KiB each, all but the last full, each followed by its CRC
+ *     footer   magic, content bytes, CRC of the chunks' CRCs, CRC
  *
- * Every CRC goes on from the header's, so that a chunk of another snapshot does not pass. The footer says that the
- * snapshot is whole.
+ * Every CRC is seeded with the header's, so that a chunk from another snapshot is rejected. The footer proves that the
+ * snapshot is complete.
  */
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import type { SnapshotMark } from '@quorate/patterns/consensus/raft';
@@ -44,7 +44,7 @@ export function footerOffset(contentBytes: number): number {
   return HEADER_BYTES + contentBytes + Math.ceil(contentBytes / CHUNK_BYTES) * CRC_BYTES;
 }
 
-/** The header as it stands in the file, and its CRC, from which all others go on. */
+/** Encodes the header, and returns its CRC, which seeds all others. */
 export function encodeHeader(header: SnapshotHeader): { readonly bytes: Uint8Array; readonly crc: number } {
   const w = new ByteWriter(HEADER_BYTES);
   w.u32(HEADER_MAGIC);
@@ -66,7 +66,7 @@ export function encodeHeader(header: SnapshotHeader): { readonly bytes: Uint8Arr
   return { bytes, crc };
 }
 
-/** Throws `StorageError`: `damaged`, `version`. `name` is the file's, for the message. */
+/** Throws the `StorageError` `damaged` or `version`. `name` is the file name for messages. */
 export function decodeHeader(
   bytes: Uint8Array,
   name: string,
@@ -105,7 +105,7 @@ export function encodeFooter(footer: SnapshotFooter, headerCrc: number): Uint8Ar
   return bytes;
 }
 
-/** Throws `StorageError` with code `damaged`: the snapshot is not whole. */
+/** Throws the `StorageError` `damaged` if the footer is missing or corrupt. */
 export function decodeFooter(bytes: Uint8Array, headerCrc: number, name: string): SnapshotFooter {
   const whole =
     bytes.length === FOOTER_BYTES &&
@@ -115,7 +115,7 @@ export function decodeFooter(bytes: Uint8Array, headerCrc: number, name: string)
   return { contentBytes: getU32(bytes, 8) * 2 ** 32 + getU32(bytes, 4), digest: getU32(bytes, 12) };
 }
 
-/** The CRC of a chunk at its place, as it stands in the file. */
+/** The encoded CRC of chunk `i`, which also covers its position. */
 export function chunkCrc(headerCrc: number, i: number, content: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(CRC_BYTES);
   setU32(bytes, 0, i);

@@ -11,8 +11,8 @@ const GROUP = /^group-(\d+)$/;
 const SNAPSHOT = /^[0-9a-f]{14}-[0-9a-f]+\.snapshot$/;
 
 /**
- * Opens the snapshots under `directory`, which is created if need be, and removes what interrupted writers left. A newest
- * snapshot that is not whole is put aside and reported in `damaged`. Rejects with `StorageError` when a snapshot belongs to another node.
+ * Opens the snapshots in `directory`, creating it if necessary, and removes leftover temporary files. A damaged
+ * snapshot is renamed and reported in `damaged`. Rejects with `StorageError` if a snapshot belongs to another node.
  */
 export async function openSnapshotStore(
   env: Pick<Env, 'disk' | 'log'>,
@@ -78,7 +78,7 @@ class DirectorySnapshotStore implements SnapshotStore {
     await disk.rename(temporary, path);
     await disk.syncDirectory(directory);
     const before = this.#latest.get(group);
-    // Two writers may have been at work, and the later snapshot may have been the first to be done.
+    // With two concurrent writers, the newer snapshot may have finished first.
     const newest = before === undefined || before.mark.index <= mark.index;
     if (newest) {
       this.#latest.set(group, { mark, path });
@@ -93,7 +93,7 @@ class DirectorySnapshotStore implements SnapshotStore {
     const directory = this.#pathOf(group);
     const names = await disk.list(directory);
     for (const name of names) if (name.endsWith('.tmp')) await disk.remove(`${directory}/${name}`);
-    // Names ascend with the index.
+    // File names sort by index, so this visits the newest first.
     for (const name of names.filter((each) => SNAPSHOT.test(each)).reverse()) {
       const path = `${directory}/${name}`;
       if (this.#latest.has(group)) await disk.remove(path);
@@ -105,7 +105,7 @@ class DirectorySnapshotStore implements SnapshotStore {
   async #openSnapshot(group: GroupId, path: string): Promise<void> {
     try {
       await using file = await SnapshotFile.open(this.#env.disk, path, { ...this.#owner, group });
-      // To the last byte: found later, while the state machine is being fed, damage could no longer be repaired from the peers.
+      // Verify the whole file now. Damage found later, during the restore, could no longer be repaired from the peers.
       await file.verify();
       this.#latest.set(group, { mark: file.mark, path });
     } catch (error) {

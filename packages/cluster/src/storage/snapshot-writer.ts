@@ -13,10 +13,10 @@ import {
 } from './snapshot-format.ts';
 import type { SnapshotWriter } from './types.ts';
 
-/** Synced this often on the way, so that the end of a large snapshot does not hold up everybody else's syncs. */
+/** Sync at this interval, so that one large final sync does not delay the log's syncs. */
 const SYNC_EVERY_BYTES = 4 * 1024 * 1024;
 
-/** Writes one snapshot under a temporary name. One call at a time. */
+/** Writes one snapshot under a temporary name. Calls must not overlap. */
 export class ChunkedSnapshotWriter implements SnapshotWriter {
   readonly #disk: Disk;
   readonly #path: string;
@@ -40,7 +40,7 @@ export class ChunkedSnapshotWriter implements SnapshotWriter {
     this.#publish = publish;
   }
 
-  /** `publish` gives the verified file its name. */
+  /** `publish` renames the verified file into place. */
   static async create(
     disk: Disk,
     path: string,
@@ -121,7 +121,7 @@ export class ChunkedSnapshotWriter implements SnapshotWriter {
   }
 
   #opened(): File {
-    assert(this.#file !== undefined, 'a snapshot that was committed or aborted takes no more calls');
+    assert(this.#file !== undefined, 'a snapshot cannot be written after commit or abort');
     return this.#file;
   }
 }

@@ -1,36 +1,36 @@
 import type { Brand } from '@quorate/patterns/base';
 import type { Entry, HardState, SnapshotMark } from '@quorate/patterns/consensus/raft';
 
-/** One Raft group among those that a node hosts. 0 is the consistent core. */
+/** Identifies a Raft group on a node. The consistent core is group 0. */
 export type GroupId = Brand<number, 'GroupId'>;
 export const GroupId: { of(id: number): GroupId } = { of: (id) => id as GroupId };
 
-/** One group's share of a batch. Fields are carried out in the order given here. */
+/** One group's part of a batch. The fields take effect in the order listed. */
 export interface PersistRequest {
   readonly group: GroupId;
-  /** The log restarts after this mark; all entries up to and including it, and all that do not follow on it, are gone. */
+  /** Discards all entries, and restarts the log after this mark. */
   readonly restart?: SnapshotMark | undefined;
   /**
-   * Replaces whatever the log holds from `entries[0].index` on. They must follow on what the log holds, on `restart`, or on what was
-   * released: a gap is a broken invariant.
+   * Replaces the log from `entries[0].index` on. They must continue the log, `restart` or the released index without a
+   * gap.
    */
   readonly entries: readonly Entry[];
   readonly state: HardState | undefined;
-  /** The commit index as known now: what recovery may rely on having been acknowledged. */
+  /** The current commit index. Recovery treats entries up to it as acknowledged. */
   readonly commit: number;
-  /** The group was recovered with `damage` and is whole again: the next start will not report that damage any more. */
+  /** Marks a group that was recovered with `damage` as repaired, so that the next start no longer reports it. */
   readonly repaired?: boolean | undefined;
 }
 
-/** What recovery found of one group. */
+/** One group's state as recovered from the log. */
 export interface RecoveredGroup {
   readonly state: HardState;
   readonly entries: readonly Entry[];
-  /** With damage: entries that can be read behind the gap. Only of use to a group in which order means nothing. */
+  /** The readable entries after a damaged one. Useful only if the order of entries does not matter. */
   readonly beyond?: readonly Entry[];
-  /** The highest commit index that was recorded. */
+  /** The highest commit index recorded. */
   readonly commit: number;
-  /** Acknowledged records are missing or unreadable; says which file, at which offset, and why. */
+  /** Set if acknowledged records are missing or unreadable. Names the file, the offset and the cause. */
   readonly damage: string | undefined;
 }
 
@@ -38,50 +38,55 @@ export interface RecoveredGroup {
 export interface LogStore {
   readonly recovered: ReadonlyMap<GroupId, RecoveredGroup>;
   /**
-   * Records were lost of which not even the group is known. A group that is not in `recovered` may have been among them: it must be started
-   * as damaged. Stays for the life of the directory.
+   * Set if records of unknown groups were lost. A group that is not in `recovered` must then start as damaged. It stays
+   * set for the life of the directory.
    */
   readonly damage: string | undefined;
   /**
-   * Queues the requests as one unit, after all earlier ones. `durable` is called when it and all before it are durable. Whatever is
-   * queued while a sync runs becomes the next batch. After the first failed write or sync nothing is ever called back again, and `failed` resolves.
+   * Queues the requests as one unit, and calls `durable` once they and all earlier ones are durable. After a failed
+   * write or sync no callback is ever called again, and `failed` resolves.
    */
   persist(requests: readonly PersistRequest[], durable: () => void): void;
-  /** Entries up to and including `index` of the group are in a durable snapshot and no longer needed: frees whole segments. */
+  /**
+   * Releases a group's entries up to and including `index`, which a durable snapshot covers. Unneeded segments are
+   * deleted.
+   */
   release(group: GroupId, index: number): void;
   /**
-   * The groups that keep the oldest segment from being freed, empty when only the newest is left: who wants a smaller log asks them for a
-   * snapshot and a `release`, idle as they may be.
+   * The groups that pin the oldest segment; empty if only one segment is left. To shrink the log, make them take a
+   * snapshot and call `release`.
    */
   readonly holders: readonly GroupId[];
-  /** Resolves, once, with the reason when the disk failed. The node must stop: a failed sync is final. */
+  /** Resolves with the reason if the disk fails. The node must then stop. */
   readonly failed: Promise<Error>;
   readonly sizeBytes: number;
-  /** Waits for what is queued, then closes the files. */
+  /** Finishes the queued writes, then closes the files. */
   close(): Promise<void>;
 }
 
 export interface SnapshotWriter {
-  /** One call at a time. After a rejection only `abort` is of use. */
+  /** Appends data. Calls must not overlap. After a rejection, call `abort`. */
   write(chunk: Uint8Array): Promise<void>;
-  /** Synced, verified by reading back, renamed into place, directory synced; the one before it is removed afterwards. */
+  /** Syncs and verifies the snapshot, renames it into place durably, then removes the previous one. */
   commit(): Promise<void>;
-  /** Removes what was written. After `commit` it does nothing. */
+  /** Removes the partial snapshot. Does nothing after `commit`. */
   abort(): Promise<void>;
 }
 
 export interface SnapshotReader extends AsyncDisposable {
   readonly mark: SnapshotMark;
   readonly sizeBytes: number;
-  /** Up to `lengthBytes` from `position`; empty at the end. Checksums are verified: rejects on damage. */
+  /** Reads up to `lengthBytes` from `position`, or nothing at the end. Rejects if a checksum is wrong. */
   read(position: number, lengthBytes: number): Promise<Uint8Array>;
 }
 
 /** State-machine snapshots, one directory per group. */
 export interface SnapshotStore {
-  /** Groups whose newest snapshot was found unreadable at start and put aside, with the reason; until a new one is committed. */
+  /**
+   * The groups whose newest snapshot was unreadable at startup, with the reason. Cleared when a new one is committed.
+   */
   readonly damaged: ReadonlyMap<GroupId, string>;
-  /** The newest complete snapshot's mark, or undefined. */
+  /** The mark of the newest complete snapshot, if any. */
   latest(group: GroupId): SnapshotMark | undefined;
   create(group: GroupId, mark: SnapshotMark): Promise<SnapshotWriter>;
   open(group: GroupId): Promise<SnapshotReader | undefined>;

@@ -1,21 +1,21 @@
-/** All channels between nodes. A number is never reused. `docs/wire.md` says what each carries. */
+/** The channels between nodes. A number is never reused. */
 export const Channels = {
-  /** Raft's messages of all groups. */
+  /** Raft messages of all groups. */
   raft: 1,
-  /** Chunks of snapshots on their way to a follower: requests. */
+  /** Requests that transfer snapshots to followers. */
   snapshot: 2,
-  /** What a member asks the leader of the consistent core: requests. */
+  /** Requests from members to the leader of the consistent core. */
   core: 3,
-  /** Changes of the data that needs no leader, and what its replicas ask each other. */
+  /** Replication of the leaderless store, and queries between its replicas. */
   store: 4,
-  /** What is published to all who listen. */
+  /** Pub/sub messages. */
   publications: 5,
-  /** What those say to each other who keep partitions of that data: requests. */
+  /** Requests between the storage nodes of a partitioned store. */
   partitions: 6,
-  /** Whether a process is there, answered at once: requests. */
+  /** Liveness probes, which are answered immediately. */
   probes: 7,
-  /** What is published, where it is passed on from process to process. */
+  /** Pub/sub messages relayed along broadcast trees. */
   trees: 8,
-  /** Who is a node of a consistent core, and what that is asked about the owners of partitions: messages and requests. */
+  /** Announcements of core nodes, and requests to the core about partition owners. */
   placements: 9,
 } as const;

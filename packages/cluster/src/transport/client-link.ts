@@ -15,7 +15,7 @@ export class ClientLink implements ClientConnection, FrameListener {
     this.#gone = gone;
   }
 
-  /** Who hears the client's frames; set once, before any can come. */
+  /** Sets the handler for the client's frames. Call it once, before any arrive. */
   attach(handler: ClientHandler): void {
     this.#handler = handler;
   }
@@ -43,7 +43,7 @@ export class ClientLink implements ClientConnection, FrameListener {
     else if (kind === FrameKind.ping) this.#framed.send(FrameKind.pong, payload);
     else if (kind === FrameKind.goodbye) this.#framed.destroy(undefined);
     else if (kind !== FrameKind.pong) {
-      throw new WireError('unexpected', `a frame of kind ${kind} must not come from a client`);
+      throw new WireError('unexpected', `unexpected frame of kind ${kind} from a client`);
     }
   }
 

@@ -12,13 +12,13 @@ import {
 import { FramedConnection, type FrameListener } from './framed-connection.ts';
 
 export interface DiallingOwner {
-  /** The other side has welcomed us: the owner establishes the connection. */
+  /** The peer has accepted the handshake. The owner must establish the connection. */
   welcomed(dialling: Dialling, welcome: Welcome): void;
-  /** The attempt has failed. `complaint` says why where a person should know: the other side is there, but refuses us. */
+  /** The attempt has failed. `complaint` is set if the peer was reached but refused, which is worth a warning. */
   failed(dialling: Dialling, reason: string, complaint: string | undefined): void;
 }
 
-/** The dialling side of a handshake: one attempt, for a limited time. */
+/** One outgoing connection attempt and its handshake, with a timeout. */
 export class Dialling implements FrameListener {
   readonly framed: FramedConnection;
   readonly #owner: DiallingOwner;
@@ -37,12 +37,12 @@ export class Dialling implements FrameListener {
     this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), timeoutMs), () => this.framed.destroy(late));
   }
 
-  /** The other side can be reached and has been asked. */
+  /** Whether the socket has connected and the hello has been sent. */
   get helloSent(): boolean {
     return this.#helloSent;
   }
 
-  /** Gives the attempt up without a word to the owner. */
+  /** Aborts the attempt without notifying the owner. */
   abandon(): void {
     this.#finish();
     this.framed.destroy(undefined);

@@ -1,11 +1,11 @@
 export type TransportErrorCode =
-  /** There is no connection to that node at present. */
+  /** There is currently no connection to that node. */
   | 'unreachable'
-  /** A bound on queued bytes or waiting requests is reached. */
+  /** A limit on queued bytes or pending requests has been reached. */
   | 'overloaded'
   | 'timed-out'
   | 'connection-lost'
-  /** Nobody answers that channel on the other side: it is another release, or is just starting. */
+  /** The peer has no handler for the channel, because it runs another release or is still starting. */
   | 'no-handler'
   | 'stopped';
 
@@ -18,7 +18,7 @@ const OUTCOMES: Readonly<Record<TransportErrorCode, 'not-applied' | 'unknown'>> 
   stopped: 'not-applied',
 };
 
-/** How a request to another node fails. All but `stopped` are worth another try, where the outcome allows it. */
+/** The error of a request to another node. All codes but `stopped` are retryable, if the outcome allows it. */
 export class TransportError extends Error {
   override readonly name = 'TransportError';
   readonly code: TransportErrorCode;

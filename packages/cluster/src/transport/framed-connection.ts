@@ -10,17 +10,16 @@ import {
   WireError,
 } from '../wire/index.ts';
 
-/** Who hears what arrives on a framed connection; replaced when the handshake is done. */
+/** Receives a connection's frames. It is replaced after the handshake. */
 export interface FrameListener {
   frame(kind: number, payload: Uint8Array): void;
   drained?(): void;
-  /** Once, last, from whichever side the end came; `reason` says why when it was not an orderly one. */
+  /** Called once, last, whichever side closed. `reason` is set unless the close was orderly. */
   closed(reason: Error | undefined): void;
 }
 
 /**
- * A connection that speaks frames: decodes what arrives, and closes when that is not what it should be. A listener may throw
- * `WireError` when a frame's content is malformed; that closes the connection too, and disturbs no other.
+ * A connection that exchanges frames, and closes on malformed input. A listener may also throw `WireError` to close it.
  */
 export class FramedConnection implements ConnectionHandler {
   #connection: Connection | undefined;
@@ -41,7 +40,7 @@ export class FramedConnection implements ConnectionHandler {
     this.#onConnected = onConnected;
   }
 
-  /** To be called before anything else, with the connection whose handler this is. */
+  /** Sets the underlying connection. Call this first. */
   attach(connection: Connection): void {
     this.#connection = connection;
   }
@@ -55,18 +54,18 @@ export class FramedConnection implements ConnectionHandler {
     return this.#closed;
   }
 
-  /** The handshake is done: longer frames may come, into `memory`, and `listener` hears them. */
+  /** Ends the handshake. Larger frames are then accepted, assembled in `memory` and passed to `listener`. */
   establish(listener: FrameListener, frameBytesMax: number, memory: FrameMemory): void {
     this.#listener = listener;
     this.#decoder.established(frameBytesMax, memory);
   }
 
-  /** Nothing is kept of the frame that the listener is just hearing: see `FrameDecoder.release`. */
+  /** Lets the current frame's buffer be reused. See `FrameDecoder.release`. */
   release(payload: Uint8Array): void {
     this.#decoder.release(payload);
   }
 
-  /** One frame, which leaves with all others of this turn. */
+  /** Sends one frame, together with the others of this turn. */
   send(kind: number, payload: Uint8Array): void {
     if (this.#closed) return;
     this.#open();
@@ -87,7 +86,7 @@ export class FramedConnection implements ConnectionHandler {
     this.#end(reason);
   }
 
-  /** Closes at once; what is queued is lost. */
+  /** Closes immediately and discards queued data. */
   destroy(reason: Error | undefined): void {
     if (this.#closed) return;
     this.connection.destroy();
@@ -119,7 +118,7 @@ export class FramedConnection implements ConnectionHandler {
     this.#end(error);
   }
 
-  /** Tells the caller what was wrong, in its own protocol where that is known, and closes. */
+  /** Reports the error to the other side, in its own protocol if that is recognised, and closes. */
   #malformed(error: WireError, chunk: Uint8Array): void {
     const answer = error.code === 'wrong-protocol' ? foreignAnswer(chunk) : undefined;
     if (answer === undefined) {

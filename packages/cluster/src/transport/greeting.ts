@@ -12,15 +12,15 @@ import {
 import { FramedConnection, type FrameListener } from './framed-connection.ts';
 
 export interface GreetingOwner {
-  /** What is wrong with a caller that says this of itself; undefined when it may go on. */
+  /** Validates a hello. Returns the refusal, or `undefined` to accept it. */
   judge(hello: Hello, framed: FramedConnection): Refusal | undefined;
-  /** The caller may go on: the owner establishes the connection, or refuses it after all. */
+  /** The hello was accepted. The owner establishes the connection, or may still refuse it. */
   greeted(hello: Hello, framed: FramedConnection): void;
-  /** The handshake is over, well or not. `complaint` says what was wrong, where that is worth a log line. */
+  /** The handshake has ended, successfully or not. `complaint` is set if the failure is worth logging. */
   over(greeting: Greeting, complaint: string | undefined): void;
 }
 
-/** The accepting side of a handshake: waits for one `hello`, for a limited time. */
+/** The accepting side of a handshake. Waits for one `hello`, with a timeout. */
 export class Greeting implements FrameListener {
   readonly framed: FramedConnection = new FramedConnection(this);
   readonly #owner: GreetingOwner;
@@ -58,7 +58,7 @@ export class Greeting implements FrameListener {
   }
 }
 
-/** Tells the caller why it cannot stay, and closes. */
+/** Sends a refusal and closes. */
 export function refuse(framed: FramedConnection, code: RefusalCode, message: string): void {
   framed.finish(FrameKind.refusal, encodeRefusal({ code, message }), undefined);
 }

@@ -1,13 +1,13 @@
 import type { FramedConnection } from './framed-connection.ts';
 
-/** Bulk bytes that wait for a congested socket; more are not taken. */
+/** Maximum size of the bulk frames queued for a congested socket. More are dropped. */
 export const BULK_QUEUED_BYTES_MAX: number = 64 * 1024 * 1024;
-/** Bytes that a socket may hold before even urgent frames are dropped: the peer has long stopped reading. */
+/** With this many bytes buffered in the socket the peer has stopped reading, and even urgent frames are dropped. */
 const SOCKET_BYTES_MAX: number = 16 * 1024 * 1024;
 
 /**
- * Two lanes into one socket. Urgent frames are handed to the socket at once; bulk frames only while it is not congested. So an urgent
- * frame waits behind no more than the socket's high-water mark and one bulk frame.
+ * Two priorities on one socket. Urgent frames are written immediately, and bulk frames only while the socket is not
+ * congested. An urgent frame thus waits behind at most the socket's high-water mark plus one bulk frame.
  */
 export class Lanes {
   readonly #framed: FramedConnection;
@@ -23,14 +23,14 @@ export class Lanes {
     return this.#bulkBytes + this.#framed.connection.bufferedBytes;
   }
 
-  /** False when it was dropped. */
+  /** Sends an urgent frame. Returns false if it was dropped. */
   urgent(pieces: readonly Uint8Array[]): boolean {
     if (this.#framed.connection.bufferedBytes > SOCKET_BYTES_MAX) return false;
     this.#framed.write(pieces);
     return true;
   }
 
-  /** False when it was dropped. */
+  /** Sends or queues a bulk frame. Returns false if it was dropped. */
   bulk(pieces: readonly Uint8Array[]): boolean {
     if (this.#bulkBytes === 0 && !this.#framed.connection.congested) {
       this.#framed.write(pieces);
@@ -42,7 +42,7 @@ export class Lanes {
     return true;
   }
 
-  /** The socket takes more again. */
+  /** Writes queued bulk frames after the socket has drained. */
   drained(): void {
     while (this.#head < this.#bulk.length && !this.#framed.connection.congested) {
       const pieces = this.#bulk[this.#head++]!;

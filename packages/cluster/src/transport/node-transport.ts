@@ -26,21 +26,21 @@ export type RequestHandler = (from: NodeId, payload: Uint8Array, reply: (payload
 
 export interface PeerStatus {
   readonly id: NodeId;
-  /** This side dialled. */
+  /** Whether this side opened the connection. */
   readonly dialled: boolean;
   readonly address: Address;
   readonly queuedBytes: number;
   readonly receivedBytes: number;
   readonly receivedFrames: number;
-  /** Frames that were not sent because too much was queued. */
+  /** The number of frames dropped because too much was queued. */
   readonly droppedFrames: number;
 }
 
-/** One node's connections: with all its peers, and from its native clients, on one port. */
+/** A node's connections to its peers and from its native clients, on one port. */
 export class NodeTransport implements PeerTransport {
   readonly self: NodeId;
   readonly #options: ResolvedTransportOptions;
-  /** Tells this process from its predecessors under the same id. */
+  /** A random number that distinguishes this process from earlier ones with the same node id. */
   readonly #incarnation: number;
   readonly #log: RarelyLog;
   readonly #peers: Peers;
@@ -73,16 +73,16 @@ export class NodeTransport implements PeerTransport {
     });
   }
 
-  /** Binds the port. Rejects with `NetError`. Channels should be given their handlers in the same turn in which this resolves. */
+  /** Binds the port. Rejects with `NetError`. Register the channel handlers in the same turn in which this resolves. */
   static async listen(options: TransportOptions): Promise<NodeTransport> {
     const transport = new NodeTransport(options);
     const { env, handshakesMax, handshakeTimeoutMs } = transport.#options;
     const owner = transport.#greetingOwner();
     transport.#listener = await env.net.listen(options.listen, (connection) => {
       if (transport.#greetings.size >= handshakesMax) {
-        // Who speaks is through in no time: so those who only connect keep nobody out.
+        // Drop the oldest handshake. Real callers finish quickly, so idle connections cannot lock them out.
         const [oldest] = transport.#greetings;
-        transport.#log.warn('connection closed: too many handshakes are under way', {
+        transport.#log.warn('connection closed: too many handshakes are in progress', {
           remote: text(oldest!.framed.connection.remote),
         });
         oldest!.framed.destroy(undefined);
@@ -94,7 +94,7 @@ export class NodeTransport implements PeerTransport {
     return transport;
   }
 
-  /** Where this node listens, with the port that the system chose when 0 was asked for. */
+  /** The listening address, with the actual port if 0 was configured. */
   get address(): Address {
     return this.#listener!.address;
   }
@@ -107,7 +107,7 @@ export class NodeTransport implements PeerTransport {
     if (!this.#closed) this.#peers.setPeers(peers);
   }
 
-  /** The connections with other nodes, for people to look at. */
+  /** The peer connections, for diagnostics. */
   get peers(): readonly PeerStatus[] {
     return this.#peers.links.map((link) => ({
       id: link.peer,
@@ -120,7 +120,7 @@ export class NodeTransport implements PeerTransport {
     }));
   }
 
-  /** How messages to the other members fare. */
+  /** Round-trip times and unsent messages for each peer. */
   get traffic(): readonly PeerTraffic[] {
     return this.#peers.traffic;
   }
@@ -129,7 +129,7 @@ export class NodeTransport implements PeerTransport {
     return this.#peers.link(peer) !== undefined;
   }
 
-  /** The highest protocol version that this node and that one both speak; undefined while they are not connected. */
+  /** The protocol version negotiated with a peer, or `undefined` while it is not connected. */
   versionOf(peer: NodeId): number | undefined {
     return this.#peers.link(peer)?.version;
   }
@@ -167,11 +167,11 @@ export class NodeTransport implements PeerTransport {
     const link = this.#peers.link(to);
     if (this.#closed) return this.#fail(done, 'stopped', 'this node is stopping');
     if (link === undefined) return this.#fail(done, 'unreachable', `node ${to} cannot be reached at present`);
-    if (this.#requests.isFull) return this.#fail(done, 'overloaded', `${REQUESTS_MAX} requests wait already`);
+    if (this.#requests.isFull) return this.#fail(done, 'overloaded', `${REQUESTS_MAX} requests are already pending`);
     const later = isPatient ? () => Instant.add(link.withinFrameAt, timeoutMs) : undefined;
     const id = this.#requests.add(to, timeoutMs, done, later);
     if (link.request(channel, id, payload)) return;
-    this.#options.env.tasks.defer(() => this.#requests.refuse(to, id, 'overloaded', `node ${to} does not keep up`));
+    this.#options.env.tasks.defer(() => this.#requests.refuse(to, id, 'overloaded', `node ${to} is not keeping up`));
   }
 
   onReachable(listener: (peer: NodeId, reachable: boolean) => void): Disposable {
@@ -179,7 +179,7 @@ export class NodeTransport implements PeerTransport {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Says goodbye to all, and to clients that they should go elsewhere. Idempotent. */
+  /** Sends goodbye to all peers and clients, and closes the port. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -218,7 +218,7 @@ export class NodeTransport implements PeerTransport {
       const advice =
         hello.role === 'client'
           ? 'check the address and the data directory'
-          : 'check the address, and that cluster (of processes without a core), or initialCluster and clusterToken are what this cluster was founded with; a member that has lost its data joins instead (--join)';
+          : "check the address, and that cluster (for processes without a core) or initialCluster and clusterToken match this cluster's; a member that has lost its data must use --join";
       const message = `this is cluster ${clusterId}, you belong to cluster ${hello.clusterId}: ${advice}`;
       return { code: 'wrong-cluster', message };
     }
@@ -247,7 +247,7 @@ export class NodeTransport implements PeerTransport {
 
   #peerCalls(hello: Extract<Hello, { role: 'peer' }>, framed: FramedConnection): void {
     const kept = this.#peers.called(hello, framed, () => this.#welcome(hello, framed));
-    if (!kept) refuse(framed, 'duplicate', `node ${this.self} is connected with node ${hello.from} already`);
+    if (!kept) refuse(framed, 'duplicate', `node ${this.self} is already connected with node ${hello.from}`);
   }
 
   #clientCalls(hello: Extract<Hello, { role: 'client' }>, framed: FramedConnection): void {

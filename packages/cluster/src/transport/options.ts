@@ -3,11 +3,11 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { FRAME_BYTES_MAX } from '../wire/index.ts';
 import type { ClientConnection, ClientHandler } from './types.ts';
 
-/** Pauses between attempts to reach another node. */
+/** Backoff between attempts to connect to another node. */
 export interface BackoffOptions {
-  /** The first pause. Default 20. */
+  /** The first delay, in milliseconds. Default 20. */
   readonly minMs?: number;
-  /** The longest pause. Default 1,000. */
+  /** The longest delay, in milliseconds. Default 1,000. */
   readonly maxMs?: number;
 }
 
@@ -15,31 +15,38 @@ export interface TransportOptions {
   readonly env: Env;
   readonly self: NodeId;
   readonly clusterId: number;
-  /** Where to listen for other nodes and for native clients. */
+  /** The address to listen on for other nodes and native clients. */
   readonly listen: Address;
-  /** A native client has been welcomed; undefined refuses it. Without this all clients are refused. */
+  /**
+   * Returns the handler for a new native client, or `undefined` to refuse it. Without this option all clients are
+   * refused.
+   */
   readonly onClient?: (client: ClientConnection, clientId: string) => ClientHandler | undefined;
   /**
-   * Whether a node of this cluster that calls may be talked to; a text says why not. Default: all may. A node that this one does not know yet
-   * may be its leader (this one may have been away while it was added), so only those known to be gone should be refused.
+   * Returns a reason to refuse a node of this cluster, or `undefined` to admit it. Default: admit all.
+   *
+   * Refuse only nodes known to be removed. An unknown node may be a leader that was added while this one was down.
    */
   readonly admit?: (peer: NodeId) => string | undefined;
-  /** The least protocol version with which another node can follow this cluster. Older ones are refused. Default: all that are spoken here will do. */
+  /** The lowest protocol version that peers must support. Default: any version that this release supports. */
   readonly peerVersionMin?: () => number;
-  /** Client connections at the same time; one more is refused as `overloaded`, and so is one that would take a file descriptor which log and peers need. Default 10,000. */
+  /**
+   * Maximum number of client connections. More are refused as `overloaded`, as are any that would use file descriptors
+   * reserved for the log and peers. Default 10,000.
+   */
   readonly clientsMax?: number;
-  /** Connections whose handshake is not done; with one more, the one that has been silent for the longest is closed. Default 256. */
+  /** Maximum number of connections in their handshake. Beyond it the oldest is closed. Default 256. */
   readonly handshakesMax?: number;
-  /** From the start of an attempt to the end of the handshake. Default 2,000. */
+  /** Timeout for connecting and completing the handshake, in milliseconds. Default 2,000. */
   readonly handshakeTimeoutMs?: number;
-  /** How often silent peers are asked whether they are there. Default 500. */
+  /** Interval for pinging silent peers, in milliseconds. Default 500. */
   readonly pingIntervalMs?: number;
-  /** A peer from which nothing came for this long is given up. Default 2,500. */
+  /** A peer is disconnected after this many milliseconds of silence. Default 2,500. */
   readonly silenceMaxMs?: number;
   readonly backoff?: BackoffOptions;
-  /** The longest frame that is accepted. Default `FRAME_BYTES_MAX`. */
+  /** The largest frame accepted. Default `FRAME_BYTES_MAX`. */
   readonly frameBytesMax?: number;
-  /** The same of other nodes. Default: the same. */
+  /** The largest frame accepted from other nodes. Default `frameBytesMax`. */
   readonly peerFrameBytesMax?: number;
 }
 

@@ -6,40 +6,40 @@ import type { FramedConnection, FrameListener } from './framed-connection.ts';
 import { Lanes } from './lanes.ts';
 import type { Channel, Lane } from './types.ts';
 
-/** What a link hands on. */
+/** Receives the traffic and events of a peer link. */
 export interface PeerLinkOwner {
   message(from: NodeId, channel: Channel, payload: Uint8Array): void;
   request(link: PeerLink, channel: Channel, id: number, payload: Uint8Array): void;
   reply(from: NodeId, id: number, payload: Uint8Array): void;
   refused(from: NodeId, id: number, code: TransportErrorCode, message: string): void;
-  /** It is there. */
+  /** The peer has answered a ping. */
   answered(link: PeerLink): void;
   closed(link: PeerLink, reason: Error | undefined): void;
 }
 
 const MESSAGE_BYTES_MAX = 512;
 
-/** An established connection with another node: both sides know who the other is. */
+/** An established connection to another node, after the handshake. */
 export class PeerLink implements FrameListener {
   readonly peer: NodeId;
   readonly incarnation: number;
-  /** This side dialled. */
+  /** Whether this side opened the connection. */
   readonly dialled: boolean;
-  /** The highest protocol version that both sides speak. */
+  /** The highest protocol version that both sides support. */
   readonly version: number;
   readonly framed: FramedConnection;
   readonly #owner: PeerLinkOwner;
   readonly #lanes: Lanes;
   readonly #writer: FrameWriter = new FrameWriter();
-  /** Bytes that had come when the owner last looked, and for how many looks there have been no more. */
+  /** The bytes received as of the last liveness check, and the number of checks since any arrived. */
   heardBytes = 0;
   silentLooks = 0;
-  /** Whole frames that had come by then. */
+  /** The complete frames received as of the last check. */
   heardFrames = 0;
-  /** The last look at which bytes had come, but no whole frame: a long one is on its way. */
+  /** The last check that saw new bytes but no complete frame, which means that a large frame is arriving. */
   withinFrameAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   dropped = 0;
-  /** When it was last asked whether it is there; undefined once it has answered. */
+  /** When the unanswered ping was sent, if there is one. */
   pingedAt: Instant | undefined;
 
   constructor(
@@ -66,7 +66,7 @@ export class PeerLink implements FrameListener {
     if (!taken) this.dropped += 1;
   }
 
-  /** False when it was not taken: too much is queued. */
+  /** Returns false if too much is queued to send the request. */
   request(channel: Channel, id: number, payload: Uint8Array): boolean {
     return this.#bulk(FrameKind.peerRequest, [payload], (w) => {
       w.uint(channel);
@@ -128,7 +128,7 @@ export class PeerLink implements FrameListener {
         this.framed.destroy(undefined);
         return;
       default:
-        throw new WireError('unexpected', `a frame of kind ${kind} must not come from a node`);
+        throw new WireError('unexpected', `unexpected frame of kind ${kind} from a node`);
     }
   }
 

@@ -5,23 +5,23 @@ import type { Dialling } from './dialling.ts';
 import type { PeerLink } from './peer-link.ts';
 
 /**
- * What is known of another node. Both sides dial, so that a node reaches even those that do not know it yet; which of two connections
- * stays is decided alike on both sides (`keepsOwn`).
+ * The connection state for one other node. Both sides dial, so that a node also reaches those that do not know it yet.
+ * `keepsOwn` makes both choose the same of two connections.
  *
- *     no link --dial / accept--> link --lost--> pause (back-off) --> no link
+ *     no link --dial / accept--> link --lost--> pause (backoff) --> no link
  */
 export class Peer {
   readonly id: NodeId;
   readonly pauses: RedialPauses;
-  /** Undefined for a node that has called but is not in the list of peers: it is not dialled. */
+  /** `undefined` for a node that connected to us but is not in the peer list. It is never dialled. */
   address: Address | undefined;
   link: PeerLink | undefined;
   dialling: Dialling | undefined;
-  /** Running while the next attempt is put off. */
+  /** The backoff timer, while the next attempt is delayed. */
   pause: Disposable | undefined;
-  /** From a question whether it is there to its answer. */
+  /** Ping round-trip times. */
   readonly roundTrips: Histogram = Histogram.doubling(0.0001, 16);
-  /** Messages that could not be sent. */
+  /** The number of messages that could not be sent. */
   unsent = 0;
 
   constructor(id: NodeId, pauses: RedialPauses) {
@@ -30,8 +30,8 @@ export class Peer {
   }
 
   /**
-   * A call from that node has come while there may be a connection, or an attempt at one, of our own: whether ours stays. Of two that cross, the
-   * one dialled by the lower id stays. A node that calls again although it had a connection has lost it, or is a new process.
+   * Whether our own connection or attempt wins over an incoming one from this node. If two cross, the one dialled by
+   * the lower id wins. A node that dials again despite its earlier connection has lost it or restarted.
    */
   keepsOwn(self: NodeId, incarnation: number): boolean {
     if (self > this.id) return false;

@@ -10,20 +10,20 @@ import { Peer } from './peer.ts';
 import { PeerLink, type PeerLinkOwner } from './peer-link.ts';
 import { RarelyLog } from './rarely-log.ts';
 
-/** Nodes with which there may be connections. One more that calls is refused. */
+/** Maximum number of peers. Further nodes are refused. */
 export const PEERS_MAX = 1024;
-/** The side that is not preferred as the dialler lets the other go first. */
+/** The node with the higher id delays its first dial by this much, so that connections rarely cross. */
 const COURTESY_MS = 40;
-/** How long an answer takes is looked at every so many looks, also where there is no doubt that one would come. */
+/** Even a busy link is pinged once in this many checks, to measure its round-trip time. */
 const LOOKS_PER_ROUND_TRIP = 10;
 
 interface PeersOwner {
-  /** What links hand on, but their end, which stays here. */
+  /** Receives the links' traffic. */
   readonly traffic: Omit<PeerLinkOwner, 'closed' | 'answered'>;
   reachable(peer: NodeId, reachable: boolean): void;
 }
 
-/** Connections with the other nodes: dials, accepts, keeps at most one with each, and notices when one has died. */
+/** Manages the connections to other nodes: dials, accepts, keeps at most one per peer, and detects dead ones. */
 export class Peers implements DiallingOwner, PeerLinkOwner {
   readonly #env: Env;
   readonly #options: ResolvedTransportOptions;
@@ -56,13 +56,13 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     return this.#peers.get(id)?.link;
   }
 
-  /** A message for that node could not be sent: there is no connection. */
+  /** Counts a message that could not be sent for lack of a connection. */
   missed(id: NodeId): void {
     const peer = this.#peers.get(id);
     if (peer !== undefined) peer.unsent += 1;
   }
 
-  /** Of those that belong to the cluster. */
+  /** Measurements for the nodes in the peer list. */
   get traffic(): readonly PeerTraffic[] {
     const listed = [...this.#peers.values()].filter(({ address }) => address !== undefined);
     return listed.map(({ id, roundTrips, unsent, link }) => ({
@@ -76,17 +76,19 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     return [...this.#peers.values()].flatMap((peer) => (peer.link === undefined ? [] : [peer.link]));
   }
 
-  /** Whether there is room for that node, known or not. */
+  /** Whether that node is already known, or the peer limit allows another. */
   hasRoomFor(id: NodeId): boolean {
     return this.#peers.has(id) || this.#peers.size < PEERS_MAX;
   }
 
-  /** Whether a node that speaks no higher version would misunderstand what the cluster has agreed on. */
+  /** Whether a protocol version is below the one that the cluster requires. */
   isTooOld(version: number): boolean {
     return version < (this.#options.peerVersionMin?.() ?? 0);
   }
 
-  /** A link with a node that is no longer listed stays until either side closes it: the node may have to hear that it was removed. */
+  /**
+   * Replaces the peer list. The link to a removed node stays open, because it may still need to learn of its removal.
+   */
   setPeers(addresses: ReadonlyMap<NodeId, Address>): void {
     for (const peer of this.#peers.values()) {
       if (addresses.has(peer.id)) continue;
@@ -111,11 +113,11 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     }
   }
 
-  /** Another node has called. True when its connection becomes the link; otherwise ours, or our own attempt, stays. */
+  /** Handles an incoming peer connection. Returns true if it becomes the link, and false if our own is kept. */
   called(hello: Extract<Hello, { role: 'peer' }>, framed: FramedConnection, welcome: () => void): boolean {
     const peer = this.#peers.get(hello.from) ?? this.#add(hello.from);
     if (peer.keepsOwn(this.#options.self, hello.incarnation)) {
-      // It would not call if it knew of our connection: find out whether that still lives.
+      // The peer would not dial if it knew our connection, so check that it is still alive.
       peer.link?.ping();
       return false;
     }
@@ -148,11 +150,11 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     if (welcome.clusterId !== clusterId || welcome.nodeId !== peer.id) {
       const complaint = `node ${welcome.nodeId} of cluster ${welcome.clusterId} answers where node ${peer.id} of cluster ${clusterId} was expected`;
       dialling.framed.destroy(undefined);
-      return this.failed(dialling, 'somebody else answers', complaint);
+      return this.failed(dialling, 'another node answered', complaint);
     }
     if (this.isTooOld(welcome.version)) {
       dialling.framed.destroy(undefined);
-      return this.failed(dialling, 'too old a release', tooOld(peer.id, welcome.version));
+      return this.failed(dialling, 'the release is too old', tooOld(peer.id, welcome.version));
     }
     peer.dialling = undefined;
     peer.link?.framed.destroy(new Error('replaced by a newer connection'));
@@ -190,7 +192,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     else this.#dialLater(peer, peer.pauses.next());
   }
 
-  // --- Inside
+  // --- Internals
 
   #add(id: NodeId): Peer {
     const { minMs = 20, maxMs = 1000 } = this.#options.backoff;
@@ -212,7 +214,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     });
   }
 
-  /** Level-triggered: dials when there is an address and neither a connection nor an attempt. */
+  /** Dials if the peer has an address and neither a connection nor a pending attempt. Idempotent. */
   #dial(peer: Peer): void {
     if (this.#closed || peer.address === undefined || peer.link !== undefined || peer.dialling !== undefined) return;
     const { self, clusterId, handshakeTimeoutMs } = this.#options;
@@ -235,7 +237,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
   ): void {
     const link = new PeerLink(this, framed, { peer: peer.id, ...identity });
     peer.link = link;
-    // With the connection that this one replaces, a peer without an address was forgotten.
+    // Closing the replaced connection removes a peer without an address, so add it again.
     this.#peers.set(peer.id, peer);
     peer.pause?.[Symbol.dispose]();
     peer.pause = undefined;
@@ -251,7 +253,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     const at = Instant.add(this.#env.clock.monotonic(), this.#options.pingIntervalMs);
     this.#look = this.#env.timers.at(at, () => {
       this.#look = undefined;
-      // What arrived while the event loop stood still is in the sockets: read it before anybody is called silent.
+      // Defer the check, so that data that arrived during an event-loop pause is read first.
       this.#env.tasks.defer(() => this.#lookAtAll());
     });
   }
@@ -261,13 +263,13 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     link.ping();
   }
 
-  /** Counts looks, not time, for the same reason. */
+  /** Checks all links for liveness. It counts checks instead of time, so that a local pause does not drop links. */
   #lookAtAll(): void {
     if (this.#closed) return;
     this.#looks += 1;
     const looksMax = Math.ceil(this.#options.silenceMaxMs / this.#options.pingIntervalMs);
     for (const link of this.links) {
-      // It was not when they connected.
+      // The required version may have risen since the link was established.
       if (this.isTooOld(link.version)) link.framed.destroy(new Error(tooOld(link.peer, link.version)));
       const heard = link.framed.bytesIn;
       link.silentLooks = heard === link.heardBytes ? link.silentLooks + 1 : 0;
@@ -275,9 +277,9 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
       const isWithinFrame = link.silentLooks === 0 && link.framed.framesIn === link.heardFrames;
       link.heardFrames = link.framed.framesIn;
       if (isWithinFrame) link.withinFrameAt = this.#env.clock.monotonic();
-      if (link.silentLooks >= looksMax) link.framed.destroy(new Error('nothing heard any more'));
+      if (link.silentLooks >= looksMax) link.framed.destroy(new Error('the node stopped responding'));
       else if (link.silentLooks > 0 || this.#looks % LOOKS_PER_ROUND_TRIP === 1) this.#ping(link);
-      // The pings of who sends a long frame wait behind it: he would hear nothing, and give up the connection.
+      // The peer's pings are queued behind its large frame. Send it something, or it would drop the connection.
       else if (isWithinFrame) link.ping();
     }
     if (this.links.length > 0) this.#lookLater();
@@ -287,7 +289,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
 export interface PeerTraffic {
   readonly id: NodeId;
   readonly roundTrips: Histogram;
-  /** Messages that could not be sent. */
+  /** The number of messages that could not be sent. */
   readonly unsent: number;
 }
 

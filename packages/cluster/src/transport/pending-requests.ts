@@ -5,10 +5,10 @@ import { TransportError, type TransportErrorCode } from './errors.ts';
 
 export type RequestDone = (error: Error | undefined, reply: Uint8Array | undefined) => void;
 
-/** Requests to all nodes together that may wait for an answer. */
+/** Maximum number of pending requests across all nodes. */
 export const REQUESTS_MAX = 65_536;
 
-/** Asked at a deadline: a later one counts instead. */
+/** Called when a deadline is reached. A later result extends the deadline. */
 export type Later = () => Instant | undefined;
 
 interface Pending {
@@ -18,7 +18,7 @@ interface Pending {
   readonly later: Later | undefined;
 }
 
-/** Questions that wait for their answer, by correlation id. Each is answered once: by a reply, a refusal, the loss of the connection, or its deadline. */
+/** Pending requests by correlation id. Each ends once: with a reply, a refusal, a lost connection or a timeout. */
 export class PendingRequests {
   readonly #env: Env;
   readonly #pending: Map<number, Pending> = new Map();
@@ -34,7 +34,7 @@ export class PendingRequests {
     return this.#pending.size >= REQUESTS_MAX;
   }
 
-  /** The id to send with the question. */
+  /** Registers a request and returns its id. */
   add(to: NodeId, timeoutMs: number, done: RequestDone, later?: Later): number {
     const id = this.#nextId++;
     const deadline = Instant.add(this.#env.clock.monotonic(), timeoutMs);
@@ -43,7 +43,7 @@ export class PendingRequests {
     return id;
   }
 
-  /** An answer to a question that is no longer waited for is ignored, as is one from a node that was not asked. */
+  /** Completes a request. Late replies, and replies from the wrong node, are ignored. */
   answer(from: NodeId, id: number, reply: Uint8Array): void {
     this.#take(from, id)?.done(undefined, reply);
   }
@@ -52,7 +52,7 @@ export class PendingRequests {
     this.#take(from, id)?.done(new TransportError(code, message), undefined);
   }
 
-  /** Fails all that wait for that node. */
+  /** Fails all pending requests to a node. */
   lose(to: NodeId, code: TransportErrorCode, message: string): void {
     for (const [id, pending] of this.#pending) {
       if (pending.to !== to) continue;
@@ -82,7 +82,7 @@ export class PendingRequests {
     this.#timer = this.#env.timers.at(deadline, () => this.#expire());
   }
 
-  /** Looks at all: timeouts are rare, and a request that is answered in time costs nothing here. */
+  /** Scans all requests. Timeouts are rare, and this keeps requests that are answered in time cheap. */
   #expire(): void {
     this.#timer = undefined;
     this.#timerAt = undefined;

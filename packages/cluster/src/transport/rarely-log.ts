@@ -1,11 +1,11 @@
 import type { Env, LogFields } from '@quorate/env';
 import { TokenBucket } from '@quorate/patterns/resilience';
 
-/** So many lines at once, and as many in ten seconds; what is over is counted and told with the next line. */
+/** The burst size and rate of log lines. Suppressed lines are counted in the next one. */
 const LINES_MAX = 20;
 const LINES_PER_SECOND = 2;
 
-/** A log that strangers cannot flood: whatever they do on a port causes a bounded number of lines. */
+/** A rate-limited log for warnings that remote parties can trigger. */
 export class RarelyLog {
   readonly #env: Env;
   readonly #lines: TokenBucket = new TokenBucket({ ratePerSecond: LINES_PER_SECOND, burst: LINES_MAX });

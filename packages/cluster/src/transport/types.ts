@@ -2,29 +2,34 @@ import type { Address, Connection } from '@quorate/env';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 
 /**
- * One single-socket channel per pair of nodes, for all groups and services (Joshi, "Patterns of Distributed Systems", Single-Socket
- * Channel). Frames to one peer arrive in order, or not at all once the connection breaks.
- * `urgent` frames (votes, heartbeats) leave before everything that is queued, and are small.
+ * The priority of a frame. Each pair of nodes shares one socket for all groups and services (Joshi, "Patterns of
+ * Distributed Systems", Single-Socket Channel).
+ *
+ * Frames in a lane arrive in order until the connection breaks. `urgent` frames, such as votes and heartbeats, must be
+ * small and overtake queued `bulk` frames.
  */
 export type Lane = 'urgent' | 'bulk';
 
-/** Names the receiver within a node. Registered in one list, `channels.ts`. */
+/** Identifies the receiving service within a node. All channels are listed in `channels.ts`. */
 export type Channel = number;
 
 export interface PeerTransport {
   readonly self: NodeId;
-  /** Who can be reached and where; replaced as the membership changes. */
+  /** Replaces the list of peers and their addresses. */
   setPeers(peers: ReadonlyMap<NodeId, Address>): void;
-  /** Queues; everything of one turn leaves in one write. Dropped silently when there is no connection: Raft's messages may get lost. */
+  /** Queues a message for this turn's write. It is dropped silently if there is no connection. */
   send(to: NodeId, channel: Channel, lane: Lane, payload: Uint8Array): void;
-  /** Like `send`, with the payload in pieces, which may be shared between peers and must not be changed afterwards. */
+  /** Like `send`, with the payload in parts that may be shared between peers and must not be modified afterwards. */
   sendParts(to: NodeId, channel: Channel, lane: Lane, parts: readonly Uint8Array[]): void;
-  /** Bytes queued towards that peer: for flow control of snapshots. */
+  /** The bytes queued for a peer, for flow control. */
   queuedBytes(to: NodeId): number;
   receive(channel: Channel, handler: (from: NodeId, payload: Uint8Array) => void): void;
   /**
-   * A question with one answer. `done` is called exactly once; on an error the outcome is unknown unless the error says otherwise. `isPatient`: for answers of any size, the time
-   * begins anew while a long frame is coming from there, which may be the answer or be in its way.
+   * Sends a request, and calls `done` exactly once. After an error the outcome is unknown unless the error says
+   * otherwise.
+   *
+   * With `isPatient`, the timeout restarts while a large frame is arriving from that peer, which may be the reply or
+   * delay it.
    */
   request(
     to: NodeId,
@@ -42,20 +47,20 @@ export interface PeerTransport {
   close(): Promise<void>;
 }
 
-/** A native client's connection after a good handshake; the server side reads and writes whole frames. */
+/** The server's side of a native client's connection, after the handshake. */
 export interface ClientConnection {
   readonly connection: Connection;
   send(kind: number, payload: Uint8Array): void;
-  /** To be called within `frame`: nothing of this payload is kept, and its memory may take a later frame. */
+  /** Lets the payload's buffer be reused. Call it from `frame`, and only if nothing references the payload. */
   release(payload: Uint8Array): void;
   close(reason: string): void;
 }
 export interface ClientHandler {
-  /** A frame of a kind from `FrameKind.clientFirst` on. Throws `WireError` when it is malformed: the client is told, and its connection closed. */
+  /**
+   * Receives a frame of kind `FrameKind.clientFirst` or above. Throw `WireError` to report it as malformed and close.
+   */
   frame(kind: number, payload: Uint8Array): void;
-  /** The connection was congested and takes more again. */
-  drained?(): void;
-  /** The connection is no longer congested: to be passed on from `ConnectionHandler.drained`. */
+  /** Called when a congested connection has drained. */
   drained?(): void;
   closed(): void;
 }

@@ -3,14 +3,14 @@ import { BytesError } from '@quorate/patterns/base';
 export type WireErrorCode =
   /** The first bytes are not this protocol's. */
   | 'wrong-protocol'
-  /** A frame is longer than allowed at this point of the conversation. */
+  /** A frame is larger than is allowed at this stage of the connection. */
   | 'too-large'
-  /** A frame whose content does not follow the format. */
+  /** A frame's content does not follow the format. */
   | 'malformed'
-  /** A frame that is well formed but must not come here and now. */
+  /** A well-formed frame is not allowed at this point. */
   | 'unexpected';
 
-/** What a decoder throws, and all that it throws, when bytes from the network are not what they should be. The connection must be closed. */
+/** The only error that decoders throw for invalid network input. The connection must be closed. */
 export class WireError extends Error {
   override readonly name = 'WireError';
   readonly code: WireErrorCode;
@@ -20,7 +20,7 @@ export class WireError extends Error {
   }
 }
 
-/** Runs `decode`; a reader's `BytesError` becomes a `WireError` that names `what` was being read. */
+/** Runs `decode`, and turns a `BytesError` into a `WireError` that names `what` was being decoded. */
 export function decoding<T>(what: string, decode: () => T): T {
   try {
     return decode();
@@ -29,7 +29,7 @@ export function decoding<T>(what: string, decode: () => T): T {
   }
 }
 
-/** The `WireError` for whatever a decoder of `what` threw; errors that are not about the bytes are passed on as they are. */
+/** Turns a `BytesError` into a `WireError`. Returns other errors unchanged. */
 export function malformed(what: string, error: unknown): unknown {
   if (error instanceof BytesError) return new WireError('malformed', `${what}: ${error.message}`, { cause: error });
   return error;

@@ -1,9 +1,9 @@
-/** What a caller that speaks something else probably speaks, so that the log line and the answer help. */
+/** The protocol that a misdirected client probably uses, for a helpful log line and response. */
 export type ForeignProtocol = 'http' | 'http2' | 'tls' | 'redis' | 'unknown';
 
 const HTTP_STARTS: readonly string[] = ['GET ', 'POST', 'PUT ', 'HEAD', 'DELE', 'OPTI', 'PATC', 'CONN', 'TRAC'];
 
-/** Guesses from the first bytes of a connection. */
+/** Guesses the protocol from the first bytes of a connection. */
 export function foreignProtocol(first: Uint8Array): ForeignProtocol {
   const text = String.fromCharCode(...first.subarray(0, 4));
   if (first[0] === 0x16 && first[1] === 0x03) return 'tls';
@@ -28,7 +28,7 @@ export function describeForeignBytes(first: Uint8Array | undefined): string {
   }
 }
 
-/** An answer that the caller's own software will show, or undefined when there is none to give. */
+/** Returns an error response in the client's own protocol, or `undefined` if there is none for it. */
 export function foreignAnswer(first: Uint8Array): Uint8Array | undefined {
   if (foreignProtocol(first) !== 'http') return undefined;
   const body = "This port speaks Quorate's native protocol. HTTP is served on the port one above it.\n";

@@ -3,30 +3,30 @@ import { describeForeignBytes } from './foreign.ts';
 import { FRAME_BYTES_MAX, FRAME_HEADER_BYTES, HANDSHAKE_BYTES_MAX, PREFACE } from './frame.ts';
 import { FRUGAL_MEMORY, type FrameMemory } from './frame-memory.ts';
 
-/** Takes one whole frame. `payload` is a view of the chunk it came in, or of a buffer made for it; it is never written to again, unless `release` says so. */
+/** Receives one complete frame. `payload` is never modified afterwards, unless the sink calls `release`. */
 export type FrameSink = (kind: number, payload: Uint8Array) => void;
 
 /**
- * Cuts a stream of chunks of any size into frames. A frame within one chunk is handed on without a copy; one that spans chunks is
- * copied once into a buffer of its `FrameMemory`, by default one that grows with what has arrived (at most twice the bytes received).
+ * Splits a stream of chunks into frames. A frame within one chunk is not copied. One that spans chunks is assembled in
+ * a `FrameMemory` buffer, by default at most twice the size of the bytes received.
  *
- * Starts by expecting `PREFACE` and with `HANDSHAKE_BYTES_MAX` as the bound; `established` raises it. Throws only `WireError`, after
- * which it must not be used.
+ * It expects `PREFACE` first, and limits frames to `HANDSHAKE_BYTES_MAX` until `established` is called. It throws only
+ * `WireError`, and must not be used afterwards.
  */
 export class FrameDecoder {
   readonly #sink: FrameSink;
   #bytesMax: number = HANDSHAKE_BYTES_MAX;
   #memory: FrameMemory = FRUGAL_MEMORY;
   #prefaceSeen = 0;
-  /** The length field and kind of a frame whose header came in pieces. */
+  /** Collects a header that spans chunks. */
   readonly #header: Uint8Array = new Uint8Array(FRAME_HEADER_BYTES);
   #headerFilled = 0;
-  /** Holds the payload under construction; undefined between frames. */
+  /** The payload being assembled, or `undefined` between frames. */
   #partial: Uint8Array | undefined;
   #partialKind = 0;
   #partialFilled = 0;
   #partialLength = 0;
-  /** The payload handed on last that was put together here, and the buffer that it is in. */
+  /** The assembled payload that the sink is handling, and its buffer. */
   #handed: { readonly payload: Uint8Array; readonly buffer: Uint8Array } | undefined;
   #stopped = false;
 
@@ -34,13 +34,13 @@ export class FrameDecoder {
     this.#sink = sink;
   }
 
-  /** The handshake is done: frames of up to `bytesMax` may come, from the next one on. */
+  /** Ends the handshake. From the next frame on, up to `bytesMax` bytes are accepted. */
   established(bytesMax: number = FRAME_BYTES_MAX, memory: FrameMemory = FRUGAL_MEMORY): void {
     this.#bytesMax = bytesMax;
     this.#memory = memory;
   }
 
-  /** The sink keeps nothing of `payload`, the last one it was given: its memory may be written to again. To be called by the sink, if at all. */
+  /** Lets the payload's buffer be reused. Only the sink may call this, for the frame it is handling. */
   release(payload: Uint8Array): void {
     const handed = this.#handed;
     if (handed?.payload !== payload) return;
@@ -54,7 +54,7 @@ export class FrameDecoder {
     this.#partial = undefined;
   }
 
-  /** All frames that `chunk` completes go to the sink, in order, before this returns. */
+  /** Passes all frames that `chunk` completes to the sink, synchronously and in order. */
   push(chunk: Uint8Array): void {
     let at = this.#prefaceSeen < PREFACE.length ? this.#preface(chunk) : 0;
     while (at < chunk.length && !this.#stopped) {
@@ -77,7 +77,7 @@ export class FrameDecoder {
     return at;
   }
 
-  /** A header lies in this chunk. */
+  /** Decodes a frame whose whole header is in this chunk. */
   #frame(chunk: Uint8Array, at: number): number {
     const length = (chunk[at]! | (chunk[at + 1]! << 8) | (chunk[at + 2]! << 16) | (chunk[at + 3]! << 24)) >>> 0;
     this.#check(length);

@@ -1,19 +1,19 @@
-/** Where a frame that does not lie within one chunk is put together. */
+/** Provides the buffers for assembling frames that span chunks. */
 export interface FrameMemory {
-  /** A buffer of any size, to start a payload of `payloadBytes` in: it is exchanged for a larger one when more has arrived than fits. */
+  /** Returns a buffer of any size for a payload of `payloadBytes`. The decoder grows it if necessary. */
   take(payloadBytes: number): Uint8Array;
-  /** `buffer`, of whatever size it has grown to, is not needed any more, and nobody looks into it. */
+  /** Takes back a buffer that is no longer referenced. */
   give?(buffer: Uint8Array): void;
 }
 
 const START_BYTES = 64 * 1024;
 
-/** For callers that nobody knows: a claimed length costs nothing until its bytes come. */
+/** For untrusted senders: memory is allocated as bytes arrive, not for the announced length. */
 export const FRUGAL_MEMORY: FrameMemory = {
   take: (payloadBytes) => new Uint8Array(Math.min(payloadBytes, START_BYTES)),
 };
 
-/** For callers that are trusted to send what they announce: a payload is copied once. */
+/** For trusted senders: the announced length is allocated up front, so the payload is copied only once. */
 export const TRUSTING_MEMORY: FrameMemory = {
   take: (payloadBytes) => new Uint8Array(payloadBytes),
 };
@@ -22,9 +22,8 @@ const SPARE_BUFFERS_MAX = 8;
 const SPARE_BYTES_MAX: number = 1024 * 1024;
 
 /**
- * For many connections whose payloads are read at once and not kept: the next ones come into the same buffers. Large buffers that are always new
- * cost more than what is done with their bytes: the system clears their pages, and the collector hears of them as memory in use.
- * Keeps at most 8 MiB.
+ * Reuses buffers across connections whose payloads are consumed immediately, because fresh large buffers are expensive
+ * to zero and to collect. Keeps at most 8 MiB.
  */
 export class RecyclingMemory implements FrameMemory {
   readonly #spare: Uint8Array[] = [];

@@ -1,12 +1,12 @@
 import { ByteWriter } from '@quorate/patterns/base';
 import { FRAME_HEADER_BYTES } from './frame.ts';
 
-/** Pieces of at least this size are not copied but passed on as they are; smaller ones are cheaper to copy than to hand over one by one. */
+/** Parts of at least this size are passed by reference. Smaller ones are cheaper to copy. */
 export const SHARED_BYTES_MIN = 2048;
 
 /**
- * Gathers frames into as few pieces as possible: small payloads are copied one behind the other, large ones are referenced, so that
- * one encoded batch can go to every follower. What is taken must not be changed afterwards.
+ * Collects frames into as few buffers as possible. Small payloads are copied and large ones referenced, so that all
+ * followers can share one encoded batch. Payloads must not be modified afterwards.
  */
 export class FrameWriter {
   readonly #writer: ByteWriter = new ByteWriter(512);
@@ -17,7 +17,7 @@ export class FrameWriter {
     return this.#pieceBytes + this.#writer.length;
   }
 
-  /** One frame whose payload is `prefix` followed by `parts`. */
+  /** Adds a frame whose payload is `prefix` followed by `parts`. */
   frame(kind: number, parts: readonly Uint8Array[], prefix?: (writer: ByteWriter) => void): void {
     const writer = this.#writer;
     const start = writer.length;
@@ -30,7 +30,7 @@ export class FrameWriter {
     for (const part of parts) this.#append(part);
   }
 
-  /** One frame with a payload in one piece. */
+  /** Adds a frame with a single-part payload. */
   simple(kind: number, payload: Uint8Array): void {
     const writer = this.#writer;
     writer.reserve(FRAME_HEADER_BYTES);
@@ -39,7 +39,7 @@ export class FrameWriter {
     this.#append(payload);
   }
 
-  /** Everything gathered, in order; the writer is empty afterwards. */
+  /** Returns the collected buffers in order, and empties the writer. */
   take(): Uint8Array[] {
     if (this.#writer.length > 0) this.#close();
     const pieces = this.#pieces;

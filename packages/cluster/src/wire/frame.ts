@@ -1,34 +1,32 @@
 /**
- * The native protocol's outermost layer. Each side opens with `PREFACE`; from then on there are only frames:
+ * The framing of the native protocol. Each side sends `PREFACE`, and then only frames:
  *
- *     u32 length (little-endian; of what follows: 1 + payload)   u8 kind   payload
- *
- * `docs/wire.md` has the whole format and the rules for changing it.
+ *     u32 length (little-endian; 1 + the payload's length)   u8 kind   payload
  */
 
-/** "QUORATE" and a byte that no text protocol starts a second line with, so that a foreign first line never matches by accident. */
+/** "QUORATE" and a zero byte, which the first line of a text protocol never matches by accident. */
 export const PREFACE: Uint8Array = new Uint8Array([0x51, 0x55, 0x4f, 0x52, 0x41, 0x54, 0x45, 0x00]);
 
 /**
- * The protocol versions that this release reads and writes. A release reads the one before it.
+ * The newest protocol version that this release supports.
  *
- * 2: the commands `add` and `common-version`.
- * 3: users, and commands on behalf of them.
- * 4: sessions belong to users.
- * 5: leases with ids up to 2^63 − 1.
- * 6: the order of changes within a revision outlives compaction.
- * 7: the command `advance`.
+ * - 2: the commands `add` and `common-version`.
+ * - 3: users, and commands that name their caller.
+ * - 4: sessions belong to users.
+ * - 5: lease ids up to 2^63 − 1.
+ * - 6: the order of changes within a revision survives compaction.
+ * - 7: the command `advance`.
  */
 export const PROTOCOL_VERSION = 7;
 export const PROTOCOL_VERSION_MIN = 1;
 
 export const FRAME_HEADER_BYTES = 5;
-/** The longest frame after the handshake, without its length field. */
+/** Maximum size of a frame after the handshake, without its length field. */
 export const FRAME_BYTES_MAX: number = 16 * 1024 * 1024;
-/** The longest frame before the handshake is done: an unknown caller may not make us hold more. */
+/** Maximum size of a frame during the handshake, which limits the memory that an unknown caller can use. */
 export const HANDSHAKE_BYTES_MAX = 1024;
 
-/** Frame kinds. 1–15 belong to every connection, 16–63 to those between nodes, 64–255 to those of clients. A number is never reused. */
+/** Frame kinds: 1–15 for all connections, 16–63 between nodes, and 64–255 for clients. A number is never reused. */
 export const FrameKind = {
   hello: 1,
   welcome: 2,
@@ -40,6 +38,6 @@ export const FrameKind = {
   peerRequest: 17,
   peerReply: 18,
   peerRefused: 19,
-  /** The first kind that a client's connection may use for its own frames. */
+  /** The first kind of the client protocol. */
   clientFirst: 64,
 } as const;

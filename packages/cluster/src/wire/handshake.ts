@@ -3,32 +3,32 @@ import { NodeId } from '@quorate/patterns/consensus/raft';
 import { decoding, WireError } from './error.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './frame.ts';
 
-/** What the dialling side says first. */
+/** The first message from the side that opens a connection. */
 export type Hello = {
   readonly versionMin: number;
   readonly versionMax: number;
-  /** 0 from a client that does not know it yet; `Welcome` tells. */
+  /** 0 if a client does not know the cluster id yet. `Welcome` has it. */
   readonly clusterId: number;
 } & (
   | {
       readonly role: 'peer';
       readonly from: NodeId;
-      /** Whom the caller believes to reach. */
+      /** The node that the caller expects to reach. */
       readonly to: NodeId;
-      /** Drawn at random when the process started: tells a second connection of one process from the first of its successor. */
+      /** A random number per process, which distinguishes a second connection from a restart. */
       readonly incarnation: number;
     }
   | { readonly role: 'client'; readonly clientId: string }
 );
 
-/** The answer when all is well. */
+/** The response to an accepted hello. */
 export interface Welcome {
-  /** The highest version that both sides know. */
+  /** The highest version that both sides support. */
   readonly version: number;
   readonly clusterId: number;
   readonly nodeId: NodeId;
   readonly incarnation: number;
-  /** The longest frame that this side accepts. */
+  /** The largest frame that this side accepts. */
   readonly frameBytesMax: number;
 }
 
@@ -38,22 +38,22 @@ export type RefusalCode =
   | 'wrong-cluster'
   | 'wrong-node'
   | 'unknown-peer'
-  /** There is a connection between these two nodes already, and it is kept. */
+  /** The two nodes already have a connection, which is kept. */
   | 'duplicate'
   | 'overloaded'
   | 'stopping'
-  /** Its certificate, or the lack of one. Versions that do not know this code take it for `other`. */
+  /** The certificate is missing or not accepted. Releases without this code read it as `other`. */
   | 'not-trusted'
-  /** A code of a later version. */
+  /** Any other reason, including codes from later releases. */
   | 'other';
 
-/** The answer when not: what was wrong, what was expected, what to do. */
+/** The response to a refused hello. The message says what was wrong and what to do. */
 export interface Refusal {
   readonly code: RefusalCode;
   readonly message: string;
 }
 
-/** By their number on the wire. A number is never reused. */
+/** Encoded by index. An index is never reused. */
 const REFUSALS: readonly RefusalCode[] = [
   'wrong-protocol',
   'wrong-version',
@@ -89,8 +89,8 @@ export function encodeHello(hello: Hello): Uint8Array {
 }
 
 /**
- * Bytes behind the known fields are skipped: a later version may have added some. The version is read before anything else, so that a
- * caller of an unknown version is told so and not that its frame is malformed.
+ * Decodes a hello, ignoring trailing fields from later versions. The version is checked first, so that an unsupported
+ * one is not reported as malformed.
  */
 export function decodeHello(payload: Uint8Array): Hello | Refusal {
   return decoding('hello', () => {

@@ -1,18 +1,18 @@
 import { type ByteReader, BytesError, type ByteWriter } from '@quorate/patterns/base';
 import { type Configuration, type Entry, NodeId, type SnapshotMark } from '@quorate/patterns/consensus/raft';
 
-/** Nodes in one list of a configuration. */
+/** Maximum number of nodes in each list of a configuration. */
 export const CONFIGURATION_NODES_MAX = 1024;
 
 const KIND_EMPTY = 0;
 const KIND_DATA = 1;
 const KIND_CONFIGURATION = 2;
-/** The entry's term is that of the entry before it, and is not written. Nearly all are. */
+/** A flag that the entry has the previous entry's term, which is then omitted. */
 const SAME_TERM = 0x10;
 
 /**
- * A run of entries that follow on one another: count, then each as kind, term (as the difference to the one before, unless it is the
- * same) and content. Their indexes follow from `prevIndex`, which the surrounding message carries.
+ * Writes consecutive entries: their count, then each one's kind, term difference (if not 0) and content. Indexes follow
+ * from the message's `prevIndex`.
  */
 export function writeEntries(w: ByteWriter, entries: readonly Entry[], prevTerm: number): void {
   w.uint(entries.length);
@@ -30,7 +30,7 @@ export function writeEntries(w: ByteWriter, entries: readonly Entry[], prevTerm:
   }
 }
 
-/** `data` of the entries are views of the input. */
+/** Reads consecutive entries. Their `data` are views of the input. */
 export function readEntries(r: ByteReader, prevIndex: number, prevTerm: number): readonly Entry[] {
   const count = r.count();
   if (count === 0) return NONE;
@@ -41,7 +41,7 @@ export function readEntries(r: ByteReader, prevIndex: number, prevTerm: number):
     const tag = r.u8();
     if ((tag & SAME_TERM) === 0) {
       const step = r.uint();
-      // One form only: a term that does not change is not written.
+      // Keep the encoding canonical: an unchanged term must use `SAME_TERM`.
       if (step === 0) throw new BytesError('an unchanged term is written out', r.offset);
       term += step;
       if (term > Number.MAX_SAFE_INTEGER) throw new BytesError('a term exceeds 2^53 − 1', r.offset);

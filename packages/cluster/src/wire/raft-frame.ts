@@ -5,8 +5,8 @@ import { writeEntries } from './raft-entries.ts';
 import { writeRaftMessage } from './raft-messages.ts';
 
 /**
- * Encodes runs of entries, each once for all followers that get it in the same turn. A leader's log only grows, so within a turn a
- * run is told by its group, its first and its last entry.
+ * Encodes a run of entries once for all followers that receive it in the same turn. A leader's log only grows, so the
+ * first and last entry identify a run.
  */
 export class EntryEncoder {
   readonly #writer: ByteWriter = new ByteWriter(64 * 1024);
@@ -15,7 +15,7 @@ export class EntryEncoder {
   #prevTerm = 0;
   #encoded: Uint8Array = new Uint8Array(0);
 
-  /** Calls that found the run encoded already, and those that did not. */
+  /** Cache hits and misses. */
   hits = 0;
   misses = 0;
 
@@ -35,7 +35,7 @@ export class EntryEncoder {
     return this.#encoded;
   }
 
-  /** Forgets the last run, so that its memory can be freed. */
+  /** Drops the cached run, so that its memory can be freed. */
   clear(): void {
     this.#first = undefined;
     this.#last = undefined;
@@ -45,7 +45,7 @@ export class EntryEncoder {
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 
-/** Gathers the messages of all groups to one node on one lane: the payload of one frame, in pieces. */
+/** Collects all groups' messages for one node and lane into the payload of one frame. */
 export class RaftFrame {
   readonly #writer: ByteWriter = new ByteWriter(1024);
   readonly #entries: EntryEncoder;

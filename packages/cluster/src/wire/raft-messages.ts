@@ -4,8 +4,8 @@ import { malformed } from './error.ts';
 import { readEntries } from './raft-entries.ts';
 
 /**
- * Raft's messages on the wire. One frame carries any number of (group, message) pairs, so that the heartbeats of all groups to one
- * node are one frame:
+ * The encoding of Raft messages. A frame carries any number of (group, message) pairs, so that the heartbeats of all
+ * groups to one node share a frame:
  *
  *     { uint group   u8 kind | flags << 4   fields }*
  */
@@ -25,7 +25,7 @@ const REPAIR_RESPONSE = 11;
 const FLAG_A = 0x10;
 const FLAG_B = 0x20;
 
-/** Writes everything but an append's entries, which the caller adds (encoded once for all followers). */
+/** Writes a message except for an append's entries, which the caller encodes once for all followers. */
 export function writeRaftMessage(w: ByteWriter, group: number, message: RaftMessage): void {
   w.uint(group);
   switch (message.kind) {
@@ -103,7 +103,7 @@ export interface GroupMessage {
   readonly message: RaftMessage;
 }
 
-/** Appends the pairs of one frame to `out`: all of them or, with a `WireError`, none. Entries' data are views of `payload`. */
+/** Appends a frame's messages to `out`, or throws `WireError` and appends none. Entry data are views of `payload`. */
 export function readRaftMessages(payload: Uint8Array, out: GroupMessage[]): void {
   const before = out.length;
   try {
@@ -156,7 +156,9 @@ function readMessage(r: ByteReader): RaftMessage {
   }
 }
 
-/** Which flags each kind may carry, by its number. An unknown flag changes a message's meaning in a way that we do not know. */
+/**
+ * The flags allowed for each message kind. Unknown flags are an error, because they could change a message's meaning.
+ */
 const FLAGS: readonly number[] = [FLAG_A | FLAG_B, FLAG_A | FLAG_B, 0, 0, 0, FLAG_A, 0, 0, 0, FLAG_A, 0, 0];
 
 function checkFlags(r: ByteReader, tag: number): void {

@@ -2,7 +2,7 @@
  * The consistent core on one node. It combines the state machine, its Raft group and the peer transport behind the
  * interface that the gateways and the native server use.
  */
-import type { Address, Env } from '@quorate/env';
+import type { Address } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { ADVANCE_SINCE, type AdvanceResponse } from '../../commands/advance.ts';
@@ -26,21 +26,19 @@ import type {
 } from '../../protocol/requests.ts';
 import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../../protocol/statuses.ts';
 import { WaitingList } from '../../protocol/waiting-list.ts';
-import type { RaftGroup } from '../../raft/types.ts';
-import type { PeerTransport } from '../../transport/types.ts';
 import type { Core, CoreMeasurements, WatchHandle } from '../core.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { StateView } from '../state-view.ts';
 import { type Access, byItself } from '../users/access.ts';
 import { OwnSecret } from '../users/own-secret.ts';
-import type { Passwords } from '../users/passwords.ts';
 import type { UncheckedCore } from '../users/unchecked-core.ts';
 import { UsersService } from '../users/users-service.ts';
 import { AppliedReplies } from './applied-replies.ts';
 import { BeingCurrent } from './being-current.ts';
 import { CommonVersion } from './common-version.ts';
-import { Compactor, HISTORY_LIMITS_DEFAULT, type HistoryLimits } from './compactor.ts';
+import { Compactor, HISTORY_LIMITS_DEFAULT } from './compactor.ts';
 import type { CoreBackend } from './core-backend.ts';
+import type { CoreServiceParts } from './core-service-parts.ts';
 import { KnownMembers } from './known-members.ts';
 import { DEFAULT_TIMEOUT_MS, LeaderCalls } from './leader-calls.ts';
 import { LeaderLeases } from './leader-leases.ts';
@@ -53,7 +51,6 @@ import { MemberCalls } from './member-calls.ts';
 import { Membership } from './membership.ts';
 import { QuotaWatch } from './quota-watch.ts';
 import { ReadQueue } from './read-queue.ts';
-import type { ServedMachine } from './served-machine.ts';
 import { Slices } from './slices.ts';
 import { WriteForwarding } from './write-forwarding.ts';
 import { WriteQueue } from './write-queue.ts';
@@ -67,43 +64,6 @@ const VERSION_PAUSE_MS = 50;
 /** How long the response to a membership change waits for this node to apply it. */
 const CATCH_UP_MS = 1000;
 export const QUOTA_BYTES_DEFAULT: number = 2 * 1024 * 1024 * 1024;
-
-export interface CoreServiceParts {
-  readonly env: Env;
-  readonly group: RaftGroup;
-  readonly machine: ServedMachine;
-  readonly transport: PeerTransport & {
-    isReachable(peer: NodeId): boolean;
-    /** A peer's protocol version. Without this method, commands newer than version 1 are refused. */
-    versionOf?(peer: NodeId): number | undefined;
-  };
-  readonly clusterId: number;
-  /** This node's member record. */
-  readonly self: MemberRecord;
-  /** The founding members. Empty on a node that joined later. */
-  readonly founders: readonly MemberRecord[];
-  readonly version: string;
-  /** Shown in `status`. */
-  readonly pagesUrl?: string;
-  readonly isStarting?: (() => boolean) | undefined;
-  /** Returns the current latency measurements. */
-  readonly measured?: () => CoreMeasurements;
-  readonly quotaBytes?: number;
-  /** How much history to keep. Default: one hour. */
-  readonly history?: HistoryLimits;
-  /** The group's election timeout. Default 300. */
-  readonly electionTimeoutMs?: number;
-  /** Required for authentication. */
-  readonly passwords?: Passwords | undefined;
-  /** See `CoreUsers.isBehind`. Default: always false. */
-  readonly areUsersBehind?: () => boolean;
-  /** See `CoreUsers.isUnknown`. Default: always false. */
-  readonly areUsersUnknown?: () => boolean;
-  /** Called whenever a read barrier confirms that this node is up to date. */
-  readonly onCurrent?: () => void;
-  /** Called with the member list whenever it changes. */
-  readonly onMembers?: (members: readonly MemberRecord[]) => void;
-}
 
 export class CoreService implements UncheckedCore, CoreBackend {
   readonly core: Core = this;
