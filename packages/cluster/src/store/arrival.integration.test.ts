@@ -40,7 +40,7 @@ test('a drain is refused when the only one who could take the data ends meanwhil
   const apps = await withNewcomer();
   const drained = apps.world.node('a').call(() => apps.node('a').drain());
   apps.world.node('b').kill();
-  await expect(apps.world.settle(drained)).rejects.toThrow('no other process has taken all');
+  await expect(apps.world.settle(drained)).rejects.toThrow('no other process has accepted all');
 });
 
 test.each([500, 60_000])('a drain is refused %i ms into a cut, and ends when that has healed', async (forMs) => {
@@ -49,7 +49,7 @@ test.each([500, 60_000])('a drain is refused %i ms into a cut, and ends when tha
   const cut = apps.world.net.partition(['a'], ['b', 'c']);
   await apps.world.run({ forMs });
   await apps.within('a', (node) => node.store('notes').set('key', 1));
-  await expect(apps.within('a', (node) => node.drain())).rejects.toThrow('no other process has taken all');
+  await expect(apps.within('a', (node) => node.drain())).rejects.toThrow('no other process has accepted all');
   cut[Symbol.dispose]();
   await apps.world.run({ forMs: 30_000 });
   await apps.within('a', (node) => node.drain().then(() => node.stop()));
@@ -101,7 +101,7 @@ test('who stops while a newcomer lacks its data says so', async () => {
   const apps = await withNewcomer();
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
   await apps.within('a', (node) => node.stop());
-  expect(logged.mock.calls.filter(([, message]) => message.includes('while data is on its way'))).toHaveLength(1);
+  expect(logged.mock.calls.filter(([, message]) => message.includes('while data is being transferred'))).toHaveLength(1);
 });
 
 test.each([1500, 90])('one that began without anybody is filling too, once %i keys come', async (length) => {

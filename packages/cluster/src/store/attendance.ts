@@ -11,16 +11,23 @@ export interface Kept {
   readonly atMs: number;
 }
 
+/** A participant in a presence room. */
 export interface Present<T = Json> {
+  /** The id passed to `join`. */
   readonly id: string;
-  /** What came with `join`, of which `null` counts as nothing; where several processes have the same id, what came last. */
+  /**
+   * The data passed to `join`, with `null` read as `undefined`. If several processes use the same id, the latest data.
+   */
   readonly data: T | undefined;
 }
 
+/** A batch of changes to a presence room. Each list is sorted by id. */
 export interface PresenceChange<T = Json> {
+  /** The participants that joined. */
   readonly joined: readonly Present<T>[];
+  /** The participants that left, with their last data. */
   readonly left: readonly Present<T>[];
-  /** Who has stayed, with other data than before. */
+  /** The participants whose data changed. */
   readonly changed: readonly Present<T>[];
 }
 

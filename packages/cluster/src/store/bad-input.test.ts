@@ -14,13 +14,13 @@ test.each([{}, { replicas: 1 }])('with %j errors name what was given, and say wh
       [() => texts.insert('k', 0, number), 'what is inserted must be a string, not 5'],
       [() => texts.insert('k', 0.5, 'a'), 'an index in a text must be a whole number from 0 on, not 0.5'],
       [() => texts.remove('k', 0, Number.POSITIVE_INFINITY), 'not Infinity: to reach the end, say the length'],
-      [() => texts.merge('k', text), 'of a sharedText gave, not "5"'],
+      [() => texts.merge('k', text), 'of a sharedText, not "5"'],
       [() => visits.add('k', text), 'must be a whole number, not "5"'],
-      [() => visits.add('worn', 2 ** 52).then(() => visits.add('worn', 2 ** 52)), 'delete it, and add its value'],
+      [() => visits.add('worn', 2 ** 52).then(() => visits.add('worn', 2 ** 52)), 'delete the counter, then add its value again'],
       [() => visits.add('k', 1, { copies: text }), 'not "5"'],
       [() => visits.get('k', { timeoutMs: text }), 'at most a day, not "5"'],
       [() => logins.set('k', 1, { ttlMs: text }), 'ttlMs must be a number of milliseconds above 0, not "5"'],
-      [() => logins.touch('k', undefined as never), 'say touch(key, { ttlMs })'],
+      [() => logins.touch('k', undefined as never), 'call touch(key, { ttlMs })'],
     ];
     for (const [call, message] of refusals) await expect(call()).rejects.toThrow(message);
   });
@@ -32,7 +32,7 @@ test('who asks for more copies than there are processes is told how many there a
   await expect(apps.within('a', (node) => node.store('names').set('ann', 1, { copies: 9 }))).rejects.toMatchObject({
     outcome: 'unknown',
     message:
-      'copies: 9 needs as many processes, and 4 are there: the write stays, and spreads; start more, or ask for fewer copies',
+      'copies: 9 needs as many processes, and only 4 are connected: the write is kept and will replicate later; start more processes, or set fewer copies',
   });
   await apps.world.run({ forMs: 100 });
   expect(await apps.within('d', (node) => node.store('names').get('ann'))).toBe(1);

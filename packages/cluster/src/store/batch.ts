@@ -55,8 +55,8 @@ export class Batch {
     // One that is alone and wants a second is cut off sooner than mistaken.
     const message =
       wanted > Math.max(1, this.#others)
-        ? `copies: ${wanted + 1} needs as many processes, and ${there === 1 ? 'this one is alone' : `${there} are there`}: the write stays, and spreads; start more, or ask for fewer copies`
-        : `${this.taken + 1} of ${wanted + 1} processes have it: it stays, and spreads when others can be reached`;
+        ? `copies: ${wanted + 1} needs as many processes, and ${there === 1 ? 'this one is alone' : `only ${there} are connected`}: the write is kept and will replicate later; start more processes, or set fewer copies`
+        : `${this.taken + 1} of ${wanted + 1} processes have it: the write is kept and will replicate when others are reachable`;
     return new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' });
   }
 }

@@ -71,7 +71,7 @@ export function readChanges(reader: ByteReader): Change[] {
   return Array.from({ length: reader.count(4) }, () => {
     const namespace = reader.text();
     const kind = KIND_NAMES[reader.u8()];
-    if (kind === undefined) throw new BytesError('a type of data that this version does not know', 0);
+    if (kind === undefined) throw new BytesError('a data type that this release does not know', 0);
     return { namespace, kind, key: reader.text(), state: reader.bytes() };
   });
 }

@@ -98,7 +98,7 @@ describe('a store with replicas', () => {
     const ends: string[] = [];
     for (const name of apps.names) apps.begin(name, (node) => node.drain().catch(({ message }) => ends.push(message)));
     await apps.world.run({ forMs: 20_000 });
-    expect(ends).toEqual(Array(3).fill(expect.stringMatching(/^it takes 2 processes that stay to keep what this/)));
+    expect(ends).toEqual(Array(3).fill(expect.stringMatching(/^it takes 2 remaining processes to hold this/)));
     expect(apps.node('a').ring.keepers).toHaveLength(3);
   });
 
@@ -112,7 +112,7 @@ describe('a store with replicas', () => {
   test('says how many processes it takes, and is not mistaken for one without', async () => {
     const apps = await met('ab');
     await expect(apps.within('a', (node) => names(node).set('ann', 1))).rejects.toThrow(
-      '"ann" was not written: it is not known yet who keeps it: with replicas: 3 it takes 2 processes that have called store(…), of which there are 1',
+      '"ann" was not written: its replicas are not assigned yet: with replicas: 3 it takes 2 processes that have called store(…), of which there are 1',
     );
     expect(() => apps.node('a').store('names')).toThrow('store "names" was opened with replicas: 3, not undefined');
   });

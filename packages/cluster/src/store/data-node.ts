@@ -1,4 +1,4 @@
-/** One process among those that share data: who is here, what they hold, and what they tell each other, on one port (TCP and UDP). */
+/** The configuration of a {@link DataNode}. */
 import { type Env, NetError } from '@quorate/env';
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
@@ -30,17 +30,23 @@ import { TextStore } from './text-store.ts';
 export interface DataNodeConfig
   extends HostConfig,
     Pick<MembersOptions, 'listen' | 'advertise' | 'seeds' | 'seal' | 'swim'> {
-  /** Keeps applications apart that come by each other's addresses. */
+  /** The application's name. Processes with different names do not share data, even if they reach each other. */
   readonly cluster: string;
 }
 
-/** The store of each type. `register` holds one value for each key. */
+/** Maps each store type to its class. */
 export interface StoreTypes<T = Json> {
+  /** One value per key; the last write wins. */
   readonly register: RegisterStore<T>;
+  /** An integer per key that processes can change concurrently. */
   readonly counter: CounterStore;
+  /** A set of strings per key. */
   readonly set: SetStore;
+  /** Named fields per key. */
   readonly map: MapStore<T>;
+  /** A collaboratively edited text per key. */
   readonly text: TextStore;
+  /** One value per key, with a time to live. */
   readonly expiring: ExpiringStore<T>;
 }
 
@@ -55,6 +61,13 @@ const STORES = {
   text: TextStore,
   expiring: ExpiringStore,
 } as const;
+/**
+ * One process of a leaderless, replicated store. It provides stores, presence and pub/sub on one port (TCP and UDP).
+ *
+ * @example
+ * const node = await DataNode.start(env, { cluster: 'shop', listen, seeds: ['10.0.0.1:7500'] });
+ * await node.store('carts').set('ann', ['apples']);
+ */
 export class DataNode implements AsyncDisposable {
   readonly #transport: NodeTransport;
   readonly #members: Members;
@@ -116,7 +129,7 @@ export class DataNode implements AsyncDisposable {
     this.#connect();
   }
 
-  /** Listens, and looks for the others. Rejects with `NetError` when the port is taken. */
+  /** Starts listening and contacts the seeds. Rejects with `NetError` if the port is in use. */
   static async start(env: Env, config: DataNodeConfig): Promise<DataNode> {
     const clusterId = idOf('data', config.cluster);
     for (let attempt = 1; ; attempt++) {
@@ -135,7 +148,7 @@ export class DataNode implements AsyncDisposable {
         await arrive(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
         node.#filling.start();
         if (node.isFilling)
-          env.log.warn('this process has not got all data yet, and reads may miss keys until it is ready');
+          env.log.warn('this process has not received all data yet, and reads may miss keys until it is ready');
         return node;
       } catch (error) {
         members.close();
@@ -146,27 +159,30 @@ export class DataNode implements AsyncDisposable {
     }
   }
 
-  /** Resolves with the reason when the disk has failed: writes are refused from then on, and the process should end. */
+  /** Resolves with the reason if the disk fails. Writes are refused from then on, and the process should exit. */
   get fatal(): Promise<Error> {
     return this.#disk?.failed ?? new Promise(() => {});
   }
 
-  /** Its disk has neither failed nor answered for as long as a write waits. */
+  /** Whether a disk write has been pending for longer than the write timeout, without failing. */
   get isDiskSilent(): boolean {
     return (this.#disk?.waitingMs ?? 0) >= DISK_MS;
   }
 
-  /** `host:port`: what others call this process. */
+  /** This process's `host:port`, which is also its name among the members. */
   get address(): string {
     return this.#members.self;
   }
 
-  /** The processes that are there, this one included, as far as is known here. */
+  /** The addresses of the known live processes, including this one, sorted. */
   get members(): readonly string[] {
     return [this.#members.self, ...this.#members.others].sort();
   }
 
-  /** Resolves when so many processes are there, this one included: it has all that they had, and they get what is written here. Of stores with `replicas` it has its share. */
+  /**
+   * Waits until `members` processes are present, including this one, and this one has their data. For stores with
+   * `replicas`, that is its own partitions.
+   */
   async ready(options: ReadyOptions): Promise<void> {
     expectCount('members', options?.members);
     const { signal, timeoutMs = READY_MS } = options;
@@ -177,68 +193,73 @@ export class DataNode implements AsyncDisposable {
     if (signal?.aborted === true || this.#stopping !== undefined) await this.#gathering.until(options);
   }
 
-  /** Calls `listener` when the connection to another process has ended. */
+  /** Calls `listener` when the connection to another process closes. */
   onAway(listener: () => void): Disposable {
     return this.#transport.onReachable((_peer, isReachable) => (isReachable ? undefined : listener()));
   }
 
-  /** It has the data of another process that is there. */
+  /** Whether this process has received the data of at least one live process. */
   get hasHeard(): boolean {
     return this.#host.replicator.heard.size > 0;
   }
 
-  /** The same of the one with that address. */
+  /** Whether this process has received the data of the process at that address. */
   hasDataOf(member: string): boolean {
     return this.#host.replicator.heard.has(this.#idOf(member));
   }
 
-  /** It has not yet had the data of all that it reaches: `start` does not wait for very much. */
+  /** Whether data from a reachable process is still arriving. `start` does not wait for large amounts. */
   get isArriving(): boolean {
     return this.#filling.isArriving;
   }
 
-  /** It has started, stood still or been cut off, and is getting what others have written meanwhile. */
+  /** Whether this process is catching up after a start, a pause or a network partition. */
   get isBehind(): boolean {
     if (this.#host.standstill.over() !== undefined) return true;
     return this.#reunion.awaitsData && (!this.hasHeard || this.isArriving || this.#reunion.isOpen);
   }
 
-  /** It began without a whole disk, and has got only a part of what the others have. */
+  /** Whether this process started without complete data on disk, and has received only part of it so far. */
   get isFilling(): boolean {
     return this.#filling.hasOnlyPart;
   }
 
-  /** Another process is missed, or was a moment ago: it may have written what is not here. Known to who asks `heardUntilMs` every second. */
+  /**
+   * Whether another process is or recently was unreachable, so that writes may be missing here. Accurate only if
+   * `heardUntilMs` is called every second.
+   */
   get isInDoubt(): boolean {
     return this.#host.contact.isInDoubt;
   }
 
-  /** It is a node of one cluster, and shares data with a node of another. */
+  /** Whether this process belongs to one consistent cluster and shares data with a member of another. */
   get meetsAnotherCore(): boolean {
     return this.#host.core.meetsAnother;
   }
 
-  /** Numbers to watch. */
+  /** Metrics for monitoring. */
   get figures(): DataFigures {
     return this.#inspector.figures;
   }
 
-  /** The same in two processes that have the same data. */
+  /** A hash of the fully replicated data, equal in processes that have the same data. */
   get digest(): string {
     return Array.from(this.#host.records.tree.hash(0, 0), (byte) => byte.toString(16).padStart(2, '0')).join('');
   }
 
-  /** Who keeps what, of stores that say `replicas`. */
+  /** The assignment of partitions to processes, for stores with `replicas`. */
   get ring(): RingView {
     return this.#host.partitions.view;
   }
 
-  /** Answers what `DataClient` asks. Throws `TypeError` for what it cannot answer. */
+  /** Serves an inspection request, as sent by `DataClient`. Throws `TypeError` if it is invalid. */
   ask<Q extends Question>(question: Q): Answers[Q['ask']] {
     return this.#inspector.answer(question) as Answers[Q['ask']];
   }
 
-  /** Data that all processes have, or, with `replicas`, some of them for each key. Any process may read and change all of it. */
+  /**
+   * Opens a store. Every process holds all its keys, unless `replicas` is set. Any process may read and write any key.
+   */
   store<K extends keyof StoreTypes = 'register', T = Json>(
     name: string,
     options: StoreOptions & { readonly type?: K | undefined } = {},
@@ -251,62 +272,74 @@ export class DataNode implements AsyncDisposable {
     const [before, { replicas }] = [this.#replicas.get(name), others];
     if (this.#replicas.has(name) && before !== replicas)
       throw new TypeError(
-        `store "${name}" was opened with replicas: ${before}, not ${replicas}: say the same everywhere`,
+        `store "${name}" was opened with replicas: ${before}, not ${replicas}: use the same value everywhere`,
       );
     const store = new Made(this.#host, name, others);
     this.#replicas.set(name, replicas);
     return store as unknown as StoreTypes<T>[K];
   }
 
-  /** For calls of stores that are to see what those before them have written and read: a new one, or one that goes on from a `token`. */
+  /** Starts a session, or continues one from its `token`. See {@link Session}. */
   session(token?: string | null): Session {
     return new Session(token);
   }
 
-  /** Like `store`, for a gateway that makes its own values. */
+  /** Opens a low-level store for a gateway that implements its own value types. */
   cells(name: string, options: StoreOptions = {}): CellStore {
     return new CellStore(this.#host, name, options);
   }
 
-  /** For who takes away what has expired, and asks every second: what has ended later than this, by the wall clock, may have got another end unheard. */
+  /**
+   * The wall-clock time up to which this process has seen all writes. A later expiry time may have been extended
+   * elsewhere. Call it every second.
+   */
   heardUntilMs(): number {
     return this.#host.contact.heardUntilMs();
   }
 
-  /** Who is in a room. */
+  /** Returns the presence room with this name. */
   presence<T = Json>(room: string): Presence<T> {
     return new Presence(this.#presences, wellFormedKey(room, 'the name of a room'));
   }
 
-  /** Messages to all processes that listen. */
+  /** Returns the pub/sub channel with this name. */
   channel<T = Json>(name: string): Channel<T> {
     return new Channel(this.#publications, wellFormedKey(name, 'the name of a channel'));
   }
 
-  /** Like `channel`, for a gateway. With `bytes`, here and in `listen`, names and messages are texts with a letter for each byte. */
+  /**
+   * Publishes a message, for gateways. With the spelling `bytes`, names and messages are strings of one character per
+   * byte.
+   */
   publish(channel: string, message: Json, spelling?: Spelling): void {
     this.#publications.publish(channel, message, spelling);
   }
 
+  /** Subscribes to a channel, for gateways. See {@link publish}. */
   listen(channel: string, listener: (message: Json) => void, spelling?: Spelling): Disposable {
     return this.#publications.subscribe(channel, (message) => listener(message), spelling);
   }
 
+  /** Subscribes to all channels, for gateways. See {@link publish}. */
   listenToAll(listener: (message: Json, channel: string) => void, spelling?: Spelling): Disposable {
     return this.#publications.subscribeToAll(listener, spelling);
   }
 
-  /** Gives all that this process keeps of stores with `replicas` to others, which goes on under reads and writes. Resolves when it keeps nothing any more, the others have all of the other stores, and it can stop without a copy less. */
+  /**
+   * Hands this process's partitions to other processes while reads and writes continue. Resolves when the others have
+   * all its data, so that it can stop without reducing the number of copies.
+   */
   async drain(): Promise<void> {
     await this.#host.drain();
   }
 
-  /** Tells the others, and ends. Idempotent. */
+  /** Announces that this process is leaving, and stops. Idempotent. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
   }
 
+  /** Calls {@link stop}. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }

@@ -11,7 +11,7 @@ test.each([
   for (const kind of ['write', 'sync'] as const) apps.world.node('a').disk.stall(kind);
   await expect(apps.within('a', (node) => node.store('carts').set('ann', 1, { timeoutMs }))).rejects.toMatchObject({
     outcome: 'unknown',
-    message: expect.stringContaining(`not answered in ${ms} ms`),
+    message: expect.stringContaining(`not responded within ${ms} ms`),
   });
   await apps.world.run({ forMs: 1000 });
   expect(await apps.within('a', async (node) => node.isDiskSilent)).toBe(timeoutMs === undefined);

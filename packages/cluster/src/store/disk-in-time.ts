@@ -20,7 +20,7 @@ export function diskInTime(
   if (known?.limitMs === limitMs) return known.inTime;
   const inTime = new Promise<void>((resolve, reject) => {
     const timer = host.timers.at(Instant.add(host.monotonic(), limitMs), () => {
-      const message = `the disk of this process has not answered in ${limitMs} ms: the write stays, and spreads`;
+      const message = `the disk of this process has not responded within ${limitMs} ms: the write is kept in memory and will replicate`;
       reject(new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' }));
     });
     written.then(resolve, reject).finally(() => timer[Symbol.dispose]());

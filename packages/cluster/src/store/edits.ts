@@ -95,7 +95,7 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
 function counted(count: PnCounter, actor: string, by: number): PnCounter {
   if (!Number.isSafeInteger((by > 0 ? count.up : count.down).get(actor) + Math.abs(by)))
     throw new RangeError(
-      'a process may add 2^53 to a counter in all, and take as much away: delete it, and add its value',
+      'one process may add at most 2^53 to a counter in total, and subtract as much: delete the counter, then add its value again',
     );
   return (by > 0 ? pnCounter.increment : pnCounter.decrement)(count, actor, Math.abs(by));
 }
@@ -104,7 +104,7 @@ function receivedText(bytes: string): TextState {
   try {
     return decodeCrdt(text, bytesOfText(bytes));
   } catch (error) {
-    throw new TypeError('these bytes are not what the `changes` or `save` of a sharedText gave', { cause: error });
+    throw new TypeError('these bytes did not come from `changes` or `save` of a sharedText', { cause: error });
   }
 }
 
@@ -120,7 +120,7 @@ export function deltaOf<K extends KindName>(
 ): States[K] {
   if (name === CLEAR) return kinds[kind].clear(state as never) as States[K];
   const known = EDITS[kind][name] as Known<States[K]> | undefined;
-  if (known === undefined) throw new TypeError(`"${name}" is nothing that can be done to values of type ${kind}`);
+  if (known === undefined) throw new TypeError(`values of type ${kind} have no operation "${name}"`);
   return known.make(state, by, atMs, ...args);
 }
 

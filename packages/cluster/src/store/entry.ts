@@ -142,6 +142,6 @@ export function decoded<K extends KindName>(kind: K, state: Uint8Array): States[
     return decodeCrdt(kinds[kind].crdt as never, state) as States[K];
   } catch (error) {
     if (!(error instanceof BytesError || error instanceof InvariantError || error instanceof TypeError)) throw error;
-    throw new TypeError(`what was received is no state of type ${kind}`, { cause: error });
+    throw new TypeError(`the received data is not a valid state of type ${kind}`, { cause: error });
   }
 }

@@ -1,4 +1,4 @@
-/** Values that end by themselves: sessions, answers that are kept for a while. */
+/** Options for writing a value that expires. */
 import { shownValue, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
@@ -20,12 +20,19 @@ import {
 } from './store-options.ts';
 
 export interface ExpiringOptions extends WriteOptions {
-  /** From now on. Default: it does not end. */
+  /** The time to live in milliseconds, from now. Default: the value never expires. */
   readonly ttlMs?: number | undefined;
 }
 
-/** One value for each key, for as long as it was given. Of values that are set at once the one counts whose writer's clock showed more. */
+/**
+ * A store of values that expire, such as sessions or cached responses. Of concurrent writes, the later timestamp wins.
+ *
+ * @example
+ * const sessions = node.store('sessions', { type: 'expiring' });
+ * await sessions.set('abc', { user: 'ann' }, { ttlMs: 60_000 });
+ */
 export class ExpiringStore<T = Json> {
+  /** The store's name. */
   readonly name: string;
   readonly #host: StoreHost;
   readonly #values: ExpiringValues;
@@ -39,13 +46,14 @@ export class ExpiringStore<T = Json> {
         : new ExpiringSpread(host, name, options);
   }
 
+  /** Returns the value, or `undefined` if the key is missing or has expired. */
   async get(key: string, options?: ReadOptions): Promise<T | undefined> {
     expectCallOptions(this.name, options, CALLS.read);
     this.#host.heat.note('read', this.name, key);
     return (await this.#values.get(wellFormedKey(key, 'a key'), options)) as T | undefined;
   }
 
-  /** `value` is anything that JSON can hold. */
+  /** Sets a value, which must be JSON-serialisable. */
   async set(key: string, value: T, options: ExpiringOptions = {}): Promise<void> {
     expectCallOptions(this.name, options, CALLS.expiring);
     const endMs = this.#endMs(options.ttlMs);
@@ -53,29 +61,32 @@ export class ExpiringStore<T = Json> {
     await this.#values.set(wellFormedKey(key, 'a key'), frozenJson(value, 'a value'), endMs, options);
   }
 
-  /** Gives what is there another end. False when nothing is. */
+  /** Sets a new time to live. Resolves with `false` if the key has no value. */
   async touch(key: string, options: ExpiringOptions): Promise<boolean> {
-    if (options === undefined) throw new TypeError('touch needs the new end: say touch(key, { ttlMs })');
+    if (options === undefined) throw new TypeError('touch needs a new time to live: call touch(key, { ttlMs })');
     expectCallOptions(this.name, options, CALLS.expiring);
     const endMs = this.#endMs(options.ttlMs);
     this.#host.heat.note('write', this.name, key);
     return this.#values.putOff(wellFormedKey(key, 'a key'), endMs, options);
   }
 
-  /** False when there was nothing. */
+  /** Deletes a key. Resolves with `false` if it had no value. */
   async delete(key: string, options?: WriteOptions): Promise<boolean> {
     expectCallOptions(this.name, options, CALLS.write);
     return this.#values.delete(wellFormedKey(key, 'a key'), options);
   }
 
-  /** All keys that hold something, sorted; those that begin with `prefix`. */
+  /** Returns the keys that have a value and start with `prefix`, sorted. */
   async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
     expectCallOptions(this.name, options, CALLS.list);
     const holds = async (key: string): Promise<boolean> => (await this.#values.get(key, options)) !== undefined;
     return keysOf(this.#host, { store: this.name, ...this.#values.listing(options), holds }, prefix, options);
   }
 
-  /** Keys as they are set, touched and deleted, by whichever process, from this call on. One whose time is over is told when it is taken away, within some minutes. */
+  /**
+   * Yields each key that any process sets, touches or deletes from now on. An expired key is reported when it is
+   * removed, within a few minutes.
+   */
   changes(): AsyncIterableIterator<StoreChange> {
     this.#host.expectOpen();
     const feed = this.#host.feed<StoreChange>(`changes of store "${this.name}"`, () => listening[Symbol.dispose]());
@@ -86,12 +97,12 @@ export class ExpiringStore<T = Json> {
     return feed;
   }
 
-  /** What its `replicas`, `copies` and `answers` promise, tolerate and cost, a sentence each. */
+  /** Explains in sentences the guarantees and costs of this store's `replicas`, `copies` and `answers`. */
   describe(): string[] {
     return this.#values.describe();
   }
 
-  /** In the order of the keys. */
+  /** Returns the values of several keys, in the order given. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<(T | undefined)[]> {
     return aboutMany(options, () =>
       getMany(
@@ -102,7 +113,7 @@ export class ExpiringStore<T = Json> {
     );
   }
 
-  /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
+  /** Iterates over the keys that start with `prefix` and their values, in key order. Values are read 256 at a time. */
   scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<T, undefined>]> {
     return scan(
       () => this.keys(prefix, listOptionsOf(options)),
@@ -111,7 +122,7 @@ export class ExpiringStore<T = Json> {
     );
   }
 
-  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
+  /** Sets several values, not atomically. After a rejection with outcome `unknown`, some may have been written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiringOptions): Promise<void> {
     return aboutMany(options, () =>
       setMany(
@@ -122,7 +133,7 @@ export class ExpiringStore<T = Json> {
     );
   }
 
-  /** The same. */
+  /** Deletes several keys, not atomically. After a rejection with outcome `unknown`, some may have been deleted. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
     return aboutMany(options, () =>
       deleteMany(

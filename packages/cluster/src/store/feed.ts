@@ -7,7 +7,7 @@ export class Feed<T> extends AnyFeed<T> {
     const tooSlow = (heldMax: number): CoreError =>
       new CoreError(
         'unavailable',
-        `${what}: ${heldMax} items wait to be read, and no more are held: read faster, or begin anew`,
+        `${what}: the buffer of ${heldMax} unread items is full: read faster, or subscribe again`,
       );
     super({ ended, tooSlow });
   }

@@ -153,7 +153,7 @@ export class Host implements StoreHost {
       await this.#giveAll(reachedNobody);
       const seeds = this.#members.unanswered.join();
       if (seeds !== '')
-        this.#env.log.warn('drained to nobody, for no seed has ever answered: keep the disk of this process', {
+        this.#env.log.warn('drained without handing data over, because no seed has ever answered: keep the disk of this process', {
           seeds,
         });
     } catch (error) {
@@ -168,11 +168,11 @@ export class Host implements StoreHost {
       const { staying, going } = await this.replicator.giveAll();
       mayBeLast ||= going > 0;
       if (staying > 0 || (mayBeLast && this.#nobodyStays(going))) return;
-      if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it has');
+      if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before the others had received all its data');
       until ??= this.monotonic() + NOBODY_MS;
       if (this.monotonic() < until) continue;
       const message =
-        'no other process has taken all that this one has: they do not answer, drain too, have a store under another type, or their disks have failed';
+        "no other process has accepted all of this one's data: they are unreachable, are draining too, have a store with another type, or their disks have failed";
       throw new CoreError('unavailable', message, { retryable: true });
     }
   }
@@ -202,7 +202,7 @@ export class Host implements StoreHost {
     await this.#partitions?.answered(until - this.monotonic());
     if (ends.length < compared.length && !ends.includes(true))
       this.#env.log.warn(
-        'this process stops while data is on its way between it and the others, who may lack what only it has: await drain() first',
+        'this process is stopping while data is being transferred, so the others may lack some of it: await drain() first',
       );
   }
 
@@ -241,7 +241,7 @@ export class Host implements StoreHost {
   expectDisk(): void {
     const cause = this.#diskFailure;
     if (cause !== undefined)
-      throw new CoreError('unavailable', `nothing was written, for the disk has failed: ${cause.message}`, { cause });
+      throw new CoreError('unavailable', `nothing was written, because the disk has failed: ${cause.message}`, { cause });
   }
 
   feed<T>(what: string, ended: () => void): Feed<T> {

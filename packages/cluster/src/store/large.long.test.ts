@@ -40,7 +40,7 @@ test('a publisher that cannot wait is refused what a full connection would drop'
     const message = 'x'.repeat(22 * MIB);
     expect(() => {
       for (; sent < 6; sent++) node.publish('news', message);
-    }).toThrow('channel "news": another process does not keep up; publish more slowly');
+    }).toThrow('channel "news": another process is not keeping up; publish more slowly');
   });
   await apps.world.run({ forMs: 1000 });
   expect([sent, heard]).toEqual([3, 3]);

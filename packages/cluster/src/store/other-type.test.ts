@@ -7,6 +7,6 @@ test('who has a store under another type takes over from nobody, and says so onc
   using warn = await apps.world.settle(apps.world.node('b').call(async ({ log }) => vi.spyOn(log, 'warn')));
   await apps.within('b', async (node) => void node.store('carts', { type: 'set' }));
   for (const key of 'xyz') await apps.within('a', (node) => node.store('carts').set(key, 1));
-  await expect(apps.within('a', (node) => node.drain())).rejects.toThrow('have a store under another type');
-  expect(warn.mock.calls.filter(([said]) => said === 'a change cannot be taken')).toHaveLength(1);
+  await expect(apps.within('a', (node) => node.drain())).rejects.toThrow('have a store with another type');
+  expect(warn.mock.calls.filter(([said]) => said === 'a replicated change was rejected')).toHaveLength(1);
 });

@@ -217,9 +217,17 @@ export class Presences {
   }
 }
 
-/** Those who are in one room, in whichever process. */
+/**
+ * Tracks the participants of a room across all processes. A participant leaves automatically when its process ends.
+ *
+ * @example
+ * const lobby = node.presence('lobby');
+ * await lobby.join('ann', { status: 'away' });
+ * for await (const { joined, left } of lobby) console.log(joined, left);
+ */
 export class Presence<T = Json> {
   readonly #presences: Presences;
+  /** The room's name. */
   readonly name: string;
 
   constructor(presences: Presences, name: string) {
@@ -227,22 +235,25 @@ export class Presence<T = Json> {
     this.name = name;
   }
 
-  /** `id` is here, with some `data` that JSON can hold, until `leave`, or until this process ends. Again: with other data. */
+  /**
+   * Adds a participant with optional JSON `data`, until {@link leave} or until this process ends. Joining again
+   * replaces the data.
+   */
   async join(id: string, data?: T): Promise<void> {
     await this.#presences.join(this.name, wellFormedKey(id, 'an id'), frozenJson(data ?? null, 'data'));
   }
 
-  /** As far as this process is concerned: whoever has joined in another as well stays. */
+  /** Removes a participant that joined in this process. It stays if it has also joined in another one. */
   async leave(id: string): Promise<void> {
     await this.#presences.leave(this.name, wellFormedKey(id, 'an id'));
   }
 
-  /** Who is here now, sorted by id. */
+  /** Returns the current participants, sorted by id. */
   async list(): Promise<Present<T>[]> {
     return [...this.#presences.list(this.name)] as Present<T>[];
   }
 
-  /** First of all who is here already, also when that is nobody; then who comes, goes, and has other data. */
+  /** Yields the current participants as `joined`, even if there are none, and then every change. */
   [Symbol.asyncIterator](): AsyncIterableIterator<PresenceChange<T>> {
     return this.#presences.follow(this.name) as AsyncIterableIterator<PresenceChange<T>>;
   }

@@ -87,7 +87,7 @@ export class Publications implements Disposable {
 
   #expectRoom(channel: string, behindBytesMax: number, advice: string): void {
     if (this.#broadcast.behindBytes <= behindBytesMax) return;
-    const message = `channel "${channel}": another process does not keep up; ${advice}`;
+    const message = `channel "${channel}": another process is not keeping up; ${advice}`;
     throw new CoreError('unavailable', message, { retryable: true });
   }
 
@@ -124,9 +124,18 @@ function spellingIn(rest: ByteReader): Spelling | undefined {
   return rest.remaining > 0 ? SPELLINGS[rest.u8()] : undefined;
 }
 
-/** Messages from any process to all that listen at that time. Those of one publisher arrive in their order; one that is cut off misses what is published meanwhile. */
+/**
+ * A pub/sub channel across all processes. Messages from one publisher arrive in order. They are not stored, so a
+ * process that is unreachable misses them.
+ *
+ * @example
+ * const news = node.channel('news');
+ * await news.publish({ title: 'Hello' }); // In one process.
+ * for await (const message of news) console.log(message); // In the others.
+ */
 export class Channel<T = Json> {
   readonly #publications: Publications;
+  /** The channel's name. */
   readonly name: string;
 
   constructor(publications: Publications, name: string) {
@@ -134,12 +143,12 @@ export class Channel<T = Json> {
     this.name = name;
   }
 
-  /** To all who listen, here as well. `message` is anything that JSON can hold. */
+  /** Sends a JSON message to all subscribers, including those in this process. Await it to get back-pressure. */
   async publish(message: T): Promise<void> {
     await this.#publications.publishInTurn(this.name, frozenJson(message, 'a message'));
   }
 
-  /** What is published from now on. */
+  /** Subscribes, and yields the messages published from now on. */
   [Symbol.asyncIterator](): AsyncIterableIterator<T> {
     const feed = this.#publications.feed<T>(`channel "${this.name}"`, () => listening[Symbol.dispose]());
     const listening = this.#publications.subscribe(this.name, (message, size) => feed.push(message as T, size));

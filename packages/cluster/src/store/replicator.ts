@@ -255,7 +255,7 @@ export class Replicator implements Disposable {
   }
 
   #receive(payload: Uint8Array): void {
-    this.#guarded('a change cannot be taken', () => {
+    this.#guarded('a replicated change was rejected', () => {
       const reader = new ByteReader(payload);
       this.#take(readChanges(reader));
       reader.expectEnd();
@@ -286,7 +286,7 @@ export class Replicator implements Disposable {
     const { clock, log } = this.#options.env;
     if (clock.monotonic() - (this.#complaints.get(namespace) ?? Number.NEGATIVE_INFINITY) < COMPLAIN_MS) return;
     this.#complaints.set(namespace, clock.monotonic());
-    log.warn('a change cannot be taken', { key, reason });
+    log.warn('a replicated change was rejected', { key, reason });
   }
 
   /** Lets the process do other things while its tree is brought up to date. Undefined when there is little to do. */
@@ -308,7 +308,7 @@ export class Replicator implements Disposable {
   }
 
   #answerNow(from: NodeId, payload: Uint8Array, reply: (payload: Uint8Array) => void): void {
-    this.#guarded(`a question of node ${from} cannot be answered`, () => {
+    this.#guarded(`a request from node ${from} failed`, () => {
       const reader = new ByteReader(payload);
       switch (reader.u8()) {
         case Question.changes: {
@@ -326,7 +326,7 @@ export class Replicator implements Disposable {
           this.#shareDoubt(reader);
           return this.#hear(from);
         default:
-          throw new BytesError('a question that this version does not know', 0);
+          throw new BytesError('a request that this release does not know', 0);
       }
     });
   }

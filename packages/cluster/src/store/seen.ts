@@ -11,7 +11,7 @@ export type Seen = EnableWinsFlag;
 /** A text is no store of dots. */
 export function expectSeeable(store: string, kind: KindName): void {
   if (!isCausal(kind))
-    throw new TypeError(`store "${store}": a session does not follow texts; hand on what \`save\` gives, to \`merge\``);
+    throw new TypeError(`store "${store}": sessions do not support text stores; pass the result of \`save\` to \`merge\` instead`);
 }
 
 /** Of a state or a change. O(what it holds). */
@@ -43,4 +43,4 @@ export class Sight {
   }
 }
 
-export const BEHIND = 'its session has seen more of it than those have who can be reached';
+export const BEHIND = 'its session has seen a newer version than any reachable process has';

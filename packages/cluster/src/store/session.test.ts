@@ -35,7 +35,7 @@ describe.each(KINDS)('with %j', (options) => {
     expect([await inB(cart), await inB(login)]).toEqual([['tea'], true]);
     const refusal = { code: 'unavailable', retryable: true, outcome: 'not-applied' };
     await expect(inB(cart, session.token)).rejects.toMatchObject(refusal);
-    await expect(inB(login, session.token)).rejects.toThrow('"ann" cannot be read: its session has seen more');
+    await expect(inB(login, session.token)).rejects.toThrow('"ann" cannot be read: its session has seen a newer version');
 
     cut[Symbol.dispose]();
     const patiently = (node: DataNode, session?: Session) => carts(node).get('ann', { session, timeoutMs: 60_000 });
@@ -133,7 +133,7 @@ test('a token fits into a cookie, however many keys were used, and shows neither
 });
 
 test.each(['?', 'AA', 'AQ1', 'AQAAAAAAAAAAAw', 7 as unknown as string])('%j is no token', (token) => {
-  expect(() => new Session(token)).toThrow('this is not the token of a session: begin a new one');
+  expect(() => new Session(token)).toThrow('this is not a valid session token: start a new session');
 });
 
 test('options that are misspelt or make no sense are refused by name', async () => {

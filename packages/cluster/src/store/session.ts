@@ -29,7 +29,15 @@ export interface FollowedKey {
   is(key: string): boolean;
 }
 
-/** Calls that are given the same session, or one that was made of its token, see all that those before them have written and read, of the last 16 keys. */
+/**
+ * Gives a user read-your-writes and monotonic reads across processes. A call that is passed the session sees everything
+ * that its earlier calls wrote or read, for the 16 most recently used keys.
+ *
+ * @example
+ * const session = node.session(request.headers['x-session']);
+ * await carts.set('ann', ['apples'], { session });
+ * response.setHeader('x-session', session.token);
+ */
 export class Session {
   /** The one that was used last is the last. */
   readonly #seen: Map<string, Seen> = new Map();
@@ -39,17 +47,20 @@ export class Session {
   readonly #pinned: Set<ReadonlyMap<string, Seen>> = new Set();
   #time = 0;
 
-  /** Throws `TypeError` for what is no token. */
+  /** Starts a session, or continues one from its token. Throws `TypeError` for an invalid token. */
   constructor(token?: string | null) {
     if (token === undefined || token === null || token === '') return;
     try {
       this.#read(new StateReader(bytesOfText(token.replaceAll('-', '+').replaceAll('_', '/'))));
     } catch (cause) {
-      throw new TypeError('this is not the token of a session: begin a new one, without a token', { cause });
+      throw new TypeError('this is not a valid session token: start a new session without one', { cause });
     }
   }
 
-  /** For a cookie or a header: letters, digits, `-` and `_`. Empty while nothing was seen. */
+  /**
+   * The session's state for a cookie or header, made of letters, digits, `-` and `_`. Empty until the session has seen
+   * a key.
+   */
   get token(): string {
     if (this.#seen.size === 0) return '';
     const writer = new StateWriter();
@@ -63,7 +74,7 @@ export class Session {
     return textOfBytes(writer.take()).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   }
 
-  /** For stores: of a call that begins now. */
+  /** Used by stores: returns what a call on this key must see, and records what it sees. */
   sight(store: string, key: string): Sight {
     const name = nameOf(store, key);
     let wanted = this.#seen.get(name) ?? enableWinsFlag.empty;
@@ -74,7 +85,7 @@ export class Session {
     });
   }
 
-  /** For stores: a call about many keys must not forget, over the first of them, what was seen of the last. */
+  /** Used by stores: keeps the tracked keys from being evicted during a call on many keys. */
   async pinning<T>(call: () => Promise<T>): Promise<T> {
     const pinned = new Map(this.#seen);
     this.#pinned.add(pinned);
@@ -85,7 +96,7 @@ export class Session {
     }
   }
 
-  /** For stores: its keys in one of them. */
+  /** Used by stores: returns the tracked keys of one store. */
   followedIn(store: string): FollowedKey[] {
     return [...this.#seen].flatMap(([name, wanted]) => {
       const mark = this.#marks.get(hashOf(name));
@@ -96,11 +107,12 @@ export class Session {
     });
   }
 
-  /** For stores: the latest of all that it has written and read; see `write-times.ts`. */
+  /** Used by stores: the latest timestamp that the session has written or read. */
   get time(): number {
     return this.#time;
   }
 
+  /** Used by stores: advances {@link time}. */
   reach(time: number): void {
     if (time > this.#time && Number.isSafeInteger(time)) this.#time = time;
   }
@@ -130,7 +142,7 @@ export class Session {
   }
 
   #read(reader: StateReader): void {
-    if (reader.u8() !== TOKEN_VERSION) throw new TypeError('it is of another version');
+    if (reader.u8() !== TOKEN_VERSION) throw new TypeError('the token has an unknown version');
     while (reader.remaining > 0) {
       const [name, seen] = [binaryFromBytes(reader.raw(NAME_BYTES)), enableWinsFlag.read(reader)];
       if (name === NOTES) this.#readNotes(seen.context.actors[0] ?? '');

@@ -64,7 +64,7 @@ export class Spread<K extends KindName> {
     const { replicas, copies, answers, sloppy } = options;
     if (replicas === undefined) {
       if (answers === undefined && sloppy === undefined) return undefined;
-      throw new TypeError('answers and sloppy are for stores that say replicas: here each process has all');
+      throw new TypeError('answers and sloppy need the replicas option: without it every process has all keys');
     }
     expectCount('replicas', replicas, REPLICAS_MAX);
     if (copies !== undefined) expectCount('copies', copies, replicas);
@@ -125,7 +125,7 @@ export class Spread<K extends KindName> {
     if (timeoutMs === undefined) return queue((work) => work());
     return new Promise((resolve, reject) => {
       const timer = this.#host.timers.at(Instant.add(this.#host.monotonic(), timeoutMs), () =>
-        reject(new CoreError('unavailable', `"${key}": its time went by behind earlier calls`, { retryable: true })),
+        reject(new CoreError('unavailable', `"${key}": timed out while queued behind earlier calls`, { retryable: true })),
       );
       const stop = (): void => timer[Symbol.dispose]();
       const begin = (work: () => Promise<T>): Promise<T> => {
@@ -187,7 +187,7 @@ export class Spread<K extends KindName> {
 /** Of a store that says no `replicas`. */
 export function describeEverywhere(copies: number): string[] {
   return [
-    'Every process has all, and reads its own copy: a read can miss what another has just written, unless both have one session.',
+    'Every process has all keys and reads its own copy: a read can miss what another has just written, unless both use one session.',
     `A write is acknowledged when ${copies === 1 ? 'this process has' : `${copies} processes have`} it.`,
   ];
 }

@@ -3,38 +3,53 @@ import { CoreError } from '../protocol/errors.ts';
 import type { Sight } from './seen.ts';
 import { Session } from './session.ts';
 
+/** Options for reading from a store. */
 export interface ReadOptions {
-  /** For a store with `replicas`: how many of the processes that keep a key must answer. Default: what the store says. */
+  /** With `replicas`: the read quorum, which is how many replicas must respond. Default: the store's `answers`. */
   readonly answers?: number | undefined;
-  /** How long to wait for them. Default 2,000. */
+  /** Timeout in milliseconds. Default 2,000. */
   readonly timeoutMs?: number | undefined;
-  /** The call sees all that this session has written and read of the key, in whichever process, or waits until it can. */
+  /** Makes the call see everything that this session has written or read of the key, waiting if necessary. */
   readonly session?: Session | undefined;
 }
 
+/** Options for listing a store's keys. */
 export type ListOptions = Omit<ReadOptions, 'answers'>;
 
+/** Options for writing to a store. */
 export interface WriteOptions {
-  /** How many processes must have it before the call resolves, this one included. Default: what the store says. */
+  /**
+   * The write quorum: how many processes must have the write before the call resolves. Default: the store's `copies`.
+   */
   readonly copies?: number | undefined;
-  /** How long to wait for them. Default 2,000, and 1,000 more for each 2 MiB of the value. */
+  /** Timeout in milliseconds. Default 2,000, plus 1,000 for each 2 MiB of the value. */
   readonly timeoutMs?: number | undefined;
-  /** The call sees all that this session has written and read of the key, in whichever process, or waits until it can. */
+  /** Makes the call see everything that this session has written or read of the key, waiting if necessary. */
   readonly session?: Session | undefined;
-  /** Whether the call waits until this process has it on its disk, where it has a data directory. Default: what the store says. */
+  /** Whether to wait until the write is on this process's disk, if it has one. Default: the store's `waitForDisk`. */
   readonly waitForDisk?: boolean | undefined;
 }
 
+/** Options for opening a store. */
 export interface StoreOptions {
-  /** For all its writes. Default 1: this process has it, and the others are told. With `replicas`: more than half of them. */
+  /** The write quorum. Default 1, with asynchronous replication to the others; with `replicas`, a majority of them. */
   readonly copies?: number | undefined;
-  /** Keeps each key in so many processes instead of in all, for data that is too large for one. The same number wherever the store is used. */
+  /**
+   * Partitions the store, keeping each key in this many processes. Use the same number everywhere. Default: all
+   * processes keep all keys.
+   */
   readonly replicas?: number | undefined;
-  /** With `replicas`, for all reads: how many of the processes that keep a key must answer. Default: as many as it takes to see every write that more than half of them have. */
+  /** With `replicas`: the read quorum. Default: enough replicas to see every write that a majority has. */
   readonly answers?: number | undefined;
-  /** With `replicas`: other processes take the place of those that keep a key and cannot be reached. Then it can be written as long as enough processes are there, and a read may miss what was. */
+  /**
+   * With `replicas`: lets other processes stand in for unreachable replicas (a sloppy quorum). Writes then survive more
+   * failures, but reads can miss them. Default `false`.
+   */
   readonly sloppy?: boolean | undefined;
-  /** For all its writes. Default true. Without it a write is acknowledged some milliseconds before it is on the disk. */
+  /**
+   * Whether writes wait for the disk. With `false`, they are acknowledged a few milliseconds before they are durable.
+   * Default `true`.
+   */
   readonly waitForDisk?: boolean | undefined;
 }
 
@@ -85,7 +100,7 @@ export function expectCallOptions(store: string, options: ReadOptions | undefine
       `timeoutMs must be a number of milliseconds above 0, and at most a day, not ${shownValue(timeoutMs)}`,
     );
   if (session !== undefined && !(session instanceof Session))
-    throw new TypeError(`session must be what node.session(token) gives, not ${JSON.stringify(session)}`);
+    throw new TypeError(`session must be a session returned by node.session(token), not ${JSON.stringify(session)}`);
 }
 
 /** Of those of a read, those that are for a list of keys too. */

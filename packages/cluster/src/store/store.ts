@@ -1,4 +1,4 @@
-/** Data that processes of an application share: what stores of all types have in common. */
+/** A notification that a key has changed. */
 import { wellFormedKey } from '@quorate/patterns/base';
 import { type Causal, frozenJson, type Json, type Page } from '@quorate/patterns/crdt';
 import { catchUp, hasCome } from './catch-up.ts';
@@ -27,11 +27,13 @@ import {
 } from './store-options.ts';
 
 export interface StoreChange {
+  /** The key that changed. Read it to get its value. */
   readonly key: string;
 }
 
-/** What stores of all types can do. */
+/** The operations that stores of all types share. */
 export abstract class Store<K extends KindName> {
+  /** The store's name. */
   readonly name: string;
   protected readonly copyPlace: CopyPlace = 'anywhere';
   readonly #host: StoreHost;
@@ -46,7 +48,7 @@ export abstract class Store<K extends KindName> {
     this.name = wellFormedKey(name, 'the name of a store');
     this.#host = host;
     if (kind === 'cells' && options.replicas !== undefined)
-      throw new TypeError(`store "${name}": values of this type are in all processes; leave out replicas`);
+      throw new TypeError(`store "${name}": values of this type are kept in all processes; remove the replicas option`);
     this.#spread = Spread.of(host, name, kind, options);
     this.#copies = expectCount('copies', options.copies ?? 1);
     this.#waitForDisk = options.waitForDisk ?? true;
@@ -56,7 +58,7 @@ export abstract class Store<K extends KindName> {
       host.whileThere(`\0times of ${name}`, () => this.listen((_key, _before, change) => host.times.saw(kind, change)));
   }
 
-  /** All keys that hold something, sorted; those that begin with `prefix`. */
+  /** Returns the keys that have a value and start with `prefix`, sorted. */
   async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
     const { kind } = this.#namespace;
     expectCallOptions(this.name, options, CALLS.list);
@@ -71,17 +73,20 @@ export abstract class Store<K extends KindName> {
     return keysOf(this.#host, { store: this.name, ...listing, holds }, prefix, options);
   }
 
-  /** What its `replicas`, `copies` and `answers` promise, tolerate and cost, a sentence each. */
+  /** Explains in sentences the guarantees and costs of this store's `replicas`, `copies` and `answers`. */
   describe(): string[] {
     return this.#spread?.describe() ?? describeEverywhere(this.#copies);
   }
 
-  /** Takes away all that a key holds. What another process writes there at the same time stays. */
+  /** Deletes a key. A concurrent write by another process survives. */
   async delete(key: string, options?: WriteOptions): Promise<void> {
     await this.act(key, options, 'clear');
   }
 
-  /** Keys as they change, by whichever process, from this call on. With `replicas` one change may be told more than once, when processes have not reached each other. */
+  /**
+   * Yields each key that any process changes from now on. With `replicas`, a change can be reported more than once
+   * after a network partition.
+   */
   changes(): AsyncIterableIterator<StoreChange> {
     this.#host.expectOpen();
     const feed = this.#host.feed<StoreChange>(`changes of store "${this.name}"`, () => listening[Symbol.dispose]());

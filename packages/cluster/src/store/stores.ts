@@ -1,4 +1,4 @@
-/** Data that processes of an application share, as its code sees it: a store for each type. */
+/** The register, counter, set and map stores. */
 
 import { shownValue } from '@quorate/patterns/base';
 import { setMany } from '@quorate/patterns/channels';
@@ -9,28 +9,35 @@ import type { StoreHost } from './store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
 
-/** One value for each key. */
+/**
+ * A store with one JSON value per key.
+ *
+ * @example
+ * const carts = node.store('carts');
+ * await carts.set('ann', ['apples']);
+ * console.log(await carts.get('ann'));
+ */
 export class RegisterStore<T = Json> extends ValueStore<'register', T | undefined> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'register', options);
   }
 
-  /** Of values that were set by processes that did not know of each other's, the one that was set later. */
+  /** Returns the value, or `undefined` if there is none. Of concurrent writes, returns the latest. */
   override async get(key: string, options?: ReadOptions): Promise<T | undefined> {
     return (await this.getAll(key, options))[0];
   }
 
-  /** All that were set by processes that did not know of each other's, the latest first. The next `set` replaces them. */
+  /** Returns all concurrently written values, latest first. The next `set` replaces them. */
   async getAll(key: string, options?: ReadOptions): Promise<T[]> {
     return latestFirst(registerType.value(await this.look(key, options))) as T[];
   }
 
-  /** `value` is anything that JSON can hold. */
+  /** Sets a value, which must be JSON-serialisable. */
   async set(key: string, value: T, options?: WriteOptions): Promise<void> {
     await this.act(key, options, 'set', value as Json);
   }
 
-  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be written. */
+  /** Sets several values, not atomically. After a rejection with outcome `unknown`, some may have been written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: WriteOptions): Promise<void> {
     return aboutMany(options, () =>
       setMany(
@@ -42,57 +49,75 @@ export class RegisterStore<T = Json> extends ValueStore<'register', T | undefine
   }
 }
 
-/** One whole number for each key, that many may change at once. */
+/**
+ * A store with one integer per key. Concurrent changes are all counted.
+ *
+ * @example
+ * await node.store('views', { type: 'counter' }).add('/home');
+ */
 export class CounterStore extends ValueStore<'counter', number> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'counter', options);
   }
 
-  /** 0 when it was never changed. */
+  /** Returns the count, which is 0 for a new key. */
   override async get(key: string, options?: ReadOptions): Promise<number> {
     return pnCounter.value(counterType.inner(await this.look(key, options)));
   }
 
-  /** `by`: a whole number, below 0 to count down. Default 1. */
+  /** Adds the integer `by` (default 1), which may be negative. */
   async add(key: string, by: number = 1, options?: WriteOptions): Promise<void> {
     if (!Number.isSafeInteger(by))
-      throw new TypeError(`what is added to "${key}" must be a whole number, not ${shownValue(by)}`);
+      throw new TypeError(`the amount added to "${key}" must be a whole number, not ${shownValue(by)}`);
     if (by === 0) return;
     await this.act(key, options, 'add', by);
   }
 }
 
-/** Several texts for each key. One that is removed by some while others add it stays. */
+/**
+ * A store with a set of strings per key. If an item is added and removed concurrently, it stays.
+ *
+ * @example
+ * await node.store('tags', { type: 'set' }).add('post-1', 'news');
+ */
 export class SetStore extends ValueStore<'set', string[]> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'set', options);
   }
 
-  /** Sorted; none when there is nothing. */
+  /** Returns the items, sorted. Empty for a new key. */
   override async get(key: string, options?: ReadOptions): Promise<string[]> {
     return setType.value(await this.look(key, options)).sort();
   }
 
+  /** Whether the set contains the item. */
   async has(key: string, item: string, options?: ReadOptions): Promise<boolean> {
     return setType.has(await this.look(key, options), item);
   }
 
+  /** Adds an item to the set. */
   async add(key: string, item: string, options?: WriteOptions): Promise<void> {
     await this.act(key, options, 'add', item);
   }
 
+  /** Removes an item from the set. */
   async remove(key: string, item: string, options?: WriteOptions): Promise<void> {
     await this.act(key, options, 'remove', item);
   }
 }
 
-/** Values by name for each key: those that are set under different names at once all stay. */
+/**
+ * A store with named fields per key. Concurrent writes to different fields are all kept.
+ *
+ * @example
+ * await node.store('profiles', { type: 'map' }).set('ann', 'city', 'Oslo');
+ */
 export class MapStore<T = Json> extends ValueStore<'map', Record<string, T>> {
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'map', options);
   }
 
-  /** All that the key holds, sorted by name; empty when there is nothing. */
+  /** Returns all fields, sorted by name. Empty for a new key. */
   override async get(key: string, options?: ReadOptions): Promise<Record<string, T>> {
     const state = await this.look(key, options);
     const values = mapType
@@ -102,11 +127,12 @@ export class MapStore<T = Json> extends ValueStore<'map', Record<string, T>> {
     return Object.fromEntries(values);
   }
 
-  /** `value` is anything that JSON can hold. */
+  /** Sets one field to a JSON-serialisable value. */
   async set(key: string, name: string, value: T, options?: WriteOptions): Promise<void> {
     await this.act(key, options, 'set', name, value as Json);
   }
 
+  /** Removes one field. */
   async remove(key: string, name: string, options?: WriteOptions): Promise<void> {
     await this.act(key, options, 'remove', name);
   }

@@ -4,11 +4,12 @@ import { aboutMany } from './session.ts';
 import { Store } from './store.ts';
 import { listOptionsOf, type ReadOptions, type WriteOptions } from './store-options.ts';
 
-/** A store whose keys an application reads as values of type `V`. */
+/** A store whose keys are read as values of type `V`. */
 export abstract class ValueStore<K extends KindName, V> extends Store<K> {
+  /** Returns a key's value. */
   abstract get(key: string, options?: ReadOptions): Promise<V>;
 
-  /** In the order of the keys. */
+  /** Returns the values of several keys, in the order given. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<V[]> {
     return aboutMany(options, () =>
       getMany(
@@ -19,7 +20,7 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
     );
   }
 
-  /** Keys that begin with `prefix`, sorted, each with what it holds; they are read 256 at a time. */
+  /** Iterates over the keys that start with `prefix` and their values, in key order. Values are read 256 at a time. */
   scan(prefix: string = '', options?: ReadOptions): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
     return scan(
       () => this.keys(prefix, listOptionsOf(options)),
@@ -28,7 +29,7 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
     );
   }
 
-  /** Each by itself: when it rejects with `outcome: 'unknown'`, some may be gone. */
+  /** Deletes several keys, not atomically. After a rejection with outcome `unknown`, some may have been deleted. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
     return aboutMany(options, () =>
       deleteMany(

@@ -37,7 +37,7 @@ export async function* adoption(own: Records, left: Storage): AsyncGenerator<voi
     if (hasSlice()) yield;
   }
   yield;
-  if (others.size > 0) throw new TypeError(`${[...others].join(', ')}: of another type there`);
+  if (others.size > 0) throw new TypeError(`${[...others].join(', ')}: stored there with another type`);
 }
 
 async function* partsOf({ snapshots, log }: Storage): AsyncGenerator<Uint8Array> {

@@ -91,7 +91,7 @@ test('values on a disk have times of 256 steps a millisecond: they win against e
 test('data of another application is refused', async () => {
   const env = testEnv(await filled('testdata/format_1.json'));
   await expect(StoreDisk.open(env, { cluster: 'other', directories: ['/data/1'] })).rejects.toThrow(
-    '/data/1 holds data of another application than "other": give it the name that it had (cluster, or the clusterToken of a node), or choose another directory',
+    '/data/1 holds data of another application than "other": set its original name (cluster, or the clusterToken of a node), or choose another directory',
   );
 });
 

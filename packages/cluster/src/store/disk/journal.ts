@@ -100,7 +100,7 @@ export class Journal {
   }
 
   #fail(cause: Error): void {
-    const message = `the disk has failed, and nothing is kept there any more: ${cause.message}`;
+    const message = `the disk has failed, and nothing more is written to it: ${cause.message}`;
     this.#failure = new CoreError('unavailable', message, { outcome: 'unknown', cause });
     const turns = [...this.#leaving.splice(0), ...(this.#turn === undefined ? [] : [this.#turn])];
     for (const { waiting } of turns) waiting?.reject(this.#failure);

@@ -89,7 +89,7 @@ export class KeptContent {
       this.#storage.log.release(this.#content.group, mark.index);
     } catch (error) {
       const reason = reasonOf(error);
-      this.#env.log.warn('no snapshot of the data could be written: its log grows until the next one', { reason });
+      this.#env.log.warn('a snapshot of the data could not be written: the log will grow until the next one', { reason });
     }
   }
 
@@ -161,5 +161,5 @@ function gapBefore({ entries, commit }: RecoveredGroup, mark: SnapshotMark | und
   const first = entries[0]?.index ?? commit + 1;
   return first <= (mark?.index ?? 0) + 1
     ? undefined
-    : `the snapshot of all before change ${first} is damaged or missing`;
+    : `the snapshot of the data before change ${first} is damaged or missing`;
 }

@@ -84,7 +84,7 @@ async function firstFree(env: DiskEnv, owner: LogOwner, options: StoreDiskOption
     if (!(error instanceof StorageError)) throw error;
     if (error.code === 'in-use' && others.length > 0) return firstFree(env, owner, { ...options, directories: others });
     if (error.code !== 'foreign') throw error;
-    const message = `${path} holds data of another application than "${cluster}": give it the name that it had (cluster, or the clusterToken of a node), or choose another directory`;
+    const message = `${path} holds data of another application than "${cluster}": set its original name (cluster, or the clusterToken of a node), or choose another directory`;
     throw new StorageError('foreign', message, { cause: error });
   }
 }

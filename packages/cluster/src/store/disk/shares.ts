@@ -161,7 +161,7 @@ export class Shares implements Content {
       for (const change of readChanges(from)) records.receive(change);
     } else if (item === Item.level) this.setLevel(place, from.u8());
     else if (item === Item.dropped) this.drop(place);
-    else throw new TypeError(`item ${item} of the shares on the disk is none that this release knows`);
+    else throw new TypeError(`this release does not know item ${item} of the partition state on disk`);
   }
 
   #keep(write: Write): void {

@@ -44,7 +44,7 @@ async function readAll(reader: SnapshotReader, position: number, lengthBytes: nu
   const all = new Uint8Array(lengthBytes);
   for (let filled = 0; filled < lengthBytes; ) {
     const bytes = await reader.read(position + filled, lengthBytes - filled);
-    if (bytes.length === 0) throw new BytesError('the last part of a snapshot is not whole', position + filled);
+    if (bytes.length === 0) throw new BytesError('the last part of a snapshot is truncated', position + filled);
     all.set(bytes, filled);
     filled += bytes.length;
   }

@@ -55,7 +55,7 @@ export class StoreDisk implements AsyncDisposable {
       const disk = new StoreDisk(env, opened, options.logBytes ?? LOG_BYTES);
       await disk.#load();
       if (directory.reclaim !== undefined) {
-        env.log.warn('quorate.json was damaged or gone, and is written anew', { directory: directory.path });
+        env.log.warn('quorate.json was damaged or missing, and is being rewritten', { directory: directory.path });
         await directory.reclaim();
       }
       return disk;
@@ -150,7 +150,7 @@ export class StoreDisk implements AsyncDisposable {
       await settleLoss(this.#env.disk, this.#opened.directory.path);
     } catch (error) {
       // The next start asks once more.
-      this.#env.log.warn('this process has caught up, which could not be written to its disk', {
+      this.#env.log.warn('this process has caught up, but could not record that on its disk', {
         reason: reasonOf(error),
       });
     }
@@ -173,7 +173,7 @@ export class StoreDisk implements AsyncDisposable {
     this.#keptShares = await KeptContent.open(this.#env, this.#opened, this.shares);
     const { loss } = this.#common;
     if (loss !== undefined) {
-      this.#env.log.error('data on the disk is lost: it comes again from a process that has it', { why: loss });
+      this.#env.log.error('data on the disk is lost: it will be copied again from a process that has it', { why: loss });
       await noteLoss(this.#env.disk, path, loss);
       await this.#common.mend();
     }

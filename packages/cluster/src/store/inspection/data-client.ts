@@ -82,7 +82,7 @@ export class DataClient implements Disposable {
       frame: (kind, payload) => {
         if (kind !== ClientFrame.answer) return;
         const waiting = this.#waiting.shift();
-        if (waiting === undefined) throw new WireError('unexpected', 'an answer that nobody has asked for');
+        if (waiting === undefined) throw new WireError('unexpected', 'unexpected response without a request');
         const said = JSON.parse(new TextDecoder().decode(payload)) as {
           readonly answer?: unknown;
           readonly error?: string;

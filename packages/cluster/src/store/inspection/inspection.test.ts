@@ -52,8 +52,8 @@ test('what there is not, and what is no question, is said', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await expect(asked(apps, { ask: 'keys', store: 'none' })).rejects.toThrow(/no store "none": quorate store list/);
-  await expect(asked(apps, { ask: 'tea' } as never)).rejects.toThrow(/does not know the question/);
-  await expect(asked(apps, null as never)).rejects.toThrow(/does not know the question/);
+  await expect(asked(apps, { ask: 'tea' } as never)).rejects.toThrow(/does not know the request/);
+  await expect(asked(apps, null as never)).rejects.toThrow(/does not know the request/);
 });
 
 test('a process that is drained says how much it still keeps, and in the end nothing', async () => {
@@ -81,7 +81,7 @@ test('who waits for a drain that too few stay for is told', async () => {
   await apps.world.run({ forMs: 10_000 });
   await asked(apps, { ask: 'drain' });
   for (const name of ['b', 'c']) apps.begin(name, (node) => node.drain().catch(() => {}));
-  await expect(untilDrained(apps)).rejects.toThrow('a:7500 stays: it takes 2 processes that stay');
+  await expect(untilDrained(apps)).rejects.toThrow('a:7500 stays: it takes 2 remaining processes');
 });
 
 test('a process that keeps no partition is not drained while it holds what owners that are away lack', async () => {

@@ -73,7 +73,7 @@ export class Inspector {
     const pages = new KeyPages();
     return {
       frame: (kind, payload) => {
-        if (kind !== ClientFrame.question) return client.close('this is a data port: ask it about data');
+        if (kind !== ClientFrame.question) return client.close("this is a data port: it serves only the store's inspection requests");
         client.send(ClientFrame.answer, encoder.encode(JSON.stringify(this.#reply(payload, pages))));
       },
       closed: () => {},
@@ -117,7 +117,7 @@ export class Inspector {
         return this.figures;
       default:
         throw new TypeError(
-          `this process does not know the question ${JSON.stringify(question)}: it is another release`,
+          `this process does not know the request ${JSON.stringify(question)}: it runs another release`,
         );
     }
   }
@@ -224,6 +224,6 @@ export class Inspector {
       namespacesOf(records).flatMap((namespace) => (namespace.name === store ? [[records, namespace] as const] : [])),
     );
     if (found.length > 0) return found;
-    throw new TypeError(`this process has no store "${store}": quorate store list shows those that there are`);
+    throw new TypeError(`this process has no store "${store}": quorate store list shows the existing ones`);
   }
 }

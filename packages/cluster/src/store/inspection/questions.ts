@@ -3,6 +3,7 @@ import type { MemberState } from '@quorate/patterns/detection';
 import type { KindName } from '../kinds.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
 
+/** An operator's request to a process of the shared store. */
 export type Question =
   /** Who is there. */
   | { readonly ask: 'members' }
@@ -124,35 +125,41 @@ export interface SeenHotKey {
 }
 
 /** Since the process started, unless it says otherwise. */
+/** The metrics of one process of the shared store. */
 export interface DataFigures extends PartitionFigures {
-  /** There now, this process included. */
+  /** Live processes, including this one. */
   readonly members: number;
-  /** Of them those who are under suspicion now. */
+  /** Live processes that are currently suspected of having failed. */
   readonly suspected: number;
+  /** How often a process has been suspected. */
   readonly suspicions: number;
+  /** How often a process has been declared dead. */
   readonly deaths: number;
-  /** How much this process distrusts itself, from 0 to 7. */
+  /** The local health score, from 0 (healthy) to 7. */
   readonly healthScore: number;
-  /** Others with whom there is a connection now. */
+  /** Other processes that this one is connected to. */
   readonly connected: number;
-  /** Changes of keys, each counted for each process that it was sent to. */
+  /** Key changes sent, counted once per recipient. */
   readonly changesSent: number;
+  /** Key changes received. */
   readonly changesReceived: number;
-  /** With the data of another process. */
+  /** Anti-entropy comparisons with other processes. */
   readonly comparisons: number;
-  /** Comparisons by which somebody learned something. */
+  /** Comparisons that found a difference. */
   readonly differences: number;
-  /** Now, of all stores that this process has whole. */
+  /** The number of keys in fully replicated stores. */
   readonly keys: number;
+  /** The number of tombstones in those stores. */
   readonly removedKeys: number;
-  /** Of all keys with what is known of them, when they were last compared. */
+  /** The size of all keys with their metadata, as of the last comparison. */
   readonly bytes: number;
-  /** Keys that this process uses so much more than others that whoever keeps them has more to do than the rest. */
+  /** Keys that this process uses so heavily that their replicas carry extra load. */
   readonly hotKeys: number;
-  /** Reads and writes of the key that this process uses most. */
+  /** Reads and writes per second of the key that this process uses most. */
   readonly hottestPerSecond: number;
 }
 
+/** Maps each inspection request to its response. */
 export interface Answers {
   readonly members: readonly SeenMember[];
   readonly stores: readonly SeenStore[];

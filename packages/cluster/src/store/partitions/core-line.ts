@@ -16,7 +16,7 @@ export interface OwnCore {
 
 const ASK_MS = 3000;
 const TWO_CORES =
-  'nodes of two clusters share data, and each cluster gives out its own locks: stop those that are astray';
+  'nodes of two clusters share data, and each cluster grants its own locks: stop the nodes of the wrong cluster';
 
 export class CoreLine {
   readonly #transport: PeerTransport;

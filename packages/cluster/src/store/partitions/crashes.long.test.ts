@@ -124,7 +124,7 @@ test('a drain ends though others hear only then that an earlier run of that proc
 test('who gives up most owners of a partition warns, and not before', async () => {
   const apps = await filled('abcde', { replaceMs: 5000 });
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
-  const warnings = () => logged.mock.calls.filter(([, message]) => message.includes('without most of their owners'));
+  const warnings = () => logged.mock.calls.filter(([, message]) => message.includes('without a majority of their replicas'));
   for (const name of 'cde') apps.world.node(name).kill();
   await apps.world.run({ forMs: 45_000 });
   expect(warnings()).toEqual([]);
@@ -166,7 +166,7 @@ test('a drain that cannot go on says so once, and names who is away', async () =
   for (const name of 'de') apps.world.node(name).kill();
   apps.begin('a', (node) => node.drain());
   await apps.world.run({ forMs: 80_000 });
-  const warnings = logged.mock.calls.filter(([, message]) => message.includes('no partition has been given away'));
+  const warnings = logged.mock.calls.filter(([, message]) => message.includes('no partition has been handed over'));
   expect(warnings).toMatchObject([['warn', expect.any(String), { away: expect.stringContaining('d:7500') }]]);
 });
 

@@ -135,7 +135,7 @@ export class Following implements Disposable {
   }
 
   #fail(): void {
-    const message = `changes of store "${this.#followed.namespace}" were missed, for this process could not be reached for long: read what there is, and begin anew`;
+    const message = `changes of store "${this.#followed.namespace}" were missed, because this process was unreachable for too long: read the current values, and subscribe again`;
     this.#follower.failed(new CoreError('unavailable', message, { retryable: true }));
   }
 }

@@ -31,7 +31,7 @@ export interface HoldingsOptions {
 
 type Refusal = Extract<Answer, { kind: 'refused' }>;
 
-const NOT_YET: Refusal = { kind: 'refused', why: 'this process does not have all yet' };
+const NOT_YET: Refusal = { kind: 'refused', why: 'this process has not received all of the partition yet' };
 
 /** Questions of those who only want to know what there is. */
 const PROMISING_NOTHING: ReadonlySet<number> = new Set([
@@ -109,7 +109,7 @@ export class Holdings {
       } catch (error) {
         if (!(error instanceof TypeError)) throw error;
         taken = Taken.refused;
-        this.#options.warn('a change cannot be taken', { key: change.key, reason: error.message });
+        this.#options.warn('a replicated change was rejected', { key: change.key, reason: error.message });
       }
     for (const correction of holding.records.takeCorrections()) corrections.push(correction);
     return taken;
@@ -162,7 +162,7 @@ export class Holdings {
     if (asked === Asked.owed) return this.owed(place, body);
     if (asked === Asked.state || asked === Asked.excerpt) return this.#stateAsked(place, body, asked);
     if (this.#options.ring.at(place)?.writers.includes(this.#options.self) !== true)
-      return { kind: 'refused', why: 'this process does not keep the partition' };
+      return { kind: 'refused', why: 'this process is not a replica of the partition' };
     const holding = this.hold(place);
     switch (asked) {
       case Asked.changes:
@@ -179,7 +179,7 @@ export class Holdings {
       case Asked.offer:
         return this.#lacking(holding, readBuckets(body).listed);
       default:
-        return { kind: 'refused', why: 'this version does not know that question' };
+        return { kind: 'refused', why: 'this release does not know that request' };
     }
   }
 

@@ -47,12 +47,12 @@ test('who keeps what is the same in all processes, and each keeps its share', as
 test('options that do not fit together are refused in words', async () => {
   const apps = await started('a');
   await apps.within('a', async (node) => {
-    expect(() => node.store('x', { answers: 2 })).toThrow('answers and sloppy are for stores that say replicas');
+    expect(() => node.store('x', { answers: 2 })).toThrow('answers and sloppy need the replicas option');
     expect(() => node.store('x', { replicas: 0 })).toThrow('replicas must be a whole number from 1 to 100, not 0');
     expect(() => node.store('x', { replicas: 3, copies: 4 })).toThrow(
       'copies must be a whole number from 1 to 3, not 4',
     );
-    expect(() => node.cells('y', { replicas: 3 })).toThrow('leave out replicas');
+    expect(() => node.cells('y', { replicas: 3 })).toThrow('remove the replicas option');
     await expect(sessions(node).set('ann', undefined as never)).rejects.toThrow('what JSON can hold');
   });
 });

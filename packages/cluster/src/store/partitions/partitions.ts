@@ -66,19 +66,19 @@ export interface QuorumCall extends Omit<WriteSettings, 'until'> {
 
 /** Since the process started, unless it says otherwise. */
 export interface PartitionFigures {
-  /** That this process keeps, now. */
+  /** Partitions that this process is a replica of. */
   readonly partitions: number;
-  /** Of all, that are on their way from one process to another, now. */
+  /** Partitions anywhere in the cluster that are moving between processes. */
   readonly partitionsMoving: number;
-  /** Of all, of which fewer keepers are there, and have caught up, than `replicas` says, now. */
+  /** Partitions anywhere in the cluster with fewer live, up-to-date replicas than `replicas`. */
   readonly partitionsShort: number;
-  /** That this process has something of which others are to have, now: it stands in for one that is away, or has kept them before. */
+  /** Partitions for which this process holds data to hand over, as a stand-in or a former replica. */
   readonly partitionsLent: number;
-  /** How often the copies of a partition were found to differ when they were compared. */
+  /** Comparisons that found a difference between a partition's replicas. */
   readonly partitionDifferences: number;
-  /** Keys that those who keep them lacked, and got from this process, which does not. */
+  /** Keys that this process has handed over to replicas that lacked them. */
   readonly keysGiven: number;
-  /** Copies that a read has found behind, and mended. */
+  /** Stale copies fixed by read repair. */
   readonly repairs: number;
   /** Reads of keys that many asked for at once, and that one read has answered for several. */
   readonly readsShared: number;
@@ -167,7 +167,7 @@ export class Partitions implements Disposable {
         const levels = this.#exchange.answerRoots(body);
         return (await holdings.written()) === false ? new Uint8Array(0) : levels;
       },
-      (error) => warn('a question about partitions cannot be answered', { reason: reasonOf(error) }),
+      (error) => warn('a partition request failed', { reason: reasonOf(error) }),
     );
     transport.onReachable(() => this.#exchange.soon());
   }
@@ -185,7 +185,7 @@ export class Partitions implements Disposable {
   /** `until`: of one that may have waited for earlier calls. */
   read<K extends KindName>(target: Target<K>, call: QuorumCall, until?: Instant): Promise<States[K]> {
     if (until !== undefined && this.#env.clock.monotonic() >= until) {
-      const message = `${nameOf(target)} was not read: its time went by behind earlier calls`;
+      const message = `${nameOf(target)} was not read: it timed out while queued behind earlier calls`;
       return Promise.reject(new CoreError('unavailable', message, { retryable: true }));
     }
     const { answers, isSloppy, timeoutMs, sight } = call;
@@ -250,7 +250,7 @@ export class Partitions implements Disposable {
     const { clock, log } = this.#env;
     while (this.#planner.isCatchingUp && signal?.aborted !== true) {
       if (clock.monotonic() >= until)
-        return log.warn('this process has not got its share yet: stop no other one while partitions_moving is above 0');
+        return log.warn('this process has not received its partitions yet: do not stop another one while partitions_moving is above 0');
       await pause(this.#env, LOOK_MS);
     }
   }
@@ -265,16 +265,16 @@ export class Partitions implements Disposable {
     };
     await this.#awaitNewcomers();
     if (await this.#giveAway(isPossible)) return this.#awaitCopies();
-    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before others had all that it keeps');
+    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before the others had received all its partitions');
     this.#planner.stay();
     const cause = this.#host.diskFailure;
     if (cause !== undefined)
       throw new CoreError(
         'unavailable',
-        `this process can give nothing away, for its disk has failed (${cause.message}): stop it, and start it with room or another disk`,
+        `this process cannot hand its partitions over, because its disk has failed (${cause.message}): stop it, and start it with free space or another disk`,
         { cause },
       );
-    const message = `it takes ${this.#takersNeeded} processes that stay to keep what this one has, and there are ${this.#takers.length}`;
+    const message = `it takes ${this.#takersNeeded} remaining processes to hold this one's partitions, and there are ${this.#takers.length}`;
     throw new CoreError('unavailable', message, { retryable: true });
   }
 
@@ -296,7 +296,7 @@ export class Partitions implements Disposable {
     if (this.#takersNeeded === 0 || (isPossible() && (await this.#giveAway(isPossible)))) return;
     if (mayBeMissed())
       this.#env.log.warn(
-        'this process stops before others have all that it keeps, which may be lost: await drain() first',
+        'this process is stopping before the others have all its partitions, so data may be lost: await drain() first',
       );
   }
 
@@ -337,7 +337,7 @@ export class Partitions implements Disposable {
       if (clock.monotonic() >= warnAt) {
         warnAt = Instant.of(Number.POSITIVE_INFINITY);
         this.#env.log.warn(
-          'no partition has been given away for half a minute: one moves only while most of its owners are there, and their disks work, and that of who gets it',
+          'no partition has been handed over for 30 seconds: moving one needs a majority of its replicas to be reachable, and working disks on them and on the recipient',
           { left, away: this.#lost.join() },
         );
       }

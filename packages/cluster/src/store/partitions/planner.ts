@@ -271,7 +271,7 @@ export class Planner implements Disposable {
     if (away === '' || away === this.#warnedOf) return;
     this.#warnedOf = away;
     this.#options.env.log.warn(
-      'partitions go on without most of their owners, which have been away for too long: until those are back, reads may miss what they have, and deletions do not reach it',
+      'partitions were reassigned without a majority of their replicas, which have been unreachable for too long: until those return, reads may miss their data, and deletions do not reach them',
       { partitions: lost.length, away },
     );
   }

@@ -51,7 +51,7 @@ export class Proposals {
       this.#hasFailed = false;
     } catch (error) {
       const reason = reasonOf(error);
-      if (!this.#hasFailed) env.log.warn('partitions stay where they are until the core answers', { reason });
+      if (!this.#hasFailed) env.log.warn('partitions cannot move until the core responds', { reason });
       this.#hasFailed = true;
     }
   }

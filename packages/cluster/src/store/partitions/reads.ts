@@ -26,8 +26,8 @@ import { unasked } from './unasked.ts';
 /** Another owner is asked when one has not answered for so long. */
 export const HEDGE_MS = 200;
 const LARGE =
-  ' in time: they are busy or cut off; or, for many keys at once or a value of many megabytes, say a longer timeoutMs';
-const CONTESTED = 'those who have kept it before have not answered';
+  ' in time: they are busy or unreachable; for many keys at once or a value of many megabytes, set a longer timeoutMs';
+const CONTESTED = 'its previous replicas have not responded';
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 
@@ -62,7 +62,13 @@ export const stopped = (): CoreError => new CoreError('stopped', 'this node was 
 type Read<S> =
   | { readonly state: S }
   /** `writers`: see `unasked.ts`. */
-  | { readonly why: string; readonly isLasting: boolean; readonly writers?: readonly string[] };
+  | {
+      readonly why: string;
+      readonly isLasting: boolean;
+      readonly writers?: readonly string[];
+      /** The replicas that responded have an older version than the session has seen. */
+      readonly isBehindSession?: true;
+    };
 
 export class Reads {
   readonly #options: QuorumOptions;
@@ -101,7 +107,7 @@ export class Reads {
         continue;
       }
       // What the session has seen is with one that was not asked.
-      const isMore = read.why === BEHIND && asked.answers < this.#there(target.place, settings);
+      const isMore = read.isBehindSession === true && asked.answers < this.#there(target.place, settings);
       asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
       const now = env.clock.monotonic();
       if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
@@ -153,7 +159,7 @@ export class Reads {
     const up = nodes.filter((member) => line.isUp(member)).length;
     if (up < answers)
       return Promise.resolve({
-        why: `${answers} of the processes that keep it must answer, and ${up} ${up === 1 ? 'is' : 'are'} there`,
+        why: `${answers} of its replicas must respond, and ${up} ${up === 1 ? 'is' : 'are'} reachable`,
         isLasting: true,
       });
     const startedAt = env.clock.monotonic();
@@ -171,7 +177,7 @@ export class Reads {
     const resultOf = (ofOwners: States[K] | undefined): Read<States[K]> => {
       const empty = kinds[target.kind].crdt.empty as States[K];
       const state = earlier.reduce<States[K] | undefined>((a, b) => (a === undefined ? b : merge(a, b)), ofOwners);
-      if (sight?.accepts(seenOf(target.kind, state ?? empty)) === false) return { why: BEHIND, isLasting: false };
+      if (sight?.accepts(seenOf(target.kind, state ?? empty)) === false) return { why: BEHIND, isLasting: false, isBehindSession: true };
       return { state: state === undefined ? empty : complete(state, [...answered, ...earlier]) };
     };
     const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };
@@ -198,7 +204,7 @@ export class Reads {
         if (this.#options.isClosed()) return resolve({ why: 'this node was stopped', isLasting: true });
         const now = env.clock.monotonic();
         if (isSloppy && now < end && this.#hasOthers(target.place, answers, nodes))
-          return resolve({ why: 'those who keep it do not answer', isLasting: false });
+          return resolve({ why: 'its replicas do not respond', isLasting: false });
         if (now < kernel.deadline!) return lookAt(kernel.deadline!);
         // To go round one that says nothing adds to nobody's load.
         const mayGoOn = now >= end || turnedTo.some((member) => line.isSilent(member)) || this.attempts.take();
@@ -212,7 +218,7 @@ export class Reads {
           if (writers.length > 0) {
             phase = 'left';
             timer?.[Symbol.dispose]();
-            return resolve({ why: 'those who keep it differ', isLasting: false, writers });
+            return resolve({ why: 'its replicas disagree', isLasting: false, writers });
           }
         }
         if (input.kind === 'state' && input.state !== undefined) answered.push(input.state);
@@ -325,7 +331,7 @@ export function bodyOf(answer: Uint8Array | Answer): Uint8Array | undefined {
 /** Why nobody keeps a partition. */
 export function unplaced({ keepers }: Ring, { replicas }: Place): string {
   const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${keepers.length}`;
-  return `it is not known yet who keeps it${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
+  return `its replicas are not assigned yet${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
 }
 
 /** This process first; those who are silent, and then those who cannot be reached, last. */

@@ -1,25 +1,25 @@
-/** Who keeps what, as far as is known here: for people to look at. */
 import type { Records } from '../records.ts';
 import type { Holdings } from './holdings.ts';
 import { majority, type Owners, type Place, type Placement } from './placement.ts';
 import type { Keeper, Ring } from './ring.ts';
 
-/** Who keeps one partition. */
+/** The replicas assigned to one partition. */
 export interface KeptPartition extends Place, Owners {
-  /** Grows with each change. */
+  /** Increases with each reassignment. */
   readonly epoch: number;
-  /** A consistent core has agreed to it. */
+  /** Whether a consistent core has committed this assignment. */
   readonly isCommitted: boolean;
 }
 
-/** What this process has of a partition: its own, or one that it holds for others until they have it. */
+/** A partition's data in this process, held as a replica or until it has been handed over. */
 export interface HeldPartition extends Place {
-  /** The same in two processes that have the same. */
+  /** A hash that is equal in processes with the same data. */
   readonly digest: string;
-  /** False while it catches up after a start. */
+  /** False while the process is catching up after a start. */
   readonly isWhole: boolean;
 }
 
+/** This process's view of the partition assignments, for diagnostics. */
 export class RingView {
   readonly #ring: Ring;
   readonly #holdings: Holdings;
@@ -29,11 +29,17 @@ export class RingView {
     this.#holdings = holdings;
   }
 
-  /** The processes that take part. */
-  get keepers(): readonly Keeper[] {
+  /** The processes that can hold partitions. */
+  get storageNodes(): readonly Keeper[] {
     return this.#ring.keepers;
   }
 
+  /** @deprecated Use {@link storageNodes}. */
+  get keepers(): readonly Keeper[] {
+    return this.storageNodes;
+  }
+
+  /** The current assignment of each partition. */
   get partitions(): readonly KeptPartition[] {
     return this.#ring.replicas.flatMap((replicas) =>
       this.#ring
@@ -44,17 +50,17 @@ export class RingView {
     );
   }
 
-  /** Tells of each placement that this process goes by from now on. */
+  /** Calls the listener with each new assignment. */
   onChange(listener: (kept: KeptPartition) => void): void {
     this.#ring.onChange((place) => listener(keptOf(place, this.#ring.at(place)!)));
   }
 
-  /** All that this process has, by partition. */
+  /** This process's records, one collection per partition. */
   get records(): readonly Records[] {
     return [...this.#holdings].map(({ records }) => records);
   }
 
-  /** What this process has. Computes the digests of what has changed. */
+  /** The partitions that this process holds. Recomputes the digests of those that changed. */
   get held(): readonly HeldPartition[] {
     return [...this.#holdings].map(({ place, records, level }) => ({
       ...place,

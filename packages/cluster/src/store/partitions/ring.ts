@@ -18,9 +18,11 @@ export const PARTITIONS = 128;
 const NOTHING: PartitionTable<Placement> = PartitionTable.empty(PARTITIONS);
 const NOBODY: readonly string[] = [];
 
-/** Who takes part in keeping partitions. */
+/** A process that can be a replica of partitions. */
 export interface Keeper {
+  /** The process's address. */
   readonly name: string;
+  /** Its failure domain, if it has one. */
   readonly zone?: string;
 }
 

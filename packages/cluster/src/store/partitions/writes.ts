@@ -29,6 +29,7 @@ const WAIT_MAX_MS = 320;
 /** After which somebody else is given what an owner has not answered for, where that is allowed. */
 const PATIENCE_MS = 500;
 /** Its caller may have written the key again meanwhile, through another owner, and a late write would replace that. */
+/** Part of the wire format: a coordinator sends this text as its reason, and the caller compares it. Do not reword. */
 const STOOD_STILL = 'the process that was to write it has stood still';
 
 export type WriteSettings = ReadSettings;
@@ -58,7 +59,7 @@ export class Writes {
     const { env, gatheringUntil } = this.#options;
     const { attempts } = this.#reads;
     const startedAt = env.clock.monotonic();
-    if (startedAt >= settings.until) throw notWritten(target, 'its time went by behind earlier calls');
+    if (startedAt >= settings.until) throw notWritten(target, 'it timed out while queued behind earlier calls');
     attempts.begin(startedAt);
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const failure = await this.#attempt(target, edit, settings);
@@ -89,8 +90,8 @@ export class Writes {
       await this.#make(target, edit, { copies, answers, isSloppy, until, sight }, this.#standstill.doubt());
       return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
     } catch (error) {
-      // Whoever has asked says himself which key it is about.
-      const why = reasonOf(error).replace(/^".*" (was not written|may be written or not): /s, '');
+      // Send only the reason: the requesting process adds the key's name to its own error.
+      const why = error instanceof WriteError ? error.reason : reasonOf(error);
       const isUnknown = error instanceof CoreError && error.outcome === 'unknown';
       return isUnknown ? { kind: 'failed', outcome: 'unknown', why } : { kind: 'refused', why };
     } finally {
@@ -129,7 +130,7 @@ export class Writes {
       await this.#make(target, edit, settings);
       return undefined;
     }
-    if (up.length === 0) throw notWritten(target, 'none of those who keep it can be reached');
+    if (up.length === 0) throw notWritten(target, 'none of its replicas can be reached');
     let why: string | undefined;
     for (const owner of up) {
       // What it is given cannot be given to another one when it stays silent: it may have made the change.
@@ -143,14 +144,14 @@ export class Writes {
         settings.sight?.saw(decodeCrdt(enableWinsFlag, answer.body));
         return undefined;
       }
-      if (answer.kind === 'moved') return 'it is moving';
+      if (answer.kind === 'moved') return 'its partition is moving';
       if (answer.kind === 'failed' && answer.outcome !== 'not-applied') throw uncertain(target, answer.why);
       why = answer.why;
       expectSameType(why);
     }
     if (why === STOOD_STILL) return why;
     if (why !== undefined) throw notWritten(target, why);
-    if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of those who keep it answers';
+    if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of its replicas responds';
     await this.#make(target, edit, settings);
     return undefined;
   }
@@ -183,9 +184,9 @@ export class Writes {
     if (!isPossible) {
       const there =
         up.length < copies
-          ? `${up.length} ${up.length === 1 ? 'is' : 'are'} there`
-          : 'it is on its way from some to others, of both of which so many must be there';
-      throw notWritten(target, `${copies} of the processes that may keep it must have it, and ${there}`);
+          ? `${up.length} ${up.length === 1 ? 'is' : 'are'} reachable`
+          : 'its partition is moving, so that many are needed among both the old and the new replicas';
+      throw notWritten(target, `${copies} of its replicas must have it, and ${there}`);
     }
     const objection = holdings.admitWrite(target);
     if (objection !== undefined) throw new TypeError(objection.why);
@@ -270,7 +271,7 @@ export class Writes {
               target,
               has.size < copies
                 ? `${has.size} of ${copies} processes have it`
-                : 'its partition is moving, and too few of those who keep it have it',
+                : 'its partition is moving, and too few of its replicas have it',
             ),
           );
       };
@@ -294,11 +295,21 @@ function asked(target: Target, edit: Edit, settings: WriteSettings, leftMs: numb
   return writer.take();
 }
 
+/** A failed write. `reason` is its message without the key's name. */
+class WriteError extends CoreError {
+  readonly reason: string;
+
+  constructor(reason: string, message: string, details: ConstructorParameters<typeof CoreError>[2]) {
+    super('unavailable', message, details);
+    this.reason = reason;
+  }
+}
+
 function notWritten(target: Target, why: string): CoreError {
-  return new CoreError('unavailable', `${nameOf(target)} was not written: ${why}`, { retryable: true });
+  return new WriteError(why, `${nameOf(target)} was not written: ${why}`, { retryable: true });
 }
 
 function uncertain(target: Target, why: string): CoreError {
-  const message = `${nameOf(target)} may be written or not: ${why}`;
-  return new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' });
+  const message = `${nameOf(target)} may or may not have been written: ${why}`;
+  return new WriteError(why, message, { retryable: true, outcome: 'unknown' });
 }
