@@ -1,5 +1,5 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { abortError, objectToSignal } from '../protocol/waiting-list.ts';
+import { abortError, validateSignal } from '../protocol/waiting-list.ts';
 
 /** Runs `begin`, and rejects as soon as the signal aborts. The work continues, but its result is ignored. */
 export async function unlessAborted<T>(
@@ -7,8 +7,8 @@ export async function unlessAborted<T>(
   signal: AbortSignal | undefined,
   begin: () => Promise<T>,
 ): Promise<T> {
-  const objection = objectToSignal(signal);
-  if (objection !== undefined) throw objection;
+  const rejection = validateSignal(signal);
+  if (rejection !== undefined) throw rejection;
   if (signal?.aborted === true) throw abortError(what, signal, 'not-applied');
   return new Promise<T>((resolve, reject) => {
     const listener = { handleEvent: () => reject(abortError(what, signal, 'not-applied')) };

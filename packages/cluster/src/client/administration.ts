@@ -1,14 +1,14 @@
 import type { ByteReader } from '@quorate/patterns/base';
 import { writeMember } from '../protocol/codec/admin-requests.ts';
 import { decodeStatus, readLeaseStatus, readMemberStatus, writeMemberStatus } from '../protocol/codec/statuses.ts';
-import { readShownUsers, writeUserChange } from '../protocol/codec/users.ts';
+import { readAuthInfo, writeUserChange } from '../protocol/codec/users.ts';
 import type { CoreError } from '../protocol/errors.ts';
 import { readLeaseId, writeLeaseId } from '../protocol/lease-id.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { Alarm, AlarmRequest, AlarmResponse, MemberRecord } from '../protocol/requests.ts';
 import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../protocol/statuses.ts';
-import type { ShownUsers, UserChange, UserSubject } from '../protocol/users.ts';
-import { leaseId, list, text, whole } from './arguments.ts';
+import type { AuthInfo, UserChange, UserSubject } from '../protocol/users.ts';
+import { leaseId, list, text, wholeNumber } from './arguments.ts';
 import { type AskOptions, decodeMembers, type Requester } from './requester.ts';
 import type { ServerLink } from './server-link.ts';
 
@@ -54,12 +54,16 @@ export class ClusterAdministration {
 
   /** Promotes a learner to a voter. Rejects with `learner-not-ready` until the learner has caught up. */
   promoteMember(id: number, options?: CallOptions): Promise<void> {
-    return this.#once('promote a member', Operation.promoteMember, nothing, options, (w) => w.uint(whole('id', id, 0)));
+    return this.#once('promote a member', Operation.promoteMember, nothing, options, (w) =>
+      w.uint(wholeNumber('id', id, 0)),
+    );
   }
 
   /** Removes a member permanently. Rejects with `member-not-found` for an unknown id. */
   removeMember(id: number, options?: CallOptions): Promise<void> {
-    return this.#once('remove a member', Operation.removeMember, nothing, options, (w) => w.uint(whole('id', id, 0)));
+    return this.#once('remove a member', Operation.removeMember, nothing, options, (w) =>
+      w.uint(wholeNumber('id', id, 0)),
+    );
   }
 
   /** Replaces a member's name and addresses. */
@@ -71,7 +75,9 @@ export class ClusterAdministration {
 
   /** Transfers leadership to the voter with id `to`. With 0, the leader chooses its successor. */
   moveLeader(to: number, options?: CallOptions): Promise<void> {
-    return this.#once('move the leader', Operation.moveLeader, nothing, options, (w) => w.uint(whole('to', to, 0)));
+    return this.#once('move the leader', Operation.moveLeader, nothing, options, (w) =>
+      w.uint(wholeNumber('to', to, 0)),
+    );
   }
 
   /** Activates or deactivates an alarm, such as `no-space`. Resolves with the alarms affected. */
@@ -114,8 +120,8 @@ export class ClusterAdministration {
   }
 
   /** Returns one user, one role, or by default all users and roles. */
-  showUsers(subject: UserSubject = {}, options?: CallOptions): Promise<ShownUsers> {
-    return this.#requester.ask('list the users', Operation.showUsers, readShownUsers, options, (w) => {
+  showUsers(subject: UserSubject = {}, options?: CallOptions): Promise<AuthInfo> {
+    return this.#requester.ask('list the users', Operation.showUsers, readAuthInfo, options, (w) => {
       w.text(subject.user ?? '');
       w.text(subject.role ?? '');
     });
@@ -130,7 +136,7 @@ export class ClusterAdministration {
     options?: CallOptions,
   ): Promise<{ readonly hash: number; readonly revision: number; readonly compactRevision: number }> {
     return this.#requester.ask('hash', Operation.hash, decodeHash, options, (w) =>
-      w.uint(whole('revision', revision, 0)),
+      w.uint(wholeNumber('revision', revision, 0)),
     );
   }
 
@@ -178,7 +184,7 @@ export class ClusterAdministration {
     options: AskOptions | undefined,
     encode?: Parameters<Requester['ask']>[4],
   ): Promise<T> {
-    return this.#requester.ask(what, operation, decode, { ...options, repetition: 'never' }, encode);
+    return this.#requester.ask(what, operation, decode, { ...options, retryPolicy: 'never' }, encode);
   }
 }
 
@@ -186,7 +192,7 @@ function nothing(): void {}
 
 function memberOf({ id, name, peerAddress, clientUrls }: MemberRecord): MemberRecord {
   return {
-    id: whole('id', id, 0),
+    id: wholeNumber('id', id, 0),
     name: text('name', name),
     peerAddress: text('peerAddress', peerAddress),
     clientUrls: list('clientUrls', clientUrls).map((url) => text('clientUrls', url)),

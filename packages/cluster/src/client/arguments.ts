@@ -5,44 +5,44 @@ import { CoreError } from '../protocol/errors.ts';
 import { isLeaseId } from '../protocol/lease-id.ts';
 
 /** Requires a safe integer of at least `least`. */
-export function whole(name: string, value: number, least: number = Number.MIN_SAFE_INTEGER): number {
+export function wholeNumber(name: string, value: number, least: number = Number.MIN_SAFE_INTEGER): number {
   if (Number.isSafeInteger(value) && value >= least) return value;
   const range = least === Number.MIN_SAFE_INTEGER ? '' : ` of ${least} or more`;
-  throw unusable(`${name} must be a whole number${range}, not ${shown(value)}`);
+  throw invalidArgument(`${name} must be a whole number${range}, not ${describeValue(value)}`);
 }
 
 /** Requires a lease id. An id returned by a server may stand for a 64-bit id that is not a safe integer. */
 export function leaseId(name: string, value: number): number {
-  return typeof value === 'number' && isLeaseId(value) ? value : whole(name, value, 0);
+  return typeof value === 'number' && isLeaseId(value) ? value : wholeNumber(name, value, 0);
 }
 
 /** Requires a number of at least `least`. Infinity is allowed. */
 export function atLeast(name: string, value: number, least: number): number {
   if (typeof value === 'number' && value >= least) return value;
-  throw unusable(`${name} must be a number of ${least} or more, not ${shown(value)}`);
+  throw invalidArgument(`${name} must be a number of ${least} or more, not ${describeValue(value)}`);
 }
 
 export function text(name: string, value: string): string {
   if (typeof value === 'string') return value;
-  throw unusable(`${name} must be text, not ${shown(value)}`);
+  throw invalidArgument(`${name} must be text, not ${describeValue(value)}`);
 }
 
 export function oneOf<T extends string>(name: string, value: T, known: readonly T[]): T {
   if (known.includes(value)) return value;
-  throw unusable(`${name} must be one of ${known.join(', ')}, not ${shown(value)}`);
+  throw invalidArgument(`${name} must be one of ${known.join(', ')}, not ${describeValue(value)}`);
 }
 
 export function list<T>(name: string, value: readonly T[]): readonly T[] {
   if (Array.isArray(value)) return value;
-  throw unusable(`${name} must be a list, not ${shown(value)}`);
+  throw invalidArgument(`${name} must be a list, not ${describeValue(value)}`);
 }
 
-export function unusable(message: string): CoreError {
+export function invalidArgument(message: string): CoreError {
   return new CoreError('invalid-request', message);
 }
 
 /** Describes a value for an error message, without the contents of anything that may be large or secret. */
-export function shown(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (typeof value === 'string') return value.length > 40 ? 'a text' : JSON.stringify(value);
   if (typeof value === 'function') return 'a function';
   if (typeof value !== 'object' || value === null) return String(value);

@@ -11,12 +11,12 @@ import type { Encoded, ServerLink } from './server-link.ts';
  * - `harmless`: retry; the request is idempotent.
  * - `never`: reject with outcome `unknown`.
  */
-export type Repetition = 'session' | 'harmless' | 'never';
+export type RetryPolicy = 'session' | 'harmless' | 'never';
 
 /** One request, from the call to its response, across all retries and servers. */
 export class Call<T> extends Waiter<T> implements Encoded {
   readonly operation: number;
-  readonly repetition: Repetition;
+  readonly retryPolicy: RetryPolicy;
   readonly decode: (reader: ByteReader) => T | CoreError;
   /** The connection it is in flight on, or `undefined` while it waits to be sent. */
   link: ServerLink | undefined;
@@ -37,10 +37,15 @@ export class Call<T> extends Waiter<T> implements Encoded {
   sequence = 0;
   command: Command | undefined;
 
-  constructor(what: string, operation: number, repetition: Repetition, decode: (reader: ByteReader) => T | CoreError) {
+  constructor(
+    what: string,
+    operation: number,
+    retryPolicy: RetryPolicy,
+    decode: (reader: ByteReader) => T | CoreError,
+  ) {
     super(what);
     this.operation = operation;
-    this.repetition = repetition;
+    this.retryPolicy = retryPolicy;
     this.decode = decode;
   }
 

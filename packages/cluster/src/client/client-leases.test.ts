@@ -21,10 +21,10 @@ test('what a recipe gives back is kept alive no longer, though its revocation fa
   const seen: number[] = [];
   world.node('app').start(async (env) => {
     const leases = new ClientLeases({}, env, requester as unknown as Requester);
-    const lease = await leases.lend(10, undefined);
+    const lease = await leases.grantForRecipe(10, undefined);
     await leases.pause(12_000, undefined);
     seen.push(renewals);
-    await leases.giveBack(lease);
+    await leases.release(lease);
     expect(lease.signal.aborted).toBe(true);
     await leases.pause(30_000, undefined);
     seen.push(renewals);

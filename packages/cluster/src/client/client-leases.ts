@@ -7,7 +7,7 @@ import { Operation } from '../protocol/operations.ts';
 import type { LeaseGrantResponse, LeaseRevokeResponse } from '../protocol/requests.ts';
 import type { CallOptions } from '../protocol/statuses.ts';
 import { unlessAborted } from './abort.ts';
-import { leaseId, whole } from './arguments.ts';
+import { leaseId, wholeNumber } from './arguments.ts';
 import { toBytes } from './keys.ts';
 import { Lease, type LeaseChannel } from './lease.ts';
 import type { Requester } from './requester.ts';
@@ -15,12 +15,12 @@ import type { Requester } from './requester.ts';
 /**
  * How long a cancelled caller waits for its lease or key to be released. The release then continues in the background.
  */
-const GIVE_BACK_WAIT_MS = 500;
+const RELEASE_WAIT_MS = 500;
 const DAY_SECONDS = 86_400;
 /** Tracked keys of lost leases are pruned at this size, and again each time the size has doubled. */
 const CLAIMED_MIN = 64;
 
-type KeeperEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
+type LeaseEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
 
 const leasesByClient = new WeakMap<object, ClientLeases>();
 
@@ -36,17 +36,17 @@ export function leasesOf(client: object): ClientLeases {
  * closes. Keys that recipes put under the application's leases are deleted at the same points.
  */
 export class ClientLeases implements LeaseChannel {
-  readonly #env: KeeperEnv;
+  readonly #env: LeaseEnv;
   readonly #requester: Requester;
   readonly #leases: Set<Lease> = new Set();
   /** Ids of the recipes' leases, requested or granted. */
-  readonly #lent: Set<number> = new Set();
+  readonly #recipeLeases: Set<number> = new Set();
   /** Keys that recipes have put under the application's leases. */
   readonly #claimed: Map<string, Lease> = new Map();
   #claimedMax = CLAIMED_MIN;
   #closed = false;
 
-  constructor(client: object, env: KeeperEnv, requester: Requester) {
+  constructor(client: object, env: LeaseEnv, requester: Requester) {
     this.#env = env;
     this.#requester = requester;
     leasesByClient.set(client, this);
@@ -56,7 +56,7 @@ export class ClientLeases implements LeaseChannel {
   async grant(ttlSeconds: number, options?: CallOptions & { readonly id?: number }): Promise<Lease> {
     const askedAt = this.#env.clock.monotonic();
     const id = leaseId('id', options?.id ?? 0);
-    const request = { kind: 'lease-grant', id, ttlSeconds: whole('ttlSeconds', ttlSeconds) } as const;
+    const request = { kind: 'lease-grant', id, ttlSeconds: wholeNumber('ttlSeconds', ttlSeconds) } as const;
     const granted = await this.#requester.write<LeaseGrantResponse>(request, options);
     const lease = new Lease(this.#env, { ...granted, askedAt }, this);
     this.#leases.add(lease);
@@ -67,16 +67,16 @@ export class ClientLeases implements LeaseChannel {
   /**
    * Grants a lease for a recipe. The client picks the id, so that it can revoke the lease even if the response is lost.
    */
-  async lend(ttlSeconds: number, options: CallOptions | undefined): Promise<Lease> {
+  async grantForRecipe(ttlSeconds: number, options: CallOptions | undefined): Promise<Lease> {
     const { signal, timeoutMs } = options ?? {};
     if (this.#closed) await this.#end(signal);
     const id = 1 + this.#env.random.stream('client-lease').below(Number.MAX_SAFE_INTEGER);
-    this.#lent.add(id);
+    this.#recipeLeases.add(id);
     try {
       return await this.grant(ttlSeconds, { signal, ...(timeoutMs === undefined ? {} : { timeoutMs }), id });
     } catch (error) {
-      if (error instanceof CoreError && error.outcome === 'not-applied') this.#lent.delete(id);
-      else await this.giveBack({ id, ttlSeconds });
+      if (error instanceof CoreError && error.outcome === 'not-applied') this.#recipeLeases.delete(id);
+      else await this.release({ id, ttlSeconds });
       throw error;
     }
   }
@@ -85,12 +85,12 @@ export class ClientLeases implements LeaseChannel {
    * Revokes a recipe's lease, even one that may have expired or never been granted. Renewal stops first, so that the
    * lease expires if the cluster is unreachable.
    */
-  async giveBack(lease: Lease | { readonly id: number; readonly ttlSeconds: number }): Promise<void> {
+  async release(lease: Lease | { readonly id: number; readonly ttlSeconds: number }): Promise<void> {
     const { id, ttlSeconds } = lease;
     if (lease instanceof Lease) lease.abandon('it was released');
-    this.#lent.add(id);
-    await this.#withoutFail({ kind: 'lease-revoke', id }, ttlSeconds);
-    this.#lent.delete(id);
+    this.#recipeLeases.add(id);
+    await this.#writeBestEffort({ kind: 'lease-revoke', id }, ttlSeconds);
+    this.#recipeLeases.delete(id);
   }
 
   /** Tracks a key that a recipe is about to put under one of the application's leases. */
@@ -107,17 +107,17 @@ export class ClientLeases implements LeaseChannel {
   }
 
   /** Deletes a tracked key, even one that may never have been written. */
-  async giveBackKey(key: string, { ttlSeconds }: Lease): Promise<void> {
-    await this.#withoutFail({ kind: 'delete-range', key: toBytes(key) }, ttlSeconds);
+  async releaseKey(key: string, { ttlSeconds }: Lease): Promise<void> {
+    await this.#writeBestEffort({ kind: 'delete-range', key: toBytes(key) }, ttlSeconds);
     this.disclaim(key);
   }
 
   /** Retries a write for up to the lease's TTL. Resolves when it finishes, or after a short wait while it continues. */
-  async #withoutFail(command: Command, ttlSeconds: number): Promise<void> {
+  async #writeBestEffort(command: Command, ttlSeconds: number): Promise<void> {
     const timeoutMs = Math.min(ttlSeconds, DAY_SECONDS) * 1000;
     const done = new AbortController();
     const writing = this.#requester.write(command, { timeoutMs }).catch(() => {});
-    await Promise.race([writing.then(() => done.abort()), this.pause(GIVE_BACK_WAIT_MS, done.signal)]);
+    await Promise.race([writing.then(() => done.abort()), this.pause(RELEASE_WAIT_MS, done.signal)]);
   }
 
   /** Resolves after `ms`, or when the signal aborts. */
@@ -144,19 +144,19 @@ export class ClientLeases implements LeaseChannel {
 
   async revoke(id: number): Promise<void> {
     // Lets `close()` revoke it again if the client closes before the response arrives.
-    this.#lent.add(id);
+    this.#recipeLeases.add(id);
     try {
       await this.#requester.write<LeaseRevokeResponse>({ kind: 'lease-revoke', id });
     } catch (error) {
       if (!(error instanceof CoreError && error.code === 'lease-not-found')) throw error;
     } finally {
-      this.#lent.delete(id);
+      this.#recipeLeases.delete(id);
     }
   }
 
   ended(lease: Lease): void {
     this.#leases.delete(lease);
-    this.#lent.delete(lease.id);
+    this.#recipeLeases.delete(lease.id);
   }
 
   /**
@@ -164,15 +164,15 @@ export class ClientLeases implements LeaseChannel {
    * rejected only when the client closes. Resolves when done, or after a timeout.
    */
   async leave(): Promise<void> {
-    if (!(await this.#requester.giveBack(this.close()))) return;
-    this.#lent.clear();
+    if (!(await this.#requester.release(this.close()))) return;
+    this.#recipeLeases.clear();
     this.#claimed.clear();
   }
 
   /**
    * Resolves when a waiter may be told that its lease was lost. If the client is closing, that is once it has closed.
    */
-  async mayTell(lease: Lease, signal: AbortSignal | undefined): Promise<void> {
+  async beforeReportingLoss(lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     const { cause } = lease.signal.reason as CoreError;
     if (cause instanceof CoreError && cause.code === 'stopped') await this.#end(signal);
   }
@@ -185,7 +185,7 @@ export class ClientLeases implements LeaseChannel {
   /** Stops renewing all leases. Returns the writes that release what recipes held or waited for. */
   close(): readonly Command[] {
     this.#closed = true;
-    const revocations = Array.from(this.#lent, (id): Command => ({ kind: 'lease-revoke', id }));
+    const revocations = Array.from(this.#recipeLeases, (id): Command => ({ kind: 'lease-revoke', id }));
     const deletions = Array.from(this.#claimed.keys(), (key): Command => ({ kind: 'delete-range', key: toBytes(key) }));
     this.#abandonAll(clientClosed());
     return [...revocations, ...deletions];

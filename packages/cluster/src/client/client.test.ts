@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readResponse } from '../commands/answers.ts';
+import { readResponse } from '../commands/responses.ts';
 import { type App, SimCluster } from '../node/cluster.fixture.ts';
 import type { CoreError } from '../protocol/errors.ts';
 import { Operation } from '../protocol/operations.ts';

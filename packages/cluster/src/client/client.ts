@@ -1,6 +1,6 @@
 import type { Address } from '@quorate/env';
 import type { ByteReader } from '@quorate/patterns/base';
-import { readResponse } from '../commands/answers.ts';
+import { readResponse } from '../commands/responses.ts';
 import type { Command } from '../commands/table.ts';
 import { writeRange } from '../protocol/codec/key-requests.ts';
 import { CoreError } from '../protocol/errors.ts';
@@ -18,9 +18,9 @@ import type {
 } from '../protocol/requests.ts';
 import type { CallOptions } from '../protocol/statuses.ts';
 import { ClusterAdministration } from './administration.ts';
-import { whole } from './arguments.ts';
+import { wholeNumber } from './arguments.ts';
 import { ClientLeases } from './client-leases.ts';
-import { earliestRead, withWayOn } from './compacted.ts';
+import { earliestRead, withCompactRevision } from './compacted.ts';
 import type { KeyCalls, ReadOptions, ScanOptions } from './key-calls.ts';
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
 import type { Lease } from './lease.ts';
@@ -150,7 +150,7 @@ export class Client implements KeyCalls, AsyncDisposable {
 
   /** Reads one key. Resolves with `undefined` if it does not exist. Linearizable unless `serializable` is set. */
   async get(key: Bytes, options?: ReadOptions & { readonly revision?: number }): Promise<KeyValue | undefined> {
-    const revision = whole('revision', options?.revision ?? 0);
+    const revision = wholeNumber('revision', options?.revision ?? 0);
     const request: RangeRequest = { kind: 'range', key: bytesOf('key', key), revision };
     return (await this.#range(request, options, 'get')).kvs[0];
   }
@@ -181,9 +181,9 @@ export class Client implements KeyCalls, AsyncDisposable {
   async *scan(keys: Keys, options?: ScanOptions): AsyncGenerator<KeyValue, void> {
     const { rangeEnd, key: first } = toRange(keys);
     const keysOnly = options?.keysOnly;
-    let limit = whole('pageSize', options?.pageSize ?? PAGE_SIZE);
+    let limit = wholeNumber('pageSize', options?.pageSize ?? PAGE_SIZE);
     let key = first;
-    let revision = whole('revision', options?.revision ?? 0);
+    let revision = wholeNumber('revision', options?.revision ?? 0);
     for (;;) {
       const request: RangeRequest = { kind: 'range', key, rangeEnd, limit, revision, keysOnly: keysOnly ?? false };
       const page = await this.#range(request, options).catch(tooLarge);
@@ -211,7 +211,7 @@ export class Client implements KeyCalls, AsyncDisposable {
    * key counts as 0. The number is stored as decimal text, so `get` and `put` work on it.
    */
   add(key: Bytes, by = 1, options?: CallOptions): Promise<AddResponse> {
-    return this.#write(() => ({ kind: 'add', key: bytesOf('key', key), by: whole('by', by) }), options);
+    return this.#write(() => ({ kind: 'add', key: bytesOf('key', key), by: wholeNumber('by', by) }), options);
   }
 
   /**
@@ -230,7 +230,7 @@ export class Client implements KeyCalls, AsyncDisposable {
    * CompactedError}.
    */
   compact(revision: number, options?: CallOptions): Promise<CompactResponse> {
-    return this.#write(() => ({ kind: 'compact', revision: whole('revision', revision, 0) }), options);
+    return this.#write(() => ({ kind: 'compact', revision: wholeNumber('revision', revision, 0) }), options);
   }
 
   /**
@@ -333,21 +333,21 @@ export class Client implements KeyCalls, AsyncDisposable {
   #write<T>(request: () => Command, options: CallOptions | undefined): Promise<T> {
     try {
       const command = request();
-      return this.#withWayOn(this.#requester.write(command, options), earliestNeeded(command), options);
+      return this.#withCompactRevision(this.#requester.write(command, options), earliestNeeded(command), options);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   /** Adds the oldest available revision to a `compacted` error. Revision 0 is the latest, which is never compacted. */
-  #withWayOn<T>(answer: Promise<T>, revision: number, options: CallOptions | undefined): Promise<T> {
-    return revision === 0 ? answer : withWayOn(answer, revision, () => this.cluster.status(options));
+  #withCompactRevision<T>(answer: Promise<T>, revision: number, options: CallOptions | undefined): Promise<T> {
+    return revision === 0 ? answer : withCompactRevision(answer, revision, () => this.cluster.status(options));
   }
 
   #range(request: RangeRequest, options: ReadOptions | undefined, what = 'range'): Promise<RangeResponse> {
     const operation = options?.serializable === true ? Operation.serializableRange : Operation.range;
     const answer = this.#requester.ask(what, operation, decodeRange, options, (w) => writeRange(w, request));
-    return this.#withWayOn(answer, request.revision ?? 0, options);
+    return this.#withCompactRevision(answer, request.revision ?? 0, options);
   }
 }
 

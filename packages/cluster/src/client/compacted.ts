@@ -7,7 +7,7 @@ import type { TxnOperation } from '../protocol/requests.ts';
  * The server's error has etcd's fixed text and no revision, so this requests the status. The member that returns it may
  * know of less compaction than the one that refused the request.
  */
-export async function withWayOn<T>(
+export async function withCompactRevision<T>(
   answer: Promise<T>,
   revision: number,
   status: () => Promise<{ readonly compactRevision: number }>,

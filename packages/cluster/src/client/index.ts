@@ -16,16 +16,17 @@ export type {
 export type { CallOptions, CoreStatus, MemberStatus } from '../protocol/statuses.ts';
 export type {
   Access,
+  AuthInfo,
   Permission,
-  ShownRole,
-  ShownUser,
-  ShownUsers,
+  RoleInfo,
   UserAction,
   UserChange,
+  UserInfo,
   UserSubject,
 } from '../protocol/users.ts';
 export type { ClusterAdministration } from './administration.ts';
 export { Client, connect } from './client.ts';
+export type { ShownRole, ShownUser, ShownUsers } from './deprecated.ts';
 export type { ReadOptions, ScanOptions } from './key-calls.ts';
 export { type Bytes, type Keys, prefixEnd, toBytes, toText } from './keys.ts';
 export type { Lease } from './lease.ts';

@@ -1,5 +1,5 @@
 import { isBytes } from '@quorate/patterns/base';
-import { shown, unusable } from './arguments.ts';
+import { describeValue, invalidArgument } from './arguments.ts';
 
 /** A key or value. Strings are encoded as UTF-8. */
 export type Bytes = string | Uint8Array;
@@ -30,14 +30,14 @@ export function toBytes(bytes: Bytes): Uint8Array {
 export function bytesOf(what: string, bytes: Bytes): Uint8Array {
   if (typeof bytes === 'string') return encoder.encode(bytes);
   if (isBytes(bytes)) return bytes;
-  throw unusable(`${what} must be text or bytes (a Uint8Array), not ${shown(bytes)}`);
+  throw invalidArgument(`${what} must be text or bytes (a Uint8Array), not ${describeValue(bytes)}`);
 }
 
 /** Normalises a recipe's name to the form it has in keys, where a lone surrogate becomes U+FFFD. */
 export function nameText(name: string): string {
   if (typeof name === 'string') return toText(encoder.encode(name));
   if (typeof name === 'number') return String(name);
-  throw unusable(`name must be text, not ${shown(name)}`);
+  throw invalidArgument(`name must be text, not ${describeValue(name)}`);
 }
 
 /**
@@ -70,7 +70,7 @@ export function toRange(keys: Keys): { readonly key: Uint8Array; readonly rangeE
   if (typeof keys === 'string' || isBytes(keys)) return { key: bytesOf('key', keys), rangeEnd: EMPTY };
   if (typeof keys !== 'object' || keys === null || !('prefix' in keys || 'from' in keys)) {
     const expected = 'a key, { prefix } or { from, to }';
-    throw unusable(`keys must be ${expected}, not ${shown(keys)}`);
+    throw invalidArgument(`keys must be ${expected}, not ${describeValue(keys)}`);
   }
   if ('prefix' in keys) {
     const prefix = bytesOf('prefix', keys.prefix);

@@ -3,7 +3,7 @@ import { Instant } from '@quorate/patterns/base';
 import { formatAddress } from '../protocol/addresses.ts';
 import { type ServerLink, unavailable } from './server-link.ts';
 
-const LOOK_EVERY_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 /** Checks without data from a server that owes a response, after which the connection is dropped. */
 const SILENT_MAX = 20;
 /** Upper bound of the same limit for the handshake, where it grows after each timeout. */
@@ -27,7 +27,7 @@ export class LinkWatchdog implements Disposable {
    * The handshake timeout in ticks, by address. It doubles after each timeout: a node that hundreds of clients connect
    * to after a leader failure is slow, and reconnecting at a fixed interval would keep it overloaded.
    */
-  readonly #patience: Map<string, number> = new Map();
+  readonly #timeouts: Map<string, number> = new Map();
 
   constructor(env: Pick<Env, 'clock' | 'timers'>, look: () => void) {
     this.#env = env;
@@ -36,7 +36,7 @@ export class LinkWatchdog implements Disposable {
   }
 
   #arm(): Disposable {
-    return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), LOOK_EVERY_MS), () => {
+    return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), CHECK_INTERVAL_MS), () => {
       this.#timer = this.#arm();
       this.#looks += 1;
       this.#look();
@@ -49,18 +49,18 @@ export class LinkWatchdog implements Disposable {
     if (link.heard) {
       link.heard = false;
       link.silentTicks = 0;
-      if (link.open && this.#patience.size > 0) this.#patience.delete(formatAddress(link.address));
+      if (link.open && this.#timeouts.size > 0) this.#timeouts.delete(formatAddress(link.address));
       return;
     }
     link.silentTicks += expecting ? 1 : IDLE_WEIGHT;
     const silentMax = link.greeting ? this.#greetingMax(link) : SILENT_MAX;
     if (link.silentTicks < silentMax) return link.ping();
-    if (link.greeting) this.#patience.set(formatAddress(link.address), Math.min(GREETING_SILENT_MAX, silentMax * 2));
-    link.fail(unavailable(link.address, `no response for ${LOOK_EVERY_MS * silentMax} ms`, undefined));
+    if (link.greeting) this.#timeouts.set(formatAddress(link.address), Math.min(GREETING_SILENT_MAX, silentMax * 2));
+    link.fail(unavailable(link.address, `no response for ${CHECK_INTERVAL_MS * silentMax} ms`, undefined));
   }
 
   #greetingMax(link: ServerLink): number {
-    return this.#patience.get(formatAddress(link.address)) ?? SILENT_MAX;
+    return this.#timeouts.get(formatAddress(link.address)) ?? SILENT_MAX;
   }
 
   [Symbol.dispose](): void {

@@ -8,7 +8,7 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../protocol/requests.ts';
-import { leaseId as checkedLeaseId, list, oneOf, shown, unusable, whole } from './arguments.ts';
+import { leaseId as checkedLeaseId, describeValue, invalidArgument, list, oneOf, wholeNumber } from './arguments.ts';
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
 
 export interface PutOptions {
@@ -91,7 +91,7 @@ const NUMBERS = [
 /** Builds a transaction operation that reads a key or a range. */
 export function get(keys: Keys, options: RangeOptions = {}): RangeRequest {
   const { order, sortBy, ...rest } = options;
-  for (const name of NUMBERS) if (rest[name] !== undefined) whole(name, rest[name]);
+  for (const name of NUMBERS) if (rest[name] !== undefined) wholeNumber(name, rest[name]);
   if (order !== undefined) oneOf('order', order, ORDERS);
   if (sortBy !== undefined) oneOf('sortBy', sortBy, TARGETS);
   return {
@@ -110,11 +110,11 @@ export function remove(keys: Keys, options?: DeleteOptions): DeleteRangeRequest 
 
 export function transaction(parts: Transaction): TxnRequest {
   if (typeof parts !== 'object' || parts === null) {
-    throw unusable(`txn: expected { if, then, else }, not ${shown(parts)}`);
+    throw invalidArgument(`txn: expected { if, then, else }, not ${describeValue(parts)}`);
   }
   // A misspelt `if` would be ignored, and the writes would run unconditionally.
   for (const name in parts)
-    if (!PARTS.has(name)) throw unusable(`txn: expected { if, then, else }, and got ${name} too`);
+    if (!PARTS.has(name)) throw invalidArgument(`txn: expected { if, then, else }, and got ${name} too`);
   return {
     kind: 'txn',
     compare: listOf('if', parts.if, isCompare, 'comparisons, as absent() or value() make them'),
@@ -145,7 +145,7 @@ function listOf<T extends object>(
   if (parts === undefined || parts === null) return [];
   const odd = list(name, parts).findIndex((part) => part === null || !fits(part));
   if (odd < 0) return parts;
-  throw unusable(`txn: ${name} must be a list of ${what}, and holds ${shown(parts[odd])}`);
+  throw invalidArgument(`txn: ${name} must be a list of ${what}, and holds ${describeValue(parts[odd])}`);
 }
 
 /** The operator of a transaction comparison. */
@@ -168,7 +168,7 @@ function compareNumber(
   comparison: Comparison,
   operand: number,
 ): Compare {
-  return { key: bytesOf('key', key), target, result: resultOf(comparison), operand: whole('operand', operand) };
+  return { key: bytesOf('key', key), target, result: resultOf(comparison), operand: wholeNumber('operand', operand) };
 }
 
 /** Compares a key's value bytewise. Always false if the key does not exist. */

@@ -1,6 +1,6 @@
 import type { Address, ConnectionHandler, Env } from '@quorate/env';
 import { parseAddress } from '../protocol/addresses.ts';
-import { shown, unusable, whole } from './arguments.ts';
+import { describeValue, invalidArgument, wholeNumber } from './arguments.ts';
 import type { Dial, Login } from './server-link.ts';
 
 /** The parts of the runtime environment that a client needs. */
@@ -43,15 +43,17 @@ export interface ResolvedClientOptions {
 export function resolveClientOptions(options: ClientOptions): ResolvedClientOptions {
   const { env, name } = options;
   const endpoints = typeof options.endpoints === 'string' ? listed(options.endpoints) : options.endpoints;
-  if (!Array.isArray(endpoints)) throw unusable(`endpoints must be a list of host:port, not ${shown(endpoints)}`);
-  if (endpoints.length === 0) throw unusable('endpoints is empty: pass host:port of at least one member');
-  if (name !== undefined && typeof name !== 'string') throw unusable(`name must be text, not ${shown(name)}`);
+  if (!Array.isArray(endpoints))
+    throw invalidArgument(`endpoints must be a list of host:port, not ${describeValue(endpoints)}`);
+  if (endpoints.length === 0) throw invalidArgument('endpoints is empty: pass host:port of at least one member');
+  if (name !== undefined && typeof name !== 'string')
+    throw invalidArgument(`name must be text, not ${describeValue(name)}`);
   return {
     env,
     endpoints: endpoints.map(addressOf),
     timeoutMs: positive('timeoutMs', options.timeoutMs ?? 5000),
     inFlightMax: positive('inFlightMax', options.inFlightMax ?? 65_536),
-    clusterId: whole('clusterId', options.clusterId ?? 0, 0),
+    clusterId: wholeNumber('clusterId', options.clusterId ?? 0, 0),
     name: name ?? `client-${env.random.stream('client-name').uint32().toString(16).padStart(8, '0')}`,
     dial: options.dial ?? ((to: Address, handler: ConnectionHandler) => env.net.connect(to, handler)),
     login: loginOf(options),
@@ -61,8 +63,9 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
 function loginOf({ user, password }: ClientOptions): Login | undefined {
   if (user === undefined && password === undefined) return undefined;
   // The value is left out of the message, because it may be a misplaced password.
-  if (typeof user !== 'string' || user === '') throw unusable('user must be a non-empty string when password is set');
-  if (typeof password !== 'string') throw unusable(`password must be a string when user is set (user ${user})`);
+  if (typeof user !== 'string' || user === '')
+    throw invalidArgument('user must be a non-empty string when password is set');
+  if (typeof password !== 'string') throw invalidArgument(`password must be a string when user is set (user ${user})`);
   return { user, password };
 }
 
@@ -71,10 +74,10 @@ const listed = (text: string): readonly string[] => text.split(',').filter((endp
 function addressOf(endpoint: string | Address): Address {
   if (typeof endpoint === 'string') return parseAddress(endpoint.trim());
   if (typeof endpoint?.host === 'string' && Number.isInteger(endpoint.port)) return endpoint;
-  throw unusable(`endpoints must be a list of host:port, and holds ${shown(endpoint)}`);
+  throw invalidArgument(`endpoints must be a list of host:port, and holds ${describeValue(endpoint)}`);
 }
 
 function positive(name: string, value: number): number {
   if (value > 0 && Number.isFinite(value)) return value;
-  throw unusable(`${name} must be a number above 0, not ${shown(value)}`);
+  throw invalidArgument(`${name} must be a number above 0, not ${describeValue(value)}`);
 }

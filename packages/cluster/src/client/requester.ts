@@ -1,19 +1,19 @@
 /** The layer below the client's API: pending calls, watches, and the session that deduplicates writes. */
 import type { Address } from '@quorate/env';
 import { type ByteReader, type ByteWriter, Instant } from '@quorate/patterns/base';
-import { readResponse } from '../commands/answers.ts';
 import { writeCommand } from '../commands/encoding.ts';
+import { readResponse } from '../commands/responses.ts';
 import type { SessionResponse } from '../commands/sessions.ts';
 import type { Command, Response } from '../commands/table.ts';
 import { findAddress } from '../protocol/addresses.ts';
 import { decodeStatus, readMemberStatus } from '../protocol/codec/statuses.ts';
-import { CompactedError, CoreError, isAboutLeader } from '../protocol/errors.ts';
+import { CompactedError, CoreError, isLeaderError } from '../protocol/errors.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { CallOptions, MemberStatus } from '../protocol/statuses.ts';
-import { Call, type Repetition } from './call.ts';
+import { Call, type RetryPolicy } from './call.ts';
+import { CallQueue } from './call-queue.ts';
+import { DataLossDetector, decodeRevision, writeRevisionProbe } from './data-loss-detector.ts';
 import { Endpoints } from './endpoints.ts';
-import { HeldCalls } from './held-calls.ts';
-import { decodeRevision, History, writeLook } from './history.ts';
 import type { Keys } from './keys.ts';
 import type { ResolvedClientOptions } from './options.ts';
 import { Router, type RouterOwner } from './router.ts';
@@ -26,7 +26,7 @@ import { Watcher, type WatchOptions } from './watcher.ts';
 const LAST_WRITES_TIMEOUT_MS = 1000;
 const CLOSE_TIMEOUT_MS = 500;
 /** How long `reached` waits for a leader before it accepts a server that knows none. */
-const LEADER_PATIENCE_MS = 1000;
+const LEADER_WAIT_MS = 1000;
 /** How long to wait for a server to report the leader before asking another. */
 const WITNESS_TIMEOUT_MS = 500;
 /** Interval for refreshing the member list. One connection can outlive all members that were known when it opened. */
@@ -42,7 +42,7 @@ const CALLS: { readonly [K in Command['kind']]?: string } = {
 };
 
 export interface AskOptions extends CallOptions {
-  readonly repetition?: Repetition;
+  readonly retryPolicy?: RetryPolicy;
   /** Exempts the call from `inFlightMax`. */
   readonly essential?: boolean;
   /** Allows the call while the client is closing. */
@@ -64,13 +64,14 @@ export class Requester implements RouterOwner {
    * Watches whose start revision is not known yet. Later writes wait for them, so that the watches see those writes.
    */
   readonly #beginning: Set<Watcher> = new Set();
-  readonly #history: History = new History(
-    () => this.ask('read the current revision', Operation.range, decodeRevision, { essential: true }, writeLook),
+  readonly #history: DataLossDetector = new DataLossDetector(
+    () =>
+      this.ask('read the current revision', Operation.range, decodeRevision, { essential: true }, writeRevisionProbe),
     (revision) => this.#historyLost(revision),
   );
   readonly #decodeWrite = (reader: ByteReader): unknown => this.#written(readResponse(reader));
   /** Writes waiting for a session or for room in its window. */
-  readonly #held: HeldCalls = new HeldCalls();
+  readonly #held: CallQueue = new CallQueue();
   /** The pending attempt to open a session, shared by all callers. */
   #opening: Promise<void> | undefined;
   #renewing = false;
@@ -88,8 +89,8 @@ export class Requester implements RouterOwner {
     this.#endpoints = new Endpoints(options.endpoints, options.env.random.stream('client-endpoint').uint32());
     const { env, dial, name, clusterId, timeoutMs, inFlightMax, login } = options;
     const routing = { env, dial, login, clientId: name, clusterId, timeoutMs, inFlightMax, endpoints: this.#endpoints };
-    const whoLeads = (only: ServerLink): Promise<number | undefined> => this.#whoLeads(only);
-    this.#router = new Router({ ...routing, whoLeads }, this, this.#streams);
+    const findLeader = (only: ServerLink): Promise<number | undefined> => this.#findLeader(only);
+    this.#router = new Router({ ...routing, findLeader }, this, this.#streams);
     this.#nextListing = this.#listMembersLater();
   }
 
@@ -113,7 +114,7 @@ export class Requester implements RouterOwner {
     options?: AskOptions,
     encode?: (writer: ByteWriter) => void,
   ): Promise<T> {
-    return this.#ask(new Call<T>(what, operation, options?.repetition ?? 'harmless', decode), options, encode);
+    return this.#ask(new Call<T>(what, operation, options?.retryPolicy ?? 'harmless', decode), options, encode);
   }
 
   /**
@@ -227,7 +228,7 @@ export class Requester implements RouterOwner {
         began: () => this.#began(watcher),
         restart: (error) => {
           // An error unrelated to leadership may persist, so stop holding writes back for this watch.
-          if (error !== undefined && !isAboutLeader(error)) this.#began(watcher);
+          if (error !== undefined && !isLeaderError(error)) this.#began(watcher);
           // Switch servers only if the watch failed on the one that requests currently go to.
           if (this.#streams.interrupted(watcher) === this.#router.openLink) this.#router.retryLater();
           else this.#router.resend();
@@ -257,13 +258,13 @@ export class Requester implements RouterOwner {
   async reached(): Promise<void> {
     const { clock, timers } = this.options.env;
     let timer: Disposable | undefined;
-    const patience = new Promise<void>((resolve) => {
-      timer = timers.at(Instant.add(clock.monotonic(), LEADER_PATIENCE_MS), () => {
+    const timeouts = new Promise<void>((resolve) => {
+      timer = timers.at(Instant.add(clock.monotonic(), LEADER_WAIT_MS), () => {
         if (this.server !== undefined) resolve();
       });
     });
     try {
-      await Promise.race([this.ready(), patience]);
+      await Promise.race([this.ready(), timeouts]);
     } catch (error) {
       if (this.server === undefined || this.#closed !== undefined) throw error;
     } finally {
@@ -354,8 +355,8 @@ export class Requester implements RouterOwner {
     );
   }
 
-  async #whoLeads(only: ServerLink): Promise<number | undefined> {
-    const options = { only, essential: true, repetition: 'never', timeoutMs: WITNESS_TIMEOUT_MS } as const;
+  async #findLeader(only: ServerLink): Promise<number | undefined> {
+    const options = { only, essential: true, retryPolicy: 'never', timeoutMs: WITNESS_TIMEOUT_MS } as const;
     return (await this.ask('find the leader', Operation.status, decodeStatus, options)).raft.leader;
   }
 
@@ -364,7 +365,7 @@ export class Requester implements RouterOwner {
   }
 
   /** Sends the writes that release locks and leases. Resolves with whether all of them completed in time. */
-  async giveBack(last: readonly Command[]): Promise<boolean> {
+  async release(last: readonly Command[]): Promise<boolean> {
     // Nothing can have been acquired without a session.
     if (this.#session.id === 0 || last.length === 0) return true;
     const options = { timeoutMs: LAST_WRITES_TIMEOUT_MS, essential: true, last: true };
@@ -384,7 +385,7 @@ export class Requester implements RouterOwner {
     this.#closed = stopped('not-applied', 'client');
     this.#nextListing[Symbol.dispose]();
     for (const watcher of [...this.#watchers]) watcher.stop(this.#closed);
-    await this.giveBack(last);
+    await this.release(last);
     if (this.#session.id !== 0 && this.#router.openLink !== undefined) {
       const session = this.#session.id;
       const options = { timeoutMs: CLOSE_TIMEOUT_MS, essential: true, last: true };

@@ -6,8 +6,8 @@ import type { Address } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, withoutStack } from '@quorate/patterns/base';
 import { commandOfKind } from '../commands/table.ts';
 import { formatAddress } from '../protocol/addresses.ts';
-import { CoreError, isAboutLeader } from '../protocol/errors.ts';
-import { inPlainWords, readFailure } from '../protocol/failures.ts';
+import { CoreError, isLeaderError } from '../protocol/errors.ts';
+import { readFailure, withoutEtcdPrefix } from '../protocol/failures.ts';
 import { coreError } from '../protocol/messages.ts';
 import { FORWARD, needsLeader, REQUEST_BYTES_MAX, Status } from '../protocol/operations.ts';
 import { type Waiter, WaitingList, type WaitOptions } from '../protocol/waiting-list.ts';
@@ -109,7 +109,7 @@ export class Router implements ServersOwner {
       call.chunk = this.#parking.take();
       return;
     }
-    if (call.repetition !== 'harmless') call.outcome = 'unknown';
+    if (call.retryPolicy !== 'harmless') call.outcome = 'unknown';
     link.end(call);
   }
 
@@ -154,7 +154,7 @@ export class Router implements ServersOwner {
         // If the connection is dropped to authenticate again, the stream resumes on the next one.
         if (
           status === Status.error &&
-          this.#saysNameAgain(link, readFailure(new ByteReader(payload, start, end)).error)
+          this.#reauthenticates(link, readFailure(new ByteReader(payload, start, end)).error)
         )
           return;
         return this.#streams.item(id, status, reader);
@@ -183,10 +183,10 @@ export class Router implements ServersOwner {
 
   #answered(call: Call<unknown>, answer: unknown): void {
     if (needsLeader(call.operation)) this.#servers.succeeded(call.answeredBy!);
-    if (call.repetition === 'session' && !call.forwarded) call.answeredBy!.leads = true;
-    const value = answer instanceof CoreError ? inPlainWords(answer) : answer;
+    if (call.retryPolicy === 'session' && !call.forwarded) call.answeredBy!.leads = true;
+    const value = answer instanceof CoreError ? withoutEtcdPrefix(answer) : answer;
     if (value instanceof CoreError) {
-      if (call.repetition === 'session' && isAboutSession(value))
+      if (call.retryPolicy === 'session' && isSessionError(value))
         this.#owner.sessionExpired(call, sessionExpired(value));
       // The session's window was full. That is not stored as the request's result, so an earlier attempt may still
       // apply.
@@ -194,24 +194,24 @@ export class Router implements ServersOwner {
       // The state machine's result is final and covers all earlier attempts.
       else call.reject(value);
     } else call.resolve(value);
-    if (call.repetition === 'session') this.#owner.progressed();
+    if (call.retryPolicy === 'session') this.#owner.progressed();
   }
 
   #refused(call: Call<unknown>, reader: ByteReader): void {
     const { error, leader } = readFailure(reader);
     if (isTooNew(call)) return call.refuse(tooNew(call, error));
-    if (this.#saysNameAgain(call.answeredBy!, error)) {
+    if (this.#reauthenticates(call.answeredBy!, error)) {
       // The request was refused before it ran, so even a non-idempotent one can be resent.
       if (!call.inDoubt) call.outcome = 'not-applied';
       return;
     }
-    const elsewhere = isAboutLeader(error) || error.code === 'stopped';
+    const elsewhere = isLeaderError(error) || error.code === 'stopped';
     if (elsewhere) call.answeredBy!.leads = false;
-    if (error.code === 'too-many-requests' && error.outcome === 'not-applied' && call.repetition !== 'never') {
+    if (error.code === 'too-many-requests' && error.outcome === 'not-applied' && call.retryPolicy !== 'never') {
       if (!call.inDoubt) call.outcome = 'not-applied';
       return this.#servers.overloaded(error);
     }
-    if (!elsewhere || (call.repetition === 'never' && error.outcome === 'unknown')) return call.refuse(error);
+    if (!elsewhere || (call.retryPolicy === 'never' && error.outcome === 'unknown')) return call.refuse(error);
     if (error.outcome === 'unknown') call.inDoubt = true;
     else if (!call.inDoubt) call.outcome = 'not-applied';
     this.#servers.failed(error, leader);
@@ -221,8 +221,8 @@ export class Router implements ServersOwner {
    * Drops the connection if authentication was enabled or the password changed since it opened, so that the next one
    * logs in again. Returns whether it did.
    */
-  #saysNameAgain(link: ServerLink, error: CoreError): boolean {
-    if (!isAboutName(error) || !link.hasLogin) return false;
+  #reauthenticates(link: ServerLink, error: CoreError): boolean {
+    if (!needsLogin(error) || !link.hasLogin) return false;
     link.fail(unavailable(link.address, error.message, error));
     return true;
   }
@@ -236,11 +236,11 @@ export class Router implements ServersOwner {
 
   #interrupted(call: Call<unknown>, error: CoreError): void {
     call.link = undefined;
-    if (call.repetition === 'never') return call.reject(interrupted(call, error));
-    if (call.repetition === 'session') call.inDoubt = true;
+    if (call.retryPolicy === 'never') return call.reject(interrupted(call, error));
+    if (call.retryPolicy === 'session') call.inDoubt = true;
   }
 
-  hopeless(error: CoreError): void {
+  permanentFailure(error: CoreError): void {
     for (const call of this.#calls as Iterable<Call<unknown>>) if (call.link === undefined) call.refuse(error);
     this.#streams.refuse(error);
   }
@@ -271,7 +271,7 @@ export class Router implements ServersOwner {
     const link = call.only ?? chosen;
     if (!link.open) return call.reject(unavailable(link.address, `${call.what}: the connection has ended`, undefined));
     call.link = link;
-    if (call.repetition !== 'harmless') call.outcome = 'unknown';
+    if (call.retryPolicy !== 'harmless') call.outcome = 'unknown';
     link.begin(call.id, this.#operation(call)).raw(body);
     link.end(call);
   }
@@ -291,7 +291,7 @@ function tooLarge(call: Call<unknown>, bytes: number): string {
   return `${call.what}: the request has ${bytes} bytes, and at most ${REQUEST_BYTES_MAX} are allowed`;
 }
 
-function isAboutName({ code }: CoreError): boolean {
+function needsLogin({ code }: CoreError): boolean {
   return code === 'user-empty' || code === 'invalid-token';
 }
 
@@ -310,7 +310,7 @@ function tooNew({ what, answeredBy }: Call<unknown>, cause: CoreError): CoreErro
  * Whether the session is unusable. "Sequence already acknowledged" counts too: it means that the cluster lost its data
  * and gave the session id to another client.
  */
-function isAboutSession({ code, outcome }: CoreError): boolean {
+function isSessionError({ code, outcome }: CoreError): boolean {
   return code === 'session-expired' || (code === 'invalid-request' && outcome === 'unknown');
 }
 

@@ -10,10 +10,10 @@ import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { formatAddress } from '../protocol/addresses.ts';
 import { CoreError } from '../protocol/errors.ts';
-import { RedialPauses } from '../protocol/redial-pauses.ts';
+import { ReconnectBackoff } from '../protocol/reconnect-backoff.ts';
 import type { Endpoints } from './endpoints.ts';
+import { LeaderCheck } from './leader-check.ts';
 import { LinkWatchdog } from './link-watchdog.ts';
-import { SecondOpinion } from './second-opinion.ts';
 import { type Dial, type LinkOwner, type Login, ServerLink } from './server-link.ts';
 
 /** Consecutive leader redirects to follow before backing off. */
@@ -29,7 +29,7 @@ const STAGGER_MS = 250;
 const FULL_FIRST_MS = 200;
 const FULL_MAX_MS = 5000;
 /** Silent watchdog ticks on the chosen server after which another server is dialled. */
-const DOUBTFUL_LOOKS = 10;
+const SUSPICIOUS_TICKS = 10;
 
 export interface ServersOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'tasks' | 'random'>;
@@ -40,7 +40,7 @@ export interface ServersOptions {
   /** 0 accepts any cluster. */
   readonly clusterId: number;
   /** Asks a server for the leader's id. */
-  readonly whoLeads: (witness: ServerLink) => Promise<number | undefined>;
+  readonly findLeader: (witness: ServerLink) => Promise<number | undefined>;
 }
 
 export interface ServersOwner {
@@ -53,7 +53,7 @@ export interface ServersOwner {
   /** The connection has closed. */
   lost(link: ServerLink, error: CoreError): void;
   /** Every server has refused this client permanently. */
-  hopeless(error: CoreError): void;
+  permanentFailure(error: CoreError): void;
   /** Called on each watchdog tick. Returns the connections in use, and a test for those that owe a response. */
   look(): { readonly used: ReadonlySet<ServerLink>; readonly expecting: (link: ServerLink) => boolean };
 }
@@ -63,11 +63,11 @@ export class Servers implements LinkOwner, Disposable {
   readonly #owner: ServersOwner;
   readonly #links: Map<string, ServerLink> = new Map();
   readonly #watchdog: LinkWatchdog;
-  readonly #secondOpinion: SecondOpinion;
-  readonly #pauses: RedialPauses;
-  readonly #fullPauses: RedialPauses;
+  readonly #leaderCheck: LeaderCheck;
+  readonly #pauses: ReconnectBackoff;
+  readonly #fullPauses: ReconnectBackoff;
   /** Servers that refused this client with a permanent error, by address. */
-  readonly #hopeless: Map<string, CoreError> = new Map();
+  readonly #permanentFailure: Map<string, CoreError> = new Map();
   /** The connection that requests go to. It was open when it was chosen. */
   #chosen: ServerLink | undefined;
   /** The address to switch to as soon as its connection opens. */
@@ -102,9 +102,9 @@ export class Servers implements LinkOwner, Disposable {
     this.#owner = owner;
     this.#clusterId = options.clusterId;
     this.#settled = options.clusterId !== 0;
-    this.#secondOpinion = new SecondOpinion(options.whoLeads);
-    this.#pauses = new RedialPauses(options.env.random.stream('client-backoff'), 10, 500);
-    this.#fullPauses = new RedialPauses(options.env.random.stream('client-full'), FULL_FIRST_MS, FULL_MAX_MS);
+    this.#leaderCheck = new LeaderCheck(options.findLeader);
+    this.#pauses = new ReconnectBackoff(options.env.random.stream('client-backoff'), 10, 500);
+    this.#fullPauses = new ReconnectBackoff(options.env.random.stream('client-full'), FULL_FIRST_MS, FULL_MAX_MS);
     this.#watchdog = new LinkWatchdog(options.env, () => this.#look());
     this.#searchOn();
   }
@@ -128,7 +128,7 @@ export class Servers implements LinkOwner, Disposable {
    * none.
    */
   get trouble(): CoreError | undefined {
-    const [refusal] = this.#hopeless.values();
+    const [refusal] = this.#permanentFailure.values();
     return this.#leaderless ?? refusal ?? this.#lastError;
   }
 
@@ -154,10 +154,10 @@ export class Servers implements LinkOwner, Disposable {
   #settle({ welcome }: ServerLink): void {
     this.#settled = true;
     this.#clusterId = welcome!.clusterId;
-    for (const link of [...this.#links.values()]) if (link.open && this.#isStrange(link)) this.#dismiss(link);
+    for (const link of [...this.#links.values()]) if (link.open && this.#isOtherCluster(link)) this.#dismiss(link);
   }
 
-  #isStrange({ welcome }: ServerLink): boolean {
+  #isOtherCluster({ welcome }: ServerLink): boolean {
     return this.#settled && welcome!.clusterId !== this.#clusterId;
   }
 
@@ -293,10 +293,10 @@ export class Servers implements LinkOwner, Disposable {
   opened(link: ServerLink): void {
     const key = formatAddress(link.address);
     // The connection may have been dialled before the cluster id was known.
-    if (this.#isStrange(link)) return this.#dismiss(link);
+    if (this.#isOtherCluster(link)) return this.#dismiss(link);
     this.#failures = 0;
     this.#fullPauses.reset();
-    this.#hopeless.clear();
+    this.#permanentFailure.clear();
     this.#options.endpoints.answered(key);
     if (key === this.#wanted) this.#forwardMs = FORWARD_MS;
     if (key === this.#wanted || this.open === undefined || this.#doubtful) this.#choose(link);
@@ -310,8 +310,8 @@ export class Servers implements LinkOwner, Disposable {
     this.#lastError = error;
     this.#troubled = true;
     this.#owner.lost(link, error);
-    if (!error.retryable && this.#hopeless.set(key, error).size >= this.#options.endpoints.count)
-      this.#owner.hopeless(error);
+    if (!error.retryable && this.#permanentFailure.set(key, error).size >= this.#options.endpoints.count)
+      this.#owner.permanentFailure(error);
     if (this.#stopped) return;
     this.#options.endpoints.failed(key);
     if (key === this.#wanted) this.#notThere();
@@ -329,7 +329,7 @@ export class Servers implements LinkOwner, Disposable {
     this.#forwardMs = Math.min(FORWARD_MAX_MS, this.#forwardMs * 2);
   }
 
-  #goElsewhere(pauses: RedialPauses): void {
+  #goElsewhere(pauses: ReconnectBackoff): void {
     for (const link of this.#links.values()) if (link.open) return this.#choose(link);
     this.#failures += 1;
     if (this.#failures < this.#options.endpoints.count) this.#searchOn();
@@ -338,13 +338,13 @@ export class Servers implements LinkOwner, Disposable {
 
   /** Whether the chosen server has been silent for suspiciously long. */
   get #doubtful(): boolean {
-    return this.#chosen !== undefined && this.#chosen.silentTicks >= DOUBTFUL_LOOKS;
+    return this.#chosen !== undefined && this.#chosen.silentTicks >= SUSPICIOUS_TICKS;
   }
 
   /** Runs on each watchdog tick. Drops connections that stay silent, and closes unused ones. */
   #look(): void {
     const { used, expecting } = this.#owner.look();
-    const calm = !this.#doubtful && this.#secondOpinion.suspect(this.#links.values()) === undefined;
+    const calm = !this.#doubtful && this.#leaderCheck.suspect(this.#links.values()) === undefined;
     for (const link of [...this.#links.values()]) {
       if (link.open && link !== this.#chosen && !used.has(link) && calm) this.#retire(link);
       else this.#watchdog.look(link, expecting(link));
@@ -356,10 +356,10 @@ export class Servers implements LinkOwner, Disposable {
   /** If the leader is silent, asks another server whether it was replaced, dialling one if necessary. */
   #askAboutLeader(): void {
     const links = [...this.#links.values()];
-    const suspect = this.#secondOpinion.suspect(links);
+    const suspect = this.#leaderCheck.suspect(links);
     if (suspect === undefined) return;
     const witness = links.find((link) => link.open && link !== suspect && link.silentTicks === 0);
-    if (witness !== undefined) return void this.#secondOpinion.ask(witness, suspect);
+    if (witness !== undefined) return void this.#leaderCheck.ask(witness, suspect);
     const address = this.#options.endpoints.next((key) => this.#links.has(key));
     if (address !== undefined) this.#dial(address);
   }

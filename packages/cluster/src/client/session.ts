@@ -4,7 +4,7 @@ import type { Call } from './call.ts';
 /** How far sequence numbers may run ahead of the oldest unanswered write. The state machine enforces the same limit. */
 export const SESSION_WINDOW = 4096;
 /** Settled calls are removed from the front of the array once there are this many. */
-const CUT_AT = 1024;
+const COMPACT_AT = 1024;
 
 /**
  * The client's side of write deduplication. It numbers the writes, and tracks the number below which all responses have
@@ -62,7 +62,7 @@ export class Session {
   #lowest(): number {
     while (this.#issued[this.#head]?.settled === true) this.#issued[this.#head++] = undefined;
     const lowest = this.#issued[this.#head]?.sequence ?? this.#next;
-    if (this.#head >= CUT_AT) {
+    if (this.#head >= COMPACT_AT) {
       this.#issued = this.#issued.slice(this.#head);
       this.#head = 0;
     }

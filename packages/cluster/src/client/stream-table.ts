@@ -20,7 +20,7 @@ export interface Stream {
   stop(error: CoreError): void;
 }
 
-interface Place {
+interface QueueEntry {
   readonly stream: Stream;
   /** The connection it is on, if any. */
   link: ServerLink | undefined;
@@ -35,12 +35,12 @@ interface Place {
 
 /** Tracks a client's streams and the connection that each is on. */
 export class StreamTable {
-  readonly #places: Map<Stream, Place> = new Map();
+  readonly #places: Map<Stream, QueueEntry> = new Map();
   /**
    * Active streams by id. A resumed stream gets a new id, so that late messages from its previous run on the same
    * connection are dropped.
    */
-  readonly #begun: Map<number, Place> = new Map();
+  readonly #begun: Map<number, QueueEntry> = new Map();
   #last = 0;
 
   get size(): number {
@@ -53,7 +53,7 @@ export class StreamTable {
       const message = `watch: a client may have at most ${STREAMS_MAX} watches`;
       throw new CoreError('too-many-requests', message, { retryable: true });
     }
-    const place: Place = { stream, link: undefined, id: 0 };
+    const place: QueueEntry = { stream, link: undefined, id: 0 };
     this.#places.set(stream, place);
     if (link !== undefined) this.#begin(place, link);
   }
@@ -108,7 +108,7 @@ export class StreamTable {
     return [...this.#begun.values()].map(({ link }) => link!);
   }
 
-  #begin(place: Place, link: ServerLink): void {
+  #begin(place: QueueEntry, link: ServerLink): void {
     this.#leave(place);
     place.link = link;
     place.id = this.#freeId();
@@ -116,7 +116,7 @@ export class StreamTable {
     link.post(place.id, place.stream.operation, (writer) => place.stream.request(writer));
   }
 
-  #leave(place: Place): void {
+  #leave(place: QueueEntry): void {
     this.#begun.delete(place.id);
     place.link = undefined;
   }

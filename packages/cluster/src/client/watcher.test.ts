@@ -138,13 +138,13 @@ describe('a watch', () => {
 
   scenario('that no server could serve is refused at once, and disturbs nothing', async (app, client) => {
     await client.put('a', '1');
-    const unusable = [
+    const invalidArgument = [
       () => client.watch('a', { fromRevision: 1.5 }),
       () => client.watch('a', { fromRevision: -1 }),
       () => client.watch({ from: 'b', to: 'a' }),
       () => client.watch({ from: 'a', to: 'a' }),
     ];
-    for (const watch of unusable) {
+    for (const watch of invalidArgument) {
       expect(watch).toThrow(expect.objectContaining({ code: 'invalid-request', outcome: 'not-applied' }));
     }
     const { server } = client;

@@ -5,8 +5,8 @@ import { CompactedError, CoreError } from '../protocol/errors.ts';
 import { readFailure } from '../protocol/failures.ts';
 import { Operation, Status } from '../protocol/operations.ts';
 import type { WatchEvent, WatchMessage, WatchRequest } from '../protocol/requests.ts';
-import { abortError, objectToSignal } from '../protocol/waiting-list.ts';
-import { atLeast, oneOf, whole } from './arguments.ts';
+import { abortError, validateSignal } from '../protocol/waiting-list.ts';
+import { atLeast, oneOf, wholeNumber } from './arguments.ts';
 import { type Keys, toRange } from './keys.ts';
 import type { Stream } from './stream-table.ts';
 
@@ -99,12 +99,12 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
   constructor(keys: Keys, options: WatchOptions, open: (watcher: Watcher) => WatchChannel) {
     this.#options = options;
     this.#range = toRange(keys);
-    this.#nextRevision = whole('watch: fromRevision', options.fromRevision ?? 0, 0);
+    this.#nextRevision = wholeNumber('watch: fromRevision', options.fromRevision ?? 0, 0);
     if (options.without !== undefined && options.without !== null) oneOf('watch: without', options.without, KINDS);
     this.#expectSendable();
     this.#bufferedMax = atLeast('watch: bufferedMax', options.bufferedMax ?? 256, 0);
-    const objection = objectToSignal(options.signal);
-    if (objection !== undefined) throw objection;
+    const rejection = validateSignal(options.signal);
+    if (rejection !== undefined) throw rejection;
     this.started = new Promise((resolve, reject) => {
       this.#resolveStarted = resolve;
       this.#rejectStarted = reject;
@@ -122,11 +122,11 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     if (key.length === 0) throw new CoreError('key-empty', 'watch: key is not provided');
     // A range end of one zero byte means no upper bound.
     const open = rangeEnd.length === 0 || (rangeEnd.length === 1 && rangeEnd[0] === 0);
-    if (!open && compareBytes(key, rangeEnd) >= 0) throw unusable('there is no key in the range');
+    if (!open && compareBytes(key, rangeEnd) >= 0) throw invalidArgument('there is no key in the range');
     try {
       this.request(new ByteWriter(64));
     } catch (cause) {
-      throw unusable((cause as Error).message, cause);
+      throw invalidArgument((cause as Error).message, cause);
     }
   }
 
@@ -300,6 +300,6 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
   }
 }
 
-function unusable(why: string, cause?: unknown): CoreError {
+function invalidArgument(why: string, cause?: unknown): CoreError {
   return new CoreError('invalid-request', `watch: ${why}`, { cause });
 }

@@ -10,9 +10,9 @@ import {
   writeWatchRequest,
 } from '../protocol/codec/watches.ts';
 import { CoreError } from '../protocol/errors.ts';
-import { decodeResponse, encodeResponse } from './answers.ts';
 import * as any from './arbitraries.fixture.ts';
 import { decodeCommand, encodeBatch, encodeCommand } from './encoding.ts';
+import { decodeResponse, encodeResponse } from './responses.ts';
 
 /** What a codec must keep; flags that are false, empty optional fields and absent ones are the same thing. */
 function plain(value: unknown): unknown {

@@ -28,7 +28,7 @@ export interface CommandDefinition<Q extends Kinded, A extends Answered> {
   /** Whether the command is still applied while the `corrupt` alarm is active. */
   readonly whenCorrupt: 'refused' | 'applied';
   /** The response's encoding. Absent for put, delete and txn, whose responses the key codec handles. */
-  readonly answer?: AnswerDefinition<A>;
+  readonly answer?: ResponseDefinition<A>;
   write(writer: ByteWriter, request: Q): void;
   /** Throws `BytesError`. */
   read(reader: ByteReader): Q;
@@ -45,7 +45,7 @@ export interface CommandDefinition<Q extends Kinded, A extends Answered> {
 }
 
 /** The encoding of a response's body. The caller writes and reads the code and the revision. */
-export interface AnswerDefinition<A extends Answered> {
+export interface ResponseDefinition<A extends Answered> {
   readonly kind: A['kind'];
   readonly code: number;
   /** Whether the response is only a few numbers. Sessions store such responses as objects, and others encoded. */

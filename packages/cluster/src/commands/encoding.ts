@@ -28,7 +28,7 @@ export interface SessionHeader {
 }
 
 /** The caller of the cluster's own commands while authentication is enabled. No user can have an empty name. */
-export const ITSELF: Caller = { name: '', generation: 0 };
+export const CLUSTER_CALLER: Caller = { name: '', generation: 0 };
 
 export interface DecodedCommand {
   readonly header: SessionHeader | undefined;

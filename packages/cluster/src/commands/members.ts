@@ -8,12 +8,12 @@ import type {
   MemberRecord,
   MemberRemoveRequest,
 } from '../protocol/requests.ts';
-import type { AnswerDefinition, CommandDefinition } from './command.ts';
+import type { CommandDefinition, ResponseDefinition } from './command.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
 export const MEMBERS_MAX: number = 1024;
 
-const answer: AnswerDefinition<MemberChangeResponse> = {
+const answer: ResponseDefinition<MemberChangeResponse> = {
   kind: 'member',
   code: Kind.member,
   isSmall: false,

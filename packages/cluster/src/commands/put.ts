@@ -16,17 +16,17 @@ export const put: CommandDefinition<PutRequest, PutResponse> = {
   read: readPut,
   check: checkPut,
   needsSpace: () => true,
-  apply: (state, request) => carryOut(state, KeyedPut.of(request)),
+  apply: (state, request) => execute(state, KeyedPut.of(request)),
   applyEncoded(state, reader, input) {
     state.put.read(reader, input);
     reader.expectEnd();
-    return carryOut(state, state.put);
+    return execute(state, state.put);
   },
 };
 
-function carryOut(state: ReplicatedState, keyed: KeyedPut): PutResponse | CoreError {
-  const objection = checkKeyedPut(keyed, keyed.length);
-  if (objection !== undefined) return objection;
+function execute(state: ReplicatedState, keyed: KeyedPut): PutResponse | CoreError {
+  const rejection = checkKeyedPut(keyed, keyed.length);
+  if (rejection !== undefined) return rejection;
   if (state.alarms.length > 0) return coreError(state.hasAlarm('corrupt') ? 'corrupt' : 'no-space');
   return state.putKey(keyed);
 }

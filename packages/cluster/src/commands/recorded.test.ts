@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { decodeResponse, encodeResponse } from './answers.ts';
 import { decodeCommand, encodeCommand, onBehalfOf } from './encoding.ts';
 import { RECORDED_ANSWERS, RECORDED_COMMANDS, RECORDED_HEADER } from './recorded.fixture.ts';
+import { decodeResponse, encodeResponse } from './responses.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));

@@ -1,6 +1,6 @@
 /** Commands that open and close sessions, which deduplicate retried writes. */
 import { Kind } from '../protocol/codec/kinds.ts';
-import type { AnswerDefinition, CommandDefinition } from './command.ts';
+import type { CommandDefinition, ResponseDefinition } from './command.ts';
 
 /** The protocol version from which a session belongs to the user that opened it. */
 export const SESSION_OWNERS_SINCE = 4;
@@ -20,7 +20,7 @@ export interface SessionResponse {
   readonly session: number;
 }
 
-const answer: AnswerDefinition<SessionResponse> = {
+const answer: ResponseDefinition<SessionResponse> = {
   kind: 'session',
   code: Kind.session,
   isSmall: true,

@@ -6,7 +6,7 @@ import type { UsersCommand, UsersResponse } from '../protocol/users.ts';
 import { add } from './add.ts';
 import { type AdvanceCommand, type AdvanceResponse, advance } from './advance.ts';
 import { alarm } from './alarm.ts';
-import type { AnswerDefinition, Answered, CommandDefinition, Kinded } from './command.ts';
+import type { Answered, CommandDefinition, Kinded, ResponseDefinition } from './command.ts';
 import { type CommonVersionCommand, type CommonVersionResponse, commonVersion } from './common-version.ts';
 import { compact } from './compact.ts';
 import { deleteRange } from './delete-range.ts';
@@ -44,7 +44,7 @@ export type Response =
   | UsersResponse;
 
 type AnyCommand = CommandDefinition<Kinded, Answered>;
-type AnyAnswer = AnswerDefinition<Answered>;
+type AnyAnswer = ResponseDefinition<Answered>;
 
 const byKind: { readonly [K in Command['kind']]: CommandDefinition<Extract<Command, { kind: K }>, Response> } = {
   put,
@@ -89,15 +89,15 @@ export function commandOfKind(kind: Command['kind']): CommandDefinition<Command,
 }
 
 /** Returns `undefined` for put, range, delete and txn responses, which the key codec handles. */
-export function answerOfCode(code: number): AnswerDefinition<Response> | undefined {
-  return answersByCode[code] as AnswerDefinition<Response> | undefined;
+export function responseOfCode(code: number): ResponseDefinition<Response> | undefined {
+  return answersByCode[code] as ResponseDefinition<Response> | undefined;
 }
 
 /** Returns the encoding of a response other than put, range, delete and txn. */
-export function answerOfKind(
+export function responseOfKind(
   kind: Exclude<Response, TxnOperationResponse>['kind'],
-): AnswerDefinition<Exclude<Response, TxnOperationResponse>> {
-  return answersByKind[kind] as AnswerDefinition<Exclude<Response, TxnOperationResponse>>;
+): ResponseDefinition<Exclude<Response, TxnOperationResponse>> {
+  return answersByKind[kind] as ResponseDefinition<Exclude<Response, TxnOperationResponse>>;
 }
 
 /** Validates a write without reading the state, and returns the first error. The state machine validates it again. */

@@ -103,6 +103,6 @@ const ABOUT_RIGHTS: ReadonlySet<CoreErrorCode> = new Set<CoreErrorCode>([
 ]);
 
 /** Whether the error is an authentication or permission failure. These are audited for every kind of request. */
-export function isAboutRights(error: unknown): boolean {
+export function isAuthError(error: unknown): boolean {
   return error instanceof CoreError && ABOUT_RIGHTS.has(error.code);
 }

@@ -13,7 +13,7 @@ import type {
   WriteResponseOf,
 } from '../protocol/requests.ts';
 import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../protocol/statuses.ts';
-import type { Caller, ShownUsers, UserChange, UserSubject, Who } from '../protocol/users.ts';
+import type { AuthInfo, Caller, Principal, UserChange, UserSubject } from '../protocol/users.ts';
 import type { StateView } from './state-view.ts';
 
 /** Controls a watch. Disposing cancels it. */
@@ -144,7 +144,7 @@ export interface CoreUsers {
   /**
    * Returns a view of the core that enforces this caller's permissions. Its watches end when a permission is revoked.
    */
-  as(who: Who): Core;
+  as(who: Principal): Core;
   /** Returns the error for reading this range, or `undefined` if the caller may read it. */
   objectionToReading(range: Pick<RangeRequest, 'key' | 'rangeEnd'>): CoreError | undefined;
   /** Returns the error for writing this whole range, or `undefined` if the caller may. */
@@ -156,5 +156,5 @@ export interface CoreUsers {
     options?: CallOptions,
   ): Promise<{ readonly revision: number; readonly authRevision: number }>;
   /** Returns the selected user or role, or all of them. Password hashes are never included. */
-  show(subject: UserSubject, options?: CallOptions): Promise<ShownUsers>;
+  show(subject: UserSubject, options?: CallOptions): Promise<AuthInfo>;
 }

@@ -1,8 +1,7 @@
 export { CompactedError, CoreError, type CoreErrorCode, type Outcome } from '../protocol/errors.ts';
 export { learnerNameAt } from '../protocol/learner-name.ts';
-export { exactLeaseId, isLeaseId, leaseIdOf, NOBODYS_LEASE } from '../protocol/lease-id.ts';
+export { exactLeaseId, isLeaseId, leaseIdOf, NONEXISTENT_LEASE } from '../protocol/lease-id.ts';
 export { coreError, errorText } from '../protocol/messages.ts';
-export { isPlace } from '../protocol/place.ts';
 export type {
   AddRequest,
   AddResponse,
@@ -45,16 +44,17 @@ export type {
 export type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../protocol/statuses.ts';
 export type {
   Access,
+  AuthInfo,
   Caller,
   Permission,
-  ShownRole,
-  ShownUser,
-  ShownUsers,
+  Principal,
+  RoleInfo,
   UserAction,
   UserChange,
+  UserInfo,
   UserSubject,
-  Who,
 } from '../protocol/users.ts';
+export { isWaitQueueKey } from '../protocol/wait-queue-key.ts';
 export {
   AUDITED_KEYS_MAX,
   type Audit,
@@ -62,7 +62,16 @@ export {
   type AuditedKey,
   auditedChange,
   auditedKey,
-  isAboutRights,
+  isAuthError,
 } from './audit.ts';
 export type { Core, CoreMeasurements, CoreUsers, WatchHandle } from './core.ts';
+export {
+  isAboutRights,
+  isPlace,
+  NOBODYS_LEASE,
+  type ShownRole,
+  type ShownUser,
+  type ShownUsers,
+  type Who,
+} from './deprecated.ts';
 export type { StateView, StoredUser, StoredUsers, VersionView } from './state-view.ts';

@@ -1,5 +1,5 @@
 /** A frozen view of the state, for exporting it to other formats. */
-import type { ShownRole } from '../protocol/users.ts';
+import type { RoleInfo } from '../protocol/users.ts';
 
 /** One version of a key. Valid until its view is disposed of. */
 export interface VersionView {
@@ -32,7 +32,7 @@ export interface StoredUsers {
   /** Increases with each change to users and roles, starting at 1. */
   readonly authRevision: number;
   readonly users: readonly StoredUser[];
-  readonly roles: readonly ShownRole[];
+  readonly roles: readonly RoleInfo[];
 }
 
 /** The state at one moment. Its data stays in memory until it is disposed of, despite later writes and compactions. */

@@ -1,5 +1,6 @@
-export { Gathering, READY_MS, type ReadyOptions } from './gathering.ts';
-export { type MemberChange, Members, type MembersOptions, type MemberView, PACE } from './members.ts';
+export { Gathering, PACE, Suspicions } from './deprecated.ts';
+export { MemberCountBarrier, READY_MS, type ReadyOptions } from './member-count-barrier.ts';
+export { GOSSIP_DEFAULTS, type MemberChange, Members, type MembersOptions, type MemberView } from './members.ts';
 export { checkedPackets, type PacketSeal } from './packet-seal.ts';
 export { type PacketContext, packetsOf } from './packets.ts';
-export { Suspicions } from './suspicions.ts';
+export { PeerFailureDetector } from './peer-failure-detector.ts';

@@ -3,7 +3,7 @@ import type { Address, DatagramSocket, Env } from '@quorate/env';
 import { BytesError, Instant, InvariantError } from '@quorate/patterns/base';
 import { type MemberState, Swim, type SwimEffect, type SwimInput, type SwimOptions } from '@quorate/patterns/detection';
 import { formatAddress, isLoopback, parseAddress } from '../protocol/addresses.ts';
-import { RarelyLog } from '../transport/rarely-log.ts';
+import { RateLimitedLog } from '../transport/rate-limited-log.ts';
 import { checkedPackets, type PacketSeal } from './packet-seal.ts';
 import { type PacketContext, packetsOf, readPacket } from './packets.ts';
 import { ReplayGuard } from './replay-guard.ts';
@@ -42,7 +42,10 @@ export interface MemberChange {
  * The default gossip rate: a full datagram five times a second, so that a change reaches 1,000 members within 2
  * seconds.
  */
-export const PACE: { readonly gossipMs: number; readonly maxUpdates: number } = { gossipMs: 200, maxUpdates: 24 };
+export const GOSSIP_DEFAULTS: { readonly gossipMs: number; readonly maxUpdates: number } = {
+  gossipMs: 200,
+  maxUpdates: 24,
+};
 /** Backoff for seeds that have not responded. It starts short, because they may be about to start. */
 const AGAIN_MS = 500;
 const AGAIN_MAX_MS = 8000;
@@ -71,7 +74,7 @@ export class Members {
   readonly #seal: PacketSeal;
   /** Absent without a shared key, because anyone could forge packets then. */
   readonly #guard: ReplayGuard | undefined;
-  readonly #complaints: RarelyLog;
+  readonly #complaints: RateLimitedLog;
   readonly #socket: DatagramSocket;
   readonly #names: SeedNames;
   readonly #listeners: Set<(change: MemberChange) => void> = new Set();
@@ -89,7 +92,7 @@ export class Members {
   #answeredAt = Number.NEGATIVE_INFINITY;
   #closed = false;
   /** The time and duration of this process's last pause that was reported to the protocol. */
-  #stoodStill: { readonly at: Instant; readonly forMs: number } = {
+  #lastPause: { readonly at: Instant; readonly forMs: number } = {
     at: Instant.of(Number.NEGATIVE_INFINITY),
     forMs: 0,
   };
@@ -97,7 +100,7 @@ export class Members {
   private constructor(options: MembersOptions, socket: DatagramSocket) {
     this.#options = options;
     this.#socket = socket;
-    this.#complaints = new RarelyLog(options.env);
+    this.#complaints = new RateLimitedLog(options.env);
     const { host, port } = options.advertise ?? socket.address;
     this.self = formatAddress({ host, port: port === 0 ? socket.address.port : port });
     const seal = options.seal ?? checkedPackets;
@@ -223,7 +226,7 @@ export class Members {
     const stream = env.random.stream('membership');
     this.#epoch = epoch;
     this.#swim = new Swim(
-      { ...PACE, ...swim, self: this.self, epoch, random: () => stream.float() },
+      { ...GOSSIP_DEFAULTS, ...swim, self: this.self, epoch, random: () => stream.float() },
       env.clock.monotonic(),
     );
     this.#seeds = seeds;
@@ -331,9 +334,9 @@ export class Members {
     const { env, swim } = this.#options;
     const delayMs = env.loop.delayMs();
     const stallMs = swim?.stallMs ?? swim?.directTimeoutMs ?? 500;
-    const { at, forMs } = this.#stoodStill;
+    const { at, forMs } = this.#lastPause;
     if (delayMs < stallMs || (now - at < SAME_DELAY_MS && delayMs < forMs + stallMs)) return;
-    this.#stoodStill = { at: now, forMs: delayMs };
+    this.#lastPause = { at: now, forMs: delayMs };
     this.#swim.step({ kind: 'stalled', delayMs }, now, this.#out);
   }
 

@@ -22,5 +22,7 @@ export const checkedPackets: PacketSeal = {
   seal: (packet) => seal(CRC32C, packet),
   open: (sealed) => unseal(CRC32C, sealed),
   objectionTo: (sealed) =>
-    sealed[0] === 2 ? 'it encrypts, and this process has no key: set the same one here (dataKeyFile, or key)' : undefined,
+    sealed[0] === 2
+      ? 'it encrypts, and this process has no key: set the same one here (dataKeyFile, or key)'
+      : undefined,
 };

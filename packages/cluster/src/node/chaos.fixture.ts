@@ -28,7 +28,7 @@ class Tally {
   }
 
   /** Why `found` cannot be, if it cannot. */
-  objection(what: string, found: number): string[] {
+  rejection(what: string, found: number): string[] {
     const { acknowledged, unknown } = this;
     if (found >= acknowledged && found <= acknowledged + unknown) return [];
     return [`${what}: found ${found}, but ${acknowledged} were acknowledged and ${unknown} are unknown`];
@@ -175,9 +175,9 @@ class Chaos {
     await client.put('healed', 'yes', { timeoutMs: 60_000 });
     await app.sleep(5000);
     const [counter, watched] = [await client.get('counter'), await client.get('watched')];
-    this.violations.push(...this.#increments.objection('counter', counter?.version ?? 0));
+    this.violations.push(...this.#increments.rejection('counter', counter?.version ?? 0));
     const guarded = Number(toText((await client.get('guarded'))?.value ?? new Uint8Array()) || 0);
-    this.violations.push(...this.#guarded.objection('guarded', guarded));
+    this.violations.push(...this.#guarded.rejection('guarded', guarded));
     if ((this.#seen.get('watched') ?? 0) !== (watched?.version ?? 0)) {
       this.violations.push(`watch: saw up to version ${this.#seen.get('watched')} of ${watched?.version}`);
     }

@@ -43,7 +43,7 @@ import { MembersFile } from './members-file.ts';
 import { RemovalWatch } from './removal-watch.ts';
 import { logRoles } from './role-log.ts';
 import { UsersFile } from './users-file.ts';
-import { patiently, sayWhoIsMissing } from './waiting.ts';
+import { logMissingMembers, retryUntilAborted } from './waiting.ts';
 
 /** The Raft group of the consistent core. */
 const CORE_GROUP: GroupId = GroupId.of(0);
@@ -103,7 +103,7 @@ export async function startCoreNode(env: Env, config: CoreNodeConfig): Promise<C
 }
 
 /** State kept in files next to the log, available before the log can be replayed. */
-interface BesideTheLog {
+interface SideFiles {
   readonly membersFile: MembersFile;
   readonly remembered: readonly MemberRecord[];
   readonly usersFile: UsersFile;
@@ -165,7 +165,7 @@ class RunningNode implements CoreNode {
     });
     this.#server = new NativeServer(this.#env, this.#service, this.#config.audit);
     this.#started.push(async () => this.#server?.stop());
-    this.#careForSelf(machine, group, this.#config.joinAs !== 'learner' && !waits);
+    this.#startMembershipTasks(machine, group, this.#config.joinAs !== 'learner' && !waits);
     this.#env.log.info('node started', {
       node: this.#config.name,
       id: this.#identity.nodeId,
@@ -253,7 +253,7 @@ class RunningNode implements CoreNode {
     return gone;
   }
 
-  #serve(group: RaftGroup, machine: ServedMachine, { membersFile, remembered, usersFile }: BesideTheLog): CoreService {
+  #serve(group: RaftGroup, machine: ServedMachine, { membersFile, remembered, usersFile }: SideFiles): CoreService {
     const { clusterId, nodeId, known } = this.#identity;
     const { quotaBytes, history, version, pagesUrl, isStarting, raft, passwords } = this.#config;
     return new CoreService({
@@ -279,7 +279,7 @@ class RunningNode implements CoreNode {
     });
   }
 
-  #careForSelf(machine: ServedMachine, group: RaftGroup, promote: boolean): void {
+  #startMembershipTasks(machine: ServedMachine, group: RaftGroup, promote: boolean): void {
     const { nodeId } = this.#identity;
     const registration = new MemberRegistration({
       env: this.#env,
@@ -294,7 +294,7 @@ class RunningNode implements CoreNode {
       clusterId: this.#identity.clusterId,
       removed: () => this.#wasRemoved(),
     });
-    const missing = sayWhoIsMissing(this.#env, {
+    const missing = logMissingMembers(this.#env, {
       view: this.#service.view,
       group,
       members: () => this.#service.members,
@@ -346,7 +346,7 @@ class RunningNode implements CoreNode {
     void client.closed.then(() => this.#clients.delete(client));
     try {
       // The node itself logs which members are missing.
-      await patiently(this.#env, { what: 'client', signal, say: () => {} }, () => client.ready());
+      await retryUntilAborted(this.#env, { what: 'client', signal, say: () => {} }, () => client.ready());
       return client;
     } catch (error) {
       await client.close();

@@ -10,8 +10,8 @@ import { type CoreNodeConfig, NodeConfigError } from './config.ts';
 import { clusterIdOf, founderIdOf } from './founder-ids.ts';
 import { type LeaderReport, leaderReport } from './leader-report.ts';
 import { readOrigin } from './origin.ts';
-import { recognize } from './own-directory.ts';
-import { patiently } from './waiting.ts';
+import { recognize } from './recognize-directory.ts';
+import { retryUntilAborted } from './waiting.ts';
 
 /** A node's ids, and the membership that it starts with if its disk is empty. */
 export interface NodeIdentity {
@@ -27,7 +27,7 @@ export interface NodeIdentity {
   readonly isGivenVoter?: boolean;
 }
 
-const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
+const EMPTY_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 /** Timeout of one attempt to join. */
 const JOIN_TIMEOUT_MS = 10_000;
 
@@ -61,7 +61,7 @@ export async function identify(env: Env, config: CoreNodeConfig): Promise<NodeId
 
 /** The identity of a restarting member, whose membership is in its data directory. */
 function memberAgain({ clusterId, nodeId }: LogOwner): NodeIdentity {
-  return { clusterId, nodeId: NodeId.of(nodeId), known: [], initial: NOBODY };
+  return { clusterId, nodeId: NodeId.of(nodeId), known: [], initial: EMPTY_CONFIGURATION };
 }
 
 /** The identity of a founding member. `origin` identifies the backup that the cluster starts from, if any. */
@@ -75,7 +75,7 @@ export function founder(
     .map(([name, peerAddress]) => ({ id: founderIdOf(clusterId, name), name, peerAddress, clientUrls: [] }))
     .sort((a, b) => a.id - b.id);
   const voters = known.map(({ id }) => id);
-  return { clusterId, nodeId: founderIdOf(clusterId, config.name), known, initial: { ...NOBODY, voters } };
+  return { clusterId, nodeId: founderIdOf(clusterId, config.name), known, initial: { ...EMPTY_CONFIGURATION, voters } };
 }
 
 /** Gets this node's id from a running cluster, and adds the node as a learner unless it has been added already. */
@@ -88,10 +88,10 @@ async function join(env: Env, config: CoreNodeConfig): Promise<NodeIdentity> {
   const say = (last: CoreError): void => {
     env.log.warn('waiting to join the cluster', { node: own.name, join: endpoints.join(), reason: last.message });
   };
-  return patiently(env, { what: 'join', signal, say }, () => askForPlace(env, endpoints, own, config));
+  return retryUntilAborted(env, { what: 'join', signal, say }, () => requestMembership(env, endpoints, own, config));
 }
 
-async function askForPlace(
+async function requestMembership(
   env: Env,
   endpoints: readonly string[],
   own: MemberRecord,
@@ -107,13 +107,20 @@ async function askForPlace(
       const message = `no leader is available to confirm that the member ${own.name} is expected`;
       throw new CoreError('no-leader', message, { retryable: true });
     }
-    id = await placeFor(client, report, member);
+    id = await reusableId(client, report, member);
     isGivenVoter = id !== undefined && isVoter(report.configuration, NodeId.of(id));
   }
   id ??= (await client.cluster.addMember(own, { learner: true, signal })).id;
   const known = (await client.cluster.members()).map(({ isLearner: _, ...record }) => record);
   const isGivenLearner = member?.id === id && member.name === learnerNameAt(own.peerAddress);
-  return { clusterId: client.clusterId, nodeId: NodeId.of(id), known, initial: NOBODY, isGivenLearner, isGivenVoter };
+  return {
+    clusterId: client.clusterId,
+    nodeId: NodeId.of(id),
+    known,
+    initial: EMPTY_CONFIGURATION,
+    isGivenLearner,
+    isGivenVoter,
+  };
 }
 
 /**
@@ -137,7 +144,11 @@ function placeOf<M extends MemberRecord>({ name, peerAddress }: MemberRecord, me
  * With authentication, only root may remove a voter. An unnamed voter that root added through the etcd API is then used
  * as it is, like a founding member with a new disk.
  */
-async function placeFor(client: Client, report: LeaderReport, { id, name }: MemberRecord): Promise<number | undefined> {
+async function reusableId(
+  client: Client,
+  report: LeaderReport,
+  { id, name }: MemberRecord,
+): Promise<number | undefined> {
   const { configuration, progress } = report;
   if (!membersOf(configuration).has(NodeId.of(id))) return undefined;
   if (progress.find((peer) => peer.id === id)?.matchIndex !== 0) {

@@ -5,7 +5,7 @@ import type { Core } from '../core/core.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { MemberRecord } from '../protocol/requests.ts';
 
-const LOOK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 
 interface MemberRegistrationParts {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -37,7 +37,7 @@ export class MemberRegistration implements Disposable {
   #arm(): void {
     if (this.#stopped) return;
     const { clock, timers } = this.#parts.env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), LOOK_EVERY_MS), () => this.#look());
+    this.#timer = timers.at(Instant.add(clock.monotonic(), CHECK_INTERVAL_MS), () => this.#look());
   }
 
   #look(): void {

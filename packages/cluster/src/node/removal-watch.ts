@@ -7,7 +7,7 @@ import { findAddress } from '../protocol/addresses.ts';
 import { CoreError } from '../protocol/errors.ts';
 import { leaderReport } from './leader-report.ts';
 
-const LOOK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 /** How long a node without a leader waits before asking the others. The delay doubles from `first` up to `most`. */
 const ASK_AFTER_MS = { first: 500, most: 10_000 };
 const ANSWER_WITHIN_MS = 2000;
@@ -41,11 +41,11 @@ export class RemovalWatch implements Disposable {
   #arm(): void {
     if (this.#stopped) return;
     const { clock, timers } = this.#parts.env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), LOOK_EVERY_MS), () => void this.#look());
+    this.#timer = timers.at(Instant.add(clock.monotonic(), CHECK_INTERVAL_MS), () => void this.#look());
   }
 
   async #look(): Promise<void> {
-    if (this.#isDue() && (await this.#othersSaySo()) && !this.#stopped) {
+    if (this.#isDue() && (await this.#isRemovalConfirmed()) && !this.#stopped) {
       this.#stopped = true;
       this.#parts.removed();
       return;
@@ -69,7 +69,7 @@ export class RemovalWatch implements Disposable {
     return true;
   }
 
-  async #othersSaySo(): Promise<boolean> {
+  async #isRemovalConfirmed(): Promise<boolean> {
     const { env, core, clusterId } = this.#parts;
     const { memberId, name } = core.status;
     const endpoints = otherAddresses(core);

@@ -7,12 +7,12 @@
 import { type Disk, DiskError } from '@quorate/env';
 import { RECOVERY_PLAN } from '../storage/index.ts';
 
-const WORKSHOP = RECOVERY_PLAN.slice(0, RECOVERY_PLAN.indexOf('/'));
+const STAGING = RECOVERY_PLAN.slice(0, RECOVERY_PLAN.indexOf('/'));
 const OWNER_FILE = 'quorate.json';
 /** The other entries that belong to a cluster. A new directory may lack some of them. */
 const CONTENT = ['begun', 'members.json', 'origin.json', 'snapshots', 'log'] as const;
 /** The new content assumed for plans from earlier releases, which did not list it. */
-const CONTENT_UNSAID: readonly string[] = ['origin.json', 'snapshots', 'log'];
+const LEGACY_CONTENT: readonly string[] = ['origin.json', 'snapshots', 'log'];
 
 /** Whether a swap was interrupted. The new content is then complete, and the swap must be finished. */
 export async function isHalfReplaced(disk: Disk, path: string): Promise<boolean> {
@@ -21,11 +21,11 @@ export async function isHalfReplaced(disk: Disk, path: string): Promise<boolean>
 
 /** Removes the remains of an earlier attempt, and returns the path for the new content. */
 export async function prepareReplacement(disk: Disk, path: string): Promise<string> {
-  const workshop = `${path}/${WORKSHOP}`;
-  if (await disk.exists(workshop)) await removeTree(disk, workshop);
-  await disk.makeDirectory(workshop);
+  const staging = `${path}/${STAGING}`;
+  if (await disk.exists(staging)) await removeTree(disk, staging);
+  await disk.makeDirectory(staging);
   await disk.syncDirectory(path);
-  return `${workshop}/new`;
+  return `${staging}/new`;
 }
 
 export interface Replacement {
@@ -36,8 +36,8 @@ export interface Replacement {
 }
 
 export async function replaceData(disk: Disk, path: string, replacement: Replacement): Promise<void> {
-  const { kept, content = CONTENT_UNSAID } = replacement;
-  const coming = `${path}/${WORKSHOP}/new`;
+  const { kept, content = LEGACY_CONTENT } = replacement;
+  const coming = `${path}/${STAGING}/new`;
   const putAside = async (name: string): Promise<void> => {
     if (await disk.exists(`${path}/${name}`)) await disk.rename(`${path}/${name}`, `${kept}/${name}`);
   };
@@ -58,7 +58,7 @@ export async function replaceData(disk: Disk, path: string, replacement: Replace
   await settle();
   await disk.rename(`${coming}/${OWNER_FILE}`, `${path}/${OWNER_FILE}`);
   await settle();
-  await removeTree(disk, `${path}/${WORKSHOP}`);
+  await removeTree(disk, `${path}/${STAGING}`);
   await disk.syncDirectory(path);
 }
 

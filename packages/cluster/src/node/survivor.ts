@@ -5,7 +5,7 @@ import { recover, restoreMachine } from '../raft/restart.ts';
 import { GroupId, hasLostItsLog, type LogOwner, NEW_DISK, openLogStore, openSnapshotStore } from '../storage/index.ts';
 
 const CORE_GROUP: GroupId = GroupId.of(0);
-const NOBODY = { voters: [], outgoing: [], learners: [], learnersNext: [] };
+const EMPTY_CONFIGURATION = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 /** After this many entries, compacted versions are freed and the event loop gets a turn. */
 const ENTRIES_PER_SLICE = 1024;
 /** Log recovery's messages are silenced, because they assume that the node will rejoin its cluster. */
@@ -30,7 +30,7 @@ export async function readSurvivor(env: Env, path: string, owner: LogOwner): Pro
   const snapshots = await openSnapshotStore(env, places.snapshotsPath, owner);
   const log = await openLogStore(env, places.logPath, { ...owner, loss });
   try {
-    const { restart, damage } = recover(CORE_GROUP, { log, snapshots }, NOBODY, SILENT);
+    const { restart, damage } = recover(CORE_GROUP, { log, snapshots }, EMPTY_CONFIGURATION, SILENT);
     const { mark, entries } = restart;
     const hasSnapshot = snapshots.latest(CORE_GROUP) !== undefined;
     if (mark.index === 0 && entries.length === 0 && (damage !== undefined || !hasSnapshot)) return undefined;

@@ -10,14 +10,14 @@ import type { RaftGroup } from '../raft/index.ts';
 
 /** Delay between attempts. */
 const AGAIN_MS = 100;
-const SAY_EVERY_MS = 10_000;
+const LOG_INTERVAL_MS = 10_000;
 
-interface Patience {
+interface RetryOptions {
   /** Names the operation in error messages. */
   readonly what: string;
   /** Aborts the retries, which otherwise continue indefinitely. */
   readonly signal: AbortSignal | undefined;
-  /** Called with the last error, at most every `SAY_EVERY_MS`. */
+  /** Called with the last error, at most every `LOG_INTERVAL_MS`. */
   readonly say: (last: CoreError) => void;
 }
 
@@ -25,9 +25,9 @@ interface Patience {
  * Retries until success or a permanent error, because other members may start minutes later. An aborted attempt may
  * continue in the background.
  */
-export async function patiently<T>(
+export async function retryUntilAborted<T>(
   { clock, timers }: Pick<Env, 'clock' | 'timers'>,
-  { what, signal, say }: Patience,
+  { what, signal, say }: RetryOptions,
   attempt: () => Promise<T>,
 ): Promise<T> {
   let sayAt: Instant = clock.monotonic();
@@ -38,14 +38,14 @@ export async function patiently<T>(
       if (!(error instanceof CoreError && error.retryable)) throw error;
       if (clock.monotonic() >= sayAt) {
         say(error);
-        sayAt = Instant.add(clock.monotonic(), SAY_EVERY_MS);
+        sayAt = Instant.add(clock.monotonic(), LOG_INTERVAL_MS);
       }
     }
     await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), AGAIN_MS), resolve));
   }
 }
 
-interface Company {
+interface MembershipView {
   readonly view: LeaderView;
   readonly group: Pick<RaftGroup, 'status' | 'candidates'>;
   readonly members: () => readonly MemberRecord[];
@@ -54,16 +54,16 @@ interface Company {
 }
 
 /** While there is no leader, periodically logs which members are unreachable and which cannot vote for lack of data. */
-export function sayWhoIsMissing(env: Pick<Env, 'clock' | 'timers' | 'log'>, company: Company): Disposable {
+export function logMissingMembers(env: Pick<Env, 'clock' | 'timers' | 'log'>, company: MembershipView): Disposable {
   const { view, members, isReachable, self } = company;
   let sayAt: Instant = env.clock.monotonic();
   return new LeaderAbsence(env, view, () => {
     const now = env.clock.monotonic();
     if (now < sayAt) return;
-    sayAt = Instant.add(now, SAY_EVERY_MS);
+    sayAt = Instant.add(now, LOG_INTERVAL_MS);
     const missing = members().filter(({ id }) => id !== self.id && !isReachable(NodeId.of(id)));
     const names = missing.map(({ name, peerAddress }) => `${name} at ${peerAddress}`).join(', ');
-    const withoutVote = whoLacksData(company).join(', ');
+    const withoutVote = membersWithoutData(company).join(', ');
     env.log.warn('waiting for a majority of the members', {
       node: self.name,
       notReached: names || 'none',
@@ -72,7 +72,7 @@ export function sayWhoIsMissing(env: Pick<Env, 'clock' | 'timers' | 'log'>, comp
   });
 }
 
-function whoLacksData({ group, members, isReachable, self }: Company): readonly string[] {
+function membersWithoutData({ group, members, isReachable, self }: MembershipView): readonly string[] {
   const { damaged, lastIndex } = group.status;
   const present = members().filter(({ id }) => id === self.id || isReachable(NodeId.of(id)));
   const ends = present.map(({ id, name }) => ({

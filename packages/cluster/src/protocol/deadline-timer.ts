@@ -2,7 +2,7 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 
 /** Minimum interval between scans, so that deadlines close together share one scan. */
-const LOOK_EVERY_MS = 5;
+const CHECK_INTERVAL_MS = 5;
 
 /**
  * One timer for any number of deadlines. A call that finishes in time costs nothing: the timer stays armed for the
@@ -35,7 +35,7 @@ export class DeadlineTimer implements Disposable {
     this.#armedFor = Number.POSITIVE_INFINITY;
     const now = this.#env.clock.monotonic();
     const next = this.#expire(now);
-    if (next !== undefined) this.note(Instant.of(Math.max(next, now + LOOK_EVERY_MS)));
+    if (next !== undefined) this.note(Instant.of(Math.max(next, now + CHECK_INTERVAL_MS)));
   }
 
   [Symbol.dispose](): void {

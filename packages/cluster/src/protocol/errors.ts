@@ -102,7 +102,7 @@ export class CompactedError extends CoreError {
 }
 
 /** Whether the error may go away with another leader, or with the same one a little later. */
-export function isAboutLeader({ code, retryable }: CoreError): boolean {
+export function isLeaderError({ code, retryable }: CoreError): boolean {
   switch (code) {
     case 'no-leader':
     case 'not-leader':

@@ -1,7 +1,7 @@
 import type { Address } from '@quorate/env';
 import { type ByteReader, BytesError, type ByteWriter, withoutStack } from '@quorate/patterns/base';
+import { readError, writeError } from './codec/errors.ts';
 import { Kind } from './codec/kinds.ts';
-import { readError, writeError } from './codec/refusals.ts';
 import { CoreError } from './errors.ts';
 
 const HOST_BYTES_MAX = 255;
@@ -23,13 +23,13 @@ export function readFailure(reader: ByteReader): Failure {
   const error = readError(reader);
   const host = reader.text(HOST_BYTES_MAX);
   const port = reader.uint(65_535);
-  return { error: inPlainWords(error), leader: host === '' ? undefined : { host, port } };
+  return { error: withoutEtcdPrefix(error), leader: host === '' ? undefined : { host, port } };
 }
 
 /** Servers use etcd's exact messages, which etcd clients compare. The native client drops their prefix. */
 const PREFIX = /^etcdserver: (mvcc: )?/;
 
-export function inPlainWords(error: CoreError): CoreError {
+export function withoutEtcdPrefix(error: CoreError): CoreError {
   const message = error.message.replace(PREFIX, '');
   if (message === error.message) return error;
   const { code, retryable, outcome } = error;

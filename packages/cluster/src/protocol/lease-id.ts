@@ -9,7 +9,7 @@ import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 export const LONG_LEASES_SINCE = 5;
 
 /** A lease id that is never generated. It stands in for ids that cannot exist. */
-export const NOBODYS_LEASE: number = Number.MAX_SAFE_INTEGER;
+export const NONEXISTENT_LEASE: number = Number.MAX_SAFE_INTEGER;
 
 const FIRST = 1n << 53n;
 const END = 1n << 63n;

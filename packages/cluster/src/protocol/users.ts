@@ -38,7 +38,7 @@ export type UserAction =
  * The origin of a request: a user authenticated by password, the name in a client certificate, or `undefined`
  * (anonymous).
  */
-export type Who = Caller | string | undefined;
+export type Principal = Caller | string | undefined;
 
 /**
  * A change to a user or role, or enabling or disabling authentication. Omit the fields that the action does not use.
@@ -70,25 +70,25 @@ export interface UsersResponse {
 }
 
 /** A user and the names of its roles. */
-export interface ShownUser {
+export interface UserInfo {
   readonly name: string;
   readonly roles: readonly string[];
 }
 /** A role and its permissions. */
-export interface ShownRole {
+export interface RoleInfo {
   readonly name: string;
   readonly permissions: readonly Permission[];
 }
 /** The authentication status, with the requested users and roles. */
-export interface ShownUsers {
+export interface AuthInfo {
   /** Whether authentication is enabled. */
   readonly enabled: boolean;
   /** Increases with each change to users and roles, starting at 1. */
   readonly authRevision: number;
   /** The revision of the key space. */
   readonly revision: number;
-  readonly users: readonly ShownUser[];
-  readonly roles: readonly ShownRole[];
+  readonly users: readonly UserInfo[];
+  readonly roles: readonly RoleInfo[];
 }
 
 /** Selects one user or one role to show. If both are absent, everything is shown. */

@@ -24,8 +24,8 @@ export const REQUEST_BYTES_MAX: number = 1_572_864;
 const LEASE_TTL_SECONDS_MAX: number = 9_000_000_000;
 
 export function checkPut(request: PutRequest): CoreError | undefined {
-  const objection = checkKeyedPut(request, request.value.length);
-  return objection ?? (isLeaseId(request.lease ?? 0) ? undefined : outOfRange('lease', request.lease));
+  const rejection = checkKeyedPut(request, request.value.length);
+  return rejection ?? (isLeaseId(request.lease ?? 0) ? undefined : outOfRange('lease', request.lease));
 }
 
 /** Like `checkPut`, for the state machine's form of a put. */
@@ -84,8 +84,8 @@ function checkTxnSize(request: TxnRequest, max: number): CoreError | undefined {
   for (const compare of request.compare) if (compare.key.length === 0) return coreError('key-empty');
   for (const branch of [request.success, request.failure]) {
     for (const operation of branch) {
-      const objection = checkOperation(operation, max - largest);
-      if (objection !== undefined) return objection;
+      const rejection = checkOperation(operation, max - largest);
+      if (rejection !== undefined) return rejection;
     }
   }
   return undefined;

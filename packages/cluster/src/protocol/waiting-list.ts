@@ -104,7 +104,7 @@ export function abortError(what: string, signal: AbortSignal | undefined, outcom
  * Validates a signal up front. An invalid one would otherwise throw while the call settles, and leave it pending
  * forever.
  */
-export function objectToSignal(signal: AbortSignal | undefined): CoreError | undefined {
+export function validateSignal(signal: AbortSignal | undefined): CoreError | undefined {
   if (signal === undefined || signal === null || typeof signal.addEventListener === 'function') return undefined;
   return new CoreError('invalid-request', `signal must be an AbortSignal, not ${typeof signal}`);
 }
@@ -147,8 +147,8 @@ export class WaitingList implements Disposable {
     if (this.#stopped !== undefined) return this.#stopped(waiter);
     const signal = options?.signal;
     if (signal?.aborted === true) return abortError(waiter.what, signal, 'not-applied');
-    const objection = objectToSignal(signal);
-    if (objection !== undefined) return objection;
+    const rejection = validateSignal(signal);
+    if (rejection !== undefined) return rejection;
     const room = waiter.essential ? SLOTS_MAX : Math.min(this.#max + this.#essential, SLOTS_MAX);
     const full = this.#free.length === 0 && this.#slots.length >= SLOTS_MAX;
     if (this.#size >= room || full) {

@@ -3,7 +3,7 @@ import type { Entry, SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { ApplyQueue } from './apply-queue.ts';
 import type { PendingProposals } from './pending-proposals.ts';
 import type { Restored } from './restart.ts';
-import { Trail } from './trail.ts';
+import { TrailingEntries } from './trailing-entries.ts';
 import type { StateMachine } from './types.ts';
 
 /** How much all groups together may apply in one turn before I/O is served again. */
@@ -64,12 +64,12 @@ export class Applier {
   #bytesSinceSnapshot = 0;
   /** The log growth in bytes required before the next snapshot, if the last one was large. */
   #growthBytes = 0;
-  readonly #trail: Trail;
+  readonly #trail: TrailingEntries;
   #stopped = false;
 
   constructor(parts: ApplierParts) {
     this.#parts = parts;
-    this.#trail = new Trail(parts.trailingBytes);
+    this.#trail = new TrailingEntries(parts.trailingBytes);
     this.#applied = parts.mark;
     this.snapshotTaken(parts.snapshotSizeBytes);
   }

@@ -179,7 +179,8 @@ export class HostedGroup implements RaftGroup {
     const { role, leader, configuration } = this.#kernel.status;
     if (leader === to) return Promise.resolve();
     if (role !== 'leader') {
-      const message = leader === undefined ? 'no leader is known' : `node ${leader} is the leader: send the request there`;
+      const message =
+        leader === undefined ? 'no leader is known' : `node ${leader} is the leader: send the request there`;
       return Promise.reject(new GroupError('not-leader', message));
     }
     if (!configuration.voters.includes(to)) {

@@ -72,7 +72,10 @@ export async function readDataDirectoryOwner(env: Pick<Env, 'disk'>, path: strin
   const name = `${path}/${VERSION_FILE}`;
   if (!(await disk.exists(name))) {
     if (await disk.exists(`${path}/${RECOVERY_PLAN}`)) {
-      throw new StorageError('damaged', `quorate recover was interrupted in ${path}: run it again to finish the recovery`);
+      throw new StorageError(
+        'damaged',
+        `quorate recover was interrupted in ${path}: run it again to finish the recovery`,
+      );
     }
     if (!(await disk.exists(`${path}/log`))) return undefined;
     throw new StorageError(

@@ -101,7 +101,9 @@ test('who stops while a newcomer lacks its data says so', async () => {
   const apps = await withNewcomer();
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
   await apps.within('a', (node) => node.stop());
-  expect(logged.mock.calls.filter(([, message]) => message.includes('while data is being transferred'))).toHaveLength(1);
+  expect(logged.mock.calls.filter(([, message]) => message.includes('while data is being transferred'))).toHaveLength(
+    1,
+  );
 });
 
 test.each([1500, 90])('one that began without anybody is filling too, once %i keys come', async (length) => {

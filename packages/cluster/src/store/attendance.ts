@@ -12,7 +12,7 @@ export interface Kept {
 }
 
 /** A participant in a presence room. */
-export interface Present<T = Json> {
+export interface PresenceEntry<T = Json> {
   /** The id passed to `join`. */
   readonly id: string;
   /**
@@ -24,11 +24,11 @@ export interface Present<T = Json> {
 /** A batch of changes to a presence room. Each list is sorted by id. */
 export interface PresenceChange<T = Json> {
   /** The participants that joined. */
-  readonly joined: readonly Present<T>[];
+  readonly joined: readonly PresenceEntry<T>[];
   /** The participants that left, with their last data. */
-  readonly left: readonly Present<T>[];
+  readonly left: readonly PresenceEntry<T>[];
   /** The participants whose data changed. */
-  readonly changed: readonly Present<T>[];
+  readonly changed: readonly PresenceEntry<T>[];
 }
 
 export class Attendance {
@@ -68,7 +68,7 @@ export class Attendance {
 
   /** Since it was last asked; at first, everybody has joined. Each list is sorted by id. */
   takeChange(): PresenceChange {
-    const [joined, left, changed]: [Present[], Present[], Present[]] = [[], [], []];
+    const [joined, left, changed]: [PresenceEntry[], PresenceEntry[], PresenceEntry[]] = [[], [], []];
     for (const id of [...this.#touched].sort()) {
       const [before, now] = [this.#told.get(id), this.#dataOf(id)];
       if (now === undefined) this.#told.delete(id);

@@ -16,7 +16,10 @@ test.each([{}, { replicas: 1 }])('with %j errors name what was given, and say wh
       [() => texts.remove('k', 0, Number.POSITIVE_INFINITY), 'not Infinity: to reach the end, say the length'],
       [() => texts.merge('k', text), 'of a sharedText, not "5"'],
       [() => visits.add('k', text), 'must be a whole number, not "5"'],
-      [() => visits.add('worn', 2 ** 52).then(() => visits.add('worn', 2 ** 52)), 'delete the counter, then add its value again'],
+      [
+        () => visits.add('worn', 2 ** 52).then(() => visits.add('worn', 2 ** 52)),
+        'delete the counter, then add its value again',
+      ],
       [() => visits.add('k', 1, { copies: text }), 'not "5"'],
       [() => visits.get('k', { timeoutMs: text }), 'at most a day, not "5"'],
       [() => logins.set('k', 1, { ttlMs: text }), 'ttlMs must be a number of milliseconds above 0, not "5"'],

@@ -1,6 +1,6 @@
 import type { Timers } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
-import type { Suspicions } from '../membership/index.ts';
+import type { PeerFailureDetector } from '../membership/index.ts';
 import type { Shares } from './disk/shares.ts';
 import type { Writers } from './gone.ts';
 import type { Records } from './records.ts';
@@ -11,7 +11,7 @@ import type { Standstill } from './standstill.ts';
 export interface DataHost {
   readonly records: Records;
   readonly replicator: Replicator;
-  readonly suspicions: Suspicions;
+  readonly suspicions: PeerFailureDetector;
   readonly standstill: Pick<Standstill, 'over' | 'doubt'>;
   /** Counts what is done with keys: see `inspection/heat.ts`. */
   readonly heat: { note(kind: 'read' | 'write', store: string, key: string): void };

@@ -3,7 +3,7 @@ import { type Env, NetError } from '@quorate/env';
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Json } from '@quorate/patterns/crdt';
-import { Gathering, Members, type MembersOptions, READY_MS, type ReadyOptions } from '../membership/index.ts';
+import { MemberCountBarrier, Members, type MembersOptions, READY_MS, type ReadyOptions } from '../membership/index.ts';
 import { parseAddress } from '../protocol/addresses.ts';
 import { idOf } from '../protocol/id-of.ts';
 import { NodeTransport, type TransportOptions } from '../transport/index.ts';
@@ -15,7 +15,7 @@ import { ExpiringStore } from './expiring-store.ts';
 import { Filling } from './filling.ts';
 import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
-import type { Answers, DataFigures, Question } from './inspection/questions.ts';
+import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
 import type { RingView } from './partitions/ring-view.ts';
 import { Presence, Presences } from './presence.ts';
 import { Channel, Publications } from './publications.ts';
@@ -77,7 +77,7 @@ export class DataNode implements AsyncDisposable {
   readonly #clusterId: number;
   readonly #disk: StoreDisk | undefined;
   readonly #inspector: Inspector;
-  readonly #gathering: Gathering;
+  readonly #gathering: MemberCountBarrier;
   readonly #filling: Filling;
   readonly #reunion: Reunion;
   /** What the stores that were opened say. */
@@ -109,7 +109,7 @@ export class DataNode implements AsyncDisposable {
       isSpread: (store) => this.#replicas.get(store) !== undefined,
       wallMs: () => env.clock.wall(),
     });
-    this.#gathering = new Gathering(
+    this.#gathering = new MemberCountBarrier(
       env,
       () => this.members.filter(isHeard),
       () => this.members,
@@ -238,7 +238,7 @@ export class DataNode implements AsyncDisposable {
   }
 
   /** Metrics for monitoring. */
-  get figures(): DataFigures {
+  get figures(): DataMetrics {
     return this.#inspector.figures;
   }
 
@@ -253,8 +253,8 @@ export class DataNode implements AsyncDisposable {
   }
 
   /** Serves an inspection request, as sent by `DataClient`. Throws `TypeError` if it is invalid. */
-  ask<Q extends Question>(question: Q): Answers[Q['ask']] {
-    return this.#inspector.answer(question) as Answers[Q['ask']];
+  ask<Q extends InspectionRequest>(question: Q): InspectionResponses[Q['ask']] {
+    return this.#inspector.answer(question) as InspectionResponses[Q['ask']];
   }
 
   /**

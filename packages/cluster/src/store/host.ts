@@ -2,7 +2,7 @@
 import type { Env, Timers } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
-import { type Members, Suspicions } from '../membership/index.ts';
+import { type Members, PeerFailureDetector } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { NodeTransport } from '../transport/index.ts';
 import { Contact } from './contact.ts';
@@ -48,7 +48,7 @@ export class Host implements StoreHost {
   readonly replicator: Replicator;
   readonly heat: Heat;
   readonly times: WriteTimes;
-  readonly suspicions: Suspicions;
+  readonly suspicions: PeerFailureDetector;
   readonly standstill: Standstill;
   readonly contact: Contact;
   readonly core: CoreLine;
@@ -81,7 +81,7 @@ export class Host implements StoreHost {
     });
     this.heat = new Heat(env);
     this.waitingWrites = new WaitingWrites(env);
-    this.suspicions = new Suspicions(env, transport);
+    this.suspicions = new PeerFailureDetector(env, transport);
     this.standstill = new Standstill(env, transport);
     this.records = disk?.records ?? new Records();
     this.shares = disk?.shares ?? new Shares(this.records);
@@ -153,9 +153,12 @@ export class Host implements StoreHost {
       await this.#giveAll(reachedNobody);
       const seeds = this.#members.unanswered.join();
       if (seeds !== '')
-        this.#env.log.warn('drained without handing data over, because no seed has ever answered: keep the disk of this process', {
-          seeds,
-        });
+        this.#env.log.warn(
+          'drained without handing data over, because no seed has ever answered: keep the disk of this process',
+          {
+            seeds,
+          },
+        );
     } catch (error) {
       this.replicator.drains -= 1;
       throw error;
@@ -168,7 +171,8 @@ export class Host implements StoreHost {
       const { staying, going } = await this.replicator.giveAll();
       mayBeLast ||= going > 0;
       if (staying > 0 || (mayBeLast && this.#nobodyStays(going))) return;
-      if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before the others had received all its data');
+      if (this.#isClosed)
+        throw new CoreError('stopped', 'this node was stopped before the others had received all its data');
       until ??= this.monotonic() + NOBODY_MS;
       if (this.monotonic() < until) continue;
       const message =
@@ -241,7 +245,9 @@ export class Host implements StoreHost {
   expectDisk(): void {
     const cause = this.#diskFailure;
     if (cause !== undefined)
-      throw new CoreError('unavailable', `nothing was written, because the disk has failed: ${cause.message}`, { cause });
+      throw new CoreError('unavailable', `nothing was written, because the disk has failed: ${cause.message}`, {
+        cause,
+      });
   }
 
   feed<T>(what: string, ended: () => void): Feed<T> {

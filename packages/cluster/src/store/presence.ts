@@ -6,7 +6,7 @@ import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { Members } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
-import { Attendance, type Kept, type PresenceChange, type Present } from './attendance.ts';
+import { Attendance, type Kept, type PresenceChange, type PresenceEntry } from './attendance.ts';
 import { mapType, registerType, type States } from './kinds.ts';
 import { PRESENCE } from './records.ts';
 import type { StoreHost } from './store-host.ts';
@@ -135,7 +135,7 @@ export class Presences {
   }
 
   /** Sorted by id. */
-  list(room: string): readonly Present[] {
+  list(room: string): readonly PresenceEntry[] {
     const attendance = this.#attendance();
     this.#look(room, attendance, this.#rooms.names(room));
     return attendance.takeChange().joined;
@@ -249,8 +249,8 @@ export class Presence<T = Json> {
   }
 
   /** Returns the current participants, sorted by id. */
-  async list(): Promise<Present<T>[]> {
-    return [...this.#presences.list(this.name)] as Present<T>[];
+  async list(): Promise<PresenceEntry<T>[]> {
+    return [...this.#presences.list(this.name)] as PresenceEntry<T>[];
   }
 
   /** Yields the current participants as `joined`, even if there are none, and then every change. */

@@ -11,7 +11,9 @@ export type Seen = EnableWinsFlag;
 /** A text is no store of dots. */
 export function expectSeeable(store: string, kind: KindName): void {
   if (!isCausal(kind))
-    throw new TypeError(`store "${store}": sessions do not support text stores; pass the result of \`save\` to \`merge\` instead`);
+    throw new TypeError(
+      `store "${store}": sessions do not support text stores; pass the result of \`save\` to \`merge\` instead`,
+    );
 }
 
 /** Of a state or a change. O(what it holds). */

@@ -35,7 +35,9 @@ describe.each(KINDS)('with %j', (options) => {
     expect([await inB(cart), await inB(login)]).toEqual([['tea'], true]);
     const refusal = { code: 'unavailable', retryable: true, outcome: 'not-applied' };
     await expect(inB(cart, session.token)).rejects.toMatchObject(refusal);
-    await expect(inB(login, session.token)).rejects.toThrow('"ann" cannot be read: its session has seen a newer version');
+    await expect(inB(login, session.token)).rejects.toThrow(
+      '"ann" cannot be read: its session has seen a newer version',
+    );
 
     cut[Symbol.dispose]();
     const patiently = (node: DataNode, session?: Session) => carts(node).get('ann', { session, timeoutMs: 60_000 });

@@ -125,7 +125,9 @@ export class Spread<K extends KindName> {
     if (timeoutMs === undefined) return queue((work) => work());
     return new Promise((resolve, reject) => {
       const timer = this.#host.timers.at(Instant.add(this.#host.monotonic(), timeoutMs), () =>
-        reject(new CoreError('unavailable', `"${key}": timed out while queued behind earlier calls`, { retryable: true })),
+        reject(
+          new CoreError('unavailable', `"${key}": timed out while queued behind earlier calls`, { retryable: true }),
+        ),
       );
       const stop = (): void => timer[Symbol.dispose]();
       const begin = (work: () => Promise<T>): Promise<T> => {

@@ -88,9 +88,12 @@ export class WriteTimes {
     if (received.kind === 'timestamp') this.#time = timeOf(received);
     else if (Math.abs(wallMs - this.#complainedMs) > COMPLAIN_MS) {
       this.#complainedMs = wallMs;
-      this.#log.warn('a value was written by a process whose clock is ahead of this one: it will win over later writes', {
-        aheadMs: received.aheadMs,
-      });
+      this.#log.warn(
+        'a value was written by a process whose clock is ahead of this one: it will win over later writes',
+        {
+          aheadMs: received.aheadMs,
+        },
+      );
     }
   }
 }

@@ -13,12 +13,12 @@ import {
 import { ClientLink } from './client-link.ts';
 import { TransportError, type TransportErrorCode } from './errors.ts';
 import type { FramedConnection } from './framed-connection.ts';
-import { Greeting, type GreetingOwner, refuse } from './greeting.ts';
+import { IncomingHandshake, type IncomingHandshakeOwner, refuse } from './incoming-handshake.ts';
 import { type ResolvedTransportOptions, resolveTransportOptions, type TransportOptions } from './options.ts';
 import type { PeerLink } from './peer-link.ts';
 import { PEERS_MAX, Peers, type PeerTraffic, tooOld } from './peers.ts';
 import { PendingRequests, REQUESTS_MAX, type RequestDone } from './pending-requests.ts';
-import { RarelyLog } from './rarely-log.ts';
+import { RateLimitedLog } from './rate-limited-log.ts';
 import type { Channel, Lane, PeerTransport } from './types.ts';
 
 export type MessageHandler = (from: NodeId, payload: Uint8Array) => void;
@@ -42,9 +42,9 @@ export class NodeTransport implements PeerTransport {
   readonly #options: ResolvedTransportOptions;
   /** A random number that distinguishes this process from earlier ones with the same node id. */
   readonly #incarnation: number;
-  readonly #log: RarelyLog;
+  readonly #log: RateLimitedLog;
   readonly #peers: Peers;
-  readonly #greetings: Set<Greeting> = new Set();
+  readonly #greetings: Set<IncomingHandshake> = new Set();
   readonly #clients: Set<ClientLink> = new Set();
   readonly #places: ClientPlaces;
   readonly #clientMemory: FrameMemory = new RecyclingMemory();
@@ -60,7 +60,7 @@ export class NodeTransport implements PeerTransport {
     this.#places = new ClientPlaces(this.#options.clientsMax);
     this.self = options.self;
     this.#incarnation = options.env.random.stream('transport/incarnation').uint32();
-    this.#log = new RarelyLog(options.env);
+    this.#log = new RateLimitedLog(options.env);
     this.#requests = new PendingRequests(options.env);
     this.#peers = new Peers(this.#options, this.#incarnation, {
       traffic: {
@@ -87,7 +87,7 @@ export class NodeTransport implements PeerTransport {
         });
         oldest!.framed.destroy(undefined);
       }
-      const greeting = new Greeting(env, connection, handshakeTimeoutMs, owner);
+      const greeting = new IncomingHandshake(env, connection, handshakeTimeoutMs, owner);
       transport.#greetings.add(greeting);
       return greeting.framed;
     });
@@ -192,7 +192,7 @@ export class NodeTransport implements PeerTransport {
 
   // --- Handshakes
 
-  #greetingOwner(): GreetingOwner {
+  #greetingOwner(): IncomingHandshakeOwner {
     return {
       judge: (hello, framed) => this.#judge(hello, framed),
       greeted: (hello, framed) => {

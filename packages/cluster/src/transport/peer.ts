@@ -1,7 +1,7 @@
 import { type Address, Histogram } from '@quorate/env';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
-import type { RedialPauses } from '../protocol/redial-pauses.ts';
-import type { Dialling } from './dialling.ts';
+import type { ReconnectBackoff } from '../protocol/reconnect-backoff.ts';
+import type { OutgoingHandshake } from './outgoing-handshake.ts';
 import type { PeerLink } from './peer-link.ts';
 
 /**
@@ -12,11 +12,11 @@ import type { PeerLink } from './peer-link.ts';
  */
 export class Peer {
   readonly id: NodeId;
-  readonly pauses: RedialPauses;
+  readonly pauses: ReconnectBackoff;
   /** `undefined` for a node that connected to us but is not in the peer list. It is never dialled. */
   address: Address | undefined;
   link: PeerLink | undefined;
-  dialling: Dialling | undefined;
+  dialling: OutgoingHandshake | undefined;
   /** The backoff timer, while the next attempt is delayed. */
   pause: Disposable | undefined;
   /** Ping round-trip times. */
@@ -24,7 +24,7 @@ export class Peer {
   /** The number of messages that could not be sent. */
   unsent = 0;
 
-  constructor(id: NodeId, pauses: RedialPauses) {
+  constructor(id: NodeId, pauses: ReconnectBackoff) {
     this.id = id;
     this.pauses = pauses;
   }

@@ -1,19 +1,19 @@
 import type { Address, Env, Histogram } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
-import { RedialPauses } from '../protocol/redial-pauses.ts';
+import { ReconnectBackoff } from '../protocol/reconnect-backoff.ts';
 import { type Hello, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, TRUSTING_MEMORY, type Welcome } from '../wire/index.ts';
-import { Dialling, type DiallingOwner } from './dialling.ts';
 import type { FramedConnection } from './framed-connection.ts';
 import type { ResolvedTransportOptions } from './options.ts';
+import { OutgoingHandshake, type OutgoingHandshakeOwner } from './outgoing-handshake.ts';
 import { Peer } from './peer.ts';
 import { PeerLink, type PeerLinkOwner } from './peer-link.ts';
-import { RarelyLog } from './rarely-log.ts';
+import { RateLimitedLog } from './rate-limited-log.ts';
 
 /** Maximum number of peers. Further nodes are refused. */
 export const PEERS_MAX = 1024;
 /** The node with the higher id delays its first dial by this much, so that connections rarely cross. */
-const COURTESY_MS = 40;
+const DIAL_DELAY_MS = 40;
 /** Even a busy link is pinged once in this many checks, to measure its round-trip time. */
 const LOOKS_PER_ROUND_TRIP = 10;
 
@@ -24,12 +24,12 @@ interface PeersOwner {
 }
 
 /** Manages the connections to other nodes: dials, accepts, keeps at most one per peer, and detects dead ones. */
-export class Peers implements DiallingOwner, PeerLinkOwner {
+export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
   readonly #env: Env;
   readonly #options: ResolvedTransportOptions;
   readonly #incarnation: number;
   readonly #owner: PeersOwner;
-  readonly #log: RarelyLog;
+  readonly #log: RateLimitedLog;
   readonly #peers: Map<NodeId, Peer> = new Map();
   #look: Disposable | undefined;
   #closed = false;
@@ -40,7 +40,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     this.#options = options;
     this.#incarnation = incarnation;
     this.#owner = owner;
-    this.#log = new RarelyLog(options.env);
+    this.#log = new RateLimitedLog(options.env);
     this.message = owner.traffic.message.bind(owner.traffic);
     this.request = owner.traffic.request.bind(owner.traffic);
     this.reply = owner.traffic.reply.bind(owner.traffic);
@@ -109,7 +109,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
       peer.dialling?.abandon();
       peer.dialling = undefined;
       peer.pauses.reset();
-      this.#dialLater(peer, known === undefined && this.#options.self > id ? COURTESY_MS : 0);
+      this.#dialLater(peer, known === undefined && this.#options.self > id ? DIAL_DELAY_MS : 0);
     }
   }
 
@@ -143,7 +143,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
 
   // --- DiallingOwner
 
-  welcomed(dialling: Dialling, welcome: Welcome): void {
+  welcomed(dialling: OutgoingHandshake, welcome: Welcome): void {
     const peer = this.#dialler(dialling);
     if (peer === undefined) return dialling.framed.destroy(undefined);
     const { clusterId } = this.#options;
@@ -162,7 +162,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
     this.#establish(peer, dialling.framed, { incarnation, dialled: true, version });
   }
 
-  failed(dialling: Dialling, reason: string, complaint: string | undefined): void {
+  failed(dialling: OutgoingHandshake, reason: string, complaint: string | undefined): void {
     const peer = this.#dialler(dialling);
     if (peer === undefined) return;
     peer.dialling = undefined;
@@ -196,12 +196,12 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
 
   #add(id: NodeId): Peer {
     const { minMs = 20, maxMs = 1000 } = this.#options.backoff;
-    const peer = new Peer(id, new RedialPauses(this.#env.random.stream(`transport/${id}`), minMs, maxMs));
+    const peer = new Peer(id, new ReconnectBackoff(this.#env.random.stream(`transport/${id}`), minMs, maxMs));
     this.#peers.set(id, peer);
     return peer;
   }
 
-  #dialler(dialling: Dialling): Peer | undefined {
+  #dialler(dialling: OutgoingHandshake): Peer | undefined {
     for (const peer of this.#peers.values()) if (peer.dialling === dialling) return peer;
     return undefined;
   }
@@ -227,7 +227,7 @@ export class Peers implements DiallingOwner, PeerLinkOwner {
       to: peer.id,
       incarnation: this.#incarnation,
     };
-    peer.dialling = new Dialling(this.#env, peer.address, hello, handshakeTimeoutMs, this);
+    peer.dialling = new OutgoingHandshake(this.#env, peer.address, hello, handshakeTimeoutMs, this);
   }
 
   #establish(

@@ -1,8 +1,8 @@
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText } from '../keys.ts';
 import { absent, put } from '../operations.ts';
-import { persist } from './persistence.ts';
-import { firstDeletion } from './place-in-line.ts';
+import { firstDeletion } from './queue-entry.ts';
+import { retryTransient } from './retry.ts';
 
 /**
  * A distributed barrier that blocks its waiters while it is raised. It stays raised until any client lowers it, even if
@@ -50,6 +50,6 @@ export class Barrier {
       if (raisedAt !== kvs[0].createRevision) return true;
       return firstDeletion(this.#client, this.key, revision, signal);
     };
-    while (!(await persist(this.#client, signal, passed)));
+    while (!(await retryTransient(this.#client, signal, passed)));
   }
 }

@@ -1,12 +1,12 @@
 /** Options for {@link DoubleBarrier.enter}. */
-import { whole } from '../arguments.ts';
+import { wholeNumber } from '../arguments.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText } from '../keys.ts';
 import { DEFAULT_TTL_SECONDS } from './holding.ts';
-import { Line } from './line.ts';
-import { isCompacted, persist } from './persistence.ts';
-import { firstDeletion, type Place, placeKey, takePlace, whileAlive } from './place-in-line.ts';
+import { enqueue, entryKey, firstDeletion, type QueueEntry, whileAlive } from './queue-entry.ts';
+import { isCompacted, retryTransient } from './retry.ts';
+import { WaitQueue } from './wait-queue.ts';
 
 export interface EnterOptions {
   /** Seconds after which a crashed participant counts as having left. Default 10. */
@@ -34,7 +34,7 @@ export class DoubleBarrier {
   constructor(client: KeyCalls, name: string, count: number) {
     this.#client = client;
     this.name = nameText(name);
-    this.count = whole('count', count, 1);
+    this.count = wholeNumber('count', count, 1);
   }
 
   /**
@@ -42,20 +42,20 @@ export class DoubleBarrier {
    * Rejects with `lease-lost` if this participant's lease expires meanwhile.
    */
   enter(options?: EnterOptions): Promise<Participation> {
-    return persist(this.#client, options?.signal, () => this.#enter(options));
+    return retryTransient(this.#client, options?.signal, () => this.#enter(options));
   }
 
   async #enter(options: EnterOptions | undefined): Promise<Participation> {
     const leases = leasesOf(this.#client);
-    const lease = await leases.lend(options?.ttlSeconds ?? DEFAULT_TTL_SECONDS, options);
+    const lease = await leases.grantForRecipe(options?.ttlSeconds ?? DEFAULT_TTL_SECONDS, options);
     try {
-      const line = new Line(this.#client, `${this.name}/in`);
-      const key = placeKey(this.#client, line, lease);
-      const place = await takePlace(this.#client, { line, key, lease, value: '', signal: options?.signal });
+      const line = new WaitQueue(this.#client, `${this.name}/in`);
+      const key = entryKey(this.#client, line, lease);
+      const place = await enqueue(this.#client, { line, key, lease, value: '', signal: options?.signal });
       await whileAlive(this.#client, lease, options?.signal, (signal) => this.#open(line, place, signal));
       return new Participation(this.#client, line, place);
     } catch (error) {
-      await leases.giveBack(lease);
+      await leases.release(lease);
       throw error;
     }
   }
@@ -66,23 +66,25 @@ export class DoubleBarrier {
    * The key is never deleted, so a fast participant cannot hide it from a slow one. Only a write after this
    * participant's arrival counts, so earlier rounds do not interfere.
    */
-  async #open(line: Line, place: Place, signal: AbortSignal): Promise<void> {
+  async #open(line: WaitQueue, place: QueueEntry, signal: AbortSignal): Promise<void> {
     const ready = `${this.name}/ready`;
-    const inside = await persist(this.#client, signal, () => line.latest(Number.MAX_SAFE_INTEGER, this.count, signal));
+    const inside = await retryTransient(this.#client, signal, () =>
+      line.latest(Number.MAX_SAFE_INTEGER, this.count, signal),
+    );
     if (inside.places.length < this.count) return changedSince(this.#client, ready, place.token, signal);
-    await persist(this.#client, signal, () => this.#client.put(ready, '', { signal }));
+    await retryTransient(this.#client, signal, () => this.#client.put(ready, '', { signal }));
   }
 }
 
 /** A participant's handle while it is inside a double barrier. */
 export class Participation {
   readonly #client: KeyCalls;
-  readonly #line: Line;
-  readonly #place: Place;
+  readonly #line: WaitQueue;
+  readonly #place: QueueEntry;
   /** A revision at which this participant had left. */
   #left: number | undefined;
 
-  constructor(client: KeyCalls, line: Line, place: Place) {
+  constructor(client: KeyCalls, line: WaitQueue, place: QueueEntry) {
     this.#client = client;
     this.#line = line;
     this.#place = place;
@@ -100,12 +102,12 @@ export class Participation {
   async leave(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     const signal = options?.signal;
     try {
-      this.#left ??= await persist(this.#client, signal, () => this.#place.leave(signal));
+      this.#left ??= await retryTransient(this.#client, signal, () => this.#place.leave(signal));
     } finally {
-      await leasesOf(this.#client).giveBack(this.#place.lease);
+      await leasesOf(this.#client).release(this.#place.lease);
     }
     const left = this.#left;
-    while (!(await persist(this.#client, signal, () => this.#allGone(left, signal))));
+    while (!(await retryTransient(this.#client, signal, () => this.#allGone(left, signal))));
   }
 
   /** Resolves with `true` if all have left. Otherwise waits for one to leave and resolves with `false`. */
@@ -130,5 +132,5 @@ async function changedSince(client: KeyCalls, key: string, revision: number, sig
     }
     return false;
   };
-  while (!(await persist(client, signal, changed)));
+  while (!(await retryTransient(client, signal, changed)));
 }

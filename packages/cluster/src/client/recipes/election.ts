@@ -3,8 +3,8 @@ import type { KeyCalls } from '../key-calls.ts';
 import { type Bytes, nameText, toText } from '../keys.ts';
 import { createRevision } from '../operations.ts';
 import { type AcquireOptions, acquire, Holding } from './holding.ts';
-import { Line } from './line.ts';
-import { isCompacted, persist } from './persistence.ts';
+import { isCompacted, retryTransient } from './retry.ts';
+import { WaitQueue } from './wait-queue.ts';
 
 /** The current leader of an election, as observers see it. */
 export interface Leader {
@@ -44,12 +44,12 @@ export class Election {
   /** The election's name, which is the prefix of its keys. */
   readonly name: string;
   readonly #client: KeyCalls;
-  readonly #line: Line;
+  readonly #line: WaitQueue;
 
   constructor(client: KeyCalls, name: string) {
     this.#client = client;
     this.name = nameText(name);
-    this.#line = new Line(client, name);
+    this.#line = new WaitQueue(client, name);
   }
 
   /**
@@ -76,7 +76,7 @@ export class Election {
     const signal = options?.signal;
     let seen: number | undefined;
     for (;;) {
-      const { leader, revision } = await persist(this.#client, signal, () => this.#first(signal));
+      const { leader, revision } = await retryTransient(this.#client, signal, () => this.#first(signal));
       // The watch can end without a change, for example after compaction. Do not yield the same leader twice.
       if (seen !== (leader?.revision ?? 0)) yield leader;
       seen = leader?.revision ?? 0;

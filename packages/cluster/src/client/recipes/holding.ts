@@ -2,14 +2,14 @@ import { withoutStack } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { Compare } from '../../protocol/requests.ts';
 import { LinkedSignal } from '../abort.ts';
-import { shown, unusable } from '../arguments.ts';
+import { describeValue, invalidArgument } from '../arguments.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import type { Bytes } from '../keys.ts';
 import type { Lease } from '../lease.ts';
-import { Line } from './line.ts';
-import { isPassing, isPassingWithOwnLease, persist } from './persistence.ts';
-import { type Place, placeKey, takePlace } from './place-in-line.ts';
+import { enqueue, entryKey, type QueueEntry } from './queue-entry.ts';
+import { isTransient, isTransientWithOwnLease, retryTransient } from './retry.ts';
+import { WaitQueue } from './wait-queue.ts';
 
 /** Options for acquiring a lock, a permit or leadership. */
 export interface AcquireOptions {
@@ -31,13 +31,13 @@ export const DEFAULT_TTL_SECONDS = 10;
  * than the largest it has seen.
  */
 export class Holding implements AsyncDisposable {
-  readonly #place: Place;
+  readonly #place: QueueEntry;
   readonly #ownsLease: boolean;
   readonly #released: AbortController = new AbortController();
   readonly #signal: AbortSignal;
   #watched = false;
 
-  constructor(place: Place, ownsLease: boolean) {
+  constructor(place: QueueEntry, ownsLease: boolean) {
     const { signal } = place.lease;
     this.#place = place;
     this.#ownsLease = ownsLease;
@@ -92,7 +92,7 @@ export class Holding implements AsyncDisposable {
     if (this.#signal.aborted) throw this.#signal.reason;
   }
 
-  protected get place(): Place {
+  protected get place(): QueueEntry {
     return this.#place;
   }
 
@@ -123,8 +123,8 @@ export class Holding implements AsyncDisposable {
   }
 }
 
-export interface Held {
-  readonly place: Place;
+export interface Acquired {
+  readonly place: QueueEntry;
   readonly ownsLease: boolean;
 }
 
@@ -138,14 +138,14 @@ export async function acquire(
   turns: number,
   value: Bytes,
   given: AcquireOptions | undefined,
-): Promise<Held> {
+): Promise<Acquired> {
   const options = usable(given);
   const { lease, signal } = options;
-  const line = new Line(client, name);
-  const turn = (place: Place): Promise<boolean> => place.turn(turns, signal).then(() => true);
-  const attempt = async (): Promise<Held> => (await withPlace(client, line, value, options, turn))!;
-  const passes = (error: unknown): boolean => isPassing(error) && lease?.signal.aborted !== true;
-  return persist(client, signal, attempt, lease === undefined ? isPassingWithOwnLease : passes);
+  const line = new WaitQueue(client, name);
+  const turn = (place: QueueEntry): Promise<boolean> => place.turn(turns, signal).then(() => true);
+  const attempt = async (): Promise<Acquired> => (await withQueueEntry(client, line, value, options, turn))!;
+  const isRetryable = (error: unknown): boolean => isTransient(error) && lease?.signal.aborted !== true;
+  return retryTransient(client, signal, attempt, lease === undefined ? isTransientWithOwnLease : isRetryable);
 }
 
 /** Like `acquire`, but resolves with `undefined` instead of waiting. */
@@ -155,10 +155,10 @@ export async function tryAcquire(
   turns: number,
   value: Bytes,
   given: AcquireOptions | undefined,
-): Promise<Held | undefined> {
+): Promise<Acquired | undefined> {
   const options = usable(given);
-  const line = new Line(client, name);
-  return withPlace(client, line, value, options, (place) => place.isDue(turns, options.signal));
+  const line = new WaitQueue(client, name);
+  return withQueueEntry(client, line, value, options, (place) => place.isDue(turns, options.signal));
 }
 
 /**
@@ -168,30 +168,30 @@ function usable(options: AcquireOptions | undefined): AcquireOptions {
   const { lease, ...others } = options ?? {};
   if (lease === undefined || lease === null) return others;
   if (typeof lease.signal?.aborted === 'boolean') return { ...others, lease };
-  throw unusable(`lease must be a lease returned by client.lease(), not ${shown(lease)}`);
+  throw invalidArgument(`lease must be a lease returned by client.lease(), not ${describeValue(lease)}`);
 }
 
-async function withPlace(
+async function withQueueEntry(
   client: KeyCalls,
-  line: Line,
+  line: WaitQueue,
   value: Bytes,
   options: AcquireOptions,
-  due: (place: Place) => Promise<boolean>,
-): Promise<Held | undefined> {
+  due: (place: QueueEntry) => Promise<boolean>,
+): Promise<Acquired | undefined> {
   const leases = leasesOf(client);
   const ownsLease = options.lease === undefined;
-  const lease = options.lease ?? (await leases.lend(options.ttlSeconds ?? DEFAULT_TTL_SECONDS, options));
-  const key = placeKey(client, line, lease);
+  const lease = options.lease ?? (await leases.grantForRecipe(options.ttlSeconds ?? DEFAULT_TTL_SECONDS, options));
+  const key = entryKey(client, line, lease);
   if (!ownsLease) leases.claim(key, lease);
   // Safe to call even if it is unknown whether the key was written.
-  const giveBack = (): Promise<void> => (ownsLease ? leases.giveBack(lease) : leases.giveBackKey(key, lease));
+  const release = (): Promise<void> => (ownsLease ? leases.release(lease) : leases.releaseKey(key, lease));
   try {
-    const place = await takePlace(client, { line, key, lease, value, signal: options.signal });
+    const place = await enqueue(client, { line, key, lease, value, signal: options.signal });
     if (await due(place)) return { place, ownsLease };
   } catch (error) {
-    await giveBack();
+    await release();
     throw error;
   }
-  await giveBack();
+  await release();
   return undefined;
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type App, SimCluster } from '../../node/cluster.fixture.ts';
 import type { KeyValue } from '../../protocol/requests.ts';
 import { type Client, connect, put, toBytes, toText } from '../index.ts';
-import { Line } from './line.ts';
+import { WaitQueue } from './wait-queue.ts';
 
 const scenario = (name: string, run: (app: App, one: Client, two: Client) => Promise<void>): void => {
   test(name, async () => {
@@ -28,9 +28,9 @@ test('a key is a place in the line of one name at most', () => {
     fc.property(name, name, lease, fc.boolean(), (one, other, id, suffixed) => {
       const client = { range: () => {} } as unknown as Client;
       const key = place(`${one}/${id.toString(16)}${suffixed ? '-app-k3-7' : ''}`, id);
-      expect(new Line(client, one).has(key)).toBe(true);
+      expect(new WaitQueue(client, one).has(key)).toBe(true);
       if (one !== other)
-        expect(toText(key.key).startsWith(`${other}/`) && new Line(client, other).has(key)).toBe(false);
+        expect(toText(key.key).startsWith(`${other}/`) && new WaitQueue(client, other).has(key)).toBe(false);
     }),
     { numRuns: 5000 },
   );

@@ -1,4 +1,4 @@
-import { whole } from '../arguments.ts';
+import { wholeNumber } from '../arguments.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText } from '../keys.ts';
 import { type AcquireOptions, acquire, Holding, tryAcquire } from './holding.ts';
@@ -24,7 +24,7 @@ export class Semaphore {
   constructor(client: KeyCalls, name: string, permits: number) {
     this.#client = client;
     this.name = nameText(name);
-    this.permits = whole('permits', permits, 1);
+    this.permits = wholeNumber('permits', permits, 1);
   }
 
   /** Acquires a permit, waiting until one is free or `signal` aborts. */

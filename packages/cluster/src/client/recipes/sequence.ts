@@ -1,5 +1,5 @@
 import type { RangeResponse } from '../../protocol/requests.ts';
-import { whole } from '../arguments.ts';
+import { wholeNumber } from '../arguments.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { type Bytes, nameText } from '../keys.ts';
 import { absent, get, type PutOptions, put, version } from '../operations.ts';
@@ -68,6 +68,6 @@ export class Sequence {
 
   /** Returns the key that {@link append} uses for `number`. */
   keyOf(number: number): string {
-    return `${this.name}/${String(whole('number', number, 0)).padStart(DIGITS, '0')}`;
+    return `${this.name}/${String(wholeNumber('number', number, 0)).padStart(DIGITS, '0')}`;
   }
 }

@@ -2,11 +2,11 @@
 import { hintFor } from '@quorate/patterns/base';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
-import { shown, unusable } from '../arguments.ts';
+import { describeValue, invalidArgument } from '../arguments.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText, toBytes, toText } from '../keys.ts';
 import { put, remove } from '../operations.ts';
-import { isCompacted, persist } from './persistence.ts';
+import { isCompacted, retryTransient } from './retry.ts';
 
 export interface SettingsOptions<T> extends CallOptions {
   /**
@@ -61,7 +61,7 @@ export class Settings<T extends object> implements AsyncDisposable {
   private constructor(client: KeyCalls, name: string, defaults: T, onChange: SettingsOptions<T>['onChange']) {
     expectObject('the defaults', defaults);
     if (onChange !== undefined && typeof onChange !== 'function')
-      throw unusable(`settings: onChange must be a function, not ${shown(onChange)}`);
+      throw invalidArgument(`settings: onChange must be a function, not ${describeValue(onChange)}`);
     this.name = nameText(name);
     this.#client = client;
     this.#defaults = { ...defaults };
@@ -112,14 +112,18 @@ export class Settings<T extends object> implements AsyncDisposable {
   #expectSetting(setting: string, value: unknown): void {
     const known = Object.keys(this.#defaults);
     if (!known.includes(setting))
-      throw unusable(`settings: there is no "${setting}" in ${this.name}${hintFor(setting, known)}`);
+      throw invalidArgument(`settings: there is no "${setting}" in ${this.name}${hintFor(setting, known)}`);
     const preset = this.#defaults[setting as keyof T];
     if (value === undefined) return;
     if (!isAlike(value, preset))
-      throw unusable(`settings: ${setting} must be ${kindOf(preset)}, as its default is, not ${shown(value)}`);
+      throw invalidArgument(
+        `settings: ${setting} must be ${kindOf(preset)}, as its default is, not ${describeValue(value)}`,
+      );
     const read = valueOf(written(value), preset);
     if (!isAlike(read, preset))
-      throw unusable(`settings: ${setting} cannot be ${shown(value)}: others would read ${shown(read)}`);
+      throw invalidArgument(
+        `settings: ${setting} cannot be ${describeValue(value)}: others would read ${describeValue(read)}`,
+      );
   }
 
   async #follow(from: number): Promise<void> {
@@ -138,8 +142,10 @@ export class Settings<T extends object> implements AsyncDisposable {
       } catch (error) {
         if (!isCompacted(error)) throw error;
       }
-      this.#doubtRevisions();
-      const found = await persist(this.#client, signal, () => this.#client.range({ prefix: this.#prefix }, { signal }));
+      this.#forgetRevisions();
+      const found = await retryTransient(this.#client, signal, () =>
+        this.#client.range({ prefix: this.#prefix }, { signal }),
+      );
       this.#take(found);
       revision = found.revision;
     }
@@ -165,7 +171,7 @@ export class Settings<T extends object> implements AsyncDisposable {
   }
 
   /** Forgets the known revisions, because the cluster may have lost its data and restarted from revision 1. */
-  #doubtRevisions(): void {
+  #forgetRevisions(): void {
     for (const [setting, { value }] of this.#known) this.#known.set(setting, { value, revision: 0 });
   }
 
@@ -186,7 +192,9 @@ export class Settings<T extends object> implements AsyncDisposable {
 
 function expectObject(what: string, value: object): void {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw unusable(`settings: ${what} must be an object with a value for each setting, not ${shown(value)}`);
+    throw invalidArgument(
+      `settings: ${what} must be an object with a value for each setting, not ${describeValue(value)}`,
+    );
 }
 
 function written(value: unknown): string {

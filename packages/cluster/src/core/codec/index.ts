@@ -1,13 +1,4 @@
 export {
-  decodeResponse,
-  encodeResponse,
-  type LeaseEpochResponse,
-  type Response,
-  readResponse,
-  type SessionResponse,
-  writeResponse,
-} from '../../commands/answers.ts';
-export {
   type Command,
   type DecodedCommand,
   decodeCommand,
@@ -22,6 +13,15 @@ export {
   type SessionOpenCommand,
   writeCommand,
 } from '../../commands/encoding.ts';
+export {
+  decodeResponse,
+  encodeResponse,
+  type LeaseEpochResponse,
+  type Response,
+  readResponse,
+  type SessionResponse,
+  writeResponse,
+} from '../../commands/responses.ts';
 export { readAlarm, readMember, writeAlarm, writeMember } from '../../protocol/codec/admin-requests.ts';
 export {
   KeyedPut,

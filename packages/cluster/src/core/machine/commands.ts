@@ -9,9 +9,9 @@ import { malformed, unknownKind } from '../../protocol/codec/malformed.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
 import { coreError } from '../../protocol/messages.ts';
-import { objectToCaller } from './permission-checks.ts';
+import { checkPermissions } from './permission-checks.ts';
 import { Reply } from './reply.ts';
-import { giveSession, objectToStranger } from './session-owners.ts';
+import { assignSession, checkSessionOwner } from './session-owners.ts';
 import type { CoreState } from './state.ts';
 
 /**
@@ -30,14 +30,14 @@ export function applyCommand(state: CoreState, input: Uint8Array, start: number,
     if (header !== undefined && state.users.enabled) {
       const isSigned = (first & ~SESSION_FLAG) === Kind.onBehalf;
       const caller = isSigned ? readCaller(new ByteReader(input, reader.offset, end)) : undefined;
-      const objection = objectToStranger(state, header.session, caller);
-      if (objection !== undefined) return Reply.of(objection);
+      const rejection = checkSessionOwner(state, header.session, caller);
+      if (rejection !== undefined) return Reply.of(rejection);
     }
   } catch (error) {
     return Reply.of(refusal(error));
   }
   const kind = first & ~SESSION_FLAG;
-  if (header === undefined) return Reply.of(carryOut(state, kind, reader, input));
+  if (header === undefined) return Reply.of(execute(state, kind, reader, input));
   const { session, sequence, acknowledgedBelow } = header;
   // Sequence numbers start at 1.
   if (sequence === 0)
@@ -45,7 +45,7 @@ export function applyCommand(state: CoreState, input: Uint8Array, start: number,
   const verdict = state.sessions.receive(session, sequence, acknowledgedBelow);
   switch (verdict) {
     case 'new': {
-      const reply = Reply.of(carryOut(state, kind, reader, input)).kept();
+      const reply = Reply.of(execute(state, kind, reader, input)).kept();
       state.sessions.record(session, sequence, reply);
       return reply;
     }
@@ -70,18 +70,18 @@ function refusal(error: unknown): CoreError {
   throw error;
 }
 
-function carryOut(state: CoreState, code: number, reader: ByteReader, input: Uint8Array): Response | CoreError {
+function execute(state: CoreState, code: number, reader: ByteReader, input: Uint8Array): Response | CoreError {
   const definition = commandOfCode(code);
   try {
     // Refuse the command exactly as a member that does not know it would, so that all states stay equal.
     if (definition === undefined || isTooNew(state, definition)) {
-      if (code === Kind.onBehalf && state.commonVersion >= USERS_SINCE) return carryOutForCaller(state, reader);
+      if (code === Kind.onBehalf && state.commonVersion >= USERS_SINCE) return executeForCaller(state, reader);
       return unknownKind(reader, code, 'command');
     }
-    if (state.users.enabled && needsName(definition)) return coreError('user-empty');
+    if (state.users.enabled && needsCaller(definition)) return coreError('user-empty');
     if (definition.applyEncoded !== undefined) return definition.applyEncoded(state, reader, input);
     const command = readBody(reader, code);
-    return objectTo(state, definition, command) ?? definition.apply(state, command);
+    return validateCommand(state, definition, command) ?? definition.apply(state, command);
   } catch (error) {
     return refusal(error);
   }
@@ -91,21 +91,21 @@ function carryOut(state: CoreState, code: number, reader: ByteReader, input: Uin
  * Applies a command that names its caller. Permissions are checked here, because the node that accepted the request may
  * not have seen the latest change to them.
  */
-function carryOutForCaller(state: CoreState, reader: ByteReader): Response | CoreError {
+function executeForCaller(state: CoreState, reader: ByteReader): Response | CoreError {
   const caller = readCaller(reader);
   const code = reader.u8();
   const definition = commandOfCode(code);
   if (definition === undefined || isTooNew(state, definition)) return unknownKind(reader, code, 'command');
   const command = readBody(reader, code);
-  const objection = objectTo(state, definition, command) ?? objectToCaller(state, caller, command);
-  if (objection !== undefined) return objection;
+  const rejection = validateCommand(state, definition, command) ?? checkPermissions(state, caller, command);
+  if (rejection !== undefined) return rejection;
   const answer = definition.apply(state, command);
-  if (command.kind === 'session-open') giveSession(state, state.ordinal, caller);
+  if (command.kind === 'session-open') assignSession(state, state.ordinal, caller);
   return answer;
 }
 
 /** Whether the command needs an authenticated caller. The members' own maintenance commands do not. */
-function needsName({ fromClients, code }: CommandDefinition<Command, Response>): boolean {
+function needsCaller({ fromClients, code }: CommandDefinition<Command, Response>): boolean {
   return fromClients || code === Kind.users;
 }
 
@@ -114,14 +114,14 @@ function isTooNew(state: CoreState, { since }: CommandDefinition<Command, Respon
 }
 
 /** Returns the error from an active alarm or from validating the request, if any. */
-function objectTo(
+function validateCommand(
   state: CoreState,
   definition: CommandDefinition<Command, Response>,
   command: Command,
 ): CoreError | undefined {
   const alarmed = state.alarms.length > 0;
   if (alarmed && definition.whenCorrupt === 'refused' && state.hasAlarm('corrupt')) return coreError('corrupt');
-  const objection = definition.check?.(command);
-  if (objection !== undefined) return objection;
+  const rejection = definition.check?.(command);
+  if (rejection !== undefined) return rejection;
   return alarmed && definition.needsSpace?.(command) === true ? coreError('no-space') : undefined;
 }

@@ -178,8 +178,8 @@ export class CoreMachine implements StateMachine {
    * the event-loop turn ends.
    */
   range(request: RangeRequest): RangeResponse | CoreError {
-    const objection = checkRange(request);
-    if (objection !== undefined) return objection;
+    const rejection = checkRange(request);
+    if (rejection !== undefined) return rejection;
     if (this.#state.hasAlarm('corrupt')) return coreError('corrupt');
     return readRange(this.#state.space, request);
   }
@@ -191,8 +191,8 @@ export class CoreMachine implements StateMachine {
 
   /** Like `range`, but in slices. See `readLongRange`. */
   *longRange(request: RangeRequest, copies: boolean): Generator<undefined, RangeResponse | CoreError> {
-    const objection = checkRange(request);
-    if (objection !== undefined) return objection;
+    const rejection = checkRange(request);
+    if (rejection !== undefined) return rejection;
     if (this.#state.hasAlarm('corrupt')) return coreError('corrupt');
     return yield* readLongRange(this.#state.space, request, copies);
   }

@@ -6,13 +6,13 @@ import type { KeyRange } from './key-range.ts';
 import { KeyTree } from './key-tree.ts';
 import type { ReplicatedLeases } from './replicated-leases.ts';
 import { type KeyCell, StoredVersion } from './stored-version.ts';
-import { type Place, placeOf, ValueArena } from './value-arena.ts';
+import { type ByteSpan, spanOf, ValueArena } from './value-arena.ts';
 
 /** The memory that a version takes besides its key and value: its record and its slots in the tree and the log. */
 const VERSION_OVERHEAD_BYTES = 160;
 /** Scanning this many log changes costs about as much as scanning one key. */
 const CHANGES_PER_KEY = 4;
-const NO_VALUE: Place = placeOf(new Uint8Array(0));
+const NO_VALUE: ByteSpan = spanOf(new Uint8Array(0));
 
 export class KeySpace {
   readonly #leases: ReplicatedLeases;
@@ -131,7 +131,7 @@ export class KeySpace {
    * Writes a new version, whose `previous` is the one it replaces. `lease` must exist or be 0. The value's buffer must
    * not be modified afterwards, because it may be kept instead of copied.
    */
-  put(key: string, value: Place, lease: number): StoredVersion {
+  put(key: string, value: ByteSpan, lease: number): StoredVersion {
     const cell = this.#store.cellFor(key);
     const before = cell.newest;
     const revision = this.#store.revision + 1;
@@ -197,7 +197,7 @@ export class KeySpace {
   ): void {
     const cell = this.#store.cellFor(key);
     const before = cell.newest;
-    const slab = this.#arena.store(placeOf(value));
+    const slab = this.#arena.store(spanOf(value));
     const start = this.#arena.placedAt;
     const stored = new StoredVersion(cell, revision, createRevision, version, lease, slab, start, value.length, place);
     this.#loaded = stored;

@@ -1,7 +1,7 @@
 /** A machine with an easy way in: text for bytes, one command per entry. */
 
-import { decodeResponse } from '../../commands/answers.ts';
 import { encodeBatch, encodeCommand, type SessionHeader } from '../../commands/encoding.ts';
+import { decodeResponse } from '../../commands/responses.ts';
 import type { Command, Response } from '../../commands/table.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type {

@@ -105,9 +105,9 @@ function runRange(bench: Bench, model: Model, request: RangeRequest): void {
 }
 
 function runTxn(bench: Bench, model: Model, request: TxnRequest): void {
-  const objection = checkTxn(request);
+  const rejection = checkTxn(request);
   const answer = bench.try(request);
-  if (objection !== undefined) expect((answer as CoreError).code).toBe(objection.code);
+  if (rejection !== undefined) expect((answer as CoreError).code).toBe(rejection.code);
   else {
     const expected = model.txn(request);
     if (answer instanceof CoreError) expect(answer.code).toBe(expected);

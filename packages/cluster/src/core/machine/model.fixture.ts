@@ -83,13 +83,13 @@ export class Model {
   }
 
   delete(request: { key: Uint8Array; rangeEnd?: Uint8Array | undefined }): KeyValue[] {
-    const doomed = this.at(this.#now).filter((kv) => hasKey(request, kv.key));
+    const versions = this.at(this.#now).filter((kv) => hasKey(request, kv.key));
     const modRevision = this.revision + 1;
-    for (const { key } of doomed) {
+    for (const { key } of versions) {
       this.versions.push({ key, value: new Uint8Array(0), createRevision: 0, modRevision, version: 0, lease: 0 });
       this.#writing = true;
     }
-    return doomed;
+    return versions;
   }
 
   commit(): void {
@@ -153,8 +153,8 @@ export class Model {
       const before = this.put(op.key, op.value);
       return { kind: 'put', revision: this.#now, prevKv: op.prevKv ? before : undefined };
     }
-    const doomed = this.delete(op);
-    return { kind: 'delete-range', revision: this.#now, deleted: doomed.length, prevKvs: op.prevKv ? doomed : [] };
+    const versions = this.delete(op);
+    return { kind: 'delete-range', revision: this.#now, deleted: versions.length, prevKvs: op.prevKv ? versions : [] };
   }
 
   /** All events that a watch from its start must have seen by now. */

@@ -8,14 +8,14 @@ import type { Caller } from '../../protocol/users.ts';
 import type { CoreState } from './state.ts';
 
 /** Returns the error, or `undefined` if the caller may run the command. */
-export function objectToCaller(state: CoreState, caller: Caller, command: Command): CoreError | undefined {
+export function checkPermissions(state: CoreState, caller: Caller, command: Command): CoreError | undefined {
   const { users } = state;
   if (!users.enabled || caller.name === '') return undefined;
   if (users.isStale(caller)) return coreError('invalid-token');
-  return users.isRoot(caller) || mayCarryOut(state, caller, command) ? undefined : coreError('permission-denied');
+  return users.isRoot(caller) || mayExecute(state, caller, command) ? undefined : coreError('permission-denied');
 }
 
-function mayCarryOut(state: CoreState, caller: Caller, command: Command): boolean {
+function mayExecute(state: CoreState, caller: Caller, command: Command): boolean {
   switch (command.kind) {
     case 'put':
       return mayPut(state, caller, command) && mayUseLease(state, caller, command.lease ?? 0);

@@ -1,7 +1,7 @@
 import { compareBytes } from '../../protocol/compare-bytes.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
-import { type Caller, type Permission, ROOT, type ShownRole, type UsersCommand } from '../../protocol/users.ts';
+import { type Caller, type Permission, ROOT, type RoleInfo, type UsersCommand } from '../../protocol/users.ts';
 import { type KeyRange, keyRange } from './key-range.ts';
 import { PermittedRanges } from './permitted-ranges.ts';
 
@@ -65,18 +65,18 @@ export class ReplicatedUsers {
     return [...this.#users.values()].sort(byName);
   }
 
-  get roles(): readonly ShownRole[] {
+  get roles(): readonly RoleInfo[] {
     return Array.from(this.#roles, ([name, permissions]) => ({ name, permissions })).sort(byName);
   }
 
-  role(name: string): ShownRole | undefined {
+  role(name: string): RoleInfo | undefined {
     const permissions = this.#roles.get(name);
     if (permissions === undefined) return undefined;
     return { name, permissions: name === ROOT ? [EVERYTHING] : permissions };
   }
 
   /** Loads a user or role from a snapshot. */
-  load(part: User | ShownRole): void {
+  load(part: User | RoleInfo): void {
     if ('permissions' in part) this.#roles.set(part.name, part.permissions);
     else this.#users.set(part.name, part);
   }

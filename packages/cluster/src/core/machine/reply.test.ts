@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { decodeResponse } from '../../commands/answers.ts';
+import { decodeResponse } from '../../commands/responses.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { PutResponse, RangeResponse } from '../../protocol/requests.ts';
 import { plainResponse, Reply } from './index.ts';

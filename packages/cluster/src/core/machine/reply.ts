@@ -1,6 +1,6 @@
 import { ByteWriter } from '@quorate/patterns/base';
-import { decodeResponse, writeResponse } from '../../commands/answers.ts';
-import { answerOfKind, type Response } from '../../commands/table.ts';
+import { decodeResponse, writeResponse } from '../../commands/responses.ts';
+import { type Response, responseOfKind } from '../../commands/table.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { TxnOperationResponse } from '../../protocol/requests.ts';
 import { plainKeyValue } from './stored-version.ts';
@@ -86,7 +86,7 @@ function isSmall(response: Response | CoreError): boolean {
     case 'txn':
       return false;
     default:
-      return answerOfKind(response.kind).isSmall;
+      return responseOfKind(response.kind).isSmall;
   }
 }
 

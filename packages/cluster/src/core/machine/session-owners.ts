@@ -10,7 +10,7 @@ function hasOwners({ users, commonVersion }: CoreState): boolean {
   return users.enabled && commonVersion >= SESSION_OWNERS_SINCE;
 }
 
-export function giveSession(state: CoreState, session: number, { name }: Caller): void {
+export function assignSession(state: CoreState, session: number, { name }: Caller): void {
   if (hasOwners(state) && name !== '') state.sessions.assign(session, name);
 }
 
@@ -21,11 +21,15 @@ export function giveSession(state: CoreState, session: number, { name }: Caller)
  * Other users get `session-expired`. A client whose session id was reissued after a restore then simply opens a new
  * session.
  */
-export function objectToStranger(state: CoreState, session: number, caller: Caller | undefined): CoreError | undefined {
+export function checkSessionOwner(
+  state: CoreState,
+  session: number,
+  caller: Caller | undefined,
+): CoreError | undefined {
   if (!hasOwners(state)) return undefined;
   const owner = state.sessions.ownerOf(session);
   if (owner === undefined) {
-    if (caller !== undefined && !state.users.isStale(caller)) giveSession(state, session, caller);
+    if (caller !== undefined && !state.users.isStale(caller)) assignSession(state, session, caller);
     return undefined;
   }
   return owner === caller?.name ? undefined : coreError('session-expired', { outcome: 'unknown' });

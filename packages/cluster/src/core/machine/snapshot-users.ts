@@ -1,7 +1,7 @@
 /** A snapshot has one record for the authentication settings, then one per user and role. Passwords are hashed. */
 import { type ByteReader, BytesError, type ByteWriter } from '@quorate/patterns/base';
 import { readRole, readTexts, writeRole, writeTexts } from '../../protocol/codec/users.ts';
-import type { ShownRole } from '../../protocol/users.ts';
+import type { RoleInfo } from '../../protocol/users.ts';
 import type { StoredUser, StoredUsers } from '../state-view.ts';
 import type { ReplicatedUsers, User } from './replicated-users.ts';
 
@@ -10,7 +10,7 @@ const Part = { all: 0, user: 1, role: 2 } as const;
 export type UsersRecord =
   | { readonly part: 'all'; readonly enabled: boolean; readonly authRevision: number; readonly secret: string }
   | { readonly part: 'user'; readonly user: User }
-  | { readonly part: 'role'; readonly role: ShownRole };
+  | { readonly part: 'role'; readonly role: RoleInfo };
 
 export function freezeUsers(users: ReplicatedUsers): readonly UsersRecord[] {
   if (users.isUnused) return [];
@@ -49,7 +49,7 @@ export function withoutSecret(records: readonly UsersRecord[]): readonly UsersRe
 
 /**
  * Derives a temporary signing key that is equal on all members restored from one backup, and unguessable without that
- * backup. A salted password hash is both. The new cluster soon replaces it: see `OwnSecret`.
+ * backup. A salted password hash is both. The new cluster soon replaces it: see `SigningKeyRotation`.
  */
 function secretFrom(users: readonly StoredUser[]): string {
   return users.find(({ hash }) => hash !== '')?.hash ?? '';

@@ -18,7 +18,7 @@ import { ReplicatedLeases } from './replicated-leases.ts';
 import { ReplicatedUsers } from './replicated-users.ts';
 import type { Reply } from './reply.ts';
 import { applyTxn } from './txn.ts';
-import { applyDeleteRange, applyPut, objectToPut } from './writes.ts';
+import { applyDeleteRange, applyPut, validatePut } from './writes.ts';
 
 /** These limits are not options, because they must be equal on all members. */
 export const SESSIONS_MAX: number = 8192;
@@ -50,8 +50,8 @@ export class CoreState implements ReplicatedState {
   readonly put: KeyedPut = new KeyedPut();
 
   putKey(put: KeyedPut): PutResponse | CoreError {
-    const objection = objectToPut(this.space, this.leases, put);
-    if (objection !== undefined) return objection;
+    const rejection = validatePut(this.space, this.leases, put);
+    if (rejection !== undefined) return rejection;
     const response = applyPut(this.space, put);
     this.space.commit();
     return response;

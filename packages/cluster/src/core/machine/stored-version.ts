@@ -4,7 +4,7 @@ import type { SelfWritingKeyValue } from '../../protocol/codec/key-values.ts';
 import { writeLeaseId } from '../../protocol/lease-id.ts';
 import type { KeyValue } from '../../protocol/requests.ts';
 import type { VersionView } from '../state-view.ts';
-import type { Slab, Tenant } from './value-arena.ts';
+import type { Slab, ValueOwner } from './value-arena.ts';
 
 export type KeyCell = Cell<string, StoredVersion>;
 
@@ -15,7 +15,7 @@ const MARKS_BYTES_MIN = 6;
  * One version of a key in memory. It is also a `KeyValue` that encodes itself without copying. Only the location of its
  * value and `previous` ever change.
  */
-export class StoredVersion implements Version<string, StoredVersion>, Tenant, SelfWritingKeyValue, VersionView {
+export class StoredVersion implements Version<string, StoredVersion>, ValueOwner, SelfWritingKeyValue, VersionView {
   readonly cell: KeyCell;
   /** The next older version. Points to this version itself once it has been dropped. */
   previous: StoredVersion | undefined;

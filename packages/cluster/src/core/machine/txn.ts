@@ -21,7 +21,7 @@ import { compareBytes } from './range.ts';
 import type { ReplicatedLeases } from './replicated-leases.ts';
 import type { StoredVersion } from './stored-version.ts';
 import { TxnReadBudget } from './txn-read-budget.ts';
-import { applyDeleteRange, applyPut, objectToPutInTxn } from './writes.ts';
+import { applyDeleteRange, applyPut, validatePutInTxn } from './writes.ts';
 
 /** The branch that runs at each nesting level. */
 interface Plan {
@@ -37,8 +37,8 @@ interface Plan {
  */
 export function applyTxn(space: KeySpace, leases: ReplicatedLeases, request: TxnRequest): TxnResponse | CoreError {
   const plan = planOf(space, request);
-  const objection = objectToPuts(space, leases, plan) ?? objectToRanges(space, plan);
-  if (objection !== undefined) return objection;
+  const rejection = validatePuts(space, leases, plan) ?? validateRanges(space, plan);
+  if (rejection !== undefined) return rejection;
   const before = space.revision;
   const reads = new TxnReadBudget(space);
   const response = run(space, plan, reads);
@@ -102,29 +102,29 @@ function accepts(compare: Compare, difference: number): boolean {
   }
 }
 
-function objectToPuts(space: KeySpace, leases: ReplicatedLeases, plan: Plan): CoreError | undefined {
+function validatePuts(space: KeySpace, leases: ReplicatedLeases, plan: Plan): CoreError | undefined {
   let nested = 0;
   for (const operation of plan.operations) {
-    let objection: CoreError | undefined;
-    if (operation.kind === 'txn') objection = objectToPuts(space, leases, plan.nested[nested++]!);
-    else if (operation.kind === 'put') objection = objectToPutInTxn(space, leases, KeyedPut.of(operation));
-    if (objection !== undefined) return objection;
+    let rejection: CoreError | undefined;
+    if (operation.kind === 'txn') rejection = validatePuts(space, leases, plan.nested[nested++]!);
+    else if (operation.kind === 'put') rejection = validatePutInTxn(space, leases, KeyedPut.of(operation));
+    if (rejection !== undefined) return rejection;
   }
   return undefined;
 }
 
-function objectToRanges(space: KeySpace, plan: Plan): CoreError | undefined {
+function validateRanges(space: KeySpace, plan: Plan): CoreError | undefined {
   let nested = 0;
   for (const operation of plan.operations) {
-    let objection: CoreError | undefined;
-    if (operation.kind === 'txn') objection = objectToRanges(space, plan.nested[nested++]!);
-    else if (operation.kind === 'range') objection = objectToRange(space, operation);
-    if (objection !== undefined) return objection;
+    let rejection: CoreError | undefined;
+    if (operation.kind === 'txn') rejection = validateRanges(space, plan.nested[nested++]!);
+    else if (operation.kind === 'range') rejection = validateRange(space, operation);
+    if (rejection !== undefined) return rejection;
   }
   return undefined;
 }
 
-function objectToRange(space: KeySpace, request: RangeRequest): CoreError | undefined {
+function validateRange(space: KeySpace, request: RangeRequest): CoreError | undefined {
   const revision = request.revision ?? 0;
   if (revision === 0) return undefined;
   if (revision > space.revision) return coreError('future-revision');

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { encodeBatch, encodeCommand, ITSELF, onBehalfOf } from '../../commands/encoding.ts';
+import { CLUSTER_CALLER, encodeBatch, encodeCommand, onBehalfOf } from '../../commands/encoding.ts';
 import type { Command } from '../../commands/table.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { Access, Caller, Permission, UserAction, UsersCommand } from '../../protocol/users.ts';
@@ -52,7 +52,7 @@ describe('once requests need a name', () => {
     expect(outcome(bench, put('a'))).toBe('user-empty');
     expect(outcome(bench, change('disable'))).toBe('user-empty');
     expect(outcome(bench, { kind: 'lease-epoch', term: 1 })).toBe('ok');
-    expect(outcome(bench, { kind: 'compact', revision: 1 }, ITSELF)).toBe('ok');
+    expect(outcome(bench, { kind: 'compact', revision: 1 }, CLUSTER_CALLER)).toBe('ok');
   });
 
   test('root may do everything, and others what their roles permit', () => {

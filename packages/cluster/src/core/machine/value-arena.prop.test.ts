@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { placeOf, type Slab, type Tenant, ValueArena } from './value-arena.ts';
+import { type Slab, spanOf, ValueArena, type ValueOwner } from './value-arena.ts';
 
-class Holder implements Tenant {
+class Holder implements ValueOwner {
   slab: Slab;
   start: number;
   readonly length: number;
@@ -10,7 +10,7 @@ class Holder implements Tenant {
   readonly expected: Uint8Array;
   constructor(arena: ValueArena, value: Uint8Array) {
     this.expected = value.slice();
-    this.slab = arena.store(placeOf(value));
+    this.slab = arena.store(spanOf(value));
     this.length = value.length;
     this.start = arena.placedAt;
     arena.settle(this);

@@ -18,13 +18,13 @@ const ADOPTED_VALUE_BYTES_MIN = 128;
 const ADOPTED_BUFFER_BYTES_MIN = 16 * 1024;
 
 /** The `length` bytes of `bytes` from `start`. */
-export interface Place {
+export interface ByteSpan {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly length: number;
 }
 
-export function placeOf(bytes: Uint8Array): Place {
+export function spanOf(bytes: Uint8Array): ByteSpan {
   return { bytes, start: 0, length: bytes.length };
 }
 
@@ -37,11 +37,11 @@ export interface Slab {
    * Every value ever placed here, including dropped ones. Empty values are left out, so the slab's size bounds this
    * list.
    */
-  readonly tenants: Tenant[];
+  readonly tenants: ValueOwner[];
 }
 
 /** The owner of a value. The arena moves the value by updating `slab` and `start`. */
-export interface Tenant {
+export interface ValueOwner {
   slab: Slab;
   start: number;
   readonly length: number;
@@ -76,7 +76,7 @@ export class ValueArena {
    * Stores a value and returns its slab; call `settle` with its owner next. The value's buffer must not be modified
    * afterwards.
    */
-  store(value: Place): Slab {
+  store(value: ByteSpan): Slab {
     const { bytes, start, length } = value;
     const { buffer } = bytes;
     if (length < ADOPTED_VALUE_BYTES_MIN) return this.#copy(bytes, start, length);
@@ -89,12 +89,12 @@ export class ValueArena {
     return this.#adopted;
   }
 
-  settle(tenant: Tenant): void {
+  settle(tenant: ValueOwner): void {
     if (tenant.length > 0) tenant.slab.tenants.push(tenant);
   }
 
   /** Frees a value. `tenant.dropped` must already be true. */
-  drop(tenant: Tenant): void {
+  drop(tenant: ValueOwner): void {
     assert(tenant.dropped, 'a value must be marked as dropped before it is freed');
     const { slab } = tenant;
     if (slab === EMPTY) return;

@@ -8,34 +8,34 @@ import { keyRange } from './key-range.ts';
 import type { KeySpace } from './key-space.ts';
 import type { ReplicatedLeases } from './replicated-leases.ts';
 import type { StoredVersion } from './stored-version.ts';
-import { type Place, placeOf } from './value-arena.ts';
+import { type ByteSpan, spanOf } from './value-arena.ts';
 
 /** Validates a standalone put against the state. As in etcd, the lease is checked first. */
-export function objectToPut(space: KeySpace, leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
-  return objectToLease(leases, put) ?? objectToKey(space, put);
+export function validatePut(space: KeySpace, leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
+  return validateLease(leases, put) ?? validateKey(space, put);
 }
 
 /** Validates a put in a transaction against the state. As in etcd, the key is checked first. */
-export function objectToPutInTxn(space: KeySpace, leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
-  return objectToKey(space, put) ?? objectToLease(leases, put);
+export function validatePutInTxn(space: KeySpace, leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
+  return validateKey(space, put) ?? validateLease(leases, put);
 }
 
-function objectToLease(leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
+function validateLease(leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
   return put.lease !== 0 && !leases.has(put.lease) ? coreError('lease-not-found') : undefined;
 }
 
-function objectToKey(space: KeySpace, put: KeyedPut): CoreError | undefined {
+function validateKey(space: KeySpace, put: KeyedPut): CoreError | undefined {
   const keeps = put.ignoreValue || put.ignoreLease;
   return keeps && space.at(put.key) === undefined ? coreError('key-not-found') : undefined;
 }
 
 /** Applies a validated put. */
 export function applyPut(space: KeySpace, put: KeyedPut): PutResponse {
-  let value: Place = put;
+  let value: ByteSpan = put;
   let { lease } = put;
   if (put.ignoreValue || put.ignoreLease) {
     const present = space.at(put.key);
-    if (put.ignoreValue && present !== undefined) value = placeOf(present.value);
+    if (put.ignoreValue && present !== undefined) value = spanOf(present.value);
     if (put.ignoreLease && present !== undefined) lease = present.lease;
   }
   const prevKv = put.prevKv ? space.at(put.key) : undefined;
@@ -46,13 +46,13 @@ export function applyPut(space: KeySpace, put: KeyedPut): PutResponse {
 const NONE: readonly StoredVersion[] = [];
 
 export function applyDeleteRange(space: KeySpace, request: DeleteRangeRequest): DeleteRangeResponse {
-  const doomed: StoredVersion[] = [];
-  space.scan(keyRange(request.key, request.rangeEnd), space.readRevision, (version) => doomed.push(version) > 0);
-  for (const version of doomed) space.delete(version);
+  const versions: StoredVersion[] = [];
+  space.scan(keyRange(request.key, request.rangeEnd), space.readRevision, (version) => versions.push(version) > 0);
+  for (const version of versions) space.delete(version);
   return {
     kind: 'delete-range',
     revision: space.readRevision,
-    deleted: doomed.length,
-    prevKvs: request.prevKv === true ? doomed : NONE,
+    deleted: versions.length,
+    prevKvs: request.prevKv === true ? versions : NONE,
   };
 }

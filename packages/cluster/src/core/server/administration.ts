@@ -1,13 +1,13 @@
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { readMember } from '../../protocol/codec/admin-requests.ts';
 import { readMemberStatus, writeLeaseStatus, writeMemberStatus } from '../../protocol/codec/statuses.ts';
-import { readUserChange, writeShownUsers } from '../../protocol/codec/users.ts';
+import { readUserChange, writeAuthInfo } from '../../protocol/codec/users.ts';
 import { readLeaseId, writeLeaseId } from '../../protocol/lease-id.ts';
 import { asCoreError, coreError } from '../../protocol/messages.ts';
 import { Operation } from '../../protocol/operations.ts';
 import type { Core } from '../core.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
-import type { Answering, Body } from './answering.ts';
+import type { Body, ResponseSink } from './response-sink.ts';
 import { SnapshotStreams } from './snapshot-streams.ts';
 
 /** Serves the infrequent requests of a connection through the promise-based `Core` API. */
@@ -15,10 +15,10 @@ export class Administration {
   readonly #backend: CoreBackend;
   /** Returns the core for the connection's current user. */
   readonly #core: () => Core;
-  readonly #answering: Answering;
+  readonly #answering: ResponseSink;
   readonly #snapshots: SnapshotStreams;
 
-  constructor(backend: CoreBackend, core: () => Core, answering: Answering) {
+  constructor(backend: CoreBackend, core: () => Core, answering: ResponseSink) {
     this.#backend = backend;
     this.#core = core;
     this.#answering = answering;
@@ -84,7 +84,7 @@ export class Administration {
       case Operation.showUsers: {
         const [user, role] = [body.text(), body.text()];
         const subject = { user: user === '' ? undefined : user, role: role === '' ? undefined : role };
-        return this.#answer(id, core.users!.show(subject), (shown) => (w) => writeShownUsers(w, shown));
+        return this.#answer(id, core.users!.show(subject), (shown) => (w) => writeAuthInfo(w, shown));
       }
       default:
         throw coreError('invalid-request', { detail: `operation ${operation} is unknown` });

@@ -8,9 +8,9 @@ import type { WatchMessage, WatchRequest } from '../../protocol/requests.ts';
 import type { WatchHandle } from '../core.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import type { CheckedCore } from '../users/checked-core.ts';
-import { ANSWER_BYTES_MAX } from './answer-size.ts';
+import { RESPONSE_BYTES_MAX } from './response-size.ts';
 import type { WatchEncoder } from './watch-encoder.ts';
-import { inTwo } from './watch-parts.ts';
+import { splitMessage } from './watch-parts.ts';
 
 /** Maximum number of watches per connection. */
 const CONNECTION_WATCHES_MAX = 65_536;
@@ -106,8 +106,8 @@ export class ClientWatches {
     watch.handle = core.watch(request, (message) => {
       if (message.kind === 'canceled') {
         this.#watches.delete(id);
-        const objection = core.access.toReading(request);
-        if (objection !== undefined) return this.#refuse(id, objection);
+        const rejection = core.access.toReading(request);
+        if (rejection !== undefined) return this.#refuse(id, rejection);
         this.#sink.over(id);
       }
       this.#deliver(id, message.kind === 'created' ? (created ?? message) : message);
@@ -117,7 +117,7 @@ export class ClientWatches {
 
   #deliver(id: number, message: WatchMessage): void {
     const encoded = this.#encoder.encode(message);
-    const parts = encoded.length > ANSWER_BYTES_MAX ? inTwo(message) : undefined;
+    const parts = encoded.length > RESPONSE_BYTES_MAX ? splitMessage(message) : undefined;
     if (parts !== undefined) for (const part of parts) this.#deliver(id, part);
     else if (!this.#sink.message(id, encoded)) this.pauseAll();
   }

@@ -8,8 +8,8 @@
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
-import { writeResponse } from '../../commands/answers.ts';
 import { encodeCommand } from '../../commands/encoding.ts';
+import { writeResponse } from '../../commands/responses.ts';
 import { commandOfCode } from '../../commands/table.ts';
 import { readRange } from '../../protocol/codec/key-requests.ts';
 import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
@@ -31,11 +31,11 @@ import type { ReadJob } from '../service/read-queue.ts';
 import type { WriteSink } from '../service/write-batch.ts';
 import type { CheckedCore } from '../users/checked-core.ts';
 import { Administration } from './administration.ts';
-import { ANSWER_BYTES_MAX, answerTooLarge, deletesTooMuch } from './answer-size.ts';
-import type { Answering, Body } from './answering.ts';
-import { ClientTrail } from './client-trail.ts';
+import { allowsAnonymous, isRevisionProbe } from './anonymous-operations.ts';
+import { ClientAudit } from './client-audit.ts';
 import { ClientWatches } from './client-watches.ts';
-import { isLook, isOpenToAll } from './open-to-all.ts';
+import type { Body, ResponseSink } from './response-sink.ts';
+import { deletesTooMuch, RESPONSE_BYTES_MAX, responseTooLarge } from './response-size.ts';
 import type { WatchEncoder } from './watch-encoder.ts';
 
 /** Pending requests and bytes at which the connection stops being read. Reading resumes at half of these. */
@@ -56,7 +56,7 @@ interface ServedClientParts {
   readonly audit?: Audit | undefined;
 }
 
-export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answering {
+export class ServedClient implements ClientHandler, ItemSink, WriteSink, ResponseSink {
   readonly #env: Pick<Env, 'tasks' | 'log'>;
   readonly #backend: CoreBackend;
   readonly #connection: ClientConnection;
@@ -67,7 +67,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   readonly #administration: Administration;
   /** The core for the current user: the name in the client certificate, if any, until the client logs in. */
   #core: CheckedCore;
-  readonly #trail: ClientTrail | undefined;
+  readonly #trail: ClientAudit | undefined;
   /** Requests that wait for the leader's confirmation and are safe to retry on another server. */
   readonly #unconfirmed: Set<{ readonly id: number }> = new Set();
   #flushing = false;
@@ -90,7 +90,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     this.#watches = new ClientWatches(parts.backend, core, parts.encoder, this);
     this.#administration = new Administration(parts.backend, core, this);
     const { host } = parts.audit === undefined ? { host: '' } : parts.connection.connection.remote;
-    this.#trail = parts.audit && new ClientTrail(parts.audit, host, () => this.#core.access.name);
+    this.#trail = parts.audit && new ClientAudit(parts.audit, host, () => this.#core.access.name);
   }
 
   // --- Events from the connection
@@ -158,9 +158,9 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     if ((code & ~FORWARD) !== Operation.write) this.#keepsFrame = true;
     const forward = (code & FORWARD) !== 0;
     const { access } = this.#core;
-    if ((access.enabled || access.isPending) && !isOpenToAll(code & ~FORWARD)) {
-      const objection = access.toAnything();
-      if (objection !== undefined) return this.#refuseCaller(id, code & ~FORWARD, objection);
+    if ((access.enabled || access.isPending) && !allowsAnonymous(code & ~FORWARD)) {
+      const rejection = access.toAnything();
+      if (rejection !== undefined) return this.#refuseCaller(id, code & ~FORWARD, rejection);
     }
     // Refuse instead of waiting, because the client knows the other servers and its own deadline.
     if (this.#backend.view.leader === undefined && needsLeader(code & ~FORWARD)) return this.#refuseElsewhere(id);
@@ -191,10 +191,10 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   }
 
   /** Refuses a request for lack of permission. Watch control messages get no response, and a new watch fails. */
-  #refuseCaller(id: number, operation: number, objection: CoreError): void {
-    if (!this.#watches.serves(operation)) return this.refuse(id, objection);
+  #refuseCaller(id: number, operation: number, rejection: CoreError): void {
+    if (!this.#watches.serves(operation)) return this.refuse(id, rejection);
     this.#unanswered -= 1;
-    if (operation === Operation.watch) this.failed(id, objection, undefined);
+    if (operation === Operation.watch) this.failed(id, rejection, undefined);
   }
 
   /**
@@ -249,8 +249,8 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
       return;
     }
     if (kind === Kind.deleteRange) {
-      const objection = deletesTooMuch(this.#backend, command);
-      if (objection !== undefined) return this.refuse(id, objection);
+      const rejection = deletesTooMuch(this.#backend, command);
+      if (rejection !== undefined) return this.refuse(id, rejection);
     }
     this.#submit(id, command, forward);
   }
@@ -296,9 +296,9 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
   }
 
   #ranged(id: number, request: RangeRequest): void {
-    const objection = this.#core.access.toReading(request);
-    if (objection !== undefined) {
-      if (!isLook(request)) return this.refuse(id, objection);
+    const rejection = this.#core.access.toReading(request);
+    if (rejection !== undefined) {
+      if (!isRevisionProbe(request)) return this.refuse(id, rejection);
       const { revision } = this.#backend;
       return this.#found(id, { kind: 'range', revision, kvs: [], more: false, count: 0 });
     }
@@ -315,7 +315,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
     const { kvs } = answer;
     // One key always fits. For more, check the size first, because encoding a huge response is slow.
     const sizeBytes = kvs.length > 1 ? encodedBytes(kvs) : 0;
-    if (sizeBytes > ANSWER_BYTES_MAX) return this.refuse(id, answerTooLarge(sizeBytes, 'not-applied'));
+    if (sizeBytes > RESPONSE_BYTES_MAX) return this.refuse(id, responseTooLarge(sizeBytes, 'not-applied'));
     this.answer(id, (writer) => writeResponse(writer, answer));
   }
 
@@ -353,9 +353,9 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Answeri
    */
   #endAnswer(id: number, outcome: Outcome): void {
     const bodyBytes = this.#replies.length - this.#replies.bodyStart;
-    if (bodyBytes > ANSWER_BYTES_MAX) {
+    if (bodyBytes > RESPONSE_BYTES_MAX) {
       this.#replies.cancel();
-      return this.refuse(id, answerTooLarge(bodyBytes, outcome));
+      return this.refuse(id, responseTooLarge(bodyBytes, outcome));
     }
     this.#replies.end();
     this.#answered();

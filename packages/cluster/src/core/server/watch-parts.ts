@@ -6,7 +6,7 @@ import type { WatchEvent, WatchMessage } from '../../protocol/requests.ts';
  * It splits between revisions if possible. Within one revision, the first part reports the previous revision, so that
  * the client waits for the rest.
  */
-export function inTwo(message: WatchMessage): readonly [WatchMessage, WatchMessage] | undefined {
+export function splitMessage(message: WatchMessage): readonly [WatchMessage, WatchMessage] | undefined {
   if (message.kind !== 'events' || message.events.length < 2) return undefined;
   const { events } = message;
   const at = between(events) ?? events.length >> 1;

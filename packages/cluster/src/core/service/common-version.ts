@@ -56,22 +56,22 @@ export class CommonVersion {
 
   /** Raises the version only if that needs no waiting, and ignores failures. For optional features. */
   async raiseIfAllAreThere(version: number): Promise<void> {
-    if (!this.has(version) && this.#objection(version) === undefined) await this.raise(version).catch(() => {});
+    if (!this.has(version) && this.#rejection(version) === undefined) await this.raise(version).catch(() => {});
   }
 
   async #raise(version: number, better: number): Promise<void> {
-    let objection = this.#objection(version);
-    for (let paused = 0; paused < PAUSES_MAX && objection?.retryable === true; paused++) {
+    let rejection = this.#rejection(version);
+    for (let paused = 0; paused < PAUSES_MAX && rejection?.retryable === true; paused++) {
       await this.#parts.pause();
-      objection = this.#objection(version);
+      rejection = this.#rejection(version);
     }
-    if (objection !== undefined) throw objection;
+    if (rejection !== undefined) throw rejection;
     const members = this.#parts.members().map(({ id }) => id);
-    const common = this.#objection(better) === undefined ? better : version;
+    const common = this.#rejection(better) === undefined ? better : version;
     await this.#parts.write({ kind: 'common-version', version: common, members });
   }
 
-  #objection(version: number): CoreError | undefined {
+  #rejection(version: number): CoreError | undefined {
     const { self, members, versionOf } = this.#parts;
     for (const { id, name } of members()) {
       const spoken = id === self ? version : versionOf(id as NodeId);

@@ -29,20 +29,20 @@ import { WaitingList } from '../../protocol/waiting-list.ts';
 import type { Core, CoreMeasurements, WatchHandle } from '../core.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { StateView } from '../state-view.ts';
-import { type Access, byItself } from '../users/access.ts';
-import { OwnSecret } from '../users/own-secret.ts';
+import { type Access, asCluster } from '../users/access.ts';
+import { SigningKeyRotation } from '../users/signing-key-rotation.ts';
 import type { UncheckedCore } from '../users/unchecked-core.ts';
 import { UsersService } from '../users/users-service.ts';
 import { AppliedReplies } from './applied-replies.ts';
-import { BeingCurrent } from './being-current.ts';
 import { CommonVersion } from './common-version.ts';
 import { Compactor, HISTORY_LIMITS_DEFAULT } from './compactor.ts';
 import type { CoreBackend } from './core-backend.ts';
 import type { CoreServiceParts } from './core-service-parts.ts';
+import { FreshnessTracker } from './freshness.ts';
 import { KnownMembers } from './known-members.ts';
 import { DEFAULT_TIMEOUT_MS, LeaderCalls } from './leader-calls.ts';
 import { LeaderLeases } from './leader-leases.ts';
-import { LeaderLine } from './leader-line.ts';
+import { LeaderRpc } from './leader-rpc.ts';
 import { LeaderView } from './leader-view.ts';
 import { LocalReads } from './local-reads.ts';
 import { LocalWrites } from './local-writes.ts';
@@ -51,7 +51,7 @@ import { MemberCalls } from './member-calls.ts';
 import { Membership } from './membership.ts';
 import { QuotaWatch } from './quota-watch.ts';
 import { ReadQueue } from './read-queue.ts';
-import { Slices } from './slices.ts';
+import { SlicedJobs } from './sliced-jobs.ts';
 import { WriteForwarding } from './write-forwarding.ts';
 import { WriteQueue } from './write-queue.ts';
 
@@ -75,15 +75,15 @@ export class CoreService implements UncheckedCore, CoreBackend {
   readonly commonVersion: CommonVersion;
   readonly #parts: CoreServiceParts;
   readonly #calls: WaitingList;
-  readonly #line: LeaderLine;
-  readonly #slices: Slices;
+  readonly #line: LeaderRpc;
+  readonly #slices: SlicedJobs;
   readonly #localReads: LocalReads;
   readonly #localWrites: LocalWrites;
   readonly #known: KnownMembers;
   readonly #memberCalls: MemberCalls;
   readonly #quota: QuotaWatch;
   readonly #compactor: Compactor;
-  readonly #current: BeingCurrent;
+  readonly #current: FreshnessTracker;
   readonly #appliedReplies: AppliedReplies;
   readonly #subscriptions: Disposable[] = [];
   readonly #usersListeners: Set<() => void> = new Set();
@@ -98,7 +98,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     const self = NodeId.of(parts.self.id);
     this.#calls = new WaitingList(env, CALLS_WAITING_MAX);
     this.view = new LeaderView(group, self);
-    this.#line = new LeaderLine(env, transport, this.view);
+    this.#line = new LeaderRpc(env, transport, this.view);
     const line = this.#line;
     this.#appliedReplies = new AppliedReplies(env, parts.machine);
     const forwarding = new WriteForwarding(line, group, machine, this.#appliedReplies);
@@ -111,8 +111,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
       ended: () => this.#quota.check(),
     });
     this.reads = new ReadQueue(group, this.view);
-    this.#current = new BeingCurrent(env, this.view, this.reads, parts.onCurrent);
-    this.#slices = new Slices(env);
+    this.#current = new FreshnessTracker(env, this.view, this.reads, parts.onCurrent);
+    this.#slices = new SlicedJobs(env);
     this.#localReads = new LocalReads(this.#calls, this.reads, machine, this.#slices);
     this.#localWrites = new LocalWrites(env, this.#calls, this.writes, this.view);
     const calls = new LeaderCalls(env, this.#calls, line);
@@ -180,7 +180,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     this.#subscribe();
     if (parts.passwords !== undefined)
       this.#subscriptions.push(
-        new OwnSecret({ core: this, group, machine, view: this.view, passwords: parts.passwords }),
+        new SigningKeyRotation({ core: this, group, machine, view: this.view, passwords: parts.passwords }),
       );
   }
 
@@ -269,8 +269,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
   }
 
   writeAs(asked: WriteRequest, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
-    const objection = checkWrite(asked);
-    if (objection !== undefined) return Promise.reject(objection);
+    const rejection = checkWrite(asked);
+    if (rejection !== undefined) return Promise.reject(rejection);
     const { request, since = commandOfKind(asked.kind).since } = this.commonVersion.has(LONG_LEASES_SINCE)
       ? { request: asked }
       : readableByAll(asked);
@@ -281,9 +281,9 @@ export class CoreService implements UncheckedCore, CoreBackend {
   /** Without `access`, the request comes from this process and is not checked. */
   #submitAs(request: Command, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
     const encoded = encodeCommand(request);
-    if (access === undefined) return this.submit(request.kind, byItself(this.#machine.users, encoded), options);
-    const objection = access.toAnything();
-    if (objection !== undefined) return Promise.reject(objection);
+    if (access === undefined) return this.submit(request.kind, asCluster(this.#machine.users, encoded), options);
+    const rejection = access.toAnything();
+    if (rejection !== undefined) return Promise.reject(rejection);
     return this.submit(request.kind, access.signed(encoded), options);
   }
 
@@ -293,10 +293,10 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   rangeIf(
     request: RangeRequest,
-    objection: () => CoreError | undefined,
+    rejection: () => CoreError | undefined,
     options: (CallOptions & { serializable?: boolean }) | undefined,
   ): Promise<RangeResponse> {
-    return this.#localReads.range(request, options, objection);
+    return this.#localReads.range(request, options, rejection);
   }
 
   barrier(what: string, options?: CallOptions): Promise<void> {

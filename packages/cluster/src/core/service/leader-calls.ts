@@ -1,9 +1,9 @@
 import type { Env } from '@quorate/env';
 import { type ByteReader, BytesError, Instant } from '@quorate/patterns/base';
-import { type CoreError, isAboutLeader, type Outcome } from '../../protocol/errors.ts';
+import { type CoreError, isLeaderError, type Outcome } from '../../protocol/errors.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
 import { Waiter, type WaitingList } from '../../protocol/waiting-list.ts';
-import { type LeaderLine, malformedAnswer } from './leader-line.ts';
+import { type LeaderRpc, malformedAnswer } from './leader-rpc.ts';
 
 /** Delay between attempts while the leader is unknown or unreachable. */
 const RETRY_MS = 50;
@@ -28,9 +28,9 @@ interface LeaderCall<T> {
 export class LeaderCalls {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #waiting: WaitingList;
-  readonly #line: LeaderLine;
+  readonly #line: LeaderRpc;
 
-  constructor(env: Pick<Env, 'clock' | 'timers'>, waiting: WaitingList, line: LeaderLine) {
+  constructor(env: Pick<Env, 'clock' | 'timers'>, waiting: WaitingList, line: LeaderRpc) {
     this.#env = env;
     this.#waiting = waiting;
     this.#line = line;
@@ -67,7 +67,7 @@ export class LeaderCalls {
 
   #failed<T>(call: LeaderCall<T>, waiter: Waiter<T>, error: CoreError, giveUpAt: Instant): void {
     const certain = error.outcome === 'not-applied' || call.inDoubt === 'not-applied';
-    if (!certain || !isAboutLeader(error)) return waiter.reject(error);
+    if (!certain || !isLeaderError(error)) return waiter.reject(error);
     waiter.outcome = 'not-applied';
     const next = Instant.add(this.#env.clock.monotonic(), RETRY_MS);
     if (next > giveUpAt) return waiter.reject(error);

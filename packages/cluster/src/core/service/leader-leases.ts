@@ -17,9 +17,9 @@ import { coreError } from '../../protocol/messages.ts';
 import type { CallOptions, LeaseStatus } from '../../protocol/statuses.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { LeaseListener } from '../machine/replicated-leases.ts';
-import { byItself } from '../users/access.ts';
+import { asCluster } from '../users/access.ts';
 import { DEFAULT_TIMEOUT_MS, type LeaderCalls } from './leader-calls.ts';
-import { type LeaderLine, LeaderQuestion } from './leader-line.ts';
+import { LeaderRequest, type LeaderRpc } from './leader-rpc.ts';
 import type { LeaderView } from './leader-view.ts';
 import type { ReadQueue } from './read-queue.ts';
 import type { WriteSink } from './write-batch.ts';
@@ -31,7 +31,7 @@ export interface LeaderLeasesParts {
   readonly view: LeaderView;
   readonly writes: WriteQueue;
   readonly reads: ReadQueue;
-  readonly line: LeaderLine;
+  readonly line: LeaderRpc;
   readonly calls: LeaderCalls;
   /** Extra time given to leases after a takeover: the election timeout, for which a deposed leader may not know it. */
   readonly extendMs: number;
@@ -155,7 +155,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
     if (expiring.has(id)) return;
     expiring.add(id);
     const over = (): void => void expiring.delete(id);
-    const revoke = byItself(machine.users, encodeCommand({ kind: 'lease-revoke', id, leaderTerm }));
+    const revoke = asCluster(machine.users, encodeCommand({ kind: 'lease-revoke', id, leaderTerm }));
     if (writes.add(revoke, { written: over, refused: over }, 0) !== undefined) over();
   }
 
@@ -165,7 +165,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
   keepAlive(id: number, done: KeptAlive): void {
     if (this.#parts.view.leads) this.#renew(id, done);
     else {
-      this.#parts.line.ask(LeaderQuestion.keepAlive, encodeId(id), DEFAULT_TIMEOUT_MS, (error, answer) => {
+      this.#parts.line.ask(LeaderRequest.keepAlive, encodeId(id), DEFAULT_TIMEOUT_MS, (error, answer) => {
         if (answer === undefined) done(error, 0, 0);
         else done(undefined, answer.uint(), answer.uint());
       });
@@ -180,7 +180,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
       ttlSeconds: answer.uint(),
       revision: answer.uint(),
     });
-    const call = { what: 'keep a lease alive', question: LeaderQuestion.keepAlive, body: encodeId(id), decode };
+    const call = { what: 'keep a lease alive', question: LeaderRequest.keepAlive, body: encodeId(id), decode };
     return this.#parts.calls.call({ ...call, inDoubt: 'not-applied' }, options);
   }
 
@@ -206,7 +206,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
     const writer = new ByteWriter(16);
     writeLeaseId(writer, id);
     writer.boolean(options?.keys ?? false);
-    const call = { what: 'lease status', question: LeaderQuestion.leaseStatus, body: writer.take() };
+    const call = { what: 'lease status', question: LeaderRequest.leaseStatus, body: writer.take() };
     return this.#parts.calls.call({ ...call, decode: readLeaseStatus, inDoubt: 'not-applied' }, options);
   }
 
@@ -240,7 +240,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
 
   #respond(): void {
     const { line } = this.#parts;
-    line.respond(LeaderQuestion.keepAlive, (body, reply) => {
+    line.respond(LeaderRequest.keepAlive, (body, reply) => {
       this.#renew(readLeaseId(body), (error, ttlSeconds, revision) => {
         if (error !== undefined) return reply(error);
         const writer = new ByteWriter(16);
@@ -249,7 +249,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
         reply(writer.take());
       });
     });
-    line.respond(LeaderQuestion.leaseStatus, (body, reply) => {
+    line.respond(LeaderRequest.leaseStatus, (body, reply) => {
       const id = readLeaseId(body);
       const keys = body.boolean();
       this.#whileLeading(reply, (now) => {

@@ -6,21 +6,21 @@ import { Waiter, type WaitingList } from '../../protocol/waiting-list.ts';
 import { type CoreMachine, plainResponse } from '../machine/index.ts';
 import { DEFAULT_TIMEOUT_MS } from './leader-calls.ts';
 import type { ReadJob, ReadQueue } from './read-queue.ts';
-import type { Slices } from './slices.ts';
+import type { SlicedJobs } from './sliced-jobs.ts';
 
 /** Checks the caller's permissions at the moment of the read. */
-type Objection = (() => CoreError | undefined) | undefined;
+type PermissionCheck = (() => CoreError | undefined) | undefined;
 
 /** A range read that runs after its read barrier. */
 class LinearizableRange extends Waiter<RangeResponse> implements ReadJob {
   readonly #request: RangeRequest;
   readonly #machine: CoreMachine;
-  readonly #slices: Slices;
-  readonly #objection: Objection;
+  readonly #slices: SlicedJobs;
+  readonly #rejection: PermissionCheck;
 
-  constructor(request: RangeRequest, machine: CoreMachine, slices: Slices, objection: Objection) {
+  constructor(request: RangeRequest, machine: CoreMachine, slices: SlicedJobs, rejection: PermissionCheck) {
     super('range');
-    this.#objection = objection;
+    this.#rejection = rejection;
     this.#request = request;
     this.#machine = machine;
     this.#slices = slices;
@@ -28,14 +28,14 @@ class LinearizableRange extends Waiter<RangeResponse> implements ReadJob {
 
   ready(error: CoreError | undefined): void {
     if (this.settled) return;
-    const refused = error ?? this.#objection?.();
+    const refused = error ?? this.#rejection?.();
     if (refused !== undefined) this.reject(refused);
     else if (this.#machine.takesLong(this.#request)) {
       const reading = this.#machine.longRange(this.#request, true);
       this.#slices.run(
         reading,
         () => !this.settled,
-        (answer) => this.#answer(this.#objection?.() ?? answer),
+        (answer) => this.#answer(this.#rejection?.() ?? answer),
       );
     } else this.#answer(plainResponse(this.#machine.range(this.#request)));
   }
@@ -61,9 +61,9 @@ export class LocalReads {
   readonly #calls: WaitingList;
   readonly #queue: ReadQueue;
   readonly #machine: CoreMachine;
-  readonly #slices: Slices;
+  readonly #slices: SlicedJobs;
 
-  constructor(calls: WaitingList, queue: ReadQueue, machine: CoreMachine, slices: Slices) {
+  constructor(calls: WaitingList, queue: ReadQueue, machine: CoreMachine, slices: SlicedJobs) {
     this.#slices = slices;
     this.#calls = calls;
     this.#queue = queue;
@@ -73,13 +73,13 @@ export class LocalReads {
   range(
     request: RangeRequest,
     options: (CallOptions & { serializable?: boolean }) | undefined,
-    objection?: Objection,
+    rejection?: PermissionCheck,
   ): Promise<RangeResponse> {
     this.count += 1;
-    if (options?.serializable === true) return this.#rangeNow(request, objection);
+    if (options?.serializable === true) return this.#rangeNow(request, rejection);
     const invalid = checkRange(request);
     if (invalid !== undefined) return Promise.reject(invalid);
-    return this.#wait(new LinearizableRange(request, this.#machine, this.#slices, objection), options);
+    return this.#wait(new LinearizableRange(request, this.#machine, this.#slices, rejection), options);
   }
 
   /** Resolves once everything acknowledged before this call has been applied here. */
@@ -87,9 +87,9 @@ export class LocalReads {
     return this.#wait(new Barrier(what), options);
   }
 
-  async #rangeNow(request: RangeRequest, objection: Objection): Promise<RangeResponse> {
+  async #rangeNow(request: RangeRequest, rejection: PermissionCheck): Promise<RangeResponse> {
     const machine = this.#machine;
-    const refused = checkRange(request) ?? objection?.();
+    const refused = checkRange(request) ?? rejection?.();
     if (refused !== undefined) throw refused;
     const answer = machine.takesLong(request)
       ? await new Promise<RangeResponse | CoreError>((resolve) => {

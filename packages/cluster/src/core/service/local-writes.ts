@@ -1,6 +1,6 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
-import { CoreError, isAboutLeader } from '../../protocol/errors.ts';
+import { CoreError, isLeaderError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
 import { Waiter, type WaitingList } from '../../protocol/waiting-list.ts';
@@ -40,8 +40,8 @@ class LocalWrite extends Waiter<unknown> {
 }
 
 /** Whether the error is transient. A new leader refuses writes until it has applied most of its log. */
-function isPassing(error: CoreError): boolean {
-  return isAboutLeader(error) || error.code === 'too-many-requests';
+function isTransient(error: CoreError): boolean {
+  return isLeaderError(error) || error.code === 'too-many-requests';
 }
 
 /**
@@ -98,7 +98,7 @@ export class LocalWrites implements WriteSink, Disposable {
   refused(tag: number, error: CoreError): void {
     const write = this.#heard(tag);
     if (write === undefined) return;
-    if (error.outcome !== 'not-applied' || !isPassing(error)) return write.reject(error);
+    if (error.outcome !== 'not-applied' || !isTransient(error)) return write.reject(error);
     write.trouble = error;
     this.#park(write);
   }

@@ -1,6 +1,6 @@
 import { type DecodedCommand, decodeCommand, encodeCommand } from '../../commands/encoding.ts';
 import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
-import { isLong, LONG_LEASES_SINCE, NOBODYS_LEASE } from '../../protocol/lease-id.ts';
+import { isLong, LONG_LEASES_SINCE, NONEXISTENT_LEASE } from '../../protocol/lease-id.ts';
 import type { Compare, TxnOperation, TxnRequest, WriteRequest } from '../../protocol/requests.ts';
 
 /** A request that all members can decode once the common version is at least `since`. */
@@ -17,8 +17,8 @@ interface Readable {
  */
 export function readableByAll(request: WriteRequest): Readable {
   if (!namesLongLease(request)) return { request };
-  if (request.kind === 'put') return { request: { ...request, lease: NOBODYS_LEASE } };
-  if (request.kind === 'lease-revoke') return { request: { ...request, id: NOBODYS_LEASE } };
+  if (request.kind === 'put') return { request: { ...request, lease: NONEXISTENT_LEASE } };
+  if (request.kind === 'lease-revoke') return { request: { ...request, id: NONEXISTENT_LEASE } };
   return { request, since: LONG_LEASES_SINCE };
 }
 

@@ -6,7 +6,7 @@ import { coreError } from '../../protocol/messages.ts';
 import type { MemberRecord } from '../../protocol/requests.ts';
 import type { CallOptions, MemberStatus } from '../../protocol/statuses.ts';
 import type { LeaderCalls } from './leader-calls.ts';
-import { type LeaderLine, LeaderQuestion } from './leader-line.ts';
+import { LeaderRequest, type LeaderRpc } from './leader-rpc.ts';
 import type { LeaderView } from './leader-view.ts';
 import type { Membership } from './membership.ts';
 
@@ -23,7 +23,7 @@ export class MemberCalls {
   readonly #catchUp: () => Promise<void>;
 
   constructor(parts: {
-    readonly line: LeaderLine;
+    readonly line: LeaderRpc;
     readonly calls: LeaderCalls;
     readonly membership: Membership;
     readonly view: LeaderView;
@@ -37,38 +37,38 @@ export class MemberCalls {
     this.#view = parts.view;
     this.#self = parts.self;
     this.#catchUp = parts.catchUp;
-    this.#respond(line, LeaderQuestion.addMember, async (body) => {
+    this.#respond(line, LeaderRequest.addMember, async (body) => {
       const { isLearner, ...member } = readMemberStatus(body);
       return encode(writeMemberStatus, await membership.add(member, isLearner));
     });
-    this.#respond(line, LeaderQuestion.promoteMember, (body) => done(membership.promote(body.uint())));
-    this.#respond(line, LeaderQuestion.removeMember, (body) => done(membership.remove(body.uint())));
-    this.#respond(line, LeaderQuestion.updateMember, (body) => done(membership.update(readMember(body))));
-    this.#respond(line, LeaderQuestion.moveLeader, (body) => done(membership.moveLeader(body.uint())));
+    this.#respond(line, LeaderRequest.promoteMember, (body) => done(membership.promote(body.uint())));
+    this.#respond(line, LeaderRequest.removeMember, (body) => done(membership.remove(body.uint())));
+    this.#respond(line, LeaderRequest.updateMember, (body) => done(membership.update(readMember(body))));
+    this.#respond(line, LeaderRequest.moveLeader, (body) => done(membership.moveLeader(body.uint())));
   }
 
   add(member: Omit<MemberRecord, 'id'>, learner: boolean, options: CallOptions): Promise<MemberStatus> {
     const body = encode(writeMemberStatus, { ...member, id: 0, isLearner: learner });
-    return this.#change('add a member', LeaderQuestion.addMember, body, readMemberStatus, options);
+    return this.#change('add a member', LeaderRequest.addMember, body, readMemberStatus, options);
   }
 
   promote(id: number, options: CallOptions | undefined): Promise<void> {
-    return this.#change('promote a member', LeaderQuestion.promoteMember, number(id), nothing, options);
+    return this.#change('promote a member', LeaderRequest.promoteMember, number(id), nothing, options);
   }
 
   /** Removes a member. If it is the leader, leadership is transferred first. */
   async remove(id: number, options: CallOptions | undefined): Promise<void> {
     if (this.#view.leader === id) await this.#handOver(id, options);
     const isLeaving = id === this.#self;
-    return this.#change('remove a member', LeaderQuestion.removeMember, number(id), nothing, options, isLeaving);
+    return this.#change('remove a member', LeaderRequest.removeMember, number(id), nothing, options, isLeaving);
   }
 
   update(member: MemberRecord, options: CallOptions | undefined): Promise<void> {
-    return this.#change('update a member', LeaderQuestion.updateMember, encode(writeMember, member), nothing, options);
+    return this.#change('update a member', LeaderRequest.updateMember, encode(writeMember, member), nothing, options);
   }
 
   moveLeader(to: number, options: CallOptions | undefined): Promise<void> {
-    return this.#change('move the leader', LeaderQuestion.moveLeader, number(to), nothing, options);
+    return this.#change('move the leader', LeaderRequest.moveLeader, number(to), nothing, options);
   }
 
   /**
@@ -100,9 +100,9 @@ export class MemberCalls {
     return answer;
   }
 
-  #respond(line: LeaderLine, question: number, carryOut: (body: ByteReader) => Promise<Uint8Array>): void {
+  #respond(line: LeaderRpc, question: number, execute: (body: ByteReader) => Promise<Uint8Array>): void {
     line.respond(question, (body, reply) => {
-      carryOut(body).then(reply, (error: unknown) => {
+      execute(body).then(reply, (error: unknown) => {
         reply(
           error instanceof CoreError ? error : coreError('unavailable', { detail: String(error), outcome: 'unknown' }),
         );

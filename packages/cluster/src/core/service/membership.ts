@@ -50,7 +50,7 @@ export class Membership {
     parseAddress(member.peerAddress);
     return this.#alone(async () => {
       const { group } = this.#parts;
-      await this.#forgetPlaceless(member);
+      await this.#removeOrphanedRecords(member);
       this.#expectUnused(member, undefined);
       const { voters, learners } = group.status.configuration;
       const id = this.#newId(member);
@@ -151,10 +151,10 @@ export class Membership {
   /**
    * Removes records left by interrupted additions. Their ids are not reused, because a node may have voted under them.
    */
-  async #forgetPlaceless(member: Omit<MemberRecord, 'id'>): Promise<void> {
+  async #removeOrphanedRecords(member: Omit<MemberRecord, 'id'>): Promise<void> {
     const { records, group, write } = this.#parts;
     for (const record of records()) {
-      if (!isMistakable(record, member)) continue;
+      if (!conflicts(record, member)) continue;
       const placed = membersOf(group.status.configuration);
       if (!placed.has(NodeId.of(record.id))) await write({ kind: 'member-remove', id: record.id });
     }
@@ -188,7 +188,7 @@ export class Membership {
   #expectUnused(member: Omit<MemberRecord, 'id'>, except: number | undefined): void {
     for (const record of this.#parts.members()) {
       if (record.id === except) continue;
-      if (isMistakable(record, member)) throw coreError('member-exists');
+      if (conflicts(record, member)) throw coreError('member-exists');
     }
   }
 
@@ -221,6 +221,6 @@ function without(ids: readonly NodeId[], id: number): readonly NodeId[] {
 type Said = Pick<MemberRecord, 'name' | 'peerAddress'>;
 
 /** Whether two records conflict. Members added through the etcd API have empty names, which do not conflict. */
-function isMistakable(a: Said, b: Said): boolean {
+function conflicts(a: Said, b: Said): boolean {
   return a.peerAddress === b.peerAddress || (a.name === b.name && a.name !== '');
 }

@@ -1,14 +1,14 @@
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { expect, test } from 'vitest';
-import { decodeResponse } from '../../commands/answers.ts';
+import { decodeResponse } from '../../commands/responses.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { RaftGroup } from '../../raft/types.ts';
 import { FRAME_BYTES_MAX } from '../../wire/index.ts';
 import type { CoreProposal } from '../machine/core-machine.ts';
 import { Reply } from '../machine/reply.ts';
 import type { AppliedReplies } from './applied-replies.ts';
-import type { Answered, LeaderLine, Responder } from './leader-line.ts';
+import type { Answered, LeaderRpc, Responder } from './leader-rpc.ts';
 import { WriteBatch, type WriteSink } from './write-batch.ts';
 import { WriteForwarding } from './write-forwarding.ts';
 
@@ -26,7 +26,7 @@ function sentBack(replies: readonly Reply[]): Uint8Array[] {
     for (const [i, one] of replies.entries()) proposal.reply(i, one);
   };
   const group = { propose, tellCommit: () => {} } as unknown as RaftGroup;
-  new WriteForwarding(line as unknown as LeaderLine, group, { appliedIndex: 7 }, NOT_ASKED);
+  new WriteForwarding(line as unknown as LeaderRpc, group, { appliedIndex: 7 }, NOT_ASKED);
   const batch = new ByteWriter();
   for (const _ of replies) batch.bytes(new Uint8Array([1]));
   let sent: CoreError | Uint8Array | undefined;
@@ -60,7 +60,7 @@ test('a leader of an earlier release, which does not say where the entry stands,
   const line = {
     respond: () => {},
     askNode: (_leader: number, _question: number, _body: Uint8Array, _ms: number, done: Answered) => asked.push(done),
-  } as unknown as LeaderLine;
+  } as unknown as LeaderRpc;
   const waitedFor: number[] = [];
   const replies = {
     when: (index: number, reply: () => void) => {
@@ -89,6 +89,6 @@ test('an entry that is too large for the group is refused, not proposed', () => 
   const answers: unknown[] = [];
   const respond = (_question: number, answer: Responder): void =>
     answer(new ByteReader(new Uint8Array(9_000_000)), (said) => answers.push(said));
-  new WriteForwarding({ respond } as unknown as LeaderLine, {} as RaftGroup, { appliedIndex: 7 }, NOT_ASKED);
+  new WriteForwarding({ respond } as unknown as LeaderRpc, {} as RaftGroup, { appliedIndex: 7 }, NOT_ASKED);
   expect(answers).toMatchObject([{ code: 'request-too-large', outcome: 'not-applied' }]);
 });

@@ -7,7 +7,7 @@ import type { RaftGroup } from '../../raft/types.ts';
 import { FRAME_BYTES_MAX } from '../../wire/index.ts';
 import { Reply } from '../machine/reply.ts';
 import type { AppliedReplies } from './applied-replies.ts';
-import { type LeaderLine, LeaderQuestion, malformedAnswer } from './leader-line.ts';
+import { LeaderRequest, type LeaderRpc, malformedAnswer } from './leader-rpc.ts';
 import { WriteBatch, type WriteSink } from './write-batch.ts';
 
 /** After this long without a response, the outcome of forwarded writes is unknown. */
@@ -23,13 +23,13 @@ const ANSWERS_BYTES_MAX = FRAME_BYTES_MAX - 1024 * 1024;
  * apply. Leaders of earlier releases omit the index.
  */
 export class WriteForwarding {
-  readonly #line: LeaderLine;
+  readonly #line: LeaderRpc;
   readonly #replies: AppliedReplies;
 
-  constructor(line: LeaderLine, group: RaftGroup, machine: { readonly appliedIndex: number }, replies: AppliedReplies) {
+  constructor(line: LeaderRpc, group: RaftGroup, machine: { readonly appliedIndex: number }, replies: AppliedReplies) {
     this.#line = line;
     this.#replies = replies;
-    line.respond(LeaderQuestion.writes, (body, reply) => {
+    line.respond(LeaderRequest.writes, (body, reply) => {
       const payload = body.rest();
       // Nodes of earlier releases can forward oversized entries.
       if (payload.length > ENTRY_BYTES_MAX) return reply(coreError('request-too-large'));
@@ -47,7 +47,7 @@ export class WriteForwarding {
   }
 
   forward(leader: NodeId, payload: Uint8Array, batch: WriteBatch): void {
-    this.#line.askNode(leader, LeaderQuestion.writes, payload, FORWARD_TIMEOUT_MS, (error, answer) => {
+    this.#line.askNode(leader, LeaderRequest.writes, payload, FORWARD_TIMEOUT_MS, (error, answer) => {
       const answers = answer === undefined ? error! : readAnswers(answer, batch.count);
       if (answers instanceof CoreError) return batch.fail(answers, undefined);
       this.#replies.when(answers.index, () => {

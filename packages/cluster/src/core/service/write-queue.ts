@@ -24,7 +24,7 @@ const WRITES_IN_FLIGHT_MAX = 131_072;
 /** Matches the Raft group's limit on uncommitted bytes, beyond which it refuses every client. */
 const WRITE_BYTES_IN_FLIGHT_MAX: number = 64 * 1024 * 1024;
 /** The share of those limits available to clients with many writes in flight. The rest is reserved for the others. */
-const SHARE_OF_GREEDY = 7 / 8;
+const HEAVY_CLIENT_SHARE = 7 / 8;
 /** A client with at most this many requests and bytes in flight may use the reserve. */
 const FEW_REQUESTS = 1024;
 const FEW_BYTES: number = 1024 * 1024;
@@ -83,8 +83,8 @@ export class WriteQueue {
   hasRoomFor(requests: number, bytes: number): boolean {
     if (requests <= FEW_REQUESTS && bytes <= FEW_BYTES) return true;
     return (
-      this.#inFlight < WRITES_IN_FLIGHT_MAX * SHARE_OF_GREEDY &&
-      this.bytesInFlight < WRITE_BYTES_IN_FLIGHT_MAX * SHARE_OF_GREEDY
+      this.#inFlight < WRITES_IN_FLIGHT_MAX * HEAVY_CLIENT_SHARE &&
+      this.bytesInFlight < WRITE_BYTES_IN_FLIGHT_MAX * HEAVY_CLIENT_SHARE
     );
   }
 

@@ -1,8 +1,8 @@
-import { ITSELF, onBehalfOf } from '../../commands/encoding.ts';
+import { CLUSTER_CALLER, onBehalfOf } from '../../commands/encoding.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { RangeRequest } from '../../protocol/requests.ts';
-import { type Caller, ROOT, type Who } from '../../protocol/users.ts';
+import { type Caller, type Principal, ROOT } from '../../protocol/users.ts';
 import type { ReplicatedUsers } from '../machine/replicated-users.ts';
 
 const PENDING = 'this member cannot check permissions until it has caught up with the leader';
@@ -12,10 +12,10 @@ const PENDING = 'this member cannot check permissions until it has caught up wit
  */
 export class Access {
   readonly #users: () => ReplicatedUsers;
-  readonly #who: Who;
+  readonly #who: Principal;
   readonly #isPending: () => boolean;
 
-  constructor(users: () => ReplicatedUsers, who: Who, isPending: () => boolean) {
+  constructor(users: () => ReplicatedUsers, who: Principal, isPending: () => boolean) {
     this.#isPending = isPending;
     this.#users = users;
     this.#who = who;
@@ -95,6 +95,6 @@ export class Access {
 }
 
 /** Marks an encoded command as the cluster's own if authentication is enabled. */
-export function byItself({ enabled }: Pick<ReplicatedUsers, 'enabled'>, command: Uint8Array): Uint8Array {
-  return enabled ? onBehalfOf(ITSELF, command) : command;
+export function asCluster({ enabled }: Pick<ReplicatedUsers, 'enabled'>, command: Uint8Array): Uint8Array {
+  return enabled ? onBehalfOf(CLUSTER_CALLER, command) : command;
 }

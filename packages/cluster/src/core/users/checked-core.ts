@@ -195,6 +195,6 @@ export class CheckedCore implements Core {
   }
 }
 
-function permit(objection: CoreError | undefined): void {
-  if (objection instanceof CoreError) throw objection;
+function permit(rejection: CoreError | undefined): void {
+  if (rejection instanceof CoreError) throw rejection;
 }

@@ -7,7 +7,7 @@ import type { UncheckedCore } from './unchecked-core.ts';
 /** A watch that is canceled as soon as its caller loses read permission on its range. */
 export class CheckedWatch implements WatchHandle {
   readonly #core: UncheckedCore;
-  readonly #objection: () => CoreError | undefined;
+  readonly #rejection: () => CoreError | undefined;
   readonly #deliver: (message: WatchMessage) => void;
   readonly #subscription: Disposable | undefined;
   #handle: WatchHandle | undefined;
@@ -16,14 +16,14 @@ export class CheckedWatch implements WatchHandle {
   constructor(
     core: UncheckedCore,
     tasks: Pick<Tasks, 'defer'>,
-    objection: () => CoreError | undefined,
+    rejection: () => CoreError | undefined,
     request: WatchRequest,
     deliver: (message: WatchMessage) => void,
   ) {
     this.#core = core;
-    this.#objection = objection;
+    this.#rejection = rejection;
     this.#deliver = deliver;
-    const refused = objection();
+    const refused = rejection();
     if (refused !== undefined) {
       // Messages are never delivered synchronously.
       tasks.defer(() => this.#refuse(refused));
@@ -40,9 +40,9 @@ export class CheckedWatch implements WatchHandle {
   /** Checks the permission, and returns whether the watch continues. */
   #check(): boolean {
     if (this.#ended) return false;
-    const objection = this.#objection();
-    if (objection === undefined) return true;
-    this.#refuse(objection);
+    const rejection = this.#rejection();
+    if (rejection === undefined) return true;
+    this.#refuse(rejection);
     return false;
   }
 

@@ -1,7 +1,7 @@
 import type { CoreError } from '../../protocol/errors.ts';
 import type { RangeRequest, RangeResponse, WriteRequest } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
-import type { ShownUsers, UserChange, UserSubject, UsersResponse } from '../../protocol/users.ts';
+import type { AuthInfo, UserChange, UserSubject, UsersResponse } from '../../protocol/users.ts';
 import type { Core, CoreUsers } from '../core.ts';
 import type { StateView } from '../state-view.ts';
 import type { Access } from './access.ts';
@@ -11,10 +11,10 @@ export interface UncheckedCore extends Core {
   freeze(): StateView;
   keepPlaces(): Promise<void>;
   writeAs(request: WriteRequest, access: Access, options: CallOptions | undefined): Promise<unknown>;
-  /** Reads a range, and calls `objection` at the moment of the read to check permissions. */
+  /** Reads a range, and calls `rejection` at the moment of the read to check permissions. */
   rangeIf(
     request: RangeRequest,
-    objection: () => CoreError | undefined,
+    rejection: () => CoreError | undefined,
     options: (CallOptions & { serializable?: boolean }) | undefined,
   ): Promise<RangeResponse>;
   barrier(what: string, options?: CallOptions): Promise<void>;
@@ -27,5 +27,5 @@ export interface UncheckedCore extends Core {
 /** User administration on behalf of a caller. Without `access`, nothing is checked. */
 export interface UncheckedUsers extends CoreUsers {
   changeAs(access: Access | undefined, change: UserChange, options: CallOptions | undefined): Promise<UsersResponse>;
-  showTo(access: Access | undefined, subject: UserSubject, options: CallOptions | undefined): Promise<ShownUsers>;
+  showTo(access: Access | undefined, subject: UserSubject, options: CallOptions | undefined): Promise<AuthInfo>;
 }

@@ -6,22 +6,22 @@ import { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
 import {
+  type AuthInfo,
   type Caller,
+  type Principal,
   ROOT,
-  type ShownUser,
-  type ShownUsers,
   type UserChange,
+  type UserInfo,
   type UserSubject,
   type UsersCommand,
   type UsersResponse,
-  type Who,
 } from '../../protocol/users.ts';
 import type { Core } from '../core.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { User } from '../machine/replicated-users.ts';
-import { Access, byItself } from './access.ts';
-import { Attempts } from './attempts.ts';
+import { Access, asCluster } from './access.ts';
 import { CheckedCore } from './checked-core.ts';
+import { LoginThrottle } from './login-throttle.ts';
 import type { Passwords } from './passwords.ts';
 import { isSame, Tokens } from './tokens.ts';
 import type { UncheckedCore, UncheckedUsers } from './unchecked-core.ts';
@@ -48,7 +48,7 @@ interface Known {
 export class UsersService implements UncheckedUsers {
   readonly #parts: UsersServiceParts;
   readonly #tokens: Tokens | undefined;
-  readonly #attempts: Attempts;
+  readonly #attempts: LoginThrottle;
   readonly #known: Map<string, Known> = new Map();
   /** A key for password digests that only this process knows. */
   #digestSecret = '';
@@ -58,7 +58,7 @@ export class UsersService implements UncheckedUsers {
   constructor(parts: UsersServiceParts) {
     this.#parts = parts;
     const { env, machine, passwords } = parts;
-    this.#attempts = new Attempts(env);
+    this.#attempts = new LoginThrottle(env);
     this.#tokens = passwords && new Tokens(env.clock, () => machine.users, passwords);
   }
 
@@ -169,12 +169,12 @@ export class UsersService implements UncheckedUsers {
     return caller;
   }
 
-  as(who: Who): Core {
+  as(who: Principal): Core {
     return this.checked(who);
   }
 
   /** Like `as`, with the concrete type, because the native server uses `access` directly. */
-  checked(who: Who): CheckedCore {
+  checked(who: Principal): CheckedCore {
     const { core, env, machine } = this.#parts;
     const access = new Access(() => machine.users, who, this.#isPending);
     return new CheckedCore({ core, users: this, access, tasks: env.tasks });
@@ -200,15 +200,15 @@ export class UsersService implements UncheckedUsers {
     options: CallOptions | undefined,
   ): Promise<UsersResponse> {
     if (access?.isPending === true) await this.#parts.core.barrier('check permissions', options);
-    const objection = access?.toAdministration();
-    if (objection !== undefined) throw objection;
+    const rejection = access?.toAdministration();
+    if (rejection !== undefined) throw rejection;
     const { commonVersion, machine, core } = this.#parts;
     const command = await this.#commandOf(change);
     if (!commonVersion.has(USERS_SINCE)) await commonVersion.raise(USERS_SINCE, SESSION_OWNERS_SINCE);
     // Session owners are optional, so do not wait for all members to support them.
     else if (!commonVersion.has(SESSION_OWNERS_SINCE)) commonVersion.raise(SESSION_OWNERS_SINCE).catch(() => {});
     const encoded = encodeCommand(command);
-    const signed = access === undefined ? byItself(machine.users, encoded) : access.signed(encoded);
+    const signed = access === undefined ? asCluster(machine.users, encoded) : access.signed(encoded);
     return (await core.submit('change the users', signed, options)) as UsersResponse;
   }
 
@@ -220,19 +220,15 @@ export class UsersService implements UncheckedUsers {
     return { kind: 'users', action, user: user ?? '', role: role ?? '', secret, permission };
   }
 
-  show(subject: UserSubject, options?: CallOptions): Promise<ShownUsers> {
+  show(subject: UserSubject, options?: CallOptions): Promise<AuthInfo> {
     return this.showTo(undefined, subject, options);
   }
 
-  async showTo(
-    access: Access | undefined,
-    subject: UserSubject,
-    options: CallOptions | undefined,
-  ): Promise<ShownUsers> {
+  async showTo(access: Access | undefined, subject: UserSubject, options: CallOptions | undefined): Promise<AuthInfo> {
     const { core, machine } = this.#parts;
     await core.barrier('list the users', options);
-    const objection = access && objectionTo(access, subject);
-    if (objection !== undefined) throw objection;
+    const rejection = access && checkVisibility(access, subject);
+    if (rejection !== undefined) throw rejection;
     const { users, revision } = machine;
     const { enabled, authRevision } = users;
     const all = subject.user === undefined && subject.role === undefined;
@@ -250,12 +246,12 @@ export class UsersService implements UncheckedUsers {
   }
 }
 
-function objectionTo(access: Access, { user, role }: UserSubject): CoreError | undefined {
+function checkVisibility(access: Access, { user, role }: UserSubject): CoreError | undefined {
   if (user !== undefined) return access.toSeeingUser(user);
   return role === undefined ? access.toAdministration() : access.toSeeingRole(role);
 }
 
 /** Returns a user without its password hash. */
-function shownUser({ name, roles }: User): ShownUser {
+function shownUser({ name, roles }: User): UserInfo {
   return { name, roles };
 }

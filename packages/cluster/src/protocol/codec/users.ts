@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
-import type { Access, Permission, ShownRole, ShownUser, ShownUsers, UserAction, UserChange } from '../users.ts';
+import type { Access, AuthInfo, Permission, RoleInfo, UserAction, UserChange, UserInfo } from '../users.ts';
 import { readName, writeName } from './named.ts';
 
 /** Encoded by index, so only append to these lists. */
@@ -65,7 +65,7 @@ export function readMaybePermission(reader: ByteReader): Permission | undefined 
   return reader.boolean() ? readPermission(reader) : undefined;
 }
 
-export function writeShownUsers(writer: ByteWriter, shown: ShownUsers): void {
+export function writeAuthInfo(writer: ByteWriter, shown: AuthInfo): void {
   writer.boolean(shown.enabled);
   writer.uint(shown.authRevision);
   writer.uint(shown.revision);
@@ -78,24 +78,24 @@ export function writeShownUsers(writer: ByteWriter, shown: ShownUsers): void {
   for (const role of shown.roles) writeRole(writer, role);
 }
 
-export function readShownUsers(reader: ByteReader): ShownUsers {
+export function readAuthInfo(reader: ByteReader): AuthInfo {
   const enabled = reader.boolean();
   const authRevision = reader.uint();
   const revision = reader.uint();
-  const users: ShownUser[] = [];
+  const users: UserInfo[] = [];
   for (let left = reader.count(2); left > 0; left--) users.push({ name: reader.text(), roles: readTexts(reader) });
-  const roles: ShownRole[] = [];
+  const roles: RoleInfo[] = [];
   for (let left = reader.count(2); left > 0; left--) roles.push(readRole(reader));
   return { enabled, authRevision, revision, users, roles };
 }
 
-export function writeRole(writer: ByteWriter, { name, permissions }: ShownRole): void {
+export function writeRole(writer: ByteWriter, { name, permissions }: RoleInfo): void {
   writer.text(name);
   writer.uint(permissions.length);
   for (const permission of permissions) writePermission(writer, permission);
 }
 
-export function readRole(reader: ByteReader): ShownRole {
+export function readRole(reader: ByteReader): RoleInfo {
   const name = reader.text();
   const permissions: Permission[] = [];
   for (let left = reader.count(3); left > 0; left--) permissions.push(readPermission(reader));

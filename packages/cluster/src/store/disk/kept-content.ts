@@ -89,7 +89,9 @@ export class KeptContent {
       this.#storage.log.release(this.#content.group, mark.index);
     } catch (error) {
       const reason = reasonOf(error);
-      this.#env.log.warn('a snapshot of the data could not be written: the log will grow until the next one', { reason });
+      this.#env.log.warn('a snapshot of the data could not be written: the log will grow until the next one', {
+        reason,
+      });
     }
   }
 

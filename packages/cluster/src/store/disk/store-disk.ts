@@ -173,7 +173,9 @@ export class StoreDisk implements AsyncDisposable {
     this.#keptShares = await KeptContent.open(this.#env, this.#opened, this.shares);
     const { loss } = this.#common;
     if (loss !== undefined) {
-      this.#env.log.error('data on the disk is lost: it will be copied again from a process that has it', { why: loss });
+      this.#env.log.error('data on the disk is lost: it will be copied again from a process that has it', {
+        why: loss,
+      });
       await noteLoss(this.#env.disk, path, loss);
       await this.#common.mend();
     }

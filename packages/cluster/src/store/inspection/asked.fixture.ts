@@ -1,10 +1,13 @@
 /** An operator beside simulated processes. */
 import type { SimApps } from '../apps.fixture.ts';
 import { DataClient } from './data-client.ts';
-import type { Answers, Question } from './questions.ts';
+import type { InspectionRequest, InspectionResponses } from './questions.ts';
 
 /** What process `a` says. */
-export async function asked<Q extends Question>(apps: SimApps, question: Q): Promise<Answers[Q['ask']]> {
+export async function asked<Q extends InspectionRequest>(
+  apps: SimApps,
+  question: Q,
+): Promise<InspectionResponses[Q['ask']]> {
   const operator = apps.world.node('operator');
   if (!operator.isRunning) operator.start(async () => {});
   await apps.world.run({ forMs: 1 });

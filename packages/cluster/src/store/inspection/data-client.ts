@@ -4,10 +4,10 @@ import { Instant } from '@quorate/patterns/base';
 import { formatAddress } from '../../protocol/addresses.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { ClientFrame } from '../../protocol/operations.ts';
-import { Dialling } from '../../transport/dialling.ts';
 import type { FramedConnection, FrameListener } from '../../transport/framed-connection.ts';
+import { OutgoingHandshake } from '../../transport/outgoing-handshake.ts';
 import { FRUGAL_MEMORY, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, type Welcome, WireError } from '../../wire/index.ts';
-import type { Answers, Question } from './questions.ts';
+import type { InspectionRequest, InspectionResponses } from './questions.ts';
 
 interface Waiting {
   resolve(answer: unknown): void;
@@ -45,7 +45,7 @@ export class DataClient implements Disposable {
       versionMax: PROTOCOL_VERSION,
     } as const;
     return new Promise((resolve, reject) => {
-      new Dialling(env, address, hello, timeoutMs, {
+      new OutgoingHandshake(env, address, hello, timeoutMs, {
         welcomed: ({ framed }, welcome) => resolve(new DataClient(env, name, timeoutMs, framed, welcome)),
         failed: (_dialling, reason, complaint) =>
           reject(
@@ -58,7 +58,7 @@ export class DataClient implements Disposable {
   }
 
   /** Rejects with `CoreError`. */
-  ask<Q extends Question>(question: Q): Promise<Answers[Q['ask']]> {
+  ask<Q extends InspectionRequest>(question: Q): Promise<InspectionResponses[Q['ask']]> {
     return new Promise((resolve, reject) => {
       const late = Instant.add(this.#env.clock.monotonic(), this.#timeoutMs);
       const timer = this.#env.timers.at(late, () => this.#end(`no answer within ${this.#timeoutMs} ms`));
@@ -68,7 +68,10 @@ export class DataClient implements Disposable {
           then(value);
         };
       };
-      this.#waiting.push({ resolve: over((answer) => resolve(answer as Answers[Q['ask']])), reject: over(reject) });
+      this.#waiting.push({
+        resolve: over((answer) => resolve(answer as InspectionResponses[Q['ask']])),
+        reject: over(reject),
+      });
       this.#framed.send(ClientFrame.question, new TextEncoder().encode(JSON.stringify(question)));
     });
   }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
 import { asked } from './asked.fixture.ts';
-import type { Answers } from './questions.ts';
+import type { InspectionResponses } from './questions.ts';
 
 test('an operator sees who is there, who is suspected, and who has gone', async () => {
   const apps = new SimApps('abcd');
@@ -18,7 +18,7 @@ test('an operator sees who is there, who is suspected, and who has gone', async 
     'd:7500 alive true',
   ]);
   expect(members.filter(({ isSelf }) => isSelf)).toHaveLength(1);
-  const [{ sinceMs, startedMs }] = members as [Answers['members'][0]];
+  const [{ sinceMs, startedMs }] = members as [InspectionResponses['members'][0]];
   expect(sinceMs).toBe(startedMs);
 });
 

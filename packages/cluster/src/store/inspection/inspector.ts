@@ -12,7 +12,15 @@ import type { Replicator } from '../replicator.ts';
 import type { Heat } from './heat.ts';
 import { heldIn, keysIn, namespacesOf, seenKey, seenStore } from './holdings-seen.ts';
 import { KeyPages } from './key-pages.ts';
-import type { Answers, DataFigures, Question, SeenDraining, SeenKey, SeenMember, SeenStore } from './questions.ts';
+import type {
+  DataMetrics,
+  InspectionRequest,
+  InspectionResponses,
+  SeenDraining,
+  SeenKey,
+  SeenMember,
+  SeenStore,
+} from './questions.ts';
 import { Siblings } from './siblings.ts';
 
 const HOT_KEYS = 100;
@@ -73,7 +81,8 @@ export class Inspector {
     const pages = new KeyPages();
     return {
       frame: (kind, payload) => {
-        if (kind !== ClientFrame.question) return client.close("this is a data port: it serves only the store's inspection requests");
+        if (kind !== ClientFrame.question)
+          return client.close("this is a data port: it serves only the store's inspection requests");
         client.send(ClientFrame.answer, encoder.encode(JSON.stringify(this.#reply(payload, pages))));
       },
       closed: () => {},
@@ -82,7 +91,7 @@ export class Inspector {
 
   #reply(payload: Uint8Array, pages: KeyPages): { readonly answer: unknown } | { readonly error: string } {
     try {
-      return { answer: this.answer(JSON.parse(decoder.decode(payload)) as Question, pages) };
+      return { answer: this.answer(JSON.parse(decoder.decode(payload)) as InspectionRequest, pages) };
     } catch (error) {
       if (error instanceof SyntaxError || error instanceof TypeError || error instanceof BytesError)
         return { error: error.message };
@@ -91,7 +100,10 @@ export class Inspector {
   }
 
   /** Throws `TypeError` for what cannot be answered. */
-  answer(question: Question, pages: KeyPages = new KeyPages()): Answers[keyof Answers] {
+  answer(
+    question: InspectionRequest,
+    pages: KeyPages = new KeyPages(),
+  ): InspectionResponses[keyof InspectionResponses] {
     switch (question?.ask) {
       case 'members':
         return this.#members();
@@ -122,7 +134,7 @@ export class Inspector {
     }
   }
 
-  get figures(): DataFigures {
+  get figures(): DataMetrics {
     const { members, records, replicator, heat } = this.#of;
     const there = members.all.filter(({ state }) => state.rank === 'alive' || state.rank === 'suspect');
     // Else each comparison does it.
@@ -148,7 +160,7 @@ export class Inspector {
     };
   }
 
-  #join({ seeds }: Question & { ask: 'join' }): null {
+  #join({ seeds }: InspectionRequest & { ask: 'join' }): null {
     if (!Array.isArray(seeds) || seeds.length === 0 || !seeds.every((seed) => findAddress(String(seed)) !== undefined))
       throw new TypeError(`seeds must be a list of data ports, host:port, not ${JSON.stringify(seeds)}`);
     this.#of.members.seek(seeds);
@@ -210,7 +222,7 @@ export class Inspector {
     return this.#spaces(store).flatMap(([, namespace]) => keysIn(namespace, this.#of.wallMs()));
   }
 
-  #key({ store, key }: Question & { ask: 'key' }): SeenKey {
+  #key({ store, key }: InspectionRequest & { ask: 'key' }): SeenKey {
     for (const [records, namespace] of this.#spaces(store)) {
       const seen = seenKey(records, namespace, key, this.#of.wallMs());
       if (seen !== undefined) return seen;

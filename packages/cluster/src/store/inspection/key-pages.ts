@@ -1,5 +1,5 @@
 /** Gives one asker keys page by page. They are listed and sorted for the first page only, and kept until the last. */
-import type { Question, SeenKeys } from './questions.ts';
+import type { InspectionRequest, SeenKeys } from './questions.ts';
 
 const KEYS_AT_ONCE = 1000;
 
@@ -15,7 +15,7 @@ export class KeyPages {
   #listing: Listing | undefined;
 
   /** `list` gives all keys of the store, in any order. */
-  page(question: Question & { ask: 'keys' }, list: () => readonly string[]): SeenKeys {
+  page(question: InspectionRequest & { ask: 'keys' }, list: () => readonly string[]): SeenKeys {
     const { store, prefix = '', after, limit = KEYS_AT_ONCE } = question;
     const before = this.#listing;
     const goesOn = before?.store === store && before.prefix === prefix && before.keys[before.next - 1] === after;

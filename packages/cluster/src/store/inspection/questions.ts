@@ -4,7 +4,7 @@ import type { KindName } from '../kinds.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
 
 /** An operator's request to a process of the shared store. */
-export type Question =
+export type InspectionRequest =
   /** Who is there. */
   | { readonly ask: 'members' }
   /** What there is. */
@@ -126,7 +126,7 @@ export interface SeenHotKey {
 
 /** Since the process started, unless it says otherwise. */
 /** The metrics of one process of the shared store. */
-export interface DataFigures extends PartitionFigures {
+export interface DataMetrics extends PartitionFigures {
   /** Live processes, including this one. */
   readonly members: number;
   /** Live processes that are currently suspected of having failed. */
@@ -160,7 +160,7 @@ export interface DataFigures extends PartitionFigures {
 }
 
 /** Maps each inspection request to its response. */
-export interface Answers {
+export interface InspectionResponses {
   readonly members: readonly SeenMember[];
   readonly stores: readonly SeenStore[];
   readonly keys: SeenKeys;
@@ -170,5 +170,5 @@ export interface Answers {
   readonly join: null;
   readonly hot: SeenHeat;
   readonly siblings: readonly SeenSiblings[];
-  readonly figures: DataFigures;
+  readonly figures: DataMetrics;
 }

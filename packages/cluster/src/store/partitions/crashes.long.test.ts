@@ -124,7 +124,8 @@ test('a drain ends though others hear only then that an earlier run of that proc
 test('who gives up most owners of a partition warns, and not before', async () => {
   const apps = await filled('abcde', { replaceMs: 5000 });
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
-  const warnings = () => logged.mock.calls.filter(([, message]) => message.includes('without a majority of their replicas'));
+  const warnings = () =>
+    logged.mock.calls.filter(([, message]) => message.includes('without a majority of their replicas'));
   for (const name of 'cde') apps.world.node(name).kill();
   await apps.world.run({ forMs: 45_000 });
   expect(warnings()).toEqual([]);

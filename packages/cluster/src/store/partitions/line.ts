@@ -5,7 +5,7 @@
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { sameBytes } from '@quorate/patterns/integrity';
-import type { Suspicions } from '../../membership/index.ts';
+import type { PeerFailureDetector } from '../../membership/index.ts';
 import type { Outcome } from '../../protocol/errors.ts';
 import { Channels, type PeerTransport, TransportError } from '../../transport/index.ts';
 import { type Place, Placement } from './placement.ts';
@@ -65,7 +65,7 @@ export interface LineOptions {
   readonly ring: Ring;
   readonly idOf: (member: string) => NodeId;
   readonly reachable: ReadonlySet<NodeId>;
-  readonly suspicions: Pick<Suspicions, 'isSilent' | 'expect' | 'heard' | 'ascertain'>;
+  readonly suspicions: Pick<PeerFailureDetector, 'isSilent' | 'expect' | 'heard' | 'ascertain'>;
   readonly self: string;
 }
 

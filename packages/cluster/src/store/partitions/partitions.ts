@@ -80,9 +80,9 @@ export interface PartitionFigures {
   readonly keysGiven: number;
   /** Stale copies fixed by read repair. */
   readonly repairs: number;
-  /** Reads of keys that many asked for at once, and that one read has answered for several. */
+  /** Reads that were answered by coalescing them with a concurrent read of the same key. */
   readonly readsShared: number;
-  /** Registers with several values that were set at once, when they were last compared. */
+  /** Registers with several concurrently written values, as of the last comparison. */
   readonly siblings: number;
 }
 
@@ -250,7 +250,9 @@ export class Partitions implements Disposable {
     const { clock, log } = this.#env;
     while (this.#planner.isCatchingUp && signal?.aborted !== true) {
       if (clock.monotonic() >= until)
-        return log.warn('this process has not received its partitions yet: do not stop another one while partitions_moving is above 0');
+        return log.warn(
+          'this process has not received its partitions yet: do not stop another one while partitions_moving is above 0',
+        );
       await pause(this.#env, LOOK_MS);
     }
   }
@@ -265,7 +267,8 @@ export class Partitions implements Disposable {
     };
     await this.#awaitNewcomers();
     if (await this.#giveAway(isPossible)) return this.#awaitCopies();
-    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped before the others had received all its partitions');
+    if (this.#isClosed)
+      throw new CoreError('stopped', 'this node was stopped before the others had received all its partitions');
     this.#planner.stay();
     const cause = this.#host.diskFailure;
     if (cause !== undefined)

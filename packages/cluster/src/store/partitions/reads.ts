@@ -177,7 +177,8 @@ export class Reads {
     const resultOf = (ofOwners: States[K] | undefined): Read<States[K]> => {
       const empty = kinds[target.kind].crdt.empty as States[K];
       const state = earlier.reduce<States[K] | undefined>((a, b) => (a === undefined ? b : merge(a, b)), ofOwners);
-      if (sight?.accepts(seenOf(target.kind, state ?? empty)) === false) return { why: BEHIND, isLasting: false, isBehindSession: true };
+      if (sight?.accepts(seenOf(target.kind, state ?? empty)) === false)
+        return { why: BEHIND, isLasting: false, isBehindSession: true };
       return { state: state === undefined ? empty : complete(state, [...answered, ...earlier]) };
     };
     const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };

@@ -1,10 +1,10 @@
 import type { Records } from '../records.ts';
 import type { Holdings } from './holdings.ts';
 import { majority, type Owners, type Place, type Placement } from './placement.ts';
-import type { Keeper, Ring } from './ring.ts';
+import type { Ring, StorageNode } from './ring.ts';
 
 /** The replicas assigned to one partition. */
-export interface KeptPartition extends Place, Owners {
+export interface PartitionAssignment extends Place, Owners {
   /** Increases with each reassignment. */
   readonly epoch: number;
   /** Whether a consistent core has committed this assignment. */
@@ -12,7 +12,7 @@ export interface KeptPartition extends Place, Owners {
 }
 
 /** A partition's data in this process, held as a replica or until it has been handed over. */
-export interface HeldPartition extends Place {
+export interface LocalPartition extends Place {
   /** A hash that is equal in processes with the same data. */
   readonly digest: string;
   /** False while the process is catching up after a start. */
@@ -30,17 +30,17 @@ export class RingView {
   }
 
   /** The processes that can hold partitions. */
-  get storageNodes(): readonly Keeper[] {
+  get storageNodes(): readonly StorageNode[] {
     return this.#ring.keepers;
   }
 
   /** @deprecated Use {@link storageNodes}. */
-  get keepers(): readonly Keeper[] {
+  get keepers(): readonly StorageNode[] {
     return this.storageNodes;
   }
 
   /** The current assignment of each partition. */
-  get partitions(): readonly KeptPartition[] {
+  get partitions(): readonly PartitionAssignment[] {
     return this.#ring.replicas.flatMap((replicas) =>
       this.#ring
         .all(replicas)
@@ -51,7 +51,7 @@ export class RingView {
   }
 
   /** Calls the listener with each new assignment. */
-  onChange(listener: (kept: KeptPartition) => void): void {
+  onChange(listener: (kept: PartitionAssignment) => void): void {
     this.#ring.onChange((place) => listener(keptOf(place, this.#ring.at(place)!)));
   }
 
@@ -61,7 +61,7 @@ export class RingView {
   }
 
   /** The partitions that this process holds. Recomputes the digests of those that changed. */
-  get held(): readonly HeldPartition[] {
+  get held(): readonly LocalPartition[] {
     return [...this.#holdings].map(({ place, records, level }) => ({
       ...place,
       digest: Array.from(records.tree.hash(0, 0), (byte) => byte.toString(16).padStart(2, '0')).join(''),
@@ -70,6 +70,6 @@ export class RingView {
   }
 }
 
-function keptOf({ replicas, partition }: Place, { epoch, owners, next, isCommitted }: Placement): KeptPartition {
+function keptOf({ replicas, partition }: Place, { epoch, owners, next, isCommitted }: Placement): PartitionAssignment {
   return { replicas, partition, epoch, owners, next, isCommitted };
 }

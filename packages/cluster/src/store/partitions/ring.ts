@@ -19,7 +19,7 @@ const NOTHING: PartitionTable<Placement> = PartitionTable.empty(PARTITIONS);
 const NOBODY: readonly string[] = [];
 
 /** A process that can be a replica of partitions. */
-export interface Keeper {
+export interface StorageNode {
   /** The process's address. */
   readonly name: string;
   /** Its failure domain, if it has one. */
@@ -187,9 +187,9 @@ export class Ring {
     this.#earlierListeners.add(listener);
   }
 
-  get keepers(): Keeper[] {
+  get keepers(): StorageNode[] {
     return this.#keepers.names.map((name) => {
-      const { zone } = this.#keepers.all(name)[0] as Pick<Keeper, 'zone'>;
+      const { zone } = this.#keepers.all(name)[0] as Pick<StorageNode, 'zone'>;
       return zone === undefined ? { name } : { name, zone };
     });
   }

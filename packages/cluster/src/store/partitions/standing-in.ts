@@ -3,7 +3,7 @@ import { HashRing, hashKey, spread } from '@quorate/patterns/partitioning';
 import { sloppyQuorum } from '@quorate/patterns/quorum';
 import type { Line } from './line.ts';
 import type { Place, Placement } from './placement.ts';
-import type { Keeper, Ring } from './ring.ts';
+import type { Ring, StorageNode } from './ring.ts';
 
 interface Known {
   readonly ring: Ring;
@@ -16,7 +16,7 @@ const POINTS = 16;
 const circles: WeakMap<Ring, { readonly of: string; readonly circle: HashRing }> = new WeakMap();
 
 /** All keepers, as a walk around a ring of hashes meets them: for each partition in another order, which stays whoever else comes or goes. */
-function walk(ring: Ring, keepers: readonly Keeper[], partition: number): string[] {
+function walk(ring: Ring, keepers: readonly StorageNode[], partition: number): string[] {
   if (keepers.length === 0) return [];
   const of = keepers.map(({ name }) => name).join('\n');
   if (circles.get(ring)?.of !== of) {

@@ -1,0 +1,135 @@
+import { ByteReader, BytesError } from '@quorate/patterns/base';
+import { decodeCommand } from '../../commands/encoding.ts';
+import { readMember } from '../../protocol/codec/admin-requests.ts';
+import { readRange } from '../../protocol/codec/key-requests.ts';
+import { readMemberStatus } from '../../protocol/codec/statuses.ts';
+import { readUserChange } from '../../protocol/codec/users.ts';
+import { readWatchRequest } from '../../protocol/codec/watches.ts';
+import { CoreError, isLeaderError } from '../../protocol/errors.ts';
+import { Operation } from '../../protocol/operations.ts';
+import type { WriteRequest } from '../../protocol/requests.ts';
+import { type Audit, type AuditEntry, auditedChange, auditedKey, isAuthError } from '../audit.ts';
+import type { Reply } from '../machine/reply.ts';
+
+type Asked = Pick<AuditEntry, 'command' | 'about' | 'keys' | 'user'> & { readonly isChange: boolean };
+
+const NAMES: ReadonlyMap<number, string> = new Map(
+  Object.entries(Operation).map(([name, code]) => [code, name.replace(/[A-Z]/g, (c) => `-${c.toLowerCase()}`)]),
+);
+
+/** Tracks one native client's requests until their outcome can be audited. Exists only if auditing is enabled. */
+export class ClientAudit {
+  readonly #audit: Audit;
+  readonly #address: string;
+  readonly #user: () => string | undefined;
+  readonly #asked: Map<number, Asked> = new Map();
+
+  constructor(audit: Audit, address: string, user: () => string | undefined) {
+    this.#audit = audit;
+    this.#address = address;
+    this.#user = user;
+  }
+
+  asked(id: number, operation: number, payload: Uint8Array, start: number, end: number): void {
+    // An unwatch request has the id of its watch.
+    if (operation === Operation.unwatch) return this.forget(id);
+    const asked = described(operation, payload.subarray(start, end));
+    if (asked !== undefined) this.#asked.set(id, asked);
+  }
+
+  answered(id: number, reply?: Reply): void {
+    const asked = this.#take(id);
+    if (asked?.isChange !== true) return;
+    const value = reply?.value;
+    if (value instanceof CoreError) this.#record(asked, { error: value.message });
+    else this.#record(asked, { revision: value?.revision });
+  }
+
+  refused(id: number, error: CoreError): void {
+    const asked = this.#take(id);
+    if (asked === undefined) return;
+    // Skip redirects: the client retries on the leader, which audits the outcome.
+    if (asked.isChange ? !isLeaderError(error) || error.outcome !== 'not-applied' : isAuthError(error)) {
+      this.#record(asked, { error: error.message });
+    }
+  }
+
+  forget(id: number): void {
+    this.#asked.delete(id);
+  }
+
+  closed(): void {
+    const error = 'the connection closed before the response: the request may have been applied';
+    for (const asked of this.#asked.values()) if (asked.isChange) this.#record(asked, { error });
+    this.#asked.clear();
+  }
+
+  #take(id: number): Asked | undefined {
+    const asked = this.#asked.get(id);
+    this.#asked.delete(id);
+    return asked;
+  }
+
+  #record({ isChange: _, ...asked }: Asked, outcome: Pick<AuditEntry, 'revision' | 'error'>): void {
+    this.#audit({ protocol: 'native', address: this.#address, user: this.#user(), ...asked, ...outcome });
+  }
+}
+
+/** Describes a request for the audit log. Returns `undefined` if it is never audited or is malformed. */
+function described(operation: number, body: Uint8Array): Asked | undefined {
+  try {
+    return operation === Operation.write ? ofWrite(body) : ofOthers(operation, new ByteReader(body));
+  } catch (error) {
+    if (!(error instanceof BytesError || error instanceof CoreError)) throw error;
+    return undefined;
+  }
+}
+
+function ofWrite(body: Uint8Array): Asked | undefined {
+  const { command } = decodeCommand(body);
+  const change = auditedChange(command as WriteRequest);
+  return { command: command.kind, isChange: change !== undefined, ...change };
+}
+
+function ofOthers(operation: number, body: ByteReader): Asked | undefined {
+  const command = NAMES.get(operation) ?? 'unknown';
+  switch (operation) {
+    case Operation.range:
+    case Operation.serializableRange: {
+      const { key, rangeEnd } = readRange(body);
+      return { command: 'range', isChange: false, keys: [auditedKey(key, rangeEnd)] };
+    }
+    case Operation.watch: {
+      const { key, rangeEnd } = readWatchRequest(body);
+      return { command, isChange: false, keys: [auditedKey(key, rangeEnd)] };
+    }
+    case Operation.authenticate:
+      return { command: 'login', isChange: true, user: body.text() };
+    case Operation.changeUsers: {
+      const { action, user = '', role = '', permission } = readUserChange(body);
+      const about = [user && `user ${user}`, role && `role ${role}`].filter((part) => part !== '').join(', ');
+      const keys = permission && [auditedKey(permission.key, permission.rangeEnd)];
+      return { command: action, isChange: true, about: about || undefined, keys };
+    }
+    case Operation.addMember:
+      return { command, isChange: true, about: `member ${readMemberStatus(body).name}` };
+    case Operation.updateMember:
+      return { command, isChange: true, about: `member ${readMember(body).id}` };
+    case Operation.promoteMember:
+    case Operation.removeMember:
+    case Operation.moveLeader:
+      return { command, isChange: true, about: `member ${body.uint()}` };
+    case Operation.snapshot:
+    case Operation.serializableSnapshot:
+      return { command: 'snapshot', isChange: true };
+    case Operation.openSession:
+    case Operation.keepAlive:
+    case Operation.showUsers:
+    case Operation.hash:
+    case Operation.leaseStatus:
+    case Operation.leases:
+      return { command, isChange: false };
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { SimApps } from '../store/apps.fixture.ts';
+import { MemberCountBarrier } from './member-count-barrier.ts';
+
+test('who waits for three processes goes on when data reaches all of them', async () => {
+  const apps = new SimApps('abc');
+  await apps.world.run({ until: () => apps.running.size === 3, forMs: 1000 });
+  const copies = apps.within('a', async (node) => {
+    await node.ready({ members: 3 });
+    await node.store('names').set('ann', 'Ann', { copies: 3 });
+    // They are there already.
+    await node.ready({ members: 3 });
+  });
+  await expect(copies).resolves.toBeUndefined();
+});
+
+test('who waits in vain is told who is there, or that the wait was ended', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  const ready = (options: object) => apps.within('a', (node) => node.ready({ members: 3, ...options }));
+  await expect(ready({ timeoutMs: 5000 })).rejects.toMatchObject({
+    code: 'timed-out',
+    retryable: true,
+    message: expect.stringMatching(/3 processes: .*within 5000 ms \(present: a:7500, b:7500; the others need .*seeds/),
+  });
+  await expect(ready({ members: 0 })).rejects.toThrow(/^members must be a whole number from 1 on, not 0/);
+  await expect(ready({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'aborted' });
+  const stopped = apps.within('a', async (node) => {
+    const ready = node.ready({ members: 3 });
+    await Promise.all([node.stop(), ready]);
+  });
+  await expect(stopped).rejects.toMatchObject({ code: 'stopped' });
+});
+
+test('seeds are not blamed for one whose data is on its way', async () => {
+  const { world } = new SimApps('a');
+  const [present, seen] = [() => ['a'], () => ['a', 'b']];
+  const ready = world.node('a').call((env) => new MemberCountBarrier(env, present, seen).until({ members: 2 }));
+  await expect(world.settle(ready)).rejects.toThrow('the data of b has not arrived yet');
+});

@@ -1,0 +1,77 @@
+/** Options for waiting until enough processes have joined. */
+import type { Env } from '@quorate/env';
+import { CoreError } from '../protocol/errors.ts';
+import { Waiter, WaitingList, type WaitOptions } from '../protocol/waiting-list.ts';
+
+export interface ReadyOptions extends WaitOptions {
+  /** The number of processes to wait for, including this one. */
+  readonly members: number;
+  /** Milliseconds after which the wait rejects with `timed-out`. Default 30,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The default of `ReadyOptions.timeoutMs`. */
+export const READY_MS = 30_000;
+const WAITING_MAX = 1000;
+
+class Awaited extends Waiter<void> {
+  readonly members: number;
+
+  constructor(members: number) {
+    super(`waiting for ${members} processes`);
+    this.members = members;
+  }
+}
+
+/** Lets callers wait until a given number of processes have joined. */
+export class MemberCountBarrier implements Disposable {
+  readonly #present: () => readonly string[];
+  readonly #seen: () => readonly string[];
+  readonly #waiting: WaitingList;
+
+  /** `present` lists the ready processes, including this one. `seen` also lists those whose data has not arrived. */
+  constructor(
+    env: Pick<Env, 'clock' | 'timers'>,
+    present: () => readonly string[],
+    seen: () => readonly string[] = present,
+  ) {
+    this.#seen = seen;
+    this.#present = present;
+    this.#waiting = new WaitingList(env, WAITING_MAX, () => this.#missing());
+  }
+
+  /**
+   * Resolves when enough processes are present. Rejects with `timed-out`, `aborted`, or `stopped` if this process
+   * stops.
+   */
+  until({ members, ...options }: ReadyOptions): Promise<void> {
+    const awaited = new Awaited(members);
+    const refusal = this.#waiting.enter(awaited, options, READY_MS);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    this.look();
+    return awaited.promise;
+  }
+
+  /** Checks the waiters again. Call it when a process has joined. */
+  look(): void {
+    if (this.#waiting.size === 0) return;
+    const { length } = this.#present();
+    for (const awaited of this.#waiting) if (length >= (awaited as Awaited).members) awaited.resolve(undefined);
+  }
+
+  [Symbol.dispose](): void {
+    this.#waiting.stop(({ what }) => new CoreError('stopped', `${what}: this node was stopped`));
+  }
+
+  #missing(): CoreError {
+    const present = this.#present();
+    const there =
+      present.length === 1 ? `only this process, ${present[0]}, is present` : `present: ${present.join(', ')}`;
+    const coming = this.#seen().filter((each) => !present.includes(each));
+    const advice =
+      coming.length > 0
+        ? `the data of ${coming.join(', ')} has not arrived yet: raise timeoutMs, or check that the port is open for TCP`
+        : 'the others need one of these among their seeds, the same cluster, the same key, and the port open for both UDP and TCP';
+    return new CoreError('unavailable', `${there}; ${advice}`);
+  }
+}
