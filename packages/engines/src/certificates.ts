@@ -41,7 +41,7 @@ export function certificateFault(
 ): EngineError | undefined {
   const { code, message = '', cert } = (error ?? {}) as TlsFailure;
   const fault = (kind: 'refused' | 'unavailable', what: string): EngineError =>
-    new EngineError(kind, `${service}: ${what}`, { outcome: 'not-applied', cause: error });
+    new EngineError(kind, `${service}: ${what}`, { reason: 'tls', outcome: 'not-applied', cause: error });
   const its = `the certificate of ${server}`;
   if (FOREIGN.has(code) || FOREIGN_TEXT.test(message))
     return fault('refused', `${its} is of no CA that this process trusts: give that CA as ${option}.ca`);

@@ -1,14 +1,16 @@
 import { expect, test, vi } from 'vitest';
 import { certificateFault } from './certificates.ts';
 import { Coordinator } from './coordinator.ts';
-import { isDenied, LARGE_BYTES } from './denial.ts';
+import { isDenied, isTooLarge, LARGE_BYTES, reasonOfHttpRefusal } from './denial.ts';
 import { EngineError } from './engine-error.ts';
+import { translated as fromMysql } from './mysql/client.ts';
 import type { Claim } from './once/claims.ts';
 import type { RecordStore } from './ports.ts';
+import { translated as fromPostgres } from './postgres/client.ts';
 import { simulated } from './simulated.fixture.ts';
 import { type EngineEnv, pause } from './world.ts';
 
-const denied = new EngineError('refused', 'Redis: NOPERM no');
+const denied = new EngineError('refused', 'no privilege', { reason: 'permission-denied' });
 
 function denyWrites(env: EngineEnv, records: RecordStore, forMs: number): void {
   const put = vi.spyOn(records, 'put').mockRejectedValue(denied);
@@ -82,11 +84,13 @@ test.each([
   ['quorate_record', true],
   ['quorate_expiry', false],
 ])('that %s is not found may be for a right: %s', (table, mayBe) => {
-  expect(isDenied(new EngineError('not-prepared', `relation "${table}" does not exist`))).toBe(mayBe);
+  expect(isDenied(fromPostgres({ code: '42P01', message: `relation "${table}" does not exist` }))).toBe(mayBe);
 });
 
 test('an expired password says nothing against what was to be written', () => {
-  expect(isDenied(new EngineError('refused', 'MySQL: You must SET PASSWORD (1820)'), LARGE_BYTES)).toBe(true);
+  expect(
+    isDenied(fromMysql({ errno: 1820, sqlState: 'HY000', message: 'You must SET PASSWORD' }, []), LARGE_BYTES),
+  ).toBe(true);
 });
 
 test.each([
@@ -132,9 +136,12 @@ test.each([
   }),
 );
 
-test.each(["etcd: status 403 and 'RBAC'", 'Consul: RBAC: give a token'])(
-  'a right may be missing at a proxy: %s',
-  (said) => {
-    expect(isDenied(new EngineError('refused', said), LARGE_BYTES)).toBe(true);
-  },
-);
+test.each([401, 403])('status %i from a proxy is a denial, whatever the size of the write', (status) => {
+  const error = new EngineError('refused', 'any text', { reason: reasonOfHttpRefusal(status, 'RBAC') });
+  expect(isDenied(error, LARGE_BYTES)).toBe(true);
+});
+
+test('the reason of an error decides, not its message', () => {
+  expect(isTooLarge(new EngineError('refused', 'permission denied', { reason: 'too-large' }), 1)).toBe(true);
+  expect(isDenied(new EngineError('refused', 'too large', { reason: 'permission-denied' }), LARGE_BYTES)).toBe(true);
+});

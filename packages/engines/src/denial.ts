@@ -1,33 +1,45 @@
-import { EngineError } from './engine-error.ts';
+/** Decides whether a refused write is worth retrying, or was refused because of its size. */
+import { EngineError, type EngineErrorReason } from './engine-error.ts';
 
-/** Of etcd, Quorate and Consul; PostgreSQL; MySQL, also for a password that has expired; Redis, also within a script; ZooKeeper. */
-const DENIED =
-  /permission denied|\(42501\)|\((?:1044|1142|1143|1227|1820)\)|NOPERM|ACL failure|script can't (?:run|access)|^ZooKeeper: not allowed/i;
+/** Reasons that concern the user or the connection, not the data. */
+const ACCESS_REASONS: readonly (EngineErrorReason | undefined)[] = [
+  'permission-denied',
+  'permission-pending',
+  'login-rejected',
+  'tls',
+];
 
-/** Of `certificateFault`, and of a proxy before etcd or Consul. Other connections may be let through. */
-const UNTRUSTED = /the certificate of |asks for a certificate|does not speak TLS|^etcd: status 40[13] |: give a token/;
-
-const TOO_LARGE = /too (?:large|big)|: keep less in one|\((?:1153|54000)\)/i;
-
-/** No engine is known to take less, unless it is told to. */
+/** No backend is known to refuse a smaller write in its default configuration. */
 export const LARGE_BYTES = 32_768;
 
 /**
- * A refusal that says nothing against the `bytes` that were to be written, so that they are worth offering again: scripts that revoke all and grant anew take rights away for a
- * moment. No list has all words of servers and proxies: unknown ones are laid to the size only of what is large.
+ * Whether a refusal is unrelated to the `bytes` being written, so that the write is worth retrying. A script that
+ * revokes and regrants privileges causes such refusals for a moment. A refusal without a known reason counts as "too
+ * large" only for writes of {@link LARGE_BYTES} or more.
  */
 export function isDenied(error: unknown, bytes: number = 0): boolean {
   if (!(error instanceof EngineError)) return false;
-  // PostgreSQL passes over a schema that the user may not use. A missing `quorate_expiry` speaks of older tables, and stays.
-  if (error.code === 'not-prepared') return !error.message.includes('quorate_expiry');
-  const { code, message } = error;
-  if (code !== 'refused') return false;
-  return DENIED.test(message) || UNTRUSTED.test(message) || (bytes < LARGE_BYTES && !TOO_LARGE.test(message));
+  const { code, reason } = error;
+  // PostgreSQL reports a table as missing if the user may not use its schema. An old schema, though, will not recover.
+  if (code === 'not-prepared') return reason !== 'expiry-table-missing';
+  return code === 'refused' && (ACCESS_REASONS.includes(reason) || (bytes < LARGE_BYTES && reason !== 'too-large'));
 }
 
-/** Any other refusal. */
+/** Whether a write of `bytes` was refused because of its size, or presumably so. */
 export const isTooLarge = (error: unknown, bytes: number): error is EngineError =>
   error instanceof EngineError && error.code === 'refused' && !isDenied(error, bytes);
 
-/** For so long a caller waits for such a refusal to pass, when his work has been done. */
+/** How long a caller whose work is done waits for such a denial to end. */
 export const DENIED_MS = 5000;
+
+/** Classifies a refusal by wording that many servers and proxies share. Pass only their text, never our own. */
+export function reasonInServerText(text: string): EngineErrorReason | undefined {
+  if (/permission denied/i.test(text)) return 'permission-denied';
+  return /too (?:large|big)/i.test(text) ? 'too-large' : undefined;
+}
+
+/** Classifies a refusal by an HTTP server or proxy. */
+export function reasonOfHttpRefusal(status: number, body: string): EngineErrorReason | undefined {
+  if (status === 401 || status === 403) return 'permission-denied';
+  return status === 413 ? 'too-large' : reasonInServerText(body);
+}

@@ -8,20 +8,6 @@ import { EngineError } from './engine-error.ts';
 const DOUBT_MS = 60_000;
 const QUESTIONS_MAX = 10_000;
 
-const UNCERTAIN: readonly RegExp[] = [
-  // The state of an object, an operator, the system, a defect.
-  /^PostgreSQL: .*\((?:55|57|58|XX)\w{3}\)$/s,
-  /^Redis: ERR (?!.*(?:script|unknown command|ACL|permission|size|length|too (?:big|large)))/is,
-  // Between `destroy()` and `connect()`.
-  /^Redis: .*: call connect\(\) on it first$/,
-  /^ZooKeeper: refused with code/,
-  // While it reads its log it goes by earlier texts of a policy.
-  /^Consul: .*permission denied/is,
-];
-/** MySQL's states: for whatever has none, before a handshake, and of a connection. A packet that is too large stays so, as does an expired password. */
-const isGeneral = ({ sqlState, errno }: Readonly<Record<string, unknown>>): boolean =>
-  /^(?:HY000||08...)$/.test(String(sqlState)) && errno !== 1153 && errno !== 1820;
-
 export class Doubts {
   /** Methods that were answered. */
   readonly #working = new Set<PropertyKey>();
@@ -39,11 +25,11 @@ export class Doubts {
     const hasWorked = this.#working.has(method) || this.#working.has('acquire');
     if (Object(error).code === 'unavailable') this.#since.delete(question);
     if (!(hasWorked && error instanceof EngineError && error.code === 'refused')) return error;
-    const { message, cause } = error;
-    if (!isGeneral(Object(cause)) && !UNCERTAIN.some((words) => words.test(message))) return error;
+    const { message, reason, cause } = error;
+    if (reason !== 'possibly-transient' && reason !== 'permission-pending') return error;
     const before = this.#since.get(question);
     const since = before !== undefined && now - before.last < DOUBT_MS ? before.since : now;
     this.#since.set(question, { since, last: now });
-    return now - since < DOUBT_MS ? new EngineError('unavailable', message, { cause }) : error;
+    return now - since < DOUBT_MS ? new EngineError('unavailable', message, { reason, cause }) : error;
   }
 }

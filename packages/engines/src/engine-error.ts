@@ -15,12 +15,43 @@ export type EngineErrorCode =
   | 'rate-limited'
   | 'closed';
 
+/**
+ * The cause of an {@link EngineError}, where `code` is not specific enough. Backends set it, and Quorate uses it to
+ * decide whether to retry. More values may be added.
+ *
+ * - `permission-denied`: the user lacks a privilege.
+ * - `permission-pending`: the same, from a server that also reports it while it is still loading its policies.
+ * - `login-rejected`: the server did not accept the credentials, or closed the session.
+ * - `tls`: the TLS handshake or configuration failed.
+ * - `too-large`: the request exceeds a size limit.
+ * - `possibly-transient`: an unspecific refusal, which a restart or a failover can also cause.
+ * - `scripts-unsupported`: the Redis server cannot run Lua scripts.
+ * - `expiry-table-missing`: the schema predates the table that `keepMs` needs.
+ * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
+ * - `no-response`: the server did not respond in time.
+ * - `connection-closed`: the connection was closed or reset.
+ */
+export type EngineErrorReason =
+  | 'permission-denied'
+  | 'permission-pending'
+  | 'login-rejected'
+  | 'tls'
+  | 'too-large'
+  | 'possibly-transient'
+  | 'scripts-unsupported'
+  | 'expiry-table-missing'
+  | 'nested-transaction'
+  | 'no-response'
+  | 'connection-closed';
+
 const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-progress', 'rate-limited'];
 
 /** How every call of an engine fails. `retryable`: the same call may succeed later. `outcome`: whether it happened; `unknown` means that it may have, and may still. */
 export class EngineError extends Error {
   override readonly name = 'EngineError';
   readonly code: EngineErrorCode;
+  /** A more specific cause than `code`, if known. */
+  readonly reason: EngineErrorReason | undefined;
   readonly retryable: boolean;
   readonly outcome: 'not-applied' | 'applied' | 'unknown';
   /** Not worth asking again before that; undefined when not known. */
@@ -30,6 +61,7 @@ export class EngineError extends Error {
     code: EngineErrorCode,
     message: string,
     details: {
+      reason?: EngineErrorReason | undefined;
       retryable?: boolean;
       outcome?: 'not-applied' | 'applied' | 'unknown';
       retryAfterMs?: number;
@@ -38,6 +70,7 @@ export class EngineError extends Error {
   ) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.code = code;
+    this.reason = details.reason;
     this.retryable = details.retryable ?? RETRYABLE.includes(code);
     this.outcome = details.outcome ?? (this.retryable ? 'unknown' : 'not-applied');
     this.retryAfterMs = details.retryAfterMs;
@@ -64,8 +97,10 @@ export const isEngineError = (error: unknown): error is EngineError => fieldOf(e
 
 /** For the error of a repetition, when an earlier copy may have had its effect. */
 export function asUnknown(error: EngineError): EngineError {
-  const { code, message, cause, retryable, outcome } = error;
-  return outcome === 'unknown' ? error : new EngineError(code, message, { cause, retryable, outcome: 'unknown' });
+  const { code, reason, message, cause, retryable, outcome } = error;
+  return outcome === 'unknown'
+    ? error
+    : new EngineError(code, message, { reason, cause, retryable, outcome: 'unknown' });
 }
 
 export function invalid(message: string): EngineError {

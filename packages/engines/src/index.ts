@@ -34,7 +34,7 @@ export type {
   Taken,
   TakeRequest,
 } from './deprecated-ports.ts';
-export { EngineError, type EngineErrorCode } from './engine-error.ts';
+export { EngineError, type EngineErrorCode, type EngineErrorReason } from './engine-error.ts';
 export { type IdempotencyMiddleware, idempotency } from './http/idempotency.ts';
 export type { IdempotencyOptions } from './http/requests.ts';
 export type { Ids, IdsOptions } from './ids/ids.ts';

@@ -1,4 +1,4 @@
-import { type EngineError, invalid } from './engine-error.ts';
+import { EngineError, invalid } from './engine-error.ts';
 
 export type Ask = (...parameters: unknown[]) => unknown;
 
@@ -11,7 +11,7 @@ const CONTROLS =
   /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|--|\/\*|$)/i;
 
 /** The statement was not sent. */
-export const isRefusedControl = ({ message }: EngineError): boolean => message === NESTED;
+export const isRefusedControl = ({ reason }: EngineError): boolean => reason === 'nested-transaction';
 
 export const isControl = (text: unknown): boolean => typeof text === 'string' && CONTROLS.test(text);
 
@@ -29,7 +29,7 @@ export class Loan {
   /** Why that statement must not be sent. */
   refusal(text: unknown): EngineError | undefined {
     if (this.#isOver) return invalid(ENDED);
-    if (isControl(text)) this.undone ??= invalid(NESTED);
+    if (isControl(text)) this.undone ??= new EngineError('invalid-argument', NESTED, { reason: 'nested-transaction' });
     return this.undone;
   }
 

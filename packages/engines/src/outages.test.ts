@@ -1,9 +1,14 @@
 import { afterEach, expect, test, vi } from 'vitest';
+import { refusal as fromConsul } from './consul/client.ts';
 import { Coordinator } from './coordinator.ts';
 import { EngineError } from './engine-error.ts';
+import { translated as fromEtcd, Refusal } from './etcd/json-calls.ts';
+import { translated as fromMysql } from './mysql/client.ts';
 import { mysql } from './mysql/index.ts';
 import { tellingOutages } from './outages.ts';
+import { translated as fromPostgres } from './postgres/client.ts';
 import { postgres } from './postgres/index.ts';
+import { translated as fromRedis } from './redis/client.ts';
 import { redis } from './redis/index.ts';
 import { simulated } from './simulated.fixture.ts';
 import { pause } from './world.ts';
@@ -97,26 +102,23 @@ test('sagas that stand still on a full disk are a warning, though locks are stil
   }));
 
 test.each([
-  'PostgreSQL: password authentication failed for user "app" (28P01)',
-  'PostgreSQL: FATAL of a pooler (08P01)',
-  'PostgreSQL: permesso negato, in postinit.c (42501)',
-  'Consul: ACL not found',
-  'etcd: etcdserver: invalid auth token',
-  'MySQL: Host is not allowed to connect (1130)',
-  'MySQL: init_connect command failed (1184)',
-  'MySQL: Account is blocked due to 5 consecutive failed logins (3955)',
-  'PostgreSQL: no such user in the directory (28000)',
-  "MySQL: Access denied for user 'app'@'localhost' (using password: YES) (1045)",
-  'PostgreSQL: SASL: client password must be a non-empty string: give the client its password',
-  'Redis: WRONGPASS invalid username-password pair or user is disabled.',
-])('a password that is refused ends an election at the start, and not once it has worked: %s', (message) =>
+  fromPostgres({ code: '28P01', message: 'password authentication failed for user "app"' }),
+  fromPostgres({ code: '08P01', message: 'login rejected', severity: 'FATAL' }),
+  fromPostgres({ code: '42501', message: 'permesso negato', file: 'postinit.c' }),
+  fromPostgres({ code: '28000', message: 'no such user in the directory' }),
+  fromPostgres(new Error('SASL: client password must be a non-empty string')),
+  fromConsul({ status: 403, text: 'ACL not found' } as never),
+  fromEtcd(new Refusal(16, 'etcdserver: invalid auth token')),
+  fromMysql({ errno: 1130, sqlState: 'HY000', message: 'Host is not allowed to connect' }, []),
+  fromMysql({ errno: 1184, sqlState: '08S01', message: 'init_connect command failed' }, []),
+  fromMysql({ errno: 3955, sqlState: 'HY000', message: 'Account is blocked due to 5 failed logins' }, []),
+  fromMysql({ errno: 1045, sqlState: '28000', message: "Access denied for user 'app'@'localhost'" }, []),
+  fromRedis(new Error('WRONGPASS invalid username-password pair or user is disabled.')),
+])('a password that is refused ends an election at the start, and not once it has worked: %s', (refusal) =>
   simulated(async (_shared, env, engine) => {
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     const acquire = vi.spyOn(engine.leases, 'acquire');
     const elect = () => shared.election('leader').run(() => 'led');
-    const refusal = new EngineError('refused', message, {
-      cause: { severity: /FATAL/.exec(message)?.[0], file: /\w+\.c/.exec(message)?.[0] },
-    });
     acquire.mockRejectedValueOnce(refusal);
     await expect(elect()).rejects.toMatchObject({ code: 'refused' });
     await elect();
@@ -212,8 +214,8 @@ test('a pooler that takes no transactions is no login that is being changed', ()
   simulated(async (_shared, env, engine) => {
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     await shared.lock('x').run(() => {});
-    const message = 'PostgreSQL: transaction blocks not allowed in statement pooling mode (08P01)';
-    const refusal = new EngineError('refused', message, { cause: { severity: 'FATAL' } });
+    const message = 'transaction blocks not allowed in statement pooling mode';
+    const refusal = fromPostgres({ code: '08P01', message, severity: 'FATAL' });
     vi.spyOn(engine.records, 'get').mockRejectedValueOnce(refusal);
     await expect(shared.once('x', () => 1)).rejects.toMatchObject({ code: 'refused' });
   }));

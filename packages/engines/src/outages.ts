@@ -77,29 +77,13 @@ function hasWritten(method: PropertyKey, answer: unknown): boolean {
   return (method === 'acquire' && token !== undefined) || stored === true;
 }
 
-/**
- * How a login is refused. Not MySQL's 1820, for a password that has expired: a connection that says so stays in the pool, and goes on saying it. Consul says its words of a good
- * token too, while it reads its log after a restart.
- */
-const LOGIN_REFUSALS: readonly RegExp[] = [
-  /^PostgreSQL: .*(\(28(000|P01)\)|password must be a)/s,
-  /^MySQL: .*(\((1044|1045|1129|1130|1184|1698|1862|3118|3955|4150|4151)\)|public key)/is,
-  /^Redis: (WRONGPASS|NOAUTH) /,
-  /invalid user ID or password|invalid auth token|ACL not found/,
-];
-
-/** A login that has worked is being changed, and the client will have the new one: that must not end leaders and relays for good. */
+/** Credentials that have worked before are probably being rotated. That must not stop leaders and relays permanently. */
 function asPassingLogin(error: unknown): unknown {
-  if (!(error instanceof EngineError && error.code === 'refused')) return error;
-  // PgBouncer in statement mode hangs up too, but not at a login.
-  if (error.message.includes('transaction blocks not allowed')) return error;
-  // So PostgreSQL and its poolers mark all that ends a connection, whatever the words. `pg` gives that mark translated, but not the name of the source file.
-  const { severity, file, code } = Object(error.cause);
-  const isFatal = severity === 'FATAL' || ['postinit.c', 'miscinit.c', 'auth.c'].includes(file);
-  if (!isFatal && !LOGIN_REFUSALS.some((words) => words.test(error.message))) return error;
-  // With that code a pooler also tells of a server that it has lost in the middle of a statement.
-  const outcome = code === 'XX000' ? 'unknown' : 'not-applied';
-  return new EngineError('unavailable', error.message, { outcome, cause: error.cause });
+  if (!(error instanceof EngineError && error.code === 'refused' && error.reason === 'login-rejected')) return error;
+  const { message, reason, cause } = error;
+  // PostgreSQL poolers also use this SQLSTATE when they lose the server in the middle of a statement.
+  const outcome = Object(cause).code === 'XX000' ? 'unknown' : 'not-applied';
+  return new EngineError('unavailable', message, { reason, outcome, cause });
 }
 
 class Outage {

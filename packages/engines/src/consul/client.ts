@@ -1,7 +1,8 @@
 /** The few calls of Consul's HTTP interface that an engine needs. Whatever reads or writes keys is a transaction: names need not fit into a path then. */
 import type { ConnectionOptions } from 'node:tls';
+import { reasonOfHttpRefusal } from '../denial.ts';
 import { type Answer, Endpoints, type Question } from '../endpoints.ts';
-import { cutTo, EngineError, invalid } from '../engine-error.ts';
+import { cutTo, EngineError, type EngineErrorReason, invalid } from '../engine-error.ts';
 
 /** Of a key in an answer. Indexes are one count for the whole store. */
 export interface ConsulKey {
@@ -175,7 +176,7 @@ const isOfProxy = (status: number): boolean => status < 400 || status === 404;
 /** The request took too long to arrive, or was one too many. */
 const LATER: readonly number[] = [408, 429];
 
-function refusal({ status, text }: Answer): EngineError {
+export function refusal({ status, text }: Answer): EngineError {
   const said = `Consul: ${cutTo(text.trim(), 200) || `status ${status}`}`;
   if (/Session TTL/.test(text))
     return new EngineError(
@@ -188,7 +189,15 @@ function refusal({ status, text }: Answer): EngineError {
     403: 'give a token that may write the keys of the prefix, and sessions; for lists, one that may read them (to a command as consul://TOKEN@host)',
     413: 'keep less in one record, such as the answer of once, or raise that limit of the agent',
   }[status];
-  return new EngineError('refused', `${said}: ${advice ?? 'is this the HTTP address of Consul?'}`);
+  return new EngineError('refused', `${said}: ${advice ?? 'is this the HTTP address of Consul?'}`, {
+    reason: reasonOfRefusal(status, text),
+  });
+}
+
+/** While Consul replays its log after a restart, it can reject a valid token, or apply an outdated policy. */
+function reasonOfRefusal(status: number, text: string): EngineErrorReason | undefined {
+  if (text.includes('ACL not found')) return 'login-rejected';
+  return /permission denied/i.test(text) ? 'permission-pending' : reasonOfHttpRefusal(status, text);
 }
 
 /** Of a transaction that ends with a `get` of that key. One that is absent fails; one that the token may not read is left out. */
@@ -197,5 +206,6 @@ export function lastOf(keys: readonly ConsulKey[], key: string): ConsulKey {
   throw new EngineError(
     'refused',
     `Consul: it hides ${key}, permission denied: give a token that may write the keys of the prefix`,
+    { reason: 'permission-pending' },
   );
 }

@@ -1,5 +1,6 @@
 /** Calls of etcd's JSON gateway: which member, who asks, and what a refusal means. */
 import type { ConnectionOptions } from 'node:tls';
+import { reasonInServerText, reasonOfHttpRefusal } from '../denial.ts';
 import { type Answer, Endpoints, type Question } from '../endpoints.ts';
 import { cutTo, EngineError } from '../engine-error.ts';
 
@@ -170,12 +171,14 @@ function answerIn({ status, text }: Answer, hasAnswered: boolean): unknown {
   const said = `etcd: status ${status} and '${cutTo(text.trim(), 80)}'`;
   if (isOfProxy(status, hasAnswered)) throw new EngineError('unavailable', said);
   if (status === 413)
-    throw new EngineError('refused', `${said}: keep less in one record, or raise the limit of the proxy`);
+    throw new EngineError('refused', `${said}: keep less in one record, or raise the limit of the proxy`, {
+      reason: 'too-large',
+    });
   // What etcd says of it sounds as if all was well.
   const advice = /^CommonName of client/.test(text)
     ? 'with users, etcd takes JSON calls only with a certificate that has no common name: make one (openssl req -subj /O=copy)'
     : 'expected the JSON of etcd 3.4 or later: give the address for clients; a --config-file must say enable-grpc-gateway: true';
-  throw new EngineError('refused', `${said}: ${advice}`);
+  throw new EngineError('refused', `${said}: ${advice}`, { reason: reasonOfHttpRefusal(status, text) });
 }
 
 /** Empty for whatever is none. */
@@ -215,11 +218,10 @@ export function translated(error: Refusal): EngineError {
   if (/lease TTL/.test(message)) return new EngineError('refused', `etcd: ${message}: give a shorter ttlMs`, details);
   // gRPC refuses what is very large with the code of a server that has too much to do.
   if (/too large|larger than max/.test(message))
-    return new EngineError(
-      'refused',
-      `etcd: ${message}: keep less in one record, or raise its --max-request-bytes`,
-      details,
-    );
+    return new EngineError('refused', `etcd: ${message}: keep less in one record, or raise its --max-request-bytes`, {
+      ...details,
+      reason: 'too-large',
+    });
   if (PASSING.includes(grpcCode) || STOPPING.test(message))
     return new EngineError('unavailable', `etcd: ${message}`, details);
   const isLogin = /user name is empty|invalid user ID or password|auth/.test(message);
@@ -234,5 +236,8 @@ export function translated(error: Refusal): EngineError {
         : isLogin
           ? ': give the username and password of a user that etcd knows'
           : '';
-  return new EngineError('refused', `etcd: ${message}${advice}`, details);
+  const reason = /invalid user ID or password|invalid auth token/.test(message)
+    ? 'login-rejected'
+    : reasonInServerText(message);
+  return new EngineError('refused', `etcd: ${message}${advice}`, { ...details, reason });
 }

@@ -192,8 +192,8 @@ function comeAgain(error: EngineError): EngineError {
   const headers = { 'retry-after': '1' };
   const getResponse = (): Response => new Response('Service Unavailable', { status: 503, headers });
   // A copy: the same error may reach a handler that has done some of its work, whose 503 would give its key back.
-  const { code, message, retryable, outcome, retryAfterMs, cause } = error;
-  const details = { retryable, outcome, cause, ...(retryAfterMs !== undefined && { retryAfterMs }) };
+  const { code, reason, message, retryable, outcome, retryAfterMs, cause } = error;
+  const details = { reason, retryable, outcome, cause, ...(retryAfterMs !== undefined && { retryAfterMs }) };
   return Object.assign(new EngineError(code, message, details), { status: 503, statusCode: 503, headers, getResponse });
 }
 

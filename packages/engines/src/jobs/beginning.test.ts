@@ -222,7 +222,7 @@ test('a job goes on whose history outgrows the engine, also one that hangs up th
     const spy = vi.spyOn(records, 'put').mockImplementation((key, value, ...rest) => {
       if (value!.length <= 40_000) return put(key, value, ...rest);
       spy.mockRejectedValueOnce(new EngineError('unavailable', 'write EPIPE'));
-      return Promise.reject(new EngineError('refused', 'too large'));
+      return Promise.reject(new EngineError('refused', 'too large', { reason: 'too-large' }));
     });
     const work = vi.fn().mockRejectedValue(new Error('x'.repeat(500)));
     await shared.job('x', { everyMs: 1000, historyMax: 1000, attemptsMax: 1, onError() {} }, work);

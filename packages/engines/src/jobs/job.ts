@@ -375,7 +375,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       isLate: () => this.#isOver && env.clock.monotonic() > until,
       givenUp: (cause) => {
         const message = `${this.name} was done, but may run again, since that could not be written down: ${cause.message}`;
-        if (end.kind === 'done') this.#report(new EngineError(cause.code, message, { cause }));
+        if (end.kind === 'done') this.#report(new EngineError(cause.code, message, { reason: cause.reason, cause }));
       },
     });
   }

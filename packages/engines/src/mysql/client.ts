@@ -1,6 +1,7 @@
 /** The application's own client as one function. Recognised by its shape: nothing of `mysql2` is imported. */
 import { certificateFault } from '../certificates.ts';
-import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { reasonInServerText } from '../denial.ts';
+import { EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../engine-error.ts';
 import { OF_AN_ORM, refusalOf } from '../foreign-clients.ts';
 import { has } from '../pool.ts';
 
@@ -185,7 +186,9 @@ async function blameSize(
   const [rows] = await ask('select @@max_allowed_packet as most').catch(() => []);
   const most = Number(Object(rows)[0]?.most);
   if (!(2 * size > most)) throw error;
-  throw new EngineError('refused', `MySQL: ${2 * size} bytes are too large for a max_allowed_packet of ${most}`);
+  throw new EngineError('refused', `MySQL: ${2 * size} bytes are too large for a max_allowed_packet of ${most}`, {
+    reason: 'too-large',
+  });
 }
 
 /** Where that cannot be asked. */
@@ -194,15 +197,32 @@ function adviceOnSize(values: readonly unknown[]): string {
   return size < LARGE_BYTES ? '' : `: should that come again, see that max_allowed_packet is above ${2 * size}`;
 }
 
-function translated(error: unknown, values: readonly unknown[]): EngineError {
+/** Not 1820, an expired password: a connection that reports it stays in the pool and keeps reporting it. */
+const LOGIN_REJECTED: ReadonlySet<unknown> = new Set([
+  1044, 1045, 1129, 1130, 1184, 1698, 1862, 3118, 3955, 4150, 4151,
+]);
+const PASSWORD_EXPIRED = 1820;
+const PACKET_TOO_LARGE = 1153;
+
+/** Classifies a driver error that is not known to be transient. */
+function reasonOfRefusal(errno: unknown, sqlState: unknown, text: string): EngineErrorReason | undefined {
+  if (LOGIN_REJECTED.has(errno) || /public key/i.test(text)) return 'login-rejected';
+  if (DENIED.has(errno as number) || errno === PASSWORD_EXPIRED) return 'permission-denied';
+  if (errno === PACKET_TOO_LARGE) return 'too-large';
+  // The catch-all SQLSTATE, the empty one of errors before the handshake, and those of connection errors.
+  return /^(?:HY000||08...)$/.test(String(sqlState)) ? 'possibly-transient' : reasonInServerText(text);
+}
+
+export function translated(error: unknown, values: readonly unknown[]): EngineError {
   const { errno, sqlState, code } = (error ?? {}) as Readonly<Record<string, unknown>>;
   const message = messageOf(error);
   // The statement with its values, which whoever logs the error would print.
   Reflect.deleteProperty(Object(error), 'sql');
   const details = { cause: error };
+  const refusal = { ...details, reason: reasonOfRefusal(errno, sqlState, message) };
   const fault = certificateFault('MySQL', 'the server', error, 'ssl');
   if (fault !== undefined) return fault;
-  if (code === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED') return new EngineError('refused', `MySQL: ${message}`, details);
+  if (code === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED') return new EngineError('refused', `MySQL: ${message}`, refusal);
   // What is no answer of the server is a connection that broke, or was never made.
   if (typeof sqlState !== 'string')
     return new EngineError('unavailable', `MySQL: ${message}${adviceOnSize(values)}`, details);
@@ -216,10 +236,10 @@ function translated(error: unknown, values: readonly unknown[]): EngineError {
     return new EngineError(
       'not-prepared',
       `${message}: call prepare() once, or run the text of migration; where connections change their database, say { database }`,
-      details,
+      { ...details, reason: message.includes('quorate_expiry') ? 'expiry-table-missing' : undefined },
     );
   if (errno === 1176)
-    return new EngineError('refused', `MySQL: ${message}: add it as the text of migration has it`, details);
+    return new EngineError('refused', `MySQL: ${message}: add it as the text of migration has it`, refusal);
   if (errno === 1046)
     return new EngineError(
       'refused',
@@ -237,5 +257,5 @@ function translated(error: unknown, values: readonly unknown[]): EngineError {
     : errno === SYNTAX
       ? ': a pool with a queryFormat must leave ? to mysql2'
       : '';
-  return new EngineError('refused', `MySQL: ${message} (${errno})${advice}`, details);
+  return new EngineError('refused', `MySQL: ${message} (${errno})${advice}`, refusal);
 }

@@ -21,7 +21,7 @@ test('work whose answer is too large for the engine is not done again', async ()
   const { records } = shared.backend;
   const { put } = records;
   records.put = async (key, value, ...rest) => {
-    if (value!.length > 1000) throw new EngineError('refused', 'request is too large');
+    if (value!.length > 1000) throw new EngineError('refused', 'request is too large', { reason: 'too-large' });
     return put.call(records, key, value, ...rest);
   };
   let charged = 0;

@@ -164,7 +164,7 @@ async function kept(engine: object, claimed: Claim, key: string, answer: unknown
     return reply;
   } catch (error) {
     if (!(error instanceof EngineError)) throw error;
-    throw new EngineError(error.code, error.message, { outcome: 'applied', cause: error });
+    throw new EngineError(error.code, error.message, { reason: error.reason, outcome: 'applied', cause: error });
   }
 }
 

@@ -1,7 +1,8 @@
 /** The application's own client, whichever it is, as one function. Recognised by its shape: nothing of `pg` or `postgres` is imported. */
 import { createHash } from 'node:crypto';
 import { certificateFault } from '../certificates.ts';
-import { EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { reasonInServerText } from '../denial.ts';
+import { EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../engine-error.ts';
 import { OF_AN_ORM, refusalOf } from '../foreign-clients.ts';
 import { has } from '../pool.ts';
 import { watchCancels } from './cancelled-waits.ts';
@@ -302,7 +303,22 @@ export function codeOf(error: unknown): unknown {
 /** `pg` gives the severity in the server's language. */
 const isPanic = ({ severity, file }: Row): boolean => severity === 'PANIC' || file === 'xlog.c';
 
-function translated(error: unknown): EngineError {
+/** Classifies a server error that is not known to be transient. */
+function reasonOfRefusal(state: string, error: unknown): EngineErrorReason | undefined {
+  const text = messageOf(error);
+  // PgBouncer in statement mode closes the connection with this error, but the login has succeeded.
+  if (text.includes('transaction blocks not allowed')) return undefined;
+  // Every error that ends a session is FATAL. `pg` passes on the translated severity, so also check the source file.
+  const { severity, file } = Object(error);
+  const isFatal = severity === 'FATAL' || ['postinit.c', 'miscinit.c', 'auth.c'].includes(file);
+  if (isFatal || state === '28000' || state === '28P01') return 'login-rejected';
+  if (state === '42501') return 'permission-denied';
+  if (state === '54000') return 'too-large';
+  // The classes for an object's state, operator intervention, system errors and internal errors.
+  return /^(?:55|57|58|XX)/.test(state) ? 'possibly-transient' : reasonInServerText(text);
+}
+
+export function translated(error: unknown): EngineError {
   const code = codeOf(error);
   const message = messageOf(error);
   const details = { cause: error };
@@ -314,12 +330,15 @@ function translated(error: unknown): EngineError {
     return new EngineError(
       'not-prepared',
       `${message}: call prepare() once, or run the text of migration; where connections change their search_path, say { schema }`,
-      details,
+      { ...details, reason: message.includes('quorate_expiry') ? 'expiry-table-missing' : undefined },
     );
   const fault = state === undefined ? certificateFault('PostgreSQL', 'the server', error, 'ssl') : undefined;
   if (fault !== undefined) return fault;
   if (state === undefined && /password must be a/.test(message))
-    return new EngineError('refused', `PostgreSQL: ${message}: give the client its password`, details);
+    return new EngineError('refused', `PostgreSQL: ${message}: give the client its password`, {
+      ...details,
+      reason: 'login-rejected',
+    });
   if (isReadOnly(state, error))
     return new EngineError('unavailable', `PostgreSQL: ${message}: ${READ_ONLY}`, {
       ...details,
@@ -333,7 +352,10 @@ function translated(error: unknown): EngineError {
     const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE : adviceAtEnd(message);
     return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { ...details, outcome });
   }
-  return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, details);
+  return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, {
+    ...details,
+    reason: reasonOfRefusal(state, error),
+  });
 }
 
 export const KEYS_ADVICE =

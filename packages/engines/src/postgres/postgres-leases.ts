@@ -6,7 +6,7 @@
  * - `clock_timestamp()`, since `now()` stands still within a transaction.
  */
 import { LruMap } from '@quorate/patterns/resilience';
-import { type EngineError, leaseLost, ROLL_BACK } from '../engine-error.ts';
+import { type EngineError, leaseLost, messageOf, ROLL_BACK } from '../engine-error.ts';
 import { obstacleOf, takesMaxOn } from '../pool.ts';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../ports.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../unused-names.ts';
@@ -177,8 +177,8 @@ select max(name) as last from looked having count(*) = $2::int`;
     try {
       rows = await queryWithin(tx)(this.#guard, [fence.name, String(fence.token)]);
     } catch (error) {
-      const { cause, message } = error as Error;
-      const isOfOthers = Object(cause).file === 'predicate.c' || message.includes('read/write dependencies');
+      const { cause } = error as Error;
+      const isOfOthers = Object(cause).file === 'predicate.c' || messageOf(cause).includes('read/write dependencies');
       // Under `repeatable read` and above: somebody has taken it since the transaction's snapshot. Not so when `serializable` finds a conflict among other rows.
       throw codeOf(cause) === '40001' && !isOfOthers ? lost(error) : error;
     }

@@ -1,5 +1,5 @@
 /** The native client of Quorate's own cluster, by its shape: what `connect()` gives, and `node.client()`. Nothing of it is imported. */
-import { EngineError, invalid, shown } from '../engine-error.ts';
+import { EngineError, type EngineErrorReason, invalid, shown } from '../engine-error.ts';
 import {
   type ChangeBatch,
   type Condition,
@@ -172,10 +172,19 @@ async function asked<T>(call: () => Promise<T>): Promise<T> {
 
 const codeOf = (error: unknown): unknown => ((error as Error).cause as { code?: unknown } | undefined)?.code;
 
+/** By the code of the client's error. */
+const REASONS = new Map<unknown, EngineErrorReason>([
+  ['permission-denied', 'permission-denied'],
+  ['wrong-password', 'login-rejected'],
+  ['invalid-token', 'login-rejected'],
+  ['not-trusted', 'tls'],
+  ['request-too-large', 'too-large'],
+]);
+
 /** Its errors have the same three parts as ours. */
 function translated(error: unknown): EngineError {
   const { code, message = String(error), retryable, outcome } = (error ?? {}) as Partial<EngineError>;
-  const details = { cause: error, ...(outcome && { outcome }) };
+  const details = { reason: REASONS.get(code), cause: error, ...(outcome && { outcome }) };
   if ((code as string) === 'stopped')
     return new EngineError('refused', `Quorate: ${message}: connect again, and make a new engine`, details);
   // Somebody renews it, or sets a clock, without this process.

@@ -1,6 +1,7 @@
 /** The application's own client, whichever it is, as one function. Recognised by its shape: nothing of `ioredis` or `redis` is imported. */
 import { createHash } from 'node:crypto';
-import { asUnknown, EngineError, invalid, messageOf, shown } from '../engine-error.ts';
+import { reasonInServerText } from '../denial.ts';
+import { asUnknown, EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../engine-error.ts';
 import { Faults } from './faults.ts';
 
 /** `Redis` and `Cluster` of ioredis. */
@@ -187,7 +188,7 @@ function besideAutoPipelines(client: IoredisClient): IoredisClient {
 }
 
 /** What a server says begins with a code, also when a command within a script said it. Anything else is an error of the client. */
-function codeOf(error: unknown): string | undefined {
+export function codeOf(error: unknown): string | undefined {
   const { message } = (error ?? {}) as { message?: unknown };
   // Before version 7: "ERR Error running script (…): @user_script:1: -OOM command not allowed".
   return /^(?:ERR .*: -)?([A-Z]+)(?: |$)/.exec(String(message))?.[1];
@@ -216,7 +217,10 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
   const message = messageOf(error);
   const details = { cause: error };
   if (name === 'ClientClosedError' || constructor?.name === 'ClientClosedError')
-    return new EngineError('refused', `Redis: ${message}: call connect() on it first`, details);
+    return new EngineError('refused', `Redis: ${message}: call connect() on it first`, {
+      ...details,
+      reason: 'possibly-transient',
+    });
   const code = codeOf(error);
   if (code === undefined) return new EngineError('unavailable', `Redis: ${message}`, details);
   if (code === 'READONLY')
@@ -230,12 +234,24 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
     return new EngineError(
       'refused',
       'Redis: this server runs no scripts: if it is a Sentinel, give the address of its master',
-      details,
+      { ...details, reason: 'scripts-unsupported' },
     );
   // Redis 7.0 does not say which.
   if (message.includes("can't run this command"))
-    return new EngineError('refused', `Redis: ${message}: give the user +@read +@write +@pubsub +time`, details);
+    return new EngineError('refused', `Redis: ${message}: give the user +@read +@write +@pubsub +time`, {
+      ...details,
+      reason: 'permission-denied',
+    });
   // Clients of a cluster follow it by themselves.
   const advice = code === 'MOVED' ? ': this server belongs to a cluster, which needs a client for clusters' : '';
-  return new EngineError('refused', `Redis: ${message}${advice}`, details);
+  return new EngineError('refused', `Redis: ${message}${advice}`, { ...details, reason: reasonOfRefusal(message) });
+}
+
+/** Classifies the text of an error reply. */
+function reasonOfRefusal(reply: string): EngineErrorReason | undefined {
+  if (/^(?:WRONGPASS|NOAUTH) /.test(reply)) return 'login-rejected';
+  if (/NOPERM|ACL failure|script can't (?:run|access)/i.test(reply)) return 'permission-denied';
+  // Proxies report a restart or a failover with a plain ERR.
+  const isUnspecific = /^ERR (?!.*(?:script|unknown command|ACL|permission|size|length))/is.test(reply);
+  return reasonInServerText(reply) ?? (isUnspecific ? 'possibly-transient' : undefined);
 }

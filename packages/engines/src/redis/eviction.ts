@@ -1,6 +1,6 @@
 /** A server that is short of memory may throw away what it promised to keep. It says so itself; `CONFIG` is often barred, `INFO` seldom. */
 import { EngineError } from '../engine-error.ts';
-import { type Run, scriptOf } from './client.ts';
+import { codeOf, type Run, scriptOf } from './client.ts';
 
 /** KEYS any: in a cluster, the node that has it. */
 const MEMORY = scriptOf(`return redis.call('info', 'memory')`);
@@ -15,9 +15,11 @@ async function askEviction(
   try {
     memory = String(await run(MEMORY, keys.slice(0, 1)));
   } catch (error) {
-    const { retryable, message } = error as EngineError;
+    const { retryable, reason, cause } = error as EngineError;
+    const code = codeOf(cause);
     // Only a server that has let the client in says what its user may do.
-    if (retryable || !/^Redis: (?!WRONGPASS|NOAUTH|MOVED|DENIED)[A-Z]+(?: |$)/.test(message)) throw error;
+    const isAdmitted = code !== undefined && !['WRONGPASS', 'NOAUTH', 'MOVED', 'DENIED'].includes(code);
+    if (retryable || !isAdmitted || reason === 'scripts-unsupported') throw error;
     return askEviction(run, keys.slice(1));
   }
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';

@@ -236,7 +236,7 @@ describe('sagas', () => {
       const append = engine.logs.append.bind(engine.logs);
       engine.logs.append = (log, position, entry, fence) =>
         entry.length > 1000
-          ? Promise.reject(new EngineError('refused', 'too large'))
+          ? Promise.reject(new EngineError('refused', 'too large', { reason: 'too-large' }))
           : append(log, position, entry, fence);
       const done: string[] = [];
       const run = (): string => 'x'.repeat(1000 * done.push('run'));
@@ -261,7 +261,7 @@ describe('sagas', () => {
       const put = engine.records.put.bind(engine.records);
       engine.records.put = (key, value, ...rest) =>
         (value?.length ?? 0) > 1000
-          ? Promise.reject(new EngineError('refused', 'too large'))
+          ? Promise.reject(new EngineError('refused', 'too large', { reason: 'too-large' }))
           : put(key, value, ...rest);
       const done: string[] = [];
       const steps = ['a', 'b'].map((name) => ({ name, run: () => done.push(name) && name.repeat(600) }));

@@ -338,10 +338,10 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 /** `not-applied` speaks of the last thing that was asked of the engine. Who believed it of the saga would order a second time. */
 function mayGoOn(id: string, error: unknown, inputBytes: number = 0): unknown {
   if (!(error instanceof EngineError) || error.outcome !== 'not-applied') return error;
-  const { code, message, retryable } = error;
+  const { code, reason, message, retryable } = error;
   const isHopeless = isTooLarge(error, inputBytes);
   const advice = `saga ${id} may go on${isHopeless ? ' if it has begun' : ', ask for it again under the same id'}`;
-  return new EngineError(code, `${message}: ${advice}`, { retryable, outcome: 'unknown', cause: error });
+  return new EngineError(code, `${message}: ${advice}`, { reason, retryable, outcome: 'unknown', cause: error });
 }
 
 const isAt = ({ step, direction }: StuckAt, meant: StuckAt | undefined): boolean =>

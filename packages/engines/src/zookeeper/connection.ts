@@ -4,7 +4,7 @@ import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
 import type { AddressBook } from '../address-book.ts';
 import { Bells } from '../bells.ts';
 import { certificateFault, namedFor } from '../certificates.ts';
-import { EngineError, messageOf } from '../engine-error.ts';
+import { EngineError, type EngineErrorReason, messageOf } from '../engine-error.ts';
 import { nextXid, Op, WireReader, WireWriter } from './wire.ts';
 
 export interface Address {
@@ -48,6 +48,8 @@ interface Waiting {
   reject(error: unknown): void;
 }
 
+/** How Node.js reports that the other side closed the socket. */
+const CLOSED_BY_PEER = /EPIPE|ECONNRESET|disconnected before/;
 const NOTIFICATION = -1;
 const AUTH = -4;
 export const CONNECT_MS = 1500;
@@ -62,7 +64,7 @@ export class Connection {
   #missingBytes = 0;
   #xid = 0;
   #failure: EngineError | undefined;
-  readonly #fail: (why: string, fault?: EngineError) => void;
+  readonly #fail: (why: string, fault?: EngineError, reason?: EngineErrorReason) => void;
   #silentMs = CONNECT_MS;
   /** While an answer is waited for. Not the socket's own: each further question would put that off. */
   #silence: NodeJS.Timeout | undefined;
@@ -81,21 +83,24 @@ export class Connection {
     // The hello leaves only then, and this process may have been busy before.
     for (const step of ['lookup', 'connect', 'secureConnect']) this.#socket.once(step, () => this.#awaitAnswer());
     const where = `${address.host}:${address.port}`;
-    const fail = (why: string, fault?: EngineError): void => {
+    const fail = (why: string, fault?: EngineError, reason?: EngineErrorReason): void => {
       if (this.#waiting.length > 0) book.failed(peer);
       // Whoever reads this did not ask yet, or does not know what became of it.
       this.#failure ??=
-        fault ?? new EngineError('unavailable', `ZooKeeper: ${where}: ${why}`, { outcome: 'not-applied' });
+        fault ?? new EngineError('unavailable', `ZooKeeper: ${where}: ${why}`, { reason, outcome: 'not-applied' });
       this.#socket.destroy();
       clearTimeout(this.#silence);
       this.events.end();
       const { code, message, cause } = this.#failure;
-      const lost = new EngineError(code, message, { cause });
+      const lost = new EngineError(code, message, { reason: this.#failure.reason, cause });
       for (const waiting of this.#waiting.splice(0))
         waiting.reject((waiting.bytes ?? 0) > requestMaxBytes ? tooLarge(message, requestMaxBytes) : lost);
     };
-    this.#socket.on('error', (error) => fail(messageOf(error), tls && certificateFault('ZooKeeper', where, error)));
-    this.#socket.on('close', () => fail('the connection has ended'));
+    this.#socket.on('error', (error) => {
+      const reason = CLOSED_BY_PEER.test(messageOf(error)) ? 'connection-closed' : undefined;
+      fail(messageOf(error), tls && certificateFault('ZooKeeper', where, error), reason);
+    });
+    this.#socket.on('close', () => fail('the connection has ended', undefined, 'connection-closed'));
     this.#fail = fail;
     this.#socket.on('data', (chunk) => {
       try {
@@ -168,7 +173,9 @@ export class Connection {
     clearTimeout(this.#silence);
     // What came while this process stood still is read first.
     const look = (): void =>
-      void setImmediate(() => this.#silence === timer && this.#waiting.length > 0 && this.#fail('no answer'));
+      void setImmediate(
+        () => this.#silence === timer && this.#waiting.length > 0 && this.#fail('no answer', undefined, 'no-response'),
+      );
     const timer = setTimeout(look, this.#silentMs).unref();
     this.#silence = timer;
   }
@@ -224,6 +231,7 @@ function tooLarge(message: string, maxBytes: number): EngineError {
   const advice =
     'keep less in one record or log, or raise the jute.maxbuffer of the servers and say it as requestMaxBytes';
   return new EngineError('refused', `${message} at a request of more than ${maxBytes} bytes: ${advice}`, {
+    reason: 'too-large',
     outcome: 'unknown',
   });
 }

@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { EngineError } from '../engine-error.ts';
 import { Connection } from './connection.ts';
 import { Session } from './session.ts';
 import { nextXid, Op } from './wire.ts';
@@ -58,13 +59,13 @@ test('the numbers of requests begin again at 1', () => {
 });
 
 test.each([
-  ['no answer', true],
-  ['ECONNREFUSED', false],
-])('a session whose hellos end with %s for all its time is left to end: %s', async (why, isOver) => {
+  ['no-response', true],
+  ['connection-closed', false],
+] as const)('a session whose hellos end with %s for all its time is left to end: %s', async (reason, isOver) => {
   using open = vi.spyOn(Connection, 'open');
   const connection = { isClosed: true, ask: async () => {} };
   open.mockResolvedValueOnce({ connection, ticket: { id: 1n, timeoutMs: 4000 } } as never);
-  open.mockRejectedValue(new Error(`ZooKeeper: ${why}`));
+  open.mockRejectedValue(new EngineError('unavailable', 'cannot connect', { reason }));
   const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
   const session = new Session(access as never, 4000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
   await session.stat('/q');

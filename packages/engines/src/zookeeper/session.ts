@@ -261,9 +261,15 @@ export class Session {
       );
     if (code === Refused.noAuth || code === Refused.loginRequired) {
       const advice = 'give the digest (name:password) of who may create and write below the prefix; SASL is not spoken';
-      return new EngineError('refused', `ZooKeeper: not allowed: ${advice}`, details);
+      return new EngineError('refused', `ZooKeeper: not allowed: ${advice}`, {
+        ...details,
+        reason: 'permission-denied',
+      });
     }
-    return new EngineError('refused', `ZooKeeper: refused with code ${code}`, details);
+    return new EngineError('refused', `ZooKeeper: refused with code ${code}`, {
+      ...details,
+      reason: 'possibly-transient',
+    });
   }
 
   async #connected(): Promise<Connection> {
@@ -296,7 +302,7 @@ export class Session {
         // The others may have the right certificate.
         const fault = error instanceof EngineError ? error : certificateFault('ZooKeeper', address.host, error);
         if (fault?.code === 'refused') refusals.push(fault);
-        if ((error as Error).message.endsWith('no answer')) this.#unanswered += 1;
+        if (fault?.reason === 'no-response') this.#unanswered += 1;
         failure = error;
         this.#at += 1;
       }
@@ -304,12 +310,13 @@ export class Session {
     // Each hello may have kept it alive, and with it leases that have ended here and cannot be given back.
     if (this.id !== 0n && this.#unanswered * CONNECT_MS >= this.#timeoutMs) this.#isOver = true;
     if (2 * refusals.length > addresses.length) throw refusals[0];
-    const { message } = failure as Error;
+    const { message, reason } = failure as EngineError;
     const tls = this.#access.tls === undefined ? 'wants TLS (give tls)' : 'speaks no TLS there';
-    const hint = /has ended|EPIPE|ECONNRESET|disconnected before/.test(message)
-      ? `, as when it has no quorum, or its maxClientCnxns from this address, or ${tls}`
-      : '';
-    throw new EngineError('unavailable', message + hint, { outcome: 'not-applied', cause: failure });
+    const hint =
+      reason === 'connection-closed'
+        ? `, as when it has no quorum, or its maxClientCnxns from this address, or ${tls}`
+        : '';
+    throw new EngineError('unavailable', message + hint, { reason, outcome: 'not-applied', cause: failure });
   }
 
   #accept(connection: Connection, ticket: Ticket): void {

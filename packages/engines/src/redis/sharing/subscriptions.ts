@@ -1,6 +1,8 @@
 /** The channels of one connection that only listens. It has each for as long as somebody listens: a channel for each user must not pile up on the server. */
+
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
+import { messageOf } from '../../engine-error.ts';
 import { translated } from '../client.ts';
 import { Faults } from '../faults.ts';
 import { type IoredisSubscriber, listenBy, type RedisSubscriber, subscribeWith } from '../subscriber.ts';
@@ -98,9 +100,9 @@ export class Subscriptions {
         code: 'QUORATE_SUBSCRIBER',
       });
     this.#hadEnded = hasEnded;
-    const failed = ({ message }: Error): void => {
-      // As by `commandTimeout`.
-      if (message.includes('timed out')) this.#noteSilence();
+    const failed = (error: Error): void => {
+      // The driver's own error, for example from the `commandTimeout` of ioredis.
+      if (messageOf(error.cause ?? error).includes('timed out')) this.#noteSilence();
       else this.#unanswered = 0;
     };
     const listening = this.listen(`${channel}:probe`, () => {}, failed);
