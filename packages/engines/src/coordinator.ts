@@ -44,12 +44,20 @@ import type { Step } from './saga/steps.ts';
 import { brakeIn, holdingsIn } from './termination.ts';
 import { type EngineEnv, limited } from './world.ts';
 
+/** Options of {@link Coordinator.close}. */
 export interface CloseOptions {
-  /** Default 10,000. */
+  /** How long to wait for work to stop before its locks are released, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
-  /** Before anything is stopped: how long requests with an `Idempotency-Key` get to end. Meanwhile no job begins, and all else works. `server.close` does not wait for those whose client has left. Default 0. */
+  /**
+   * Grace period for requests with an `Idempotency-Key`, in milliseconds, before anything is stopped. During it no job
+   * starts, and everything else works. It covers requests whose client has disconnected, which `server.close()` does
+   * not wait for. Default 0.
+   */
   readonly requestsMs?: number | undefined;
-  /** The same, at the same time, for jobs that are running: their `signal` does not abort for that long. Default 0. */
+  /**
+   * Grace period for running jobs, in milliseconds, before their `signal` aborts. Concurrent with `requestsMs`. Default
+   * 0.
+   */
   readonly jobsMs?: number | undefined;
 }
 
@@ -59,9 +67,21 @@ const LEAVING_MS = 1000;
 /** And that leases are free, whatever their own `timeoutMs`. */
 const RELEASING_MS = 5000;
 
-/** What all instances of an application share through one engine. Make one per process and keep it. */
+/**
+ * Locks, jobs, rate limits and other features that the instances of an application share through one backend.
+ *
+ * Get one from `postgres()`, `redis()`, `memory()` or another backend function, once per process. `Tx` is the type of
+ * the backend's transactions. Calls fail with an {@link EngineError}.
+ *
+ * @example
+ * import { postgres } from 'quorate/engines/postgres';
+ *
+ * const shared = postgres(pool);
+ * await shared.prepare();
+ * await shared.lock('invoices').run(() => sendInvoices());
+ */
 export class Coordinator<Tx = never> implements AsyncDisposable {
-  /** The ports below, for what is not here. */
+  /** The underlying backend, for low-level access. */
   readonly backend: Backend<Tx>;
   /** The same, for all that asks again by itself. */
   readonly #followed: Backend<Tx>;
@@ -78,7 +98,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   #jobs: Promise<void> | undefined;
   readonly #own: Disposable | undefined;
 
-  /** `own`: what goes with it when it is closed. */
+  /**
+   * Creates a coordinator for a custom backend.
+   *
+   * @param env The clock, timers and random source, such as the result of `createNodeEnv()`.
+   * @param own A resource to dispose of when the coordinator is closed.
+   */
   constructor(backend: Backend<Tx> | Engine<Tx>, env: EngineEnv, own?: Disposable) {
     const engine = withCurrentNames(backend);
     this.backend = engine;
@@ -102,64 +127,104 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return { engine: this.#followed, env: this.#env, lines, running, holdings };
   }
 
-  /** What holds on this engine. */
+  /** What the backend guarantees about fencing, failover and fairness. */
   get guarantees(): Guarantees {
     return this.backend.guarantees;
   }
 
-  /** What `prepare` does, as text, for those who change their database in their own way. Empty when the engine needs nothing. */
+  /** The SQL that `prepare()` runs, for use with your own migration tool. Empty if the backend needs no schema. */
   get migration(): string {
     return this.backend.migration ?? '';
   }
 
-  /** Creates what the engine needs, such as tables, unless it is there. To be called once when the application is deployed, or at each start. */
+  /** Creates missing tables or other resources. Idempotent: call it on deployment or on every start. */
   async prepare(): Promise<void> {
     await this.#followed.prepare?.();
   }
 
-  /** One holder at a time. */
+  /**
+   * Returns a distributed lock. Nothing is acquired until you call one of its methods.
+   *
+   * @example
+   * await shared.lock('invoices').run(async ({ signal }) => {
+   *   await sendInvoices({ signal });
+   * });
+   */
   lock(name: string, options?: LockOptions): Lock<Tx> {
     checkOptions('lock', options);
     return new Lock(this.#place, checkName(name), options);
   }
 
-  /** What anybody holds now, on any machine, under names that begin so: also what is beneath semaphores, jobs, outboxes and sagas. */
+  /**
+   * Lists the locks that any process holds, filtered by name prefix. Includes those that semaphores, jobs, outboxes and
+   * sagas use internally.
+   */
   async locks(prefix: string = '', options?: ListOptions): Promise<readonly HeldLock[]> {
     return heldLocks(this.#env, this.backend, checkName(prefix, 'prefix'), timeOfList('locks', options));
   }
 
-  /** One holder at a time of all these names, and of each. */
+  /**
+   * Returns a lock on several names, which are acquired together without risk of deadlock.
+   *
+   * @example
+   * await shared.lockAll([`account/${from}`, `account/${to}`]).run(() => transfer(from, to));
+   */
   lockAll(names: readonly string[], options?: LockOptions): MultiLock<Tx> {
     checkOptions('lockAll', options);
     return new MultiLock(this.#place, names, options);
   }
 
-  /** Many readers, or one writer. */
+  /**
+   * Returns a lock that admits either several readers or one writer.
+   *
+   * @example
+   * await shared.readWriteLock('catalog').read.run(() => exportCatalog());
+   */
   readWriteLock(name: string, options?: ReadWriteLockOptions): ReadWriteLock<Tx> {
     checkOptions('readWriteLock', options);
     return new ReadWriteLock(this.#place, checkName(name), options);
   }
 
-  /** One leader at a time, for as long as it lives. It has the lock of that name. */
+  /**
+   * Returns a leader election. The leader holds the lock with the same name.
+   *
+   * @example
+   * await shared.election('indexer').run(({ signal }) => runIndexer(signal));
+   */
   election(name: string, options?: LockOptions): Election<Tx> {
     return new Election(this.lock(name, options), this.#env);
   }
 
-  /** As many holders at a time as its `size`. */
+  /**
+   * Returns a semaphore that admits up to `size` holders across all processes.
+   *
+   * @example
+   * await shared.semaphore('exports', { size: 3 }).run(() => exportOrders());
+   */
   semaphore(name: string, options: SemaphoreOptions): Semaphore<Tx> {
     checkOptions('semaphore', options);
     return new Semaphore(this.#place, checkName(name), options);
   }
 
-  /** What all instances together may do in a time: `{ perSecond, burst }`, or strictly, `{ max, windowMs }`. */
+  /**
+   * Returns a rate limiter shared by all instances: a token bucket with `{ perSecond, burst }`, or a sliding window
+   * with `{ max, windowMs }`.
+   *
+   * @example
+   * const limit = shared.limit('mail', { max: 100, windowMs: 60_000 });
+   * await limit.run(() => sendMail(message));
+   */
   limit(name: string, options: RateLimiterOptions): RateLimiter {
     checkOptions('limit', options);
     return new RateLimiter(this.#followed, this.#env, this.#limits, checkName(name), options);
   }
 
   /**
-   * Does `work` once for each time of a schedule, on one of all instances that ask for it, which each does when it starts. Resolves when the engine knows of the job;
-   * goes on trying while it is away.
+   * Declares a scheduled job. Declare it in every instance at startup; each scheduled run happens on one of them.
+   * Resolves when the job is registered, retrying while the backend is unreachable.
+   *
+   * @example
+   * await shared.job('cleanup', { cron: '0 3 * * *' }, ({ signal }) => deleteOldRows(signal));
    */
   job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
@@ -167,15 +232,23 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return this.#begin('job', options, () => Job.start(this.#place, name, options, work));
   }
 
-  /** All jobs that any instance has ever asked for, and their last runs. */
+  /** Lists every job that any instance has declared, with its recent runs. */
   async jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
     return listJobs(this.#env, this.backend, timeOfList('jobs', options));
   }
 
   /**
-   * Does the work for a key once, on any machine: who comes later gets the first one's answer. All get it as JSON keeps it, a `Date` as text. Rejects with `in-progress` while it is being done,
-   * and with `mismatch` when the key came with another `body`. When `fn` rejects, nothing is kept and the next one does it. On an engine with transactions, what
-   * `fn` writes through `tx` and the answer are committed together or not at all; on others a process that dies in the middle leaves the work to be done again.
+   * Runs `fn` once per key across all instances. Later calls return the stored result. Every caller receives it after a
+   * JSON round trip, so a `Date` becomes a string. If `fn` rejects, nothing is stored and the next call runs it again.
+   *
+   * On a backend with transactions, writes through `tx` commit atomically with the result. On others, the work runs
+   * again if the process crashes before the result is stored.
+   *
+   * Rejects with `in-progress` while another call runs the work, and with `mismatch` if the key was used with another
+   * `body`.
+   *
+   * @example
+   * const orderId = await shared.once(`order/${requestId}`, (tx) => insertOrder(tx, order));
    */
   async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<T> {
     checkOptions('once', options);
@@ -185,18 +258,36 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return answer.finally(() => this.#transactions.delete(answer));
   }
 
-  /** What one instance fetches for all: see `CacheOptions`. `load` gets the key, and a signal that aborts when it has taken too long, and at `close`. */
+  /**
+   * Returns a read-through cache shared by all instances. One instance at a time calls `load` for a key.
+   *
+   * @example
+   * const rates = shared.cache('rates', (currency) => fetchRate(currency), { freshMs: 60_000 });
+   * const rate = await rates.get('EUR');
+   */
   cache<V>(name: string, load: CacheLoader<V>, options: CacheOptions): Cache<V> {
     checkOptions('cache', options);
     return new Cache(this.#place, name, load, options);
   }
 
-  /** Configuration that follows: `values` are the `defaults` with what anybody has `set`, and change in all instances. */
+  /**
+   * Opens dynamic configuration. Its `values` are the `defaults` with the changes that any instance has `set`.
+   *
+   * @example
+   * const flags = await shared.settings('flags', { newCheckout: false });
+   * await flags.set({ newCheckout: true });
+   */
   settings<T extends object>(name: string, defaults: T, options?: SettingsOptions<T>): Promise<Settings<T>> {
     return this.#begin('settings', options, () => Settings.open(this.#place, name, defaults, options));
   }
 
-  /** Makes ids of 64 bits that no other process makes under this name: each has a number of its own in them, for as long as it lives. */
+  /**
+   * Opens a generator of 64-bit Snowflake ids that are unique among all processes using `name`.
+   *
+   * @example
+   * const ids = await shared.ids('orders');
+   * const orderId = ids.next();
+   */
   ids(name: string, options?: IdsOptions): Promise<Ids> {
     return this.#begin(
       'ids',
@@ -206,31 +297,57 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     );
   }
 
-  /** Lets others know of this instance, and what it says of itself, for as long as it lives. */
+  /**
+   * Registers this instance for service discovery until it deregisters or exits. `value` is any JSON value.
+   *
+   * @example
+   * await shared.register('api', { url: 'http://10.0.0.7:3000' });
+   */
   register<V>(service: string, value: V, options?: RegisterOptions): Promise<Registration<V>> {
     return this.#begin('register', options, () => Registration.open(this.#place, service, value, options));
   }
 
-  /** Those who have registered for a service, and live. `V`: what they say of themselves. */
+  /**
+   * Watches the live instances of a service. `V` is the type of their registered values.
+   *
+   * @example
+   * const api = await shared.instances<{ url: string }>('api');
+   * const urls = api.all.map(({ value }) => value.url);
+   */
   instances<V = unknown>(service: string, options?: InstancesOptions<V>): Promise<Instances<V>> {
     return this.#begin('instances', options, () => Instances.open(this.#place, service, options));
   }
 
-  /** Messages that are written in a transaction of the application and delivered once that has committed. `M`: their bodies. */
+  /**
+   * Returns a transactional outbox. `M` is the type of the message bodies, and `name` defaults to `outbox`. Throws
+   * `unsupported` unless the backend is PostgreSQL, MySQL or memory.
+   *
+   * @example
+   * const outbox = shared.outbox('events');
+   * await outbox.send(tx, { key: order.id, body: order });
+   * void outbox.relay(({ body }) => publish(body));
+   */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
     // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
     warnOfSurplus(arguments[1], 'outbox() takes a name only, and relay() the options');
     return new Outbox(this.#place, name);
   }
 
-  /** All outboxes that are not empty. */
+  /** Lists the outboxes that contain messages. */
   async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
     return listOutboxes(this.#env, this.backend, timeOfList('outboxes', options));
   }
 
   /**
-   * Work in several steps, in several systems, each `compensate`d in reverse when a later one is refused. What has begun is gone on with by another instance should this one
-   * die.
+   * Defines a durable saga. If a step is refused, the earlier steps are compensated in reverse order. If this process
+   * crashes, an instance that calls `recover()` resumes its sagas.
+   *
+   * @example
+   * const orders = shared.sagas('orders', [
+   *   { name: 'reserve', run: reserveStock, compensate: releaseStock },
+   *   { name: 'charge', run: chargeCard },
+   * ]);
+   * const result = await orders.run(order.id, order);
    */
   sagas<I = unknown, R = unknown>(
     name: string,
@@ -242,7 +359,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return new Sagas(this.#place, name, steps, options);
   }
 
-  /** Sagas of all names, or of one, that have not ended: those that are under way, and those that are stuck. */
+  /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */
   async openSagas(name?: string, options?: ListOptions): Promise<readonly SagaStatus[]> {
     return listSagas(
       this.#env,
@@ -252,7 +369,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     );
   }
 
-  /** The answer of before, or the right to find one: `once` for work that does not end in the function that began it. @internal */
+  /**
+   * Returns the stored result for `key`, or a claim to produce it. This is `once` for work that outlives one function
+   * call.
+   * @internal
+   */
   async claim(
     key: string,
     fingerprint: string,
@@ -265,9 +386,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * For the end of the process, as in a handler of SIGTERM: who waits is sent away, who holds something is asked to stop by its signal, and what is still held after `timeoutMs`
-   * is given back, for which a silent engine gets 5 seconds more. After an outage, or with hardly any time, a lease or an instance may be left to expire.
-   * The application's client stays open. Work that calls it, as a job or a delivery, must not await it: it waits for that work. A second call does not shorten the `jobsMs` and `requestsMs` of the first.
+   * Shuts down gracefully, for example on SIGTERM. Waiting calls reject with `closed`, and the signals of lock holders
+   * abort. Locks still held after `timeoutMs` are released, which may take up to 5 more seconds. During an outage, or
+   * with a very short timeout, leases and registrations may be left to expire.
+   *
+   * Your database client stays open. Do not await `close()` inside a job or a delivery, because it waits for them. A
+   * second call does not shorten the `jobsMs` and `requestsMs` of the first.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);
@@ -301,7 +425,10 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     this.#own?.[Symbol.dispose]();
   }
 
-  /** What `close` waits for before it stops anything. @internal */
+  /**
+   * Settles when the grace periods of `close` have ended.
+   * @internal
+   */
   protected get grace(): Promise<unknown> | undefined {
     const waits = [this.#requests, this.#jobs].filter((each) => each !== undefined);
     return waits.length === 0 ? undefined : Promise.allSettled(waits);
@@ -337,6 +464,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return quietWhenClosed(begin());
   }
 
+  /** Calls `close()` with the default options. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

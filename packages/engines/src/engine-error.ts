@@ -1,7 +1,21 @@
 import { fieldOf } from '@quorate/patterns/base';
 import type { Fence } from './ports.ts';
 
-/** Stable codes; each has a row in `docs/reference/database-errors.md`. */
+/**
+ * The stable code of an {@link EngineError}.
+ *
+ * - `invalid-argument`: an argument or option is wrong.
+ * - `not-prepared`: the schema is missing. Call `prepare()`.
+ * - `unsupported`: the backend lacks this feature.
+ * - `refused`: the server rejected the request, and a retry will not help.
+ * - `unavailable`: the server is unreachable or temporarily unable to serve.
+ * - `timed-out`: a timeout expired.
+ * - `lease-lost`: the caller no longer holds the lock.
+ * - `in-progress`: another call is running the work for this key.
+ * - `mismatch`: the key was used for a different request.
+ * - `rate-limited`: a rate limit is exhausted.
+ * - `closed`: the coordinator is closing or closed.
+ */
 export type EngineErrorCode =
   | 'invalid-argument'
   | 'not-prepared'
@@ -46,17 +60,33 @@ export type EngineErrorReason =
 
 const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-progress', 'rate-limited'];
 
-/** How every call of an engine fails. `retryable`: the same call may succeed later. `outcome`: whether it happened; `unknown` means that it may have, and may still. */
+/**
+ * The error of every coordinator call. Branch on `code` and `reason`, never on the message.
+ *
+ * @example
+ * try {
+ *   await shared.once(key, work);
+ * } catch (error) {
+ *   if (!(error instanceof EngineError && error.code === 'in-progress')) throw error;
+ * }
+ */
 export class EngineError extends Error {
   override readonly name = 'EngineError';
+  /** What kind of failure this is. */
   readonly code: EngineErrorCode;
   /** A more specific cause than `code`, if known. */
   readonly reason: EngineErrorReason | undefined;
+  /** Whether the same call may succeed later. */
   readonly retryable: boolean;
+  /** Whether the operation took effect. `unknown` means that it may have, or still may. */
   readonly outcome: 'not-applied' | 'applied' | 'unknown';
-  /** Not worth asking again before that; undefined when not known. */
+  /** The minimum useful delay before a retry, in milliseconds. Undefined if unknown. */
   readonly retryAfterMs: number | undefined;
 
+  /**
+   * By default, `retryable` is true for `unavailable`, `timed-out`, `in-progress` and `rate-limited`. `outcome`
+   * defaults to `unknown` for a retryable error and to `not-applied` otherwise.
+   */
   constructor(
     code: EngineErrorCode,
     message: string,

@@ -1,108 +1,157 @@
-/**
- * What an engine must do, and nothing more: leases, records, logs and meters. Everything that waits, renews, retries or counts a deadline is written once, above
- * these ports. Each method is one question to the engine and its answer; it rejects with an `EngineError` when there is no answer.
- *
- * No call carries a time of the caller, only durations: the engine's clock judges. Names and keys are any well-formed text without NUL, of up to 600 bytes of
- * UTF-8; also '' and '.', and none is another one.
- */
+/** The interfaces that a backend implements: leases, records, logs and rate limit counters. See {@link Backend}. */
 
+/** What a backend guarantees. Read it from `Coordinator.guarantees`. */
 export interface Guarantees {
   /**
-   * Where a former holder is stopped. `caller-transaction`: in any transaction of the application, by `joined.guard`. `same-store`: in what is written
-   * through `records` and `logs` with `under`. `token-only`: nowhere but in resources that compare tokens themselves.
+   * Where writes by a former lock holder can be rejected.
+   *
+   * - `caller-transaction`: in any transaction of the application, through `guard(tx)`.
+   * - `same-store`: in the backend's own records and logs.
+   * - `token-only`: only in resources that compare fencing tokens themselves.
    */
   readonly guard: 'caller-transaction' | 'same-store' | 'token-only';
-  /** Whether a lease that was given is still known after another server has taken over. Tokens grow either way, unless the new server's clock is behind by more than the failover took. */
+  /**
+   * Whether leases survive a failover of the server. Fencing tokens keep increasing either way, unless the new server's
+   * clock is behind by more than the duration of the failover.
+   */
   readonly afterFailover: 'kept' | 'may-forget';
+  /** Whether waiters in different processes acquire a lock in arrival order. */
   readonly waiters: 'fair' | 'unfair';
-  /** `ordered`: every change, in order, unless the engine has lost its history meanwhile. `hint`: something has changed, perhaps more than once. */
+  /**
+   * What a watch reports. `ordered`: every change, in order, unless the server has discarded its history. `hint`: only
+   * that something has changed, possibly more than once.
+   */
   readonly watch: 'ordered' | 'hint';
-  /** The shortest lease that it gives. */
+  /** The shortest lease that the backend grants, in milliseconds. */
   readonly ttlMinMs: number;
 }
 
+/**
+ * The result of {@link LeaseStore.acquire}.
+ *
+ * If the lease was `taken`, `token` is its fencing token, which is greater than that of every earlier holder.
+ *
+ * If it is `busy`:
+ * - `retryAfterMs` says when to try again.
+ * - `holder` is the current holder's token, if known without another request. Waiters poll faster when it changes.
+ * - `willNotify` is true if {@link LeaseStore.released} will notify this waiter, so that it need not poll.
+ */
 export type AcquireResult =
-  /** `token`: larger than that of everybody who held the name before. */
   | { readonly kind: 'taken'; readonly token: bigint }
-  /** `retryAfterMs`: when it is worth asking again, as far as the engine knows. `holder`: the token of who has the name, where one answer says both: who waits asks more often for what goes from hand to hand. `willNotify`: who waits will hear by `released`, and need not ask before. */
   | { readonly kind: 'busy'; readonly retryAfterMs: number; readonly holder?: bigint; readonly willNotify?: boolean };
 
+/** The argument of {@link LeaseStore.acquire}. */
 export interface AcquireRequest {
+  /** The name of the lease. */
   readonly name: string;
-  /** Who asks: 24 hex digits, new for every attempt to get the lease, the same when it asks again. */
+  /** Identifies one acquisition: 24 hexadecimal digits. Retries of that acquisition use the same value. */
   readonly attempt: string;
-  /** The same whenever the attempt asks again, and when it renews: some engines fix it with the lease. */
+  /** The lease duration in milliseconds. It stays the same for all retries and renewals of an acquisition. */
   readonly ttlMs: number;
-  /** It will ask again. An engine with a queue keeps a place for `ttlMs`, and says by `retryAfterMs` when to renew it. */
+  /**
+   * True if the caller will retry until it gets the lease. A backend with a wait queue keeps the caller's position for
+   * `ttlMs`, and uses `retryAfterMs` to say when to refresh it.
+   */
   readonly waits: boolean;
-  /** Two who believe to hold it do no harm. An engine that keeps a name empty for a while when its holder may not know of the end need not do so. */
+  /** True if the caller tolerates overlapping holders, so the backend may skip a safety delay after an expiry. */
   readonly mayOverlap?: boolean;
 }
 
+/** A lease that is currently held, as listed by {@link LeaseStore.held}. */
 export interface HeldLease {
+  /** The name of the lease. */
   readonly name: string;
+  /** The holder's fencing token. */
   readonly token: bigint;
-  /** Milliseconds since 1970. Undefined when the engine does not know. */
+  /** When it was acquired, in milliseconds since the Unix epoch. Undefined if the backend does not know. */
   readonly since?: number | undefined;
-  /** After which it ends unless it is renewed. Undefined when the engine does not say. */
+  /** Milliseconds until it expires unless renewed. Undefined if the backend does not know. */
   readonly leftMs?: number | undefined;
-  /** How many wait for it, where they stand in a queue of the engine. */
+  /** The number of waiters, if the backend has a wait queue. */
   readonly waiting?: number | undefined;
 }
 
+/** Leases with fencing tokens. Locks, elections and semaphores are built on them. */
 export interface LeaseStore {
-  /** Why nothing can be asked at this moment, where the application's client says so: its pool has no free connection. */
+  /** Why no request can be sent right now, such as an exhausted connection pool. Used in error messages. */
   readonly unavailableReason?: string | undefined;
-  /** A lease has the time that it was given with: renewing makes it neither longer nor shorter. */
+  /** True if a lease keeps the duration that it was granted with, so that a renewal cannot change it. */
   readonly isTimeFixed?: boolean;
-  /** So many attempts ask at a time: in the client's queue, renewals wait behind them. Without it, all do. */
+  /** Maximum number of concurrent `acquire` calls, so that renewals do not queue behind them. Unlimited by default. */
   readonly maxConcurrentAcquires?: number;
-  /** Asked again by the attempt that has the lease, it gives the same token and the full time once more: so a lost answer costs nothing. */
+  /**
+   * Tries once to acquire a lease. Must be idempotent: if `attempt` already holds the lease, returns the same token and
+   * restarts the TTL. This makes it safe to retry after a lost response.
+   */
   acquire(request: AcquireRequest): Promise<AcquireResult>;
-  /** False when the lease is over; it never comes back, but on MySQL by a renewal that began before its end, if nobody has had it since. `mayShorten` is false where `ttlMs` is the same as before: one that was held up must not undo a later one. `attempt`: who got it, for engines whose tokens come again when their data was lost. */
+  /**
+   * Extends a lease to `ttlMs` from now. Returns false if it has ended. An ended lease is never revived, except on
+   * MySQL by a renewal that started before the expiry, if there has been no other holder since.
+   *
+   * @param mayShorten False if `ttlMs` is unchanged. A delayed renewal must then not undo a later one.
+   * @param attempt The acquisition that holds the lease, for backends whose tokens can repeat after data loss.
+   */
   renew(name: string, token: bigint, ttlMs: number, mayShorten?: boolean, attempt?: string): Promise<boolean>;
   /**
-   * Where who ends leases hears of a `acquire` or `renew` only after it was answered: how long ago he is known to have heard of that one. Its time counts from then, and it
-   * is renewed twice as often.
+   * For backends in which the server that expires leases learns of a grant or renewal only after it was acknowledged.
+   * Returns the milliseconds since the last one that it is known to have seen. The TTL is counted from that point, and
+   * the lease is renewed twice as often.
    */
   renewalLagMs?(token: bigint): number;
-  /** Gives back whatever the attempt has: the lease, a place in the queue, or one of them that it has not heard of. False when it had nothing. */
+  /**
+   * Releases the lease or queue position of `attempt`, even if the grant never reached the caller. Returns false if it
+   * had neither.
+   */
   release(name: string, attempt: string): Promise<boolean>;
-  /** Whether it is to be left to others for a moment, who waited when it was given back here last. Without it, who had to wait itself supposes so. */
+  /**
+   * Whether others were waiting when this process last released `name`. If so, it backs off briefly before acquiring it
+   * again. Without this method, it backs off if it had to wait itself.
+   */
   hadWaiters?(name: string): boolean;
-  /** What is held now under names that begin so, by their names. For people who look; changes nothing. */
+  /** Lists the held leases whose names start with `prefix`, sorted by name. For inspection only. */
   held?(prefix: string): Promise<readonly HeldLease[]>;
-  /** The same in parts, where all of it takes many questions: in any order, and some twice. `from`: the `next` of the part before. */
+  /**
+   * A paginated form of `held`, for backends that need many requests. Results may be unordered and may repeat. `from`
+   * is the `next` of the previous page.
+   */
   heldPart?(prefix: string, from?: string): Promise<{ held: readonly HeldLease[]; next: string | undefined }>;
-  /** The token under which that name is held now, where `held` would look at many others. */
+  /** Returns the current token of one lease. Implement it if `held` would have to scan many others. */
   holder?(name: string): Promise<bigint | undefined>;
   /**
-   * Yields when the name may be free, and it is the turn of `attempt`, where the engine tells one after another. Only a hint: it may come late, never or too often. Without
-   * it, waiters ask now and then.
+   * Yields when `name` may be free; with a wait queue, when it is the turn of `attempt`. Notifications are hints and
+   * may be late, missing or spurious. Without this method, waiters poll.
    */
   released?(name: string, signal: AbortSignal, attempt?: string): AsyncIterable<void>;
 }
 
-/** Who writes, so that the engine can refuse a former holder. */
+/** Identifies the lease under which a write is made, so that the backend can reject a former holder. */
 export interface Fence {
+  /** The name of the lease. */
   readonly name: string;
+  /** The holder's fencing token. */
   readonly token: bigint;
 }
 
+/** A record's value and revision. */
 export interface StoredRecord {
+  /** The stored bytes. */
   readonly value: Uint8Array;
-  /** Above 0, and larger than all that the key had before, also when it was removed meanwhile. */
+  /** Greater than 0 and than every earlier revision of the key, even if the key was deleted in between. */
   readonly revision: bigint;
 }
 
+/** A key-value store with compare-and-set. */
 export interface RecordStore {
-  /** In common settings they are evicted, or lost at a restart. */
+  /** True if common server configurations evict records or lose them on restart. */
   readonly isVolatile?: boolean;
-  /** `after`: a lease that the caller has. A server that may answer from an earlier state must know of that one. */
+  /** Reads a record. `after` is a lease that the caller holds: the read must not be served from an older state. */
   get(key: string, after?: Fence): Promise<StoredRecord | undefined>;
   /**
-   * Writes if the key has that revision; 0n: if there is none. `value` undefined removes it. The answer has the new revision, or the present one, 0n for none.
-   * `under`: rejects with `lease-lost` unless that lease is held under that token, judged in the same step as the write.
+   * Writes `value` if the key's revision equals `ifRevision`, where `0n` means that the key must not exist. An
+   * undefined `value` deletes the key. Returns the new revision, or the current one if nothing was stored (`0n` for no
+   * record).
+   *
+   * With `under`, rejects with `lease-lost` unless that lease is held, checked atomically with the write.
    */
   put(
     key: string,
@@ -110,26 +159,35 @@ export interface RecordStore {
     ifRevision: bigint,
     under?: Fence,
     /**
-     * `kept`: what `expire` has said of the record goes on counting. Without this, an engine may forget it. A number: as `expire` with so many ms, in the same step as the
-     * write, so that no crash comes between them. An engine that does so answers `ttlApplied`, whether it has stored or not.
+     * `kept` preserves an expiry set by `expire`, which a write may otherwise clear. A number sets the expiry in
+     * milliseconds, atomically with the write. A backend that supports this returns `ttlApplied`, even if it did not store.
      */
     expiry?: 'kept' | number,
   ): Promise<{ readonly stored: boolean; readonly revision: bigint; readonly ttlApplied?: true }>;
-  /** All keys that begin so, in the order of their UTF-8 bytes. */
+  /** Lists the keys that start with `prefix` and their revisions, sorted by their UTF-8 bytes. */
   list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
-  /** Those of `list`, in any order: where revisions cost a question each, or come with all values. */
+  /** Lists only the keys, in any order. Implement it if reading revisions is expensive. */
   keys?(prefix: string): Promise<readonly string[]>;
-  /** The least that is not below `from`, by their bytes: for who would pass over millions. */
+  /** Returns the smallest key that is not less than `from`, in byte order. Lets callers skip large key ranges. */
   firstKey?(from: string): Promise<string | undefined>;
   /**
-   * Removes the record, and a lease of the same name that is over, some time after `afterMs`, unless it is asked again to. Without it, records stay until they are removed.
+   * Schedules the record, and an ended lease of the same name, for deletion some time after `afterMs`. A later call
+   * replaces the schedule. Without this method, records stay until they are deleted.
    */
   expire?(key: string, afterMs: number): Promise<void>;
-  /** Removes the record if its time is up, and says whether it did. Without it, the engine does so by itself, soon. */
+  /**
+   * Deletes the record if it has expired, and returns whether it did. Omit it if the server does so promptly itself.
+   */
   removeIfOver?(key: string): Promise<boolean>;
-  /** Only says so: for who has joined a transaction, while another one may be removing the record. */
+  /**
+   * Returns whether the record has expired, without deleting it. Used inside a transaction, where another transaction
+   * may be deleting the record.
+   */
   isOver?(key: string): Promise<boolean>;
-  /** Yields what is there, the latest last, and then what changes; `revision` undefined: it was removed. With `latest`, changes that later ones have replaced may be left out. Without this method, `list` is asked now and then. */
+  /**
+   * Yields the existing keys, oldest change first, and then each change. An undefined `revision` means a deletion. With
+   * `need` set to `latest`, superseded changes may be skipped. Without this method, `list` is polled.
+   */
   watch?(
     prefix: string,
     signal: AbortSignal,
@@ -137,85 +195,126 @@ export interface RecordStore {
   ): AsyncIterable<{ readonly key: string; readonly revision: bigint | undefined }>;
 }
 
+/** Append-only logs, which hold the journals of sagas. */
 export interface LogStore {
-  /** False unless `position` is the next one, from 0n on. `under`: as with records. */
+  /**
+   * Appends `entry` if `position` is the next one, counting from `0n`, and otherwise returns false. With `under`,
+   * rejects with `lease-lost` unless that lease is held.
+   */
   append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean>;
+  /** Reads up to `limit` entries, starting at position `from`. */
   read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]>;
-  /** All of it; then the next position is 0n again. Without it, the journals of sagas that have ended stay. */
+  /** Deletes a log, so that its next position is `0n`. Without this method, the journals of finished sagas stay. */
   remove?(log: string, under?: Fence): Promise<void>;
 }
 
+/** The parameters of a token bucket rate limit. */
 export interface TokenBucket {
+  /** Tokens added per second. */
   readonly perSecond: number;
+  /** The capacity of the bucket. */
   readonly burst: number;
 }
 
+/** The parameters of a sliding window rate limit. */
 export interface Quota {
+  /** The maximum amount within any window. */
   readonly max: number;
+  /** The length of the window in milliseconds. */
   readonly windowMs: number;
 }
 
+/** The result of {@link RateLimitStore.consume}. */
 export interface ConsumeResult {
+  /** 0 if the amount was consumed. Otherwise the milliseconds to wait. */
   readonly waitMs: number;
-  /** Only for who asked `ahead`: it was spent all the same, and may be used after `waitMs`. */
+  /** True if the amount was reserved from future tokens, as `ahead` allows. It may be used after `waitMs`. */
   readonly isAhead?: boolean;
 }
 
+/** The counters behind rate limits. */
 export interface RateLimitStore {
-  /** Where questions wait for a few connections: the same object for all who share these. */
+  /** The connection pool that requests wait for, if any. Backends that share a pool must return the same object. */
   readonly pool?: PoolLimits | undefined;
   /**
-   * `waitMs` 0: spent. Otherwise nothing was, and it is worth asking again then. `amount` is at most the burst. `ahead`: takes what is still to come, unless somebody
-   * else has: so that who needs much is not overtaken for ever by those who need little. An engine may leave that out.
+   * Consumes `amount` tokens, at most `limit.burst`. If there are too few, consumes nothing and returns the time to
+   * wait.
+   *
+   * With `ahead`, reserves future tokens unless another caller already has, so that small requests cannot starve a
+   * large one. A backend may ignore `ahead`.
    */
   consume(name: string, amount: number, limit: TokenBucket, ahead?: boolean): Promise<ConsumeResult>;
   /**
-   * The same for never more than `max` in any `windowMs`, wherever that begins. Without it, only smooth rates can be had. `again`: called by an engine that has
-   * counted nothing so far, and asks once more.
+   * Like `consume`, for a sliding window. Without this method, only `perSecond` limits are supported. The backend calls
+   * `again` when it has counted nothing yet and repeats its request.
    */
   consumeWithin?(name: string, amount: number, quota: Quota, again?: () => void): Promise<{ readonly waitMs: number }>;
-  /** How much could be spent now; may be a fraction, or below 0. Changes nothing. */
+  /** Returns the amount available now, without consuming any. It may be fractional or negative. */
   left?(name: string, limit: TokenBucket | Quota): Promise<number>;
-  /** As if nobody had spent anything. */
+  /** Restores the full capacity of a limit. */
   reset?(name: string): Promise<void>;
 }
 
-/** For engines in which the application has transactions of its own. */
+/** Operations that join a transaction of the application. `Tx` is the driver's transaction type. */
 export interface TransactionalStore<Tx> {
-  /** To be called first in the transaction, which it makes depend on the lease: rejects with `lease-lost`, and then the transaction must be rolled back. */
+  /**
+   * Ties the transaction to a lease. Call it first in the transaction. If it rejects with `lease-lost`, the transaction
+   * must be rolled back.
+   */
   guard(tx: Tx, name: string, token: bigint): Promise<void>;
-  /** The same records and logs, written when the transaction commits, and not at all when it rolls back. */
+  /** Returns a record store whose writes commit or roll back with `tx`. */
   records(tx: Tx): RecordStore;
+  /** Returns a log store whose writes commit or roll back with `tx`. */
   logs(tx: Tx): LogStore;
 }
 
+/**
+ * The storage behind a `Coordinator`. Implement it to support another database, and test the implementation with
+ * `quorate/engines/conformance`.
+ *
+ * Each method makes one request and rejects with an `EngineError` if it fails. Set the error's `reason` where one
+ * applies. Waiting, renewal, retries and timeouts are the coordinator's job.
+ *
+ * Calls pass durations, never timestamps, so only the server's clock decides about expiry. Names and keys are
+ * well-formed strings without NUL, of up to 600 UTF-8 bytes. Distinct strings, including `''` and `'.'`, must stay
+ * distinct.
+ */
 export interface Backend<Tx = never> {
-  /** As in the manual: `postgres`, `redis`, … */
+  /** A short name for messages, metrics and traces, such as `postgres` or `redis`. */
   readonly name: string;
+  /** What this backend guarantees. */
   readonly guarantees: Guarantees;
+  /** Leases with fencing tokens. */
   readonly leases: LeaseStore;
+  /** A key-value store with compare-and-set. */
   readonly records: RecordStore;
+  /** Append-only logs. */
   readonly logs: LogStore;
+  /** Rate limit counters. Without them, `limit()` is not supported. */
   readonly meters?: RateLimitStore;
+  /** Operations inside the application's transactions, if the database has transactions. */
   readonly joined?: TransactionalStore<Tx>;
-  /** Milliseconds since 1970 by its clock, which says when jobs are due. Without it, each instance goes by its own. */
+  /**
+   * Returns the server's time in milliseconds since the Unix epoch, which decides when jobs are due. Without this
+   * method, each instance uses its own clock.
+   */
   now?(): Promise<number>;
-  /** What it needs on the server, for those who create that by themselves. */
+  /** The statements that create the schema, for applications that run their own migrations. */
   readonly migration?: string;
-  /** Creates it. Does no harm when it is there. */
+  /** Creates the schema. Must be idempotent. */
   prepare?(): Promise<void>;
-  /** Ends connections that it has opened itself and that are idle. It can be asked again afterwards. */
+  /** Closes the idle connections that the backend has opened itself. The backend remains usable. */
   disconnect?(): void;
 }
 
-/** What limits go by in how much they give a pool. */
+/** Tells rate limiters how many concurrent requests they may send to a connection pool. */
 export interface PoolLimits {
-  /** So many may always be under way. */
+  /** The number of concurrent requests that is always allowed. */
   readonly minInFlight: number;
-  /** Undefined: there is no bound, or it is not known. */
+  /** The size of the pool. Undefined if it is unlimited or unknown. */
   readonly connectionsMax?: number | undefined;
-  /** And no more than so many, however quickly it answers. */
+  /** Returns the maximum number of concurrent requests, however fast the server responds. */
   maxInFlight?(): number;
-  /** Set by the limits; the engine calls it for each statement of theirs that is answered. */
+  /** Set by the rate limiters. The backend calls it whenever one of their statements completes. */
   onAnswer?: () => void;
 }

@@ -4,11 +4,13 @@ import type { SagaOptions, Sagas } from './saga/sagas.ts';
 import type { Step } from './saga/steps.ts';
 
 /**
- * A coordinator that knows the client's own type of a transaction, so that work may hand it to functions that the application has. Transactions that come from the caller need only
- * look like one, as `Tx` says.
+ * A coordinator whose callbacks receive the driver's own transaction type, `Own`, so that they can pass it to your
+ * existing functions. Transactions that you pass in only need to match `Tx`.
  */
 export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
+  /** See {@link Coordinator.once}. */
   once<T>(key: string, fn: (tx: Own) => T | Promise<T>, options?: OnceOptions<Tx>): Promise<T>;
+  /** See {@link Coordinator.sagas}. */
   sagas<I = unknown, R = unknown>(
     name: string,
     steps: readonly Step<Own, I, NoInfer<R>>[],

@@ -3,6 +3,7 @@ import type { Env } from '@quorate/env';
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { EngineError } from './engine-error.ts';
 
+/** The clock, timers and random source of a coordinator. Pass a simulation's `Env` to run in virtual time. */
 export type EngineEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
 
 /** A timer is not so late in a process that runs. */

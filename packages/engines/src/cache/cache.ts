@@ -73,7 +73,9 @@ const GIVEN_UP = Object.assign(new Error('who was to fetch it has given up'), { 
 class ForAll extends Error {}
 const unwrapped = (error: unknown): unknown => (error instanceof ForAll ? error.cause : error);
 
+/** A read-through cache shared by all instances. Create it with `shared.cache()`. */
 export class Cache<V> {
+  /** The name of the cache. */
   readonly name: string;
   readonly #place: Place<unknown>;
   readonly #records: RecordStore;
@@ -91,6 +93,7 @@ export class Cache<V> {
   readonly #waiting = new Waiting<Known<V>>();
   readonly #writer: Writer;
 
+  /** @internal */
   constructor(place: Place<never>, name: string, load: CacheLoader<V>, options: CacheOptions) {
     this.name = checkName(name);
     if (name.includes('/')) throw invalid(`name must not contain "/", as ${name} does`);
@@ -132,7 +135,10 @@ export class Cache<V> {
     return this.#copies;
   }
 
-  /** The value of `key`. Rejects with what `load` rejects with when there is no old value that may stand in. When the engine is away, each process fetches for itself. */
+  /**
+   * Returns the value of `key`, loading it if necessary. Rejects with the loader's error if no stale value may be used.
+   * While the backend is unreachable, each process loads values for itself.
+   */
   async get(key: string, options: CacheGetOptions = {}): Promise<V> {
     checkKnown('cache.get', options, GET);
     const { signal } = options;
@@ -172,7 +178,10 @@ export class Cache<V> {
     return (await this.#own.get(text, fetch)).value;
   }
 
-  /** The next `get` fetches anew. Other processes keep theirs until they have asked again. */
+  /**
+   * Invalidates `key`, so that the next `get` loads it again. Other processes keep their local copy until they next
+   * check the backend.
+   */
   async invalidate(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
     const { lines } = this.#place;

@@ -1,21 +1,27 @@
+/** Options of `shared.cache()`. */
 export interface CacheOptions {
-  /** Up to this age a value is given without a question to its source. */
+  /** How long a value is returned without reloading, in milliseconds. Required. */
   readonly freshMs: number;
-  /** For so long after that the old value is given at once, while one instance fetches a new one. Default 0. */
+  /** How long after `freshMs` the stale value is returned while one instance reloads it, in milliseconds. Default 0. */
   readonly staleMs?: number;
-  /** For so long after `freshMs` the old value is given when its source fails. Default 0. */
+  /** How long after `freshMs` the stale value is returned if loading fails, in milliseconds. Default 0. */
   readonly staleIfErrorMs?: number;
-  /** How long `load` may take. Default 10,000. */
+  /** Timeout of the loader, in milliseconds. Default 10,000. */
   readonly loadMs?: number;
-  /** Keys that each process keeps by itself. Default 1,000. */
+  /** Maximum number of entries in each process's local copy. Default 1,000. */
   readonly entriesMax?: number;
-  /** Told of errors that no caller sees, because the old value was given. Default: one warning when the engine refuses. */
+  /**
+   * Receives errors that no caller sees because a stale value was returned. By default, one warning is emitted if the
+   * backend refuses a request.
+   */
   readonly onError?: (key: string, error: unknown) => void;
 }
 
+/** Options of `cache.get()`. */
 export interface CacheGetOptions {
-  /** Gives up waiting. What is being fetched is kept for others. */
+  /** Stops waiting. A load in flight continues, and its result is cached. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Loads the value of a key. `signal` aborts after `loadMs`, and when the coordinator is closed. */
 export type CacheLoader<V> = (key: string, call: { readonly signal: AbortSignal }) => V | Promise<V>;

@@ -10,7 +10,10 @@ import { storeCases } from './stores.ts';
 import type { EngineCase } from './subject.ts';
 import { troubleCases } from './troubles.ts';
 
-/** What every engine must do. Knows no test runner and no real clock: the same cases run against servers and in simulation. */
+/**
+ * The test cases that every backend must pass. They depend on no test runner and no real clock, so they run against
+ * real servers and in simulation.
+ */
 export const engineConformance: readonly EngineCase[] = [
   ...holderCases,
   ...troubleCases,

@@ -6,17 +6,18 @@ import type { OutboxEngine } from '../outbox/outbox-store.ts';
 import type { Backend } from '../ports.ts';
 import type { Link, LinkMode } from './subject.ts';
 
-/** A link without a network: before the ports of an engine that lives in the same process, as in simulation. */
+/** Injects faults between a coordinator and a backend in the same process, without a network. */
 export class PortLink implements Link {
   readonly #bells = new Bells();
   #mode: LinkMode = 'pass';
 
+  /** Switches the fault mode. */
   set(mode: LinkMode): void {
     this.#mode = mode;
     this.#bells.ring('mode');
   }
 
-  /** The engine, seen through this link. */
+  /** Returns a backend whose calls pass through this link. */
   before<Tx>(backend: Backend<Tx>): Backend<Tx>;
   /** @deprecated Pass a {@link Backend}. */
   before<Tx>(engine: Engine<Tx>): Engine<Tx>;

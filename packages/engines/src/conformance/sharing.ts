@@ -5,20 +5,23 @@ import type { SharedExpiring, Sharing } from '../sharing.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { expectEqual, expectThat } from './expect.ts';
 
-/** One process of an application. */
+/** One application process in the shared data conformance suite. */
 export interface SharingClient {
+  /** The implementation under test. */
   readonly shared: Sharing;
-  /** Ends it, as a process ends that says so. */
+  /** Shuts the process down gracefully. */
   close(): Promise<void>;
 }
 
+/** The system under test of {@link sharingConformance}. */
 export interface SharingSubject {
-  /** In which the cases wait. */
+  /** The clock and timers that the cases wait with. */
   readonly env: EngineEnv;
-  /** Another process, which shares with those that were opened before. */
+  /** Starts another process that shares data with those opened before. */
   open(): Promise<SharingClient>;
 }
 
+/** One case of {@link sharingConformance}. */
 export type SharingCase = ConformanceCase<SharingSubject>;
 
 const PATIENCE_MS = 30_000;
@@ -75,6 +78,7 @@ function heardBy<T>(source: AsyncIterable<T>): readonly T[] {
   return heard;
 }
 
+/** The test cases that every implementation of shared data, presence and pub/sub must pass. */
 export const sharingConformance: readonly SharingCase[] = [
   {
     name: 'a value that one process sets is there for another, until it is replaced or deleted',

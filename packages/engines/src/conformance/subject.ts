@@ -3,42 +3,55 @@ import type { Coordinator } from '../coordinator.ts';
 import type { EngineEnv } from '../world.ts';
 
 /**
- * The way from a client to its engine. `hold`: nothing passes, nothing is refused. `cut`: connections break, and new ones too. `swallow`: the next request
- * arrives, its answer is lost with the connection; then `pass` again.
+ * The fault mode of a {@link Link}.
+ *
+ * - `pass`: traffic flows normally.
+ * - `hold`: traffic is delayed until the mode changes.
+ * - `cut`: existing and new connections fail.
+ * - `swallow`: the next request arrives, but the connection breaks before its response. The mode then returns to
+ *   `pass`.
  */
 export type LinkMode = 'pass' | 'hold' | 'cut' | 'swallow';
 
+/** The connection between one client and the backend, into which a test can inject faults. */
 export interface Link {
+  /** Switches the fault mode. */
   set(mode: LinkMode): void;
 }
 
-/** One process of an application, with a connection of its own. */
+/** One application process in the conformance suite, with its own connection. */
 export interface EngineClient<Tx = unknown> {
+  /** The coordinator under test. */
   readonly shared: Coordinator<Tx>;
+  /** The fault injector for this client's connection. */
   readonly link: Link;
-  /** For engines with `joined`: commits when `work` resolves, rolls back when it rejects. */
+  /**
+   * Runs `work` in a transaction that commits if it resolves and rolls back if it rejects. For backends with `joined`.
+   */
   transaction?(work: (tx: Tx) => Promise<void>): Promise<void>;
-  /** Resolves when anything else that the client is asked for by its application is answered. */
+  /** Sends an unrelated request through the same driver, as the application would, and resolves on its response. */
   ask?(): Promise<void>;
+  /** Closes the client and its connections. */
   close(): Promise<void>;
 }
 
+/** The system under test of `engineConformance`. */
 export interface EngineSubject<Tx = unknown> {
-  /** In which the cases wait. */
+  /** The clock and timers that the cases wait with. */
   readonly env: EngineEnv;
-  /** Of the leases in the cases: as short as the engine and the machine allow, since some wait for its end. */
+  /** The lease duration for the cases, in milliseconds. Keep it short, because some cases wait for expiry. */
   readonly ttlMs: number;
-  /** `wallAheadMs`: how wrong the wall clock of that process is. A client has at most two connections. */
+  /** Opens a client with at most two connections. `wallAheadMs` skews its wall clock. */
   open(options?: { readonly wallAheadMs?: number }): Promise<EngineClient<Tx>>;
-  /** Puts a token into the store that is ahead of its clock, under a name that nobody holds. For engines whose tokens come from a clock. */
+  /** Stores a token that is ahead of the server's clock under a free name. For backends with clock-based tokens. */
   plant?(name: string, token: bigint): Promise<void>;
-  /** Has the engine remove a name that nobody holds as if nobody had wanted it for long. For engines that do so by themselves. */
+  /** Makes the backend delete a free name as if it had long been unused. For backends that clean up such names. */
   outdate?(name: string): Promise<void>;
-  /** Ends the server without warning and starts it again. `leases`: what it knows then. */
+  /** `now()` kills the server and restarts it. `leases` says whether leases survive that. */
   readonly restart?: { readonly leases: 'kept' | 'forgotten'; now(): Promise<void> };
 }
 
-/** `alone`: disturbs what runs beside it on the same server. */
+/** One conformance case. If `alone` is set, it disturbs other cases on the same server and must run by itself. */
 export type EngineCase = ConformanceCase<EngineSubject> & { readonly alone?: true };
 
 /** Opens so many clients, and closes them whatever happens. */

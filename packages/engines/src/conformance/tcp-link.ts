@@ -1,7 +1,7 @@
 import { createServer, connect as dial, type Server, type Socket } from 'node:net';
 import type { Link, LinkMode } from './subject.ts';
 
-/** A proxy before a server, to put between it and one client. */
+/** A TCP proxy that injects faults between one client and a server. */
 export class TcpLink implements Link {
   readonly #to: { readonly host: string; readonly port: number };
   readonly #server: Server;
@@ -15,16 +15,19 @@ export class TcpLink implements Link {
     this.#server = createServer((client) => this.#accept(client));
   }
 
+  /** Starts a proxy that forwards to the given address. */
   static async open(to: { readonly host: string; readonly port: number }): Promise<TcpLink> {
     const link = new TcpLink(to);
     await new Promise<void>((resolve) => link.#server.listen(0, '127.0.0.1', resolve));
     return link;
   }
 
+  /** The local port that the client should connect to. */
   get port(): number {
     return (this.#server.address() as { port: number }).port;
   }
 
+  /** Switches the fault mode. */
   set(mode: LinkMode): void {
     this.#mode = mode;
     this.#swallowing = new Set(mode === 'swallow' ? [...this.#pairs].map(([, server]) => server) : []);
@@ -37,6 +40,7 @@ export class TcpLink implements Link {
     }
   }
 
+  /** Stops the proxy and closes its connections. */
   async close(): Promise<void> {
     this.set('cut');
     await new Promise((resolve) => this.#server.close(resolve));

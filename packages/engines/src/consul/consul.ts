@@ -18,21 +18,25 @@ const OPTIONS: Names<ConsulOptions> = {
   env: true,
 };
 
+/** Options of {@link consul}. */
 export interface ConsulOptions {
-  /** HTTP addresses of agents, as `http://127.0.0.1:8500`. When one does not answer, the next is asked. */
+  /**
+   * HTTP addresses of agents, such as `http://127.0.0.1:8500`. If one does not respond, the next is tried. Required.
+   */
   readonly endpoints: readonly string[];
-  /** Of an access control list: for writing the keys of the prefix, and sessions. */
+  /** An ACL token with write access to sessions and to the keys under `prefix`. None by default. */
   readonly token?: string;
-  /** For `https:`: `ca`, and `cert` and `key` where clients must show who they are, as `tls.connect` takes them. */
+  /** TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates. */
   readonly tls?: ConnectionOptions;
-  /** How all keys begin. Default `quorate`. */
+  /** Prefix of all keys. Default `quorate`. */
   readonly prefix?: string;
-  /** The servers' `session_ttl_min`, if they have another than 10 seconds. */
+  /** The servers' `session_ttl_min`, in milliseconds. Default 10,000. */
   readonly ttlMinMs?: number;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
   readonly env?: EngineEnv;
 }
 
-/** No meters: each call would be a write that a majority has to keep. */
+/** The backend behind {@link consul}. It has no rate limits, because every call would need a quorum write. */
 export class ConsulBackend implements Backend {
   readonly name = 'consul';
   readonly guarantees: Guarantees;
@@ -61,7 +65,12 @@ export class ConsulBackend implements Backend {
   }
 }
 
-/** Shared by all who use that Consul. Connects when it is first asked; idle connections keep no process alive. */
+/**
+ * Creates a coordinator on Consul. It connects on first use, and idle connections do not keep the process alive.
+ *
+ * @example
+ * const shared = consul({ endpoints: ['http://127.0.0.1:8500'] });
+ */
 export function consul(options: ConsulOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("consul() takes an object: consul({ endpoints: ['http://127.0.0.1:8500'] })");

@@ -1,13 +1,14 @@
 import type { ConnectionOptions } from 'node:tls';
 import { Code, type EtcdCredentials, JsonCalls, Refusal, translated } from './json-calls.ts';
 
-/** A key as it is, with the lease that it lives by; 0 for none. */
+/** A key, its value, and the id of its lease (`0n` for none). */
 export interface DataItem {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly lease: bigint;
 }
 
+/** A put or a delete of one key. */
 export type DataChange = ({ readonly kind: 'put' } & DataItem) | { readonly kind: 'delete'; readonly key: Uint8Array };
 
 /** The changes of one revision. */
@@ -16,25 +17,33 @@ export interface DataRevision {
   readonly changes: readonly DataChange[];
 }
 
+/** A range of keys. */
 export interface DataRange {
+  /** The first key of the range. */
   readonly key: Uint8Array;
-  /** The first key after the range; one zero byte for no end. */
+  /** The first key after the range, or a single zero byte for an open end. */
   readonly end: Uint8Array;
 }
 
+/** One page of a range read. */
 export interface DataPage {
+  /** The keys of this page. */
   readonly items: readonly DataItem[];
-  /** There are others behind them. */
+  /** Whether more keys follow. */
   readonly more: boolean;
-  /** Of the whole range. */
+  /** The number of keys in the whole range. */
   readonly count: number;
-  /** The present one. */
+  /** The cluster's current revision. */
   readonly revision: bigint;
 }
 
+/** Connection options of {@link EtcdData} and `EtcdUsers`. */
 export interface EtcdDataOptions {
+  /** Client URLs of the members, such as `http://127.0.0.1:2379`. Required. */
   readonly endpoints: readonly string[];
+  /** The user to log in as. None by default. */
   readonly credentials?: EtcdCredentials | undefined;
+  /** TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates. */
   readonly tls?: ConnectionOptions | undefined;
 }
 
@@ -69,8 +78,8 @@ interface WireWatch {
 const QUIET_MS = 60_000;
 
 /**
- * All data of an etcd, or of what speaks like one, for those who copy it. Asked twice, every call does the same again. Rejects with `EngineError`; lease
- * ids are exact.
+ * Raw access to the keys and leases of an etcd-compatible cluster, for migration tools. Calls are idempotent and reject
+ * with an `EngineError`. Lease ids keep their full 64-bit precision.
  */
 export class EtcdData {
   readonly #calls: JsonCalls;
@@ -79,13 +88,16 @@ export class EtcdData {
     this.#calls = new JsonCalls(endpoints, credentials, tls);
   }
 
-  /** Which cluster it is. */
+  /** Returns the id of the cluster. */
   async clusterId(): Promise<string> {
     const answer = (await this.#calls.ask('/v3/maintenance/status', {})) as WireHeader;
     return answer.header.cluster_id;
   }
 
-  /** As of `revision`, 0 for the present. `limit` 0: only counts. Undefined when that revision has been compacted. */
+  /**
+   * Reads up to `limit` keys at `revision` (`0n` for the current one). A `limit` of 0 only counts. Returns undefined if
+   * the revision has been compacted.
+   */
   async page({ key, end }: DataRange, revision: bigint, limit: number): Promise<DataPage | undefined> {
     const size = limit === 0 ? { count_only: true } : { limit: String(limit) };
     const request = { key: base64(key), range_end: base64(end), revision: String(revision), ...size };
@@ -99,7 +111,7 @@ export class EtcdData {
     };
   }
 
-  /** Whether one of the keys that are there was written after `revision`. */
+  /** Returns whether any existing key in the range was written after `revision`. */
   async hasLater({ key, end }: DataRange, revision: bigint): Promise<boolean> {
     const later = { min_mod_revision: String(revision + 1n), keys_only: true, limit: '1' };
     const request = { key: base64(key), range_end: base64(end), ...later };
@@ -107,12 +119,15 @@ export class EtcdData {
     return kvs.length > 0;
   }
 
-  /** All in one revision. No key may come twice. `isRepeatable`: when a member is silent the next is asked, though the first may still write it later. */
+  /**
+   * Applies the changes in one revision. Each key may appear once. With `isRepeatable` (the default), the request is
+   * resent to the next member after a timeout, although the first member may still apply it later.
+   */
   async write(changes: readonly DataChange[], isRepeatable: boolean = true): Promise<void> {
     await this.#calls.ask('/v3/kv/txn', { success: changes.map(operationOf) }, { isRepeatable });
   }
 
-  /** What it was granted for, in seconds; 0 when it is gone. */
+  /** Returns the TTL that a lease was granted with, in seconds, or 0 if it no longer exists. */
   async leaseSeconds(id: bigint): Promise<number> {
     const answer = (await this.#calls.ask('/v3/lease/timetolive', { ID: String(id) })) as {
       readonly TTL?: string;
@@ -121,13 +136,13 @@ export class EtcdData {
     return Number(answer.TTL ?? 0) < 0 ? 0 : Number(answer.grantedTTL ?? 0);
   }
 
-  /** Does nothing when there is one of that id. */
+  /** Grants a lease with the given id. Does nothing if it exists. */
   async grant(id: bigint, seconds: number): Promise<void> {
     const isThere = ({ grpcCode }: Refusal): boolean => grpcCode === Code.failedPrecondition;
     await this.#calls.ask('/v3/lease/grant', { ID: String(id), TTL: String(seconds) }, {}, isThere);
   }
 
-  /** Resolves with the seconds that it has from now on, 0 when it is gone. */
+  /** Renews a lease. Returns its new TTL in seconds, or 0 if it no longer exists. */
   async keepAlive(id: bigint): Promise<number> {
     const answer = (await this.#calls.ask('/v3/lease/keepalive', { ID: String(id) })) as {
       readonly result?: { readonly TTL?: string };
@@ -136,8 +151,8 @@ export class EtcdData {
   }
 
   /**
-   * What happens from the revision `from` on, each revision whole. Undefined says that what comes next was compacted. Ends when its connection does: begin
-   * again behind the last one seen.
+   * Yields whole revisions, starting at `from`. Yields undefined if the next one has been compacted. Ends when the
+   * connection closes; call it again with the revision after the last one received.
    */
   async *changes({ key, end }: DataRange, from: bigint, signal: AbortSignal): AsyncGenerator<DataRevision | undefined> {
     const request = { create_request: { key: base64(key), range_end: base64(end), start_revision: String(from) } };

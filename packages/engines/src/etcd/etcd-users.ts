@@ -2,14 +2,17 @@ import { randomBytes } from 'node:crypto';
 import type { EtcdDataOptions } from './etcd-data.ts';
 import { JsonCalls, type Refusal } from './json-calls.ts';
 
-/** As etcd's JSON has it. */
+/** A role's permission, in the format of etcd's JSON API. */
 export interface EtcdPermission {
-  /** `READ` when it is absent. */
+  /** `READ`, `WRITE` or `READWRITE`. Default `READ`. */
   readonly permType?: string;
+  /** The first key, in base64. */
   readonly key?: string;
+  /** The end of the range, in base64. */
   readonly range_end?: string;
 }
 
+/** The users and roles of a cluster. */
 export interface EtcdUsersState {
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
   readonly roles: readonly { readonly name: string; readonly permissions: readonly EtcdPermission[] }[];
@@ -18,7 +21,10 @@ export interface EtcdUsersState {
 /** Has every permission, none of which is written down. */
 const ROOT = 'root';
 
-/** Users and roles of an etcd, or of what speaks like one, for those who copy them. No server tells passwords, not even as hashes. Rejects with `EngineError`. */
+/**
+ * Reads and copies the users and roles of an etcd-compatible cluster. Passwords cannot be read, not even as hashes.
+ * With authentication enabled, every call needs `root`. Calls reject with an `EngineError`.
+ */
 export class EtcdUsers {
   readonly #calls: JsonCalls;
 
@@ -26,12 +32,13 @@ export class EtcdUsers {
     this.#calls = new JsonCalls(endpoints, credentials, tls);
   }
 
-  /** Of users. Only `root` may ask for anything here, where names count. */
+  /** Returns the number of users. */
   async count(): Promise<number> {
     const { users = [] } = (await this.#calls.ask('/v3/auth/user/list', {})) as { users?: readonly string[] };
     return users.length;
   }
 
+  /** Returns all users and roles. */
   async read(): Promise<EtcdUsersState> {
     const { users = [] } = (await this.#calls.ask('/v3/auth/user/list', {})) as { users?: readonly string[] };
     const { roles = [] } = (await this.#calls.ask('/v3/auth/role/list', {})) as { roles?: readonly string[] };
@@ -51,7 +58,10 @@ export class EtcdUsers {
     return state;
   }
 
-  /** What is there stays, and gets what it lacks. New users have a password that nobody knows: one without any could not be given one later in etcd 3.4. */
+  /**
+   * Adds missing users, roles and permissions, and removes nothing. New users get a random password, because etcd 3.4
+   * cannot later set one for a user created without.
+   */
   async add({ users, roles }: EtcdUsersState): Promise<void> {
     const isThere = ({ message }: Refusal): boolean => /already exists/.test(message);
     for (const { name, permissions } of roles) {

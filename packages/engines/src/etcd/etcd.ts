@@ -18,16 +18,21 @@ const OPTIONS: Names<EtcdOptions> = {
 /** etcd makes a shorter lease longer: with its usual heartbeats, to 2 seconds. */
 const TTL_MIN_MS = 2000;
 
+/** Options of {@link etcd}. */
 export interface EtcdOptions extends KeyspaceOptions {
-  /** Where its members are spoken to by clients, as `http://127.0.0.1:2379`. When one does not answer, the next is asked. */
+  /**
+   * Client URLs of the members, such as `http://127.0.0.1:2379`. If one does not respond, the next is tried. Required.
+   */
   readonly endpoints: readonly string[];
-  /** For an etcd that asks who it is. */
+  /** The user to log in as, if authentication is enabled. */
   readonly username?: string;
+  /** The password of `username`. */
   readonly password?: string;
-  /** For `https:`: `ca`, and `cert` and `key` where clients must show who they are, as `tls.connect` takes them. */
+  /** TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates. */
   readonly tls?: ConnectionOptions;
 }
 
+/** The backend behind {@link etcd}. */
 export class EtcdBackend extends KeyspaceEngine {
   readonly #keyspace: JsonKeyspace;
 
@@ -48,7 +53,13 @@ export class EtcdBackend extends KeyspaceEngine {
   }
 }
 
-/** Shared by all who use that etcd, version 3.4 or later, over its JSON gateway. Connects when it is first asked; idle connections keep no process alive. */
+/**
+ * Creates a coordinator on etcd 3.4 or later, using its JSON gateway. It connects on first use, and idle connections do
+ * not keep the process alive.
+ *
+ * @example
+ * const shared = etcd({ endpoints: ['http://127.0.0.1:2379'] });
+ */
 export function etcd(options: EtcdOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("etcd() takes an object: etcd({ endpoints: ['http://127.0.0.1:2379'] })");

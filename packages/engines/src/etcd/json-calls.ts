@@ -4,6 +4,7 @@ import { reasonInServerText, reasonOfHttpRefusal } from '../denial.ts';
 import { type Answer, Endpoints, type Question } from '../endpoints.ts';
 import { cutTo, EngineError } from '../engine-error.ts';
 
+/** The name and password of an etcd user. */
 export interface EtcdCredentials {
   readonly username: string;
   readonly password: string;

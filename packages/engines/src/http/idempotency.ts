@@ -17,16 +17,24 @@ const OPTIONS: Names<IdempotencyOptions> = {
   keepsAll: true,
 };
 
-/** `app.use(…)` of Express and Hono take it, and `register(…)` of Fastify. */
+/** Middleware for `app.use()` in Express and Hono, and a plugin for `app.register()` in Fastify. */
 // biome-ignore lint/suspicious/noExplicitAny: the types of three frameworks, of which none is imported
 export type IdempotencyMiddleware = (...parameters: any[]) => any;
 
 const ELSEWHERE = 'idempotency(shared) is for use() of Express and Hono, and for register() of Fastify';
 
 /**
- * A POST or PATCH that comes again with its `Idempotency-Key` gets the first answer, from any instance of the application, and is not carried out again. 409 while
- * the first is in progress, 422 when the key came with another request. All answers are kept but those that ask to come again:
- * 408, 425, 429, 503, and errors with `Retry-After`; with `keepsAll` these too.
+ * Creates middleware that makes POST and PATCH requests with an `Idempotency-Key` header safe to retry. A retry
+ * receives the stored response, on any instance, and the handler does not run again.
+ *
+ * It responds with 409 while the first request is in progress. It responds with 422 if the key was used for a different
+ * request or, without `sender`, with different credentials.
+ *
+ * All responses are stored except those that invite a retry: 408, 425, 429, 503, and errors with `Retry-After`.
+ *
+ * @example
+ * app.use(express.json());
+ * app.use(idempotency(shared, { sender: (request) => request.user.id }));
  */
 export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions = {}): IdempotencyMiddleware {
   checkKnown('idempotency', options, OPTIONS);

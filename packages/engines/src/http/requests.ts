@@ -12,24 +12,37 @@ import { warnOnce } from './warn-once.ts';
 
 export type { Answer } from './answer.ts';
 
+/** Options of the `idempotency` middleware. */
 export interface IdempotencyOptions {
-  /** Refuses POST and PATCH without an `Idempotency-Key` with 400. Default: they pass, and are carried out each time. */
+  /** Whether POST and PATCH requests without an `Idempotency-Key` are rejected with 400. Default false. */
   readonly required?: boolean | undefined;
   /**
-   * Whose key it is, such as the number of the customer: two senders may choose the same one, and neither must see the other's answer. Gets the request of Express and
-   * Fastify, the context of Hono. Default: all are one sender.
+   * Returns the caller's identity, such as a user id, so that each caller has separate keys. It receives the request in
+   * Express and Fastify, and the context in Hono.
+   *
+   * By default all callers share the keys, and a response is replayed only for the same `Authorization` and `Cookie`
+   * headers; other requests get 422. Set `sender` if those headers can change between retries, or if callers are
+   * identified by something else, such as an API key header.
    */
   // biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
   readonly sender?: ((request: any) => string | Promise<string>) | undefined;
-  /** How long others are told 409 should this process vanish during a request; after that, 500. Default 10,000. */
+  /**
+   * If this process crashes during a request, retries get 409 for this many milliseconds, and then 500. Default 10,000.
+   */
   readonly ttlMs?: number | undefined;
-  /** How long answers are kept at least; a while after that they are removed, and their keys are new again. Default: for ever. */
+  /**
+   * Minimum time to keep a response, in milliseconds. After its deletion the key counts as new. Unlimited by default.
+   */
   readonly keepMs?: number | undefined;
-  /** A larger answer is sent, but not kept: a repetition gets 500. Default 380 MiB, which is also the most. */
+  /**
+   * Maximum size of a stored response body, in bytes. A larger response is sent but not stored, and a retry gets 500.
+   * The default, 380 MiB, is also the maximum.
+   */
   readonly answerMaxBytes?: number | undefined;
   /**
-   * Keeps also the answers that ask to come again (408, 425, 429, 503, errors with `Retry-After`), which an error of another service may bring about after some work
-   * was done. The sender then needs a new key. Default: these give the key back.
+   * Also store responses that invite a retry: 408, 425, 429, 503, and errors with `Retry-After`. Enable it if a handler
+   * can pass on such an error after it has done some work; the client then needs a new key. Default false, which frees
+   * the key.
    */
   readonly keepsAll?: boolean | undefined;
 }

@@ -15,10 +15,14 @@ import { ttlOn } from '../lock/ttl.ts';
 import { type EngineEnv, rest } from '../world.ts';
 import { Numbers } from './numbers.ts';
 
+/** Options of `shared.ids()`. */
 export interface IdsOptions {
-  /** How many processes may make ids at a time, from 1 to 1,024. All must say the same. Default 1,024. */
+  /** Maximum number of concurrent generators, from 1 to 1,024. Must be the same in all processes. Default 1,024. */
   readonly processesMax?: number;
-  /** How long the number of a process that has vanished is kept from others. Ids can be made for half of it without the engine. Default 30,000. */
+  /**
+   * Lease duration of the worker id, in milliseconds. Ids can be generated for half of this time while the backend is
+   * unreachable. Default 30,000.
+   */
   readonly ttlMs?: number;
 }
 
@@ -33,8 +37,12 @@ const AHEAD_MS = 1000;
 /** Between two questions to an engine that does not answer. */
 const AGAIN_MS = 1000;
 
-/** Ids of 64 bits, as decimal text: no two are the same, whichever process makes them. Each process has a number for as long as it lives, and asks nobody for an id. */
+/**
+ * Generates unique 64-bit Snowflake ids as decimal strings. Each process leases a worker id, so generating an id needs
+ * no request. Create it with `shared.ids()`.
+ */
 export class Ids implements AsyncDisposable {
+  /** The name within which the ids are unique. */
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #lease: WorkerIdLease;
@@ -57,7 +65,10 @@ export class Ids implements AsyncDisposable {
   #claiming: Promise<void> | undefined;
   #hasWarned = false;
 
-  /** Resolves when there is a number. Goes on trying while the engine is away, or all numbers are taken. */
+  /**
+   * Resolves with a worker id. Retries while the backend is unreachable or all worker ids are in use.
+   * @internal
+   */
   static async open<Tx>(place: Place<Tx>, name: string, options: IdsOptions = {}): Promise<Ids> {
     const ids = new Ids(place as unknown as Place<unknown>, name, options);
     try {
@@ -92,14 +103,14 @@ export class Ids implements AsyncDisposable {
     });
   }
 
-  /** The number of this process, which is part of its ids; undefined while it has none. */
+  /** The worker id of this process, or undefined while it has none. */
   get worker(): number | undefined {
     return this.#lease.grant(this.#env.clock.monotonic())?.worker;
   }
 
   /**
-   * An id, greater than all that this object has made before. Throws an `EngineError` that says why there is none: most often the engine has been away for longer than
-   * half of `ttlMs`, so that another process may soon have this one's number.
+   * Returns an id greater than all that this generator has returned. Throws an `EngineError` if it has no valid worker
+   * id, usually because the backend has been unreachable for more than half of `ttlMs`.
    */
   next(): string {
     if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
@@ -120,8 +131,8 @@ export class Ids implements AsyncDisposable {
   }
 
   /**
-   * Resolves when `next()` can make an id: at once as a rule, and after the process has stood still, or the engine was away, when it has a number again. Rejects with errors
-   * that will not pass.
+   * Resolves when `next()` can generate an id. That is immediately, unless the worker id has to be leased again after a
+   * process pause or an outage. Rejects on permanent errors.
    */
   async ready(options: AcquireOptions = {}): Promise<void> {
     checkKnown('ids.ready', options, READY);
@@ -147,7 +158,7 @@ export class Ids implements AsyncDisposable {
     );
   }
 
-  /** Gives the number back. Idempotent. */
+  /** Releases the worker id. Idempotent. */
   async close(): Promise<void> {
     if (!this.#hasEnded) {
       this.#hasEnded = true;
@@ -168,6 +179,7 @@ export class Ids implements AsyncDisposable {
     return this.close();
   }
 
+  /** Calls `close()`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

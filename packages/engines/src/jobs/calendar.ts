@@ -5,12 +5,20 @@ import { checkAbove } from '../arguments.ts';
 import { invalid, shown } from '../engine-error.ts';
 import { checkZone, Zone } from './zone.ts';
 
+/** The schedule of a job. Set either `cron` or `everyMs`. */
 export interface ScheduleOptions {
-  /** Minute, hour, day of the month, month and day of the week, as in a crontab; with a sixth field before them, seconds. */
+  /**
+   * A cron expression: minute, hour, day of month, month and day of week, with an optional leading field for seconds.
+   */
   readonly cron?: string | undefined;
-  /** In which `cron` is meant, as `Europe/Berlin`. Default `UTC`. A time that is skipped in spring comes after the gap. One that comes twice in autumn counts once, but for jobs of every hour, and of minutes as `*` or `*\/5`: these go on. */
+  /**
+   * The IANA time zone of `cron`, such as `Europe/Berlin`. Default `UTC`.
+   *
+   * A time that daylight saving skips runs after the gap. A time that occurs twice runs once, except in schedules that
+   * run every hour or have a wildcard in the minute field, which continue through the repeated hour.
+   */
   readonly timeZone?: string | undefined;
-  /** Instead of `cron`: at all multiples of that since 1970. */
+  /** An interval in milliseconds. Runs are due at its multiples since the Unix epoch. */
   readonly everyMs?: number | undefined;
 }
 

@@ -7,18 +7,24 @@ import { decodeRecord, type JobOutcome, type JobRecord, type KeptRun } from './j
 /** Records and leases of jobs begin so. */
 export const JOBS = 'job/';
 
-/** One time of a schedule, and what became of it. */
+/** One scheduled run of a job and its outcome. */
 export interface JobRun {
+  /** The time for which the run was scheduled. */
   readonly scheduledAt: Date;
-  /** The first of the times before it that were missed, and for which it stands. */
+  /** If this run replaces missed ones, the scheduled time of the first of them. */
   readonly missedSince?: Date;
-  /** Of the last attempt. Undefined when it was missed. */
+  /** When the last attempt started. Undefined if the run was missed. */
   readonly startedAt?: Date;
+  /** When the last attempt ended. */
   readonly endedAt?: Date;
+  /** The number of attempts so far. */
   readonly attempts: number;
-  /** `running`: as far as is known; when its process has vanished, another one finds that out soon. `retrying`: it will run again, or, with 0 `attempts`, was asked for by `runNow`. */
+  /**
+   * The state of the run. After a crash it stays `running` until another instance notices. `retrying` with 0 `attempts`
+   * means that `runNow()` has requested it.
+   */
   readonly outcome: JobOutcome;
-  /** Of the last attempt that failed. */
+  /** The error message of the last failed attempt. */
   readonly error?: string;
 }
 
@@ -38,11 +44,13 @@ export function runOf({ scheduledAt, missedSince, startedAt, endedAt, attempts, 
   };
 }
 
+/** A job as listed by `shared.jobs()`. */
 export interface JobStatus {
+  /** The name of the job. */
   readonly name: string;
-  /** The newest first. */
+  /** Its recent runs, newest first. */
   readonly runs: readonly JobRun[];
-  /** No run begins until somebody calls `resume`. */
+  /** Set while the job is paused. */
   readonly isPaused?: true;
 }
 

@@ -6,7 +6,9 @@ import { reasonOf } from '@quorate/patterns/base';
 import { cutTo, isOf, nameOf } from '../engine-error.ts';
 import type { Calendar } from './calendar.ts';
 
-/** `retrying`: it has failed or was interrupted, and is to run again; or it waits to begin. */
+/**
+ * The state of a job run. `retrying` means that it waits for an attempt, usually after a failure or an interruption.
+ */
 export type JobOutcome = 'running' | 'retrying' | 'done' | 'failed' | 'missed';
 
 /** Times are milliseconds since 1970. */
@@ -40,7 +42,10 @@ export interface JobRecord {
   readonly resumedAt?: number | undefined;
 }
 
-/** What to do about times at which no instance ran the job, or the run before was not over: run the last of them, all one after another, or none. */
+/**
+ * What to do about scheduled times that passed while no instance was up, or while the previous run continued: run only
+ * the `last`, run `all` in order, or run `none`.
+ */
 export type MissedRunPolicy = 'last' | 'all' | 'none';
 
 export interface JobRules {

@@ -39,6 +39,7 @@ import { checked, type JobContext, type JobHandler, type JobOptions } from './op
 import { awaitRun } from './run-waits.ts';
 import type { Room } from './running.ts';
 import { tellEnd } from './tell-end.ts';
+import { AGAIN, AHEAD_MS, FRESH_MS, LOOK_MS, OTHERS_TURN_MAX_MS, OTHERS_TURN_MS, TELLING_MS } from './timing.ts';
 
 export type { JobContext, JobHandler, JobOptions } from './options.ts';
 
@@ -48,22 +49,9 @@ type Begun<Tx> = Claim & { readonly held: LockHandle<Tx>; readonly now: number; 
 /** `now`: the engine's time, as heard `at` that instant. */
 type Seen = { readonly page: Page; readonly now: number; readonly at: Instant };
 
-/** The record is read so long before a run, and a pool opens its connections then. */
-const AHEAD_MS = 1000;
-/** For so long the engine's time is not asked for again. */
-const FRESH_MS = 200;
-/** Clocks are set, and machines sleep: so nobody relies on a timer for longer. */
-const LOOK_MS = 60_000;
-/** Who was too late for one run looks no sooner whether there is another. */
-const OTHERS_TURN_MS = 1000;
-/** And no later, however long the lease: it may have failed, or been given back. */
-const OTHERS_TURN_MAX_MS = 10_000;
-const AGAIN = new Backoff({ baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
-/** After an outage: the time for a question to time out, and for a client to connect. */
-const TELLING_MS = 8000;
-
-/** Work that is done once for each time of a schedule, by one of all instances. */
+/** A scheduled job. Each run happens on one instance, and runs do not overlap. Create it with `shared.job()`. */
 export class Job<Tx = never> implements AsyncDisposable {
+  /** The name of the job. */
   readonly name: string;
   readonly #place: Place<Tx>;
   readonly #work: JobHandler<Tx>;
@@ -110,7 +98,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     this.#onError = boundIn(options, 'onError') ?? ((error) => warn(name, error));
   }
 
-  /** Resolves when the engine knows of the job. Goes on trying while it is away, and rejects with errors that will not pass. */
+  /** Registers the job, retrying while the backend is unreachable. Rejects on permanent errors. @internal */
   static async start<Tx>(place: Place<Tx>, name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     checkFunction('work', work);
     const job = new Job(place, checkName(name), await calendarOf(options), options, work);
@@ -128,15 +116,15 @@ export class Job<Tx = never> implements AsyncDisposable {
     return job;
   }
 
-  /** The last runs, the newest first, on whichever instance. */
+  /** Returns the recent runs on all instances, newest first. */
   async history(): Promise<readonly JobRun[]> {
     return historyOf((await this.#book.inTurn(() => this.#book.read())).record);
   }
 
   /**
-   * Lets it run now, besides its schedule: on this instance, or within a minute on another. What has failed and is to be repeated is repeated at once.
-   * A time that is due runs in this one's place, if one has passed it before, or with `missed: 'none'`. False while it
-   * runs, since runs never overlap. Does not wait for the run.
+   * Requests an extra run, on this instance or within a minute on another, and does not wait for it. Returns false if
+   * the job is running. A pending retry starts immediately instead. A scheduled time that is already due replaces the
+   * extra run if an instance has skipped it before, or with `missed: 'none'`.
    */
   runNow(): Promise<boolean> {
     return this.#askings.join(this.name, () => this.#book.inTurn(() => this.#askForRun()));
@@ -171,12 +159,12 @@ export class Job<Tx = never> implements AsyncDisposable {
     }
   }
 
-  /** No run begins any more, on any instance, until `resume`; but `runNow` still works. What `history` shows as running goes on to its end. */
+  /** Pauses the schedule on all instances. A run in progress continues, and `runNow()` still works. */
   async pause(): Promise<void> {
     await this.#setPaused(true);
   }
 
-  /** Goes on with the schedule, on other instances within a minute. `missed` says what becomes of the times that have passed. */
+  /** Resumes the schedule, on other instances within a minute. `missed` applies to the times that have passed. */
   async resume(): Promise<void> {
     await this.#setPaused(undefined);
     this.#news.abort();
@@ -193,12 +181,16 @@ export class Job<Tx = never> implements AsyncDisposable {
     await this.#pausings.join(this.name, () => this.#book.inTurn(set));
   }
 
-  /** This instance takes no more part. What it runs is asked to stop by its signal; resolves when that has ended, but at once within the work itself, which goes on to its end, and within that of a job which this work is stopping. */
+  /**
+   * Stops running the job on this instance. Aborts the signal of a run in progress and waits for it to end. It does not
+   * wait when called from that run, which then continues, or from a job that the run is itself stopping.
+   */
   async stop(): Promise<void> {
     this.#stop.abort(new EngineError('closed', `${this.name} was stopped on this instance`));
     await (this.#running === undefined ? this.#ended : awaitRun(this.#running, this.#ended));
   }
 
+  /** Calls `stop()`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }

@@ -6,36 +6,51 @@ import type { ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
 import type { MissedRunPolicy } from './job-record.ts';
 
-/** `baseMs` and `capMs`: the pause before a failed run is repeated, at first and at most. Default 10 seconds, then twice as long each time, up to 10 minutes. */
+/**
+ * Options of `shared.job()`. A failed run is retried with exponential backoff: `baseMs` is the first delay (default
+ * 10,000), and `capMs` the longest (default 600,000).
+ */
 export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOptions, 'baseMs' | 'capMs'> {
-  /** What to do about times at which no instance ran, or the run before was not over: run the `last` of them, the default, `all` one after another, or `none`. */
+  /** Which missed runs to make up: `last`, `all` or `none`. Default `last`. */
   readonly missed?: MissedRunPolicy;
-  /** How often a run is tried at most, when it fails or its process vanishes. Who is closed or stopped at work does not count. 1: never begun twice, whatever happens. Default 3, at most 1,000. */
+  /**
+   * Maximum number of attempts per run, up to 1,000. Failures and crashes count; interruptions by `close()` or `stop()`
+   * do not. With 1, a run never starts twice, for any reason. Default 3.
+   */
   readonly attemptsMax?: number;
   /**
-   * How long a run may take: then its signal aborts, and it has failed unless it still resolves, which says that all is done. One that does not end within another `ttlMs`
-   * has failed and is left to itself, and others may run the job beside it. Default: no end.
+   * Timeout of an attempt, in milliseconds. Its signal then aborts, and it fails unless the handler still resolves. A
+   * handler that has not ended after another `ttlMs` is abandoned, and the job may run concurrently with it. None by
+   * default.
    */
   readonly runMaxMs?: number;
-  /** It waits while so many jobs with the same `runningMax` run on this instance. For many that are due together and use the application's pool: fewer than that has connections. Default: no bound. */
+  /**
+   * Maximum number of concurrent runs on this instance among all jobs with the same `runningMax`. If many jobs are due
+   * together, set it below the size of your connection pool. Unlimited by default.
+   */
   readonly runningMax?: number;
-  /** How many runs are kept to be looked at; fewer when the engine takes no record of that size. Default 50. */
+  /** Number of runs kept in the history; fewer if the record would be too large for the backend. Default 50. */
   readonly historyMax?: number;
-  /** Told of each run that fails, and of errors of the engine that do not pass by themselves. Default: a warning of the process. */
+  /** Receives each failed run and each permanent backend error. By default, a process warning is emitted. */
   readonly onError?: (error: unknown, run?: JobRun) => void;
 }
 
+/** The argument of a job's handler. */
 export interface JobContext<Tx> {
-  /** The time for which it runs, not the one at which. */
+  /** The scheduled time of this run, which can be earlier than its actual start. */
   readonly scheduledAt: Date;
-  /** 1 for the first. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** Aborts when another may run it, when `runMaxMs` is over, and when this process ends: reject then, unless all is done. */
+  /**
+   * Aborts when the lock is lost, `runMaxMs` expires or the process shuts down. Reject then, unless the work is
+   * complete.
+   */
   readonly signal: AbortSignal;
-  /** For writes that nobody who was replaced may make: `held.guard(tx)`, `held.token`. */
+  /** The job's lock. Use `held.guard(tx)` or `held.token` to fence writes. */
   readonly held: LockHandle<Tx>;
 }
 
+/** The work of a job. The run succeeds if it resolves, and fails if it throws or rejects. */
 export type JobHandler<Tx> = (turn: JobContext<Tx>) => unknown;
 
 type Checked = Record<'attemptsMax' | 'historyMax' | 'baseMs' | 'capMs' | 'runningMax', number> & {

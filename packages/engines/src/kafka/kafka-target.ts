@@ -7,13 +7,14 @@ import type { Deliver } from '../outbox/delivery.ts';
 
 const OPTIONS: Names<KafkaTargetOptions> = { topic: true };
 
+/** A message as it is passed to the Kafka producer. */
 export interface KafkaMessage {
   key: string;
   value: string;
   headers: Record<string, string>;
 }
 
-/** `new Producer({ …, serializers: stringSerializers })` of `@platformatic/kafka`. */
+/** A producer of `@platformatic/kafka`, created with `serializers: stringSerializers`. */
 export interface KafkaProducer {
   send(options: {
     messages: (KafkaMessage & { topic: string })[];
@@ -23,13 +24,15 @@ export interface KafkaProducer {
   }): Promise<unknown>;
 }
 
-/** `kafka.producer()` of KafkaJS 2, connected. */
+/** A connected producer of KafkaJS 2. */
 export interface KafkaJsProducer {
   send(record: { topic: string; messages: KafkaMessage[]; acks: number }): Promise<unknown>;
   sendBatch: unknown;
 }
 
+/** Options of {@link kafkaTarget}. */
 export interface KafkaTargetOptions {
+  /** The topic to write to. Required. */
   readonly topic: string;
 }
 
@@ -40,8 +43,14 @@ const ACKS_ALL = -1;
 const POISON: ReadonlySet<unknown> = new Set([10, 18, 87]);
 
 /**
- * For `outbox.relay`: writes each message to `topic`, with its key, its body as JSON, and its `id` and `position` as headers. It is delivered once all in-sync replicas
- * have it. Keys are on the partitions where Kafka's Java client puts them. What the topic can never take, as it is too large, is parked at once.
+ * Creates a delivery function for `outbox.relay()` that writes to Kafka. Each record has the message's key, its body as
+ * JSON, and `id` and `position` headers. Keys are partitioned as by Kafka's Java client.
+ *
+ * A message counts as delivered when all in-sync replicas have it. One that the topic can never accept, for example
+ * because of its size, is dead-lettered immediately.
+ *
+ * @example
+ * void shared.outbox().relay(kafkaTarget(producer, { topic: 'orders' }));
  */
 export function kafkaTarget<M = unknown>(
   producer: KafkaProducer | KafkaJsProducer,

@@ -10,9 +10,11 @@ import { KeyspaceLogs, KeyspaceRecords } from './keyspace-store.ts';
 /** After a watch has ended, before the next one. */
 const WATCH_AGAIN_MS = 250;
 
+/** Options shared by the etcd and Quorate backends. */
 export interface KeyspaceOptions {
-  /** How all keys begin. Default `quorate`. */
+  /** Prefix of all keys. Default `quorate`. */
   readonly prefix?: string;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
   readonly env?: EngineEnv;
 }
 

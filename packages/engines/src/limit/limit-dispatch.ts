@@ -13,8 +13,14 @@ interface ErrorHandler {
 type Dispatch<Options, Handler> = (options: Options, handler: Handler) => boolean;
 
 /**
- * An interceptor for undici: `new Agent().compose(limitDispatch(limit))`. Each request waits for its turn under `limit`, whoever makes it; so does each that is repeated or
- * redirected by interceptors that come later in `compose`. A `fetch` does not hand its signal on to here, and spends its turn though it was given up: for calls with a time limit, take `limitFetch`.
+ * Creates an undici interceptor that applies `limit` to every request. That includes retries and redirects by
+ * interceptors listed later in `compose`.
+ *
+ * `fetch` does not pass its signal to interceptors, so an aborted request still consumes its share. For calls with a
+ * timeout, use `limitFetch`.
+ *
+ * @example
+ * const dispatcher = new Agent().compose(limitDispatch(shared.limit('github', { perSecond: 10 })));
  */
 export function limitDispatch(
   limit: RateLimiter,

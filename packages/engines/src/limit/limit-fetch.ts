@@ -4,13 +4,19 @@ import { checkLimit, type RateLimiter, type WaitOptions } from './limit.ts';
 
 const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
 
-/** The shape of `fetch`, also of that of undici and other packages. */
+/** The signature of `fetch`, including those of undici and other packages. */
 export type Fetch<Input, Init, Answer> = (input: Input, init?: Init) => Promise<Answer>;
 
 /**
- * The given `fetch`, each call of which waits for its turn under `limit`: for everything that calls one service, and for packages that take a `fetch`. The signal of a
- * request ends its waiting, too. A refusal rejects with `rate-limited`, and nothing was sent. Bytes and forms are not copied: leave them as they are until the call has ended. A stream of Node.js
- * within a `Request` is not read meanwhile: listen to its errors.
+ * Wraps `fetch` so that each call waits for `limit`. The request's signal also cancels the wait. If the call rejects
+ * with `rate-limited`, nothing was sent.
+ *
+ * Buffers and forms are not copied, so do not modify them until the call has ended. A Node.js stream in a `Request` is
+ * not read during the wait, so listen for its errors.
+ *
+ * @example
+ * const github = limitFetch(fetch, shared.limit('github', { perSecond: 10 }));
+ * const response = await github('https://api.github.com/zen');
  */
 export function limitFetch<Input, Init extends object, Answer>(
   fetch: Fetch<Input, Init, Answer>,

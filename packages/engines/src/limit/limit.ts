@@ -11,45 +11,68 @@ import { Meter } from './meter.ts';
 const WAIT: Names<WaitOptions> = { amount: true, signal: true, priority: true, waitMaxMs: true };
 const SPEND: Names<ConsumeOptions> = { amount: true };
 
-/** Either a smooth rate, by `perSecond`, or a strict quota, by `max` and `windowMs`. All instances must say the same. */
+/**
+ * Options of `shared.limit()`. Set either `perSecond` for a token bucket, or `max` and `windowMs` for a sliding window.
+ * All instances must use the same values.
+ */
 export interface RateLimiterOptions {
-  /** On average, over any length of time. */
+  /** The sustained rate per second. */
   readonly perSecond?: number | undefined;
-  /** How many may come at once after a pause, besides the rate. Default: as many as in a second. */
+  /** The amount available without delay after an idle period. Defaults to one second's worth. */
   readonly burst?: number | undefined;
-  /** Never more than that within any `windowMs`, wherever that begins: what services mean by "100 a minute". At most 10,000. */
+  /** The maximum amount within any period of `windowMs`, as in "100 per minute". At most 10,000. */
   readonly max?: number | undefined;
+  /** The length of the sliding window, in milliseconds. */
   readonly windowMs?: number | undefined;
-  /** How long the engine may be silent. Default 5,000. */
+  /** Timeout of a request to the backend, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number | undefined;
-  /** What becomes of a call when the engine cannot be asked. `reject`, the default: it fails as the engine did. `allow`: it passes, uncounted. */
+  /**
+   * What happens while the backend is unreachable: `reject` fails the call, and `allow` lets it pass uncounted. Default
+   * `reject`.
+   */
   readonly onFailure?: 'reject' | 'allow' | undefined;
 }
 
+/** Options of {@link RateLimiter.tryAcquire}. */
 export interface ConsumeOptions {
-  /** What it costs: tokens, bytes, places. Default 1. */
+  /** The cost of the call, such as a number of tokens or bytes. Default 1. */
   readonly amount?: number | undefined;
 }
 
+/** Options of {@link RateLimiter.acquire} and {@link RateLimiter.run}. */
 export interface WaitOptions extends ConsumeOptions {
-  /** Gives up waiting. What the engine was being asked for goes to the next in this process, or is lost. With `perSecond`, who was next may have spent its amount ahead; then, for as long as callers keep giving up, those with a signal spend nothing ahead, and cheaper calls of other processes may overtake them. */
+  /**
+   * Cancels the wait. An amount already requested from the backend goes to the next waiter in this process, or is lost.
+   *
+   * With `perSecond`, the first waiter reserves future tokens. While waiters keep cancelling, calls with a signal stop
+   * reserving, so cheaper calls in other processes may overtake them.
+   */
   readonly signal?: AbortSignal | undefined;
-  /** Who has more goes before others who wait in this process; with `perSecond`, the first of them stays first when it waits for another amount. Default 0. */
+  /**
+   * Waiters with a higher priority go first within this process. With `perSecond`, the first waiter keeps its position
+   * if it waits for a different amount. Default 0.
+   */
   readonly priority?: number | undefined;
-  /** Rejects with `rate-limited` rather than wait for longer. 0: it never waits. Default: for as long as it takes. An engine that is silent is waited for besides: see `timeoutMs`. */
+  /**
+   * Maximum wait in milliseconds, after which the call rejects with `rate-limited`. 0 means never wait. Waiting for the
+   * backend's response is limited separately, by `timeoutMs`. Unlimited by default.
+   */
   readonly waitMaxMs?: number | undefined;
 }
 
+/** The result of {@link RateLimiter.tryAcquire}. */
 export interface RateLimitResult {
+  /** Whether the call is allowed and its amount was consumed. */
   readonly taken: boolean;
-  /** 0 when it was taken. */
+  /** Milliseconds until the amount may be available. 0 if the call is allowed. */
   readonly retryAfterMs: number;
 }
 
 const TAKE = new Operation('limit.take');
 
-/** What all instances together may do in a time. */
+/** A rate limiter shared by all instances. Create it with `shared.limit()`. */
 export class RateLimiter {
+  /** The name of the limit. */
   readonly name: string;
   readonly #engine: string;
   readonly #limits: Limits<LimitLine>;
@@ -59,6 +82,7 @@ export class RateLimiter {
   /** Kept while it is empty: it knows what was refused. */
   #lastLine: LimitLine;
 
+  /** @internal */
   constructor(
     engine: Backend<never>,
     env: EngineEnv,
@@ -78,7 +102,10 @@ export class RateLimiter {
     this.#lastLine = new LimitLine(env, limits, this.#meter);
   }
 
-  /** Takes it if it is there, and never waits: so a loop on it needs a pause, or `acquire`. Rejects only when the engine cannot be asked. */
+  /**
+   * Consumes the amount if it is available now. It never waits, so use `acquire` instead of calling it in a loop. An
+   * exhausted limit is reported in the result, not as an error.
+   */
   tryAcquire(options: ConsumeOptions = {}): Promise<RateLimitResult> {
     return TAKE.isObserved
       ? this.#observed(options, false, () => this.#tryAcquire(options))
@@ -97,7 +124,10 @@ export class RateLimiter {
     return { taken: waitMs === 0, retryAfterMs: Math.ceil(waitMs) };
   }
 
-  /** Waits until it is there: in turn, by priority within this process. With `perSecond`, nobody who needs much is overtaken for ever by those who need little. */
+  /**
+   * Waits until the amount is available, and consumes it. Waiters in one process are served by priority, then in
+   * arrival order. With `perSecond`, small amounts cannot starve a large one.
+   */
   acquire(options: WaitOptions = {}): Promise<void> {
     return TAKE.isObserved ? this.#observed(options, true, () => this.#acquire(options)) : this.#acquire(options);
   }
@@ -128,14 +158,14 @@ export class RateLimiter {
     throw new EngineError('rate-limited', message, { outcome: 'not-applied', retryAfterMs });
   }
 
-  /** Runs `fn` when it is its turn, and gives what that gives. */
+  /** Waits as `acquire` does, then runs `fn` and returns its result. */
   async run<T>(fn: () => T | Promise<T>, options: WaitOptions = {}): Promise<T> {
     checkFunction('fn', fn);
     await this.acquire(options);
     return fn();
   }
 
-  /** How many could be taken now, by anybody. Takes none. */
+  /** Returns the amount available now to all instances together, without consuming any. */
   async remaining(): Promise<number> {
     return Math.max(0, Math.floor(await this.#meter.left(this.#timeoutMs)));
   }
@@ -145,7 +175,10 @@ export class RateLimiter {
     return this.remaining();
   }
 
-  /** As if nobody had taken any, for all instances within a second, and within two for those who wait already: later in a process that waits at hundreds of limits. */
+  /**
+   * Restores the full capacity. Other instances see this within a second, and their existing waiters within two. It
+   * takes longer in a process that waits on hundreds of limits.
+   */
   async reset(): Promise<void> {
     await this.#meter.reset(this.#timeoutMs);
     this.#line.forgetRefusals();

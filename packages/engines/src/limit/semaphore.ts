@@ -8,8 +8,9 @@ import { heldAround, runAndRelease } from '../lock/scopes.ts';
 import { Operation } from '../operations/operation.ts';
 import { takePermit } from './permits.ts';
 
+/** Options of `shared.semaphore()`. */
 export interface SemaphoreOptions extends LockOptions {
-  /** How many may hold it at a time, from 1 to 100. All instances must say the same. */
+  /** The number of permits, from 1 to 100. Must be the same in all instances. Required. */
   readonly size: number;
 }
 
@@ -26,9 +27,14 @@ export function checkSize(what: string, size: number): void {
     throw invalid(`${what} must be a whole number from 1 to ${SIZE_MAX}, not ${shown(size)}`);
 }
 
-/** So many holders at a time, on any machine. Each permit is a lock of its own, with its own tokens: so a former holder is stopped as that of a lock is. */
+/**
+ * A distributed semaphore. Each permit is a separate lock with its own fencing tokens. Create it with
+ * `shared.semaphore()`.
+ */
 export class Semaphore<Tx = never> {
+  /** The name of the semaphore. */
   readonly name: string;
+  /** The number of permits. */
   readonly size: number;
   readonly #locks: readonly Lock<Tx>[];
   readonly #names: readonly string[];
@@ -36,6 +42,7 @@ export class Semaphore<Tx = never> {
   readonly #key: string;
   readonly #place: Place<Tx>;
 
+  /** @internal */
   constructor(place: Place<Tx>, name: string, options: SemaphoreOptions) {
     const { size } = options ?? {};
     checkSize('size', size);
@@ -47,7 +54,9 @@ export class Semaphore<Tx = never> {
     this.#key = JSON.stringify([name, size, options.ttlMs, options.timeoutMs]);
   }
 
-  /** Undefined when all permits are taken, or wanted by others of this process. */
+  /**
+   * Acquires a permit without waiting. Returns undefined if all are held, or awaited by other callers in this process.
+   */
   async tryAcquire(options: AcquireOptions = {}): Promise<LockHandle<Tx> | undefined> {
     checkKnown('semaphore.tryAcquire', options, TRY);
     const held = await this.#acquire(false, options.signal);
@@ -60,7 +69,7 @@ export class Semaphore<Tx = never> {
     return this.tryAcquire(options);
   }
 
-  /** Waits for a permit. */
+  /** Waits for a permit. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<LockHandle<Tx>> {
     checkKnown('semaphore.acquire', options, TAKE);
     const { holdings } = this.#place;
@@ -75,13 +84,16 @@ export class Semaphore<Tx = never> {
     return this.acquire(options);
   }
 
-  /** Runs `fn` while it has a permit, and gives what that gives. */
+  /** Acquires a permit, runs `fn`, releases the permit, and returns the result of `fn`. */
   async run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     checkFunction('fn', fn);
     return runAndRelease(this.#place.lines, await this.acquire(options), inTurn(this.#place, fn, options));
   }
 
-  /** Of the locks that are its permits. @internal */
+  /**
+   * The names of the locks that serve as its permits.
+   * @internal
+   */
   get names(): readonly string[] {
     return this.#names;
   }

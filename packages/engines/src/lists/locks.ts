@@ -7,14 +7,17 @@ import { allHeld } from './all-held.ts';
 /** Caches know by leases that a value is fresh: nobody holds these. */
 const CACHES = /^cache\/[^/]*\//;
 
+/** A held lock, as listed by `shared.locks()`. */
 export interface HeldLock {
+  /** The name of the lock. */
   readonly name: string;
+  /** The holder's fencing token. */
   readonly token: bigint;
-  /** Undefined on engines that do not know: etcd, Quorate and Consul. */
+  /** When it was acquired. Undefined on etcd, Quorate and Consul. */
   readonly since?: Date;
-  /** After which others may have it unless it is renewed. Undefined on engines that do not say. */
+  /** Milliseconds until it expires unless renewed. Undefined if the backend does not report it. */
   readonly leftMs?: number;
-  /** How many wait for it, on engines that serve them in order. */
+  /** The number of waiters, on backends with a wait queue. */
   readonly waiting?: number;
 }
 

@@ -1,7 +1,10 @@
 import { checkAbove, checkKnown, type Names } from '../arguments.ts';
 
+/** Options of the calls that list locks, jobs, outboxes and sagas. */
 export interface ListOptions {
-  /** How long each answer may take, unless the engine's client gives up sooner. Default 5,000; for outboxes 30,000. */
+  /**
+   * Timeout of each request, in milliseconds. The driver may time out sooner. Default 5,000, or 30,000 for outboxes.
+   */
   readonly timeoutMs?: number;
 }
 

@@ -5,20 +5,23 @@ import { type Begun, readJournal } from '../saga/journal.ts';
 import type { EngineEnv } from '../world.ts';
 import { readEach } from './read-each.ts';
 
+/** An unfinished saga, as listed by `shared.openSagas()`. */
 export interface SagaStatus {
-  /** Of the sagas. */
+  /** The name of the saga's definition. */
   readonly name: string;
+  /** The id passed to `run()`. */
   readonly id: string;
-  /** With which it was begun. Its steps may leave `before` when no saga has it any more. */
+  /** The version it was started with. Keep that version's steps in `before` until no saga uses it. */
   readonly version: number;
-  /** `stuck`: it waits for `retry(id)`. */
+  /** A `stuck` saga waits for `retry(id)`. */
   readonly state: 'running' | 'stuck';
-  /** The last one that was begun. Undefined when there was none yet. */
+  /** The step that started last. Undefined if none has started. */
   readonly step?: string;
+  /** `forward` while steps run, and `back` while they are compensated. */
   readonly direction?: 'forward' | 'back';
-  /** The last thing that went wrong. */
+  /** The most recent error. */
   readonly why?: string;
-  /** When it was begun, by the clock of who did. */
+  /** When the saga started, by the clock of the process that started it. */
   readonly since?: Date;
 }
 

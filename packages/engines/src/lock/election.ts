@@ -9,12 +9,14 @@ import type { AcquireOptions, Lock } from './lock.ts';
 /** Between two candidacies, when the engine could not be reached. */
 const AGAIN_MS = 1000;
 
-/** An office that one instance at a time has, for as long as it lives. The token is the term. */
+/** A leader election. The leader's fencing token serves as its term number. Create it with `shared.election()`. */
 export class Election<Tx = never> {
+  /** The name of the election and of its lock. */
   readonly name: string;
   readonly #lock: Lock<Tx>;
   readonly #env: EngineEnv;
 
+  /** @internal */
   constructor(lock: Lock<Tx>, env: EngineEnv) {
     this.name = lock.name;
     this.#lock = lock;
@@ -22,9 +24,11 @@ export class Election<Tx = never> {
   }
 
   /**
-   * Runs `lead` when this instance is elected, and gives what that gives when it ends in office. When the office is lost, `term.signal` aborts; once `lead` has ended,
-   * however it did, this instance stands again. It goes on while the engine is away, and rejects with errors that will not pass. `signal` ends a candidacy, and asks
-   * who is in office to stop.
+   * Campaigns for leadership, and runs `lead` when elected. If `lead` ends while this instance is still the leader, its
+   * result is returned.
+   *
+   * If leadership is lost, `term.signal` aborts, and the instance campaigns again once `lead` has settled. Outages are
+   * retried, and permanent errors reject. `options.signal` ends the campaign, or asks the leader to stop.
    */
   run<T>(lead: (term: LockHandle<Tx>) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     return quietWhenClosed(this.#run(lead, options));

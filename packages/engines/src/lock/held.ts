@@ -20,12 +20,13 @@ interface Parts<Tx> {
 }
 
 /**
- * A lock that somebody has. It can be lost at any moment, and the holder may learn of it late, after a pause: `signal` stops work soon, but only `guard`,
- * `fence` or a resource that compares `token` makes it safe.
+ * An acquired lock. It can be lost at any time, and a paused process may notice that late. `signal` stops work
+ * promptly, but only `guard()`, or a resource that checks `token`, prevents writes by a former holder.
  */
 export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
+  /** The name of the lock. */
   readonly name: string;
-  /** Larger than that of everybody who had the lock before. */
+  /** The fencing token, which is greater than that of every earlier holder. */
   readonly token: bigint;
   readonly #parts: Parts<Tx>;
   /** Made when somebody looks: most work ends before it would have to be stopped. */
@@ -39,6 +40,7 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   #isLost = false;
   #onOver: (() => void) | undefined;
 
+  /** @internal */
   constructor(parts: Parts<Tx>) {
     this.name = parts.name;
     this.token = parts.token;
@@ -46,7 +48,10 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
     bindMethods(this);
   }
 
-  /** Aborts, with `lease-lost` as reason, when the lock is lost or may be, and when it is released; with `closed` when the process is about to end. A copy by `{ ...held }` lacks it. */
+  /**
+   * Aborts with a `lease-lost` error when the lock is released, is lost or may have been lost, and with `closed` on
+   * shutdown. It is a getter, so `{ ...handle }` does not copy it.
+   */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
@@ -56,8 +61,8 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   }
 
   /**
-   * To be called first in a transaction of the application: nobody else gets the lock until that has ended. Rejects with `lease-lost` when it has been lost; then
-   * roll back.
+   * Fences a database transaction: no other process can acquire the lock until `tx` ends. Call it first in the
+   * transaction. If it rejects with `lease-lost`, roll back.
    */
   async guard(tx: Tx): Promise<void> {
     const { joined, name } = this.#parts.engine;
@@ -71,7 +76,10 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
     if (hasEnded) throw leaseLost(this, ROLL_BACK);
   }
 
-  /** Idempotent, and no error when it was lost before. Rejects when the engine cannot be told: then others wait until the lease ends. */
+  /**
+   * Releases the lock. Idempotent, and not an error if the lock was lost. Rejects if the backend is unreachable; others
+   * then wait until the lease expires.
+   */
   release(): Promise<void> {
     const why = (): EngineError => new EngineError('lease-lost', `${this.name} was released by its holder`);
     if (this.#isLost) this.#parts.abandon?.();
@@ -80,7 +88,7 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
     return this.#ending;
   }
 
-  /** Like `release`, but no error of the engine hides the one of the caller. */
+  /** Like `release()`, but ignores backend errors so that they cannot hide an error of the caller. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release().catch(() => {});
   }

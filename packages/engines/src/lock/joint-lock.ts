@@ -12,12 +12,13 @@ import { runWithin } from './scopes.ts';
 
 const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
-/** Several locks that somebody has together. */
+/** The acquired locks of a {@link MultiLock}. */
 export class MultiLockHandle<Tx = never> implements AsyncDisposable {
-  /** One for each name, with its own token. */
+  /** One handle per name, each with its own fencing token. */
   readonly each: readonly LockHandle<Tx>[];
   readonly #controller = new AbortController();
 
+  /** @internal */
   constructor(each: readonly LockHandle<Tx>[]) {
     this.each = each;
     bindMethods(this);
@@ -31,7 +32,7 @@ export class MultiLockHandle<Tx = never> implements AsyncDisposable {
     this.#controller.abort(this.each.find(({ signal }) => signal.aborted)?.signal.reason);
   }
 
-  /** Aborts as soon as one of them is lost or released. */
+  /** Aborts as soon as any of the locks is lost or released. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -41,29 +42,34 @@ export class MultiLockHandle<Tx = never> implements AsyncDisposable {
     for (const held of this.each) held.checkHad();
   }
 
-  /** As that of a single lock, for all of them: nobody else gets any until the transaction has ended. */
+  /** Fences a database transaction with all the locks. See {@link LockHandle.guard}. */
   async guard(tx: Tx): Promise<void> {
     for (const held of this.each) await held.guard(tx);
   }
 
-  /** All of them. Idempotent. */
+  /** Releases all the locks. Idempotent. */
   async release(): Promise<void> {
     const ended = await settled(this.each.map((held) => held.release()));
     for (const end of ended) if (end.status === 'rejected') throw end.reason;
   }
 
-  /** Like `release`, but no error of the engine hides the one of the caller. */
+  /** Like `release()`, but ignores backend errors so that they cannot hide an error of the caller. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release().catch(() => {});
   }
 }
 
-/** Several names that one holder has together. All are taken in one order, whatever order they are given in: so no two wait for each other. */
+/**
+ * A lock on several names. They are always acquired in sorted order, which prevents deadlocks. Create it with
+ * `shared.lockAll()`.
+ */
 export class MultiLock<Tx = never> {
+  /** The names, sorted and without duplicates. */
   readonly names: readonly string[];
   readonly #place: Place<Tx>;
   readonly #locks: readonly Lock<Tx>[];
 
+  /** @internal */
   constructor(place: Place<Tx>, names: readonly string[], options?: LockOptions) {
     if (!Array.isArray(names) || names.length === 0)
       throw invalid(
@@ -74,7 +80,7 @@ export class MultiLock<Tx = never> {
     this.#locks = this.names.map((name) => new Lock(place, name, options));
   }
 
-  /** Waits until it has all of them. */
+  /** Waits until all the locks are acquired. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<MultiLockHandle<Tx>> {
     checkKnown('lockAll.acquire', options, TAKE);
     const { holdings, lines } = this.#place;
@@ -110,7 +116,7 @@ export class MultiLock<Tx = never> {
     }
   }
 
-  /** Runs `fn` while it has all of them, and gives what that gives. */
+  /** Acquires all the locks, runs `fn`, releases them, and returns the result of `fn`. */
   async run<T>(fn: (held: MultiLockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     checkFunction('fn', fn);
     const joint = await this.acquire(options);

@@ -16,20 +16,27 @@ import { ttlOn } from './ttl.ts';
 const TAKE_OPTIONS: Names<LockAcquireOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
 const TRY_OPTIONS: Names<AcquireOptions & TokenOption> = { signal: true, token: true };
 
+/** Options of locks and of the features built on them. */
 export interface LockOptions {
   /**
-   * How long others wait should this process vanish; it is renewed at a third of that. Longer than any pause of the process that you want to survive. Default
-   * 10,000, or the engine's `ttlMinMs` if that is more.
+   * The lease duration in milliseconds, which is how long others wait if this process crashes. The lease is renewed
+   * after a third of it. Choose more than the longest process pause that you want to survive. Default 10,000, or the
+   * backend's `ttlMinMs` if that is larger.
    */
   readonly ttlMs?: number;
-  /** How long the engine may be silent before the first answer. Who has been told to wait waits on. Callers of one process ask one after the other, each for so long: `waitMaxMs` bounds the whole. Default 5,000. */
+  /**
+   * Timeout for the backend's first response, in milliseconds. It does not limit the wait for a held lock, and it
+   * applies to each caller in turn; use `waitMaxMs` to limit the total. Default 5,000.
+   */
   readonly timeoutMs?: number;
 }
 
+/** The option that makes a lock reentrant. */
 export interface TokenOption {
   /**
-   * The `token` of who has the lock now, in this process or in another: enters without waiting, and leaving does not release it. The inner hold ends with the
-   * outer one. Rejects with `lease-lost` when it is not the present holder's.
+   * The current holder's fencing token, from this or another process. The call then enters without waiting, and
+   * releasing its handle does not release the lock. The inner handle ends with the outer one. Rejects with `lease-lost`
+   * if the token is not current.
    */
   readonly token?: bigint | undefined;
 }
@@ -40,8 +47,9 @@ export type { Place } from './place.ts';
 const TAKE = new Operation('lock.take');
 const HOLD = new Operation('lock.hold');
 
-/** A name that one holder at a time has, on any machine. */
+/** A distributed lock with automatic renewal and fencing tokens. Create it with `shared.lock()`. */
 export class Lock<Tx = never> {
+  /** The name of the lock. */
   readonly name: string;
   readonly #place: Place<Tx>;
   readonly #ttlMs: number;
@@ -49,7 +57,7 @@ export class Lock<Tx = never> {
   readonly #mayOverlap: boolean;
   #isPermit = false;
 
-  /** `mayOverlap`: see `AcquireRequest`. */
+  /** For `mayOverlap`, see `AcquireRequest`. @internal */
   constructor(place: Place<Tx>, name: string, options: LockOptions = {}, mayOverlap: boolean = false) {
     this.#mayOverlap = mayOverlap;
     this.#place = place;
@@ -58,14 +66,22 @@ export class Lock<Tx = never> {
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? 5000, 0);
   }
 
-  /** Who waits for it waits for any of several: their semaphore tells those who look on. @internal */
+  /**
+   * Creates a lock that is one permit of a semaphore. It is not traced, because the semaphore is.
+   * @internal
+   */
   static permit<Tx>(place: Place<Tx>, name: string, options: LockOptions): Lock<Tx> {
     const lock = new Lock(place, name, options);
     lock.#isPermit = true;
     return lock;
   }
 
-  /** Waits until it is this caller's turn. */
+  /**
+   * Waits for the lock. Release the returned handle when you are done.
+   *
+   * @example
+   * await using handle = await shared.lock('invoices').acquire({ waitMaxMs: 5_000 });
+   */
   async acquire(options: LockAcquireOptions & TokenOption = {}): Promise<LockHandle<Tx>> {
     checkKnown('lock.acquire', options, TAKE_OPTIONS);
     const { holdings } = this.#place;
@@ -81,7 +97,9 @@ export class Lock<Tx = never> {
     return this.acquire(options);
   }
 
-  /** Undefined when somebody has the lock, or waits for it in this process. */
+  /**
+   * Acquires the lock without waiting. Returns undefined if it is held, or awaited by another caller in this process.
+   */
   async tryAcquire(options: AcquireOptions & TokenOption = {}): Promise<LockHandle<Tx> | undefined> {
     checkKnown('lock.tryAcquire', options, TRY_OPTIONS);
     if (options.token !== undefined) return this.#reenter(options.token, options.signal);
@@ -97,7 +115,10 @@ export class Lock<Tx = never> {
     return this.tryAcquire(options);
   }
 
-  /** Runs `fn` while it has the lock, and gives what that gives. `fn` should stop when `held.signal` aborts, and write under `held.guard` or `held.token`. */
+  /**
+   * Acquires the lock, runs `fn`, releases the lock, and returns the result of `fn`. `fn` should stop when
+   * `held.signal` aborts, and fence its writes with `held.guard` or `held.token`.
+   */
   async run<T>(
     fn: (held: LockHandle<Tx>) => T | Promise<T>,
     options: LockAcquireOptions & TokenOption = {},

@@ -7,13 +7,18 @@ import type { Place } from './place.ts';
 const GIVING_BACK_MS = 250;
 const LOSSES_MAX = 10;
 
+/** Options of a call that waits for the backend. */
 export interface AcquireOptions {
-  /** Gives up waiting; nothing is left behind. */
+  /** Cancels the call, which then rejects with the signal's reason and leaves the wait queue. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of a call that waits for a lock or a permit. */
 export interface LockAcquireOptions extends AcquireOptions {
-  /** Rejects with `timed-out` rather than wait for longer; the error says whether this process itself has the lock, another, or the engine has not answered. Default: for as long as it takes. */
+  /**
+   * Maximum wait in milliseconds, after which the call rejects with `timed-out`. The message says whether this process
+   * holds the lock, another one does, or the backend did not respond. Unlimited by default.
+   */
   readonly waitMaxMs?: number | undefined;
 }
 

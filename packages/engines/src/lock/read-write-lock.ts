@@ -18,34 +18,44 @@ import { heldAround, runAndRelease } from './scopes.ts';
 export const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
 const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
+/** Options of `shared.readWriteLock()`. */
 export interface ReadWriteLockOptions extends LockOptions {
-  /** How many may read at a time, from 1 to 100; more wait. A writer looks at each place. All instances must say the same. Default 10. */
+  /**
+   * Maximum number of concurrent readers, from 1 to 100. Further readers wait. A writer checks every reader slot, so a
+   * larger value makes it slower. Must be the same in all instances. Default 10.
+   */
   readonly readersMax?: number;
 }
 
-/** One of the two ways to have the lock. */
+/** The read side or the write side of a {@link ReadWriteLock}. */
 export interface Access<Tx = never> {
-  /** Waits until it is this caller's turn. */
+  /** Waits for the lock. Release the returned handle when you are done. */
   acquire(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
   /** @deprecated Use {@link Access.acquire}. */
   take(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
-  /** Runs `fn` while it has the lock, and gives what that gives. */
+  /** Acquires the lock, runs `fn`, releases the lock, and returns the result of `fn`. */
   run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options?: LockAcquireOptions): Promise<T>;
 }
 
 /**
- * Many readers, or one writer. Everybody comes through one gate: a reader takes a place behind it and lets the next one through, a writer stays in it until all places are
- * free. So no reader passes a writer who has the gate; for the gate he waits as for any lock, in turn only where the engine keeps an order. His token is that of the gate,
- * and grows from one writer to the next.
+ * A lock that admits several readers or one writer. Create it with `shared.readWriteLock()`.
+ *
+ * Every caller first acquires a gate lock. A reader then takes a slot and releases the gate. A writer keeps the gate
+ * and waits until all slots are free, so new readers cannot overtake it. Waiting for the gate is fair only if the
+ * backend is. A writer's fencing token is that of the gate, and increases from one writer to the next.
  */
 export class ReadWriteLock<Tx = never> {
+  /** The name of the lock. */
   readonly name: string;
+  /** Shared access. */
   readonly read: Access<Tx>;
+  /** Exclusive access. */
   readonly write: Access<Tx>;
   readonly #place: Place<Tx>;
   readonly #gate: Lock<Tx>;
   readonly #readers: Semaphore<Tx>;
 
+  /** @internal */
   constructor(place: Place<Tx>, name: string, given: ReadWriteLockOptions = {}) {
     const { readersMax = 10, ...options } = copyOf(given, READ_WRITE_LOCK);
     this.name = name;

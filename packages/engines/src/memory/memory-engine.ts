@@ -34,7 +34,7 @@ class MemoryLogs implements LogStore {
   }
 }
 
-/** Everything in this process's memory, gone with it: for programs that run once, for tests, and for simulations. */
+/** The backend behind `memory()`. Its data lives in this process and is lost when it exits. */
 export class MemoryBackend implements OutboxEngine<never> {
   readonly name = 'memory';
   readonly guarantees: Guarantees = {

@@ -4,7 +4,14 @@ import { ownEnv } from '../own-env.ts';
 import type { EngineEnv } from '../world.ts';
 import { MemoryBackend } from './memory-engine.ts';
 
-/** Shared by all who are handed it, in one process. Each call makes a new one, which shares nothing with the others. */
+/**
+ * Creates an in-memory coordinator, for tests, simulations and single-process programs. Each call creates a separate
+ * one that shares nothing with the others.
+ *
+ * @example
+ * const shared = memory();
+ * await shared.lock('report').run(() => buildReport());
+ */
 export function memory(env: EngineEnv = ownEnv()): Coordinator {
   if (env?.clock === undefined || env.timers === undefined || env.random === undefined)
     throw invalid('memory() takes no options, only an env with clock, timers and random, as createNodeEnv() gives it');

@@ -17,8 +17,16 @@ const present = new WeakMap<Registry, { readonly seconds: Histogram; readonly ru
 const BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000, 3600];
 
 /**
- * Counts and times all that engines do in this process, into that registry of `prom-client`: `quorate_engine_operation_seconds` and `quorate_engine_operations_running`.
- * Until it is disposed, which leaves the metrics where they are; then it may be called again. Called twice for one registry, it counts once.
+ * Records the operations of all coordinators in this process in a `prom-client` registry, as
+ * `quorate_engine_operation_seconds` and `quorate_engine_operations_running`.
+ *
+ * Dispose of the result to stop recording; the metrics stay registered, and you may call this again. Calling it twice
+ * for one registry does not count operations twice.
+ *
+ * @example
+ * import { register } from 'prom-client';
+ *
+ * measureOperations(register);
  */
 export function measureOperations(registry: Registry): Disposable {
   if (typeof registry?.getSingleMetric !== 'function')

@@ -5,22 +5,23 @@ import { EngineError, type EngineErrorReason, invalid, messageOf, shown } from '
 import { OF_AN_ORM, refusalOf } from '../foreign-clients.ts';
 import { has } from '../pool.ts';
 
-/** Pools and connections of `mysql2/promise`. */
+/** A pool or connection of `mysql2/promise`. */
 export interface MysqlPromiseClient {
   // biome-ignore lint/suspicious/noExplicitAny: so do the types of mysql2
   query(sql: string, values?: any): Promise<[any, any]>;
 }
 
-/** Those of `mysql2` itself, with callbacks. */
+/** A pool or connection of the callback API of `mysql2`. */
 export interface MysqlCallbackClient {
   promise(): MysqlPromiseClient;
 }
 
-/** A pool of `mysql2/promise`, which knows the type of its connections. */
+/** A pool of `mysql2/promise`. `Own` is the type of its connections. */
 export interface MysqlPool<Own> extends MysqlPromiseClient {
   getConnection(): Promise<Own>;
 }
 
+/** Any supported `mysql2` pool or connection. */
 export type MysqlClient = MysqlPromiseClient | MysqlCallbackClient;
 
 export type Row = Readonly<Record<string, unknown>>;

@@ -53,9 +53,11 @@ import { queryWithin, writeWithin } from './within.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, env: true };
 
+/** Options of {@link mysql}. */
 export interface MysqlOptions {
-  /** Where the tables are, or are created. Default: that of the connection. */
+  /** The database that holds Quorate's tables. Defaults to that of the connection. */
   readonly database?: string;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
   readonly env?: EngineEnv;
 }
 
@@ -315,6 +317,7 @@ where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? -
   }
 }
 
+/** The backend behind {@link mysql}. */
 export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEngine<MysqlClient> {
   readonly name = 'mysql';
   readonly guarantees: Guarantees = {
@@ -374,7 +377,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
     return Number((await this.#query(`select ${NOW} as now`)).rows[0]!['now']) / 1000;
   }
 
-  /** Asks first: who may not create tables may still find that all are there, and so may everybody on a server that only reads. */
+  /** Creates missing tables. It checks first, so it succeeds without DDL privileges, or on a replica, if all exist. */
   async prepare(): Promise<void> {
     const [session] = (await this.#query(`select @@autocommit as keeps, ${DURABILITY}`)).rows;
     if (Number(session?.['keeps'] ?? 1) === 0)
@@ -412,7 +415,14 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
   }
 }
 
-/** Shared by all who use that database. `client`: the pool that the application has, of `mysql2`. Opens no connection, and keeps none while it waits. */
+/**
+ * Creates a coordinator on MySQL or MariaDB, using your `mysql2` pool. It opens no connections of its own, and holds
+ * none while waiting for a lock. Call `prepare()` to create its tables.
+ *
+ * @example
+ * const shared = mysql(createPool(process.env.DATABASE_URL));
+ * await shared.prepare();
+ */
 export function mysql<Own extends MysqlPromiseClient>(
   client: MysqlPool<Own> | { promise(): MysqlPool<Own> },
   options?: MysqlOptions,

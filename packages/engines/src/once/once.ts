@@ -14,19 +14,29 @@ import { fingerprintOf } from './fingerprint.ts';
 import { timeLimit } from './time-limit.ts';
 import { type TransactionalEngine, type Transactions, undoing } from './transactions.ts';
 
+/** Options of `shared.once()`. */
 export interface OnceOptions<Tx = never> {
-  /** What is asked for. The same key with another body is refused with `mismatch`. */
+  /** The content of the request. A later call with the same key and a different body rejects with `mismatch`. */
   readonly body?: string | Uint8Array | undefined;
   /**
-   * A transaction that the application has begun: roll it back when this rejects, since some of the work may be in it. Without it, one is begun and committed, where the
-   * engine has transactions.
+   * An open transaction to run in. Roll it back if the call rejects, because it may contain part of the work. By
+   * default, a backend with transactions begins and commits its own.
    */
   readonly tx?: Tx | undefined;
-  /** Without transactions: how long others are told `in-progress` should this process vanish. Default 10,000. */
+  /**
+   * On backends without transactions, how long other calls get `in-progress` if this process crashes, in milliseconds.
+   * Default 10,000.
+   */
   readonly ttlMs?: number | undefined;
-  /** How long to wait for a connection and for the engine's answers before the work begins; not with `tx`, where your client's limits count. Default 30,000 with transactions, else 5,000. */
+  /**
+   * Timeout for getting a connection and for the requests before the work starts, in milliseconds. With `tx`, your
+   * driver's timeouts apply instead. Default 30,000 on backends with transactions, otherwise 5,000.
+   */
   readonly timeoutMs?: number | undefined;
-  /** How long the answer is kept at least; a while after that it is removed, and the key is new again: at once to who says `keepMs` too, except on etcd and Quorate. Default: for ever. */
+  /**
+   * Minimum time to keep the result, in milliseconds. It is deleted some time later, and the key then counts as new.
+   * Calls that also set `keepMs` see the expiry immediately, except on etcd and Quorate. Unlimited by default.
+   */
   readonly keepMs?: number | undefined;
 }
 

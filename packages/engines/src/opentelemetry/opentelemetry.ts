@@ -7,8 +7,9 @@ import type { OperationCall, OperationKind } from '../operations/operation.ts';
 
 const OPTIONS: Names<TraceOptions> = { tracer: true };
 
+/** Options of {@link traceOperations}. */
 export interface TraceOptions {
-  /** Default: that of the global provider, by the name `quorate`. */
+  /** The tracer to use. Defaults to the global provider's tracer named `quorate`. */
   readonly tracer?: Tracer;
 }
 
@@ -41,8 +42,14 @@ const isUnasked = (kind: OperationKind, name: string): boolean =>
 const ENCLOSING: readonly OperationKind[] = ['once', 'job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
 
 /**
- * A span for all that engines do in this process, `quorate job.run` and so on, within the span of who asked for it; runs of jobs and deliveries begin a trace. Until it is disposed. Called twice, it makes one span. Names of locks and keys are
- * attributes, and no part of the span's name.
+ * Creates an OpenTelemetry span, such as `quorate job.run`, for each operation of the coordinators in this process.
+ * Spans are children of the caller's span; job runs and deliveries start a new trace. Lock names and keys are
+ * attributes, not part of the span name.
+ *
+ * Dispose of the result to stop tracing. Calling this twice does not duplicate spans.
+ *
+ * @example
+ * const tracing = traceOperations();
  */
 export function traceOperations(options: TraceOptions = {}): Disposable {
   checkKnown('traceOperations', options, OPTIONS);

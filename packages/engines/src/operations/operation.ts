@@ -4,39 +4,49 @@
  */
 import type { TracingChannel } from 'node:diagnostics_channel';
 
-/** What each kind of operation says of itself besides its engine and name. */
+/** The fields of each kind of operation, as published on the tracing channel `quorate:<kind>`. */
 export interface OperationDetails {
-  /** Gives the lock, or undefined when it did not wait and somebody else has it. */
+  /** Acquiring a lock. The result is the handle, or undefined if `tryAcquire` found the lock held. */
   'lock.take': { readonly waits: boolean };
-  /** From having the lock to having it no more. Fails when the lock was lost. */
+  /** Holding a lock, from acquisition to release. Fails if the lock was lost. */
   'lock.hold': { readonly token: bigint };
-  /** Both known at the end. `isRepeated`: the answer is that of an earlier call. `isPutOff`: a request was answered that it should come again, and nothing was kept. */
+  /**
+   * A call of `once`, or an idempotent request. Both fields are set at the end. `isRepeated`: a stored result was
+   * returned. `isPutOff`: the response invited a retry, and nothing was stored.
+   */
   once: { isRepeated: boolean; isPutOff?: boolean };
-  /** `isInterrupted`, at the end of one that rejects: it was told to stop, and is begun anew without counting, whatever its error. */
+  /**
+   * One attempt of a job. `isInterrupted` is set at the end if it rejected after being asked to stop; it then runs
+   * again, and the attempt does not count.
+   */
   'job.run': { readonly scheduledAt: Date; readonly attempt: number; isInterrupted?: boolean };
+  /** One attempt to deliver an outbox message. */
   'outbox.deliver': { readonly id: string; readonly key: string; readonly attempt: number };
-  /** `key`: what the step hands on to whomever it calls. */
+  /** One attempt of a saga step or compensation. `key` is the step's idempotency key. */
   'saga.step': {
     readonly step: string;
     readonly direction: 'forward' | 'back';
     readonly key: string;
     readonly attempt: number;
   };
+  /** Acquiring from a rate limiter. */
   'limit.take': { readonly amount: number; readonly waits: boolean };
+  /** Loading a value into a cache. */
   'cache.fill': { readonly key: string };
 }
 
+/** The kinds of operation that are traced. */
 export type OperationKind = keyof OperationDetails;
 
-/** What subscribers get. `result` and `error` are there at the end. */
+/** The message that subscribers of a tracing channel receive. `result` or `error` is set when the operation ends. */
 export type OperationCall<Kind extends OperationKind = OperationKind> = OperationDetails[Kind] & {
-  /** `postgres`, `redis`, … */
+  /** The name of the backend, such as `postgres`. */
   readonly engine: string;
-  /** Of the lock, job, outbox, sagas, limit or cache; with `once`, the key. */
+  /** The name of the lock, job, outbox, saga, limit or cache. For `once`, the key. */
   readonly name: string;
   readonly result?: unknown;
   readonly error?: unknown;
-  /** A subscriber of `start` may set it: it has to call `work` and give what that gives. So a context that it sets holds for all that is done within. */
+  /** A `start` subscriber may set this to run the operation in an async context. It must return the result of `work`. */
   within?: <T>(work: () => T) => T;
 };
 

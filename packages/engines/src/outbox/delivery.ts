@@ -1,23 +1,28 @@
+/** An outbox message. */
 export interface Message<M = unknown> {
-  /** Messages with the same key are delivered in the order in which they were sent; those of different keys beside each other. */
+  /** The ordering key. Messages with the same key are delivered in order, and different keys concurrently. */
   readonly key: string;
-  /** Anything that JSON can hold. */
+  /** Any JSON value. */
   readonly body: M;
 }
 
+/** A message as the relay passes it to the delivery function. */
 export interface Delivery<M = unknown> extends Message<M> {
-  /** The same whenever this message comes: hand it on, so that its receiver can tell a repetition. */
+  /** A unique id that is the same on every attempt. Pass it on, so that the receiver can detect duplicates. */
   readonly id: string;
-  /** Larger than that of all earlier messages of the key. */
+  /** Greater than the position of every earlier message with the same key. */
   readonly position: number;
-  /** From 1; counted by each relay for itself. */
+  /** The number of this attempt, starting at 1. It restarts when another relay takes over. */
   readonly attempt: number;
-  /** Aborts when the answer takes longer than `sendMs`, when another instance takes over, and when `close()` has waited for it in vain. */
+  /** Aborts after `sendMs`, when another instance takes over, and when the timeout of `close()` expires. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Resolves when the receiver has the message. Rejects when it is to come again, no sooner than the error's `retryAfterMs`, up to an hour; with an error whose `retryable` is
- * false when it never will be taken.
+ * Delivers one message. Resolve when the receiver has accepted it.
+ *
+ * If the function rejects, or resolves with a `Response` that is not `ok`, the message is retried. The error's
+ * `retryAfterMs` or the response's `Retry-After` delays the retry, by up to an hour. An error whose `retryable` is
+ * false dead-letters the message immediately.
  */
 export type Deliver<M> = (delivery: Delivery<M>) => unknown;

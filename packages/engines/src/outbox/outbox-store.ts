@@ -22,13 +22,15 @@ export interface AsideMessage extends OutboxMessage {
   readonly holdsKey: boolean;
 }
 
-/** What is in one outbox. */
+/** An outbox as listed by `shared.outboxes()`. */
 export interface OutboxStatus {
+  /** The name of the outbox. */
   readonly name: string;
-  /** Not delivered yet; also those behind a message that was set aside. */
+  /** The number of undelivered messages, including those blocked by a dead letter. */
   readonly waiting: number;
+  /** The number of dead letters. */
   readonly parked: number;
-  /** When the oldest of all these was sent, in milliseconds since 1970. Undefined when that is not known. */
+  /** When the oldest of these messages was sent, in milliseconds since the Unix epoch. Undefined if unknown. */
   readonly since?: number | undefined;
 }
 

@@ -37,54 +37,69 @@ const PARKED: Names<DeadLetterOptions> = { limit: true, timeoutMs: true };
 
 export type { Deliver, Delivery, Message } from './delivery.ts';
 
+/** Options of {@link Outbox.relay}. */
 export interface RelayOptions {
-  /** How long one delivery may take. Default 30,000. */
+  /** Timeout of one delivery, in milliseconds. Default 30,000. */
   readonly sendMs?: number;
-  /** Deliveries at once, each of another key. Default 64. */
+  /** Maximum number of concurrent deliveries, each with a different key. Default 64. */
   readonly sendingMax?: number;
-  /** How often a message is delivered in vain before it is parked. Default 20, which take about an hour; or 3 that end its process. */
+  /**
+   * Number of failed attempts before a message is dead-lettered. Default 20, which takes about an hour, or 3 if the
+   * attempts crash the process.
+   */
   readonly attemptsMax?: number;
-  /** How long to wait after attempt `attempt`, from 1. Default: a second, then about twice as long each time, to about five minutes. */
+  /**
+   * Returns the delay in milliseconds after a failed attempt, numbered from 1. By default it starts at about a second
+   * and doubles up to about five minutes.
+   */
   readonly delayMs?: (attempt: number) => number;
-  /** What is parked holds up the later messages of its key (`hold-key`), or nothing (`skip`). Default `hold-key`. */
+  /** Whether a dead letter blocks later messages with its key (`hold-key`) or not (`skip`). Default `hold-key`. */
   readonly whenPoisoned?: 'hold-key' | 'skip';
-  /** Ends the relay, once what is being delivered has been. */
+  /** Stops the relay after the deliveries in flight have finished. */
   readonly signal?: AbortSignal | undefined;
-  /** How often an outbox that was empty is looked at. Default 500. */
+  /** Polling interval of an empty outbox, in milliseconds. Default 500. */
   readonly pollMs?: number;
-  /** How long others wait should this process vanish. Default 10,000. */
+  /** How long other instances wait before taking over from a crashed relay, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;
 }
 
+/** Options of {@link Outbox.deadLetters}. */
 export interface DeadLetterOptions {
-  /** At most so many. Default 100. */
+  /** Maximum number of messages to return. Default 100. */
   readonly limit?: number;
-  /** How long the engine may take. Default 5,000. */
+  /** Timeout of the query, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
 }
 
-/** A message that nobody took. */
+/** A message that could not be delivered. */
 export interface DeadLetter<M = unknown> extends Message<M> {
+  /** The id that its deliveries had. */
   readonly id: string;
+  /** The error of the last attempt. */
   readonly why: string;
-  /** Those behind it in its key wait for `retry` or `drop`. */
+  /** Whether it blocks later messages with its key until `retry()` or `drop()` is called. */
   readonly holdsKey: boolean;
 }
 
-/** A transaction of the application; undefined on an engine that has none, which is the one in memory. */
+/** The transaction argument of {@link Outbox.send}: the driver's transaction, or undefined on `memory()`. */
 export type TxOf<Tx> = [Tx] extends [never] ? undefined : Tx;
 
 const bells = new WeakMap<Backend<never>, Bells>();
 /** Once for each engine. */
 const warned = new WeakSet<object>();
 
-/** Messages that are written in the application's own transaction and delivered once that has committed: neither without the other. */
+/**
+ * A transactional outbox. Messages are written in the application's transaction, and delivered only if it commits.
+ * Create it with `shared.outbox()`.
+ */
 export class Outbox<Tx = never, M = unknown> {
+  /** The name of the outbox. */
   readonly name: string;
   readonly #place: Place<Tx>;
   readonly #store: OutboxStore<Tx>;
   readonly #bells: Bells;
 
+  /** @internal */
   constructor(place: Place<Tx>, name: string) {
     this.name = checkName(name);
     this.#place = place;
@@ -100,7 +115,10 @@ export class Outbox<Tx = never, M = unknown> {
     bells.set(key, this.#bells);
   }
 
-  /** Writes messages in `tx`, to be called after all else that this writes: so their order is that of the changes. */
+  /**
+   * Writes messages in `tx`. Call it after the transaction's other writes, so that messages have the order of the
+   * changes that they describe.
+   */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send takes no list: say send(tx, ...messages)');
@@ -118,8 +136,8 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   /**
-   * Delivers what is sent, at least once. One instance at a time does; call it in all of them. Ends when `signal` aborts or `close()` is called; rejects only with errors
-   * that will not pass.
+   * Delivers messages at least once. Call it in every instance; one of them is active at a time. Resolves when `signal`
+   * aborts or the coordinator is closed, and rejects only on permanent errors.
    */
   async relay(deliver: Deliver<M>, options: RelayOptions = {}): Promise<void> {
     checkFunction('deliver', deliver);
@@ -146,7 +164,10 @@ export class Outbox<Tx = never, M = unknown> {
     }
   }
 
-  /** What nobody took, the oldest first; what `retry` or `drop` has let go on counts from then. A body that was edited into something that is no JSON comes as text. */
+  /**
+   * Lists the dead letters, oldest first. Messages requeued by `retry()` or `drop()` count as sent at that time. A body
+   * that is not valid JSON, after a manual edit, is returned as a string.
+   */
   async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
     checkKnown('outbox.deadLetters', options, PARKED);
     const { limit = 100, timeoutMs } = options;
@@ -162,12 +183,14 @@ export class Outbox<Tx = never, M = unknown> {
     return this.deadLetters(options);
   }
 
-  /** Delivers again what was parked of a key, and then what waits behind it. Gives how many were parked. */
+  /**
+   * Requeues the dead letters of `key`, followed by the messages that they block. Returns the number of dead letters.
+   */
   retry(key: string): Promise<number> {
     return this.#unpark(key, false);
   }
 
-  /** Gives up what was parked of a key, and goes on with what waits behind it. Gives how many were parked. */
+  /** Deletes the dead letters of `key` and unblocks the messages behind them. Returns the number of dead letters. */
   drop(key: string): Promise<number> {
     return this.#unpark(key, true);
   }

@@ -8,31 +8,32 @@ import { has } from '../pool.ts';
 import { watchCancels } from './cancelled-waits.ts';
 import { warnOfVersion3 } from './unsafe-clients.ts';
 
-/** `pg.Pool`, `pg.Client` and what `pool.connect()` gives. */
+/** A `pg.Pool`, a `pg.Client`, or a client from `pool.connect()`. */
 export interface PgClient {
   // biome-ignore lint/suspicious/noExplicitAny: so do the types of pg
   query(text: string, params?: unknown[]): Promise<{ rows: any[]; rowCount: number | null }>;
 }
 
-/** `postgres()` of postgres.js, and what its `begin` gives. */
+/** A postgres.js client, or a transaction from its `begin()`. */
 export interface PostgresJsClient {
   // biome-ignore lint/suspicious/noExplicitAny: so do the types of postgres.js
   unsafe(text: string, params?: any[]): PromiseLike<readonly any[] & { count: number }>;
 }
 
-/** `pg.Pool`, which knows the type of its connections. */
+/** A `pg.Pool`. `Own` is the type of its connections. */
 export interface PgPool<Own> extends PgClient {
   connect(): Promise<Own>;
   // biome-ignore lint/suspicious/noExplicitAny: a type is found in overloads only when there are as many
   connect(callback: (...results: any[]) => void): void;
 }
 
-/** `postgres()` of postgres.js, which knows the type of its transactions. */
+/** A postgres.js client. `Own` is the type of its transactions. */
 export interface PostgresJsPool<Own> extends PostgresJsClient {
   begin<T>(work: (sql: Own) => T | Promise<T>): Promise<unknown>;
   begin<T>(options: string, work: (sql: Own) => T | Promise<T>): Promise<unknown>;
 }
 
+/** Any supported PostgreSQL pool, connection or transaction. */
 export type PostgresClient = PgClient | PostgresJsClient;
 
 export type Row = Readonly<Record<string, unknown>>;

@@ -36,22 +36,28 @@ import { warnOfBinary, warnOfOpenTransactions } from './unsafe-clients.ts';
 
 const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, env: true };
 
+/** Options of {@link postgres}. */
 export interface PostgresOptions {
-  /** Where the tables are, or are created. Default: where the connection's search path leads. */
+  /** The schema that holds Quorate's tables. By default, the connection's `search_path` decides. */
   readonly schema?: string;
   /**
-   * Whether connections keep the plans of statements, which take a good part of their time. Not through a pooler in transaction mode, unless it knows of them, as PgBouncer does from
-   * 1.21 on with `max_prepared_statements`. Default false.
+   * Whether to use prepared statements, which saves planning time. A pooler in transaction mode must support them, as
+   * PgBouncer 1.21 and later does with `max_prepared_statements`. Default false.
    */
   readonly prepares?: boolean;
   /**
-   * A connection that only listens, and not through a pooler in transaction mode: so that who waits for a lock hears at once when it is free and its turn, rather than ask now and then.
-   * A connected `pg.Client`, or, so that a lost one is replaced, a function that makes one, which `close()` ends; or what `postgres()` of postgres.js gives.
+   * A dedicated connection for `LISTEN`, so that lock waiters are notified instead of polling. It must not go through a
+   * pooler in transaction mode. None by default.
+   *
+   * Pass a connected `pg.Client`, a postgres.js client, or a function that creates a `pg.Client`. With a function, a
+   * lost connection is replaced, and `close()` ends it.
    */
   readonly subscriber?: PostgresSubscriber;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
   readonly env?: EngineEnv;
 }
 
+/** The backend behind {@link postgres}. */
 export class PostgresBackend implements TransactionalEngine<PostgresClient>, OutboxEngine<PostgresClient> {
   readonly name = 'postgres';
   readonly guarantees: Guarantees = {
@@ -118,7 +124,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     return Number(row?.['now']) / 1000;
   }
 
-  /** Asks first: who may not create tables may still find that all are there, and so may everybody on a server that only reads. */
+  /** Creates missing tables. It checks first, so it succeeds without DDL privileges, or on a standby, if all exist. */
   async prepare(): Promise<void> {
     const found = `select current_setting('synchronous_commit') as commits, bool_and(c.oid is not null) as done, string_agg(name, ', ') filter (
   where relkind = 'r' and not exists (select from pg_index join pg_attribute on attrelid = indrelid and attnum = any (indkey)
@@ -138,8 +144,13 @@ from json_array_elements_text($1::text::json) name left join pg_class c on c.oid
 }
 
 /**
- * Shared by all who use that database. `client`: the pool that the application has, of `pg` or postgres.js; also behind a pooler in transaction mode. Opens no
- * connection, and keeps none while it waits.
+ * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool. It works behind a pooler in transaction
+ * mode, opens no connections of its own, and holds none while waiting for a lock. Call `prepare()` to create its
+ * tables.
+ *
+ * @example
+ * const shared = postgres(new pg.Pool());
+ * await shared.prepare();
  */
 export function postgres<Own extends PgClient>(
   client: PgPool<Own>,

@@ -4,21 +4,25 @@ import { type Subscribe, Turns } from '../turns.ts';
 import { drawId, type EngineEnv } from '../world.ts';
 import { isUnconnected } from './client.ts';
 
-/** A `pg.Client` that is connected and that nobody else uses. */
+/** A connected `pg.Client` that is used for nothing else. */
 export interface PgSubscriber {
   query(text: string): Promise<unknown>;
   on(event: 'notification', listener: (message: { channel: string; payload?: string | undefined }) => void): unknown;
 }
 
-/** What `postgres()` of postgres.js gives. It opens a connection for that, and a new one when it has lost it. */
+/** A postgres.js client. It opens its own connection for listening, and reconnects if that is lost. */
 export interface PostgresJsSubscriber {
   listen(channel: string, listener: (payload: string) => void): Promise<unknown>;
 }
 
+/** A connection for lock notifications, or a function that creates one. */
 export type PostgresSubscriber =
   | PgSubscriber
   | PostgresJsSubscriber
-  /** Makes one, which is connected for it if it has not done so. Asked for the first who waits, and again when the connection has ended. What it gives is ended by `close()`, or given back to its pool. */
+  /**
+   * Called for the first waiter, and again after the connection has ended. The client is connected if necessary.
+   * `close()` ends it, or returns it to its pool.
+   */
   | (() => PgSubscriber | Promise<PgSubscriber>);
 
 type Connectable = PgSubscriber & { connect(): Promise<unknown> };

@@ -52,6 +52,7 @@ type Operation =
         readonly sortTarget: 'key' | 'create';
       });
 
+/** The part of Quorate's cluster client that the backend uses. `connect()` and `node.client()` return one. */
 export interface QuorateClient {
   txn(parts: {
     readonly if: readonly Compare[];

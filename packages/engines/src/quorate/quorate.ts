@@ -9,6 +9,7 @@ const OPTIONS: Names<KeyspaceOptions> = { prefix: true, env: true };
 /** Leases have whole seconds. */
 const TTL_MIN_MS = 1000;
 
+/** The backend behind {@link quorate}. */
 export class QuorateBackend extends KeyspaceEngine {
   constructor(client: QuorateClient, options: KeyspaceOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
@@ -17,7 +18,13 @@ export class QuorateBackend extends KeyspaceEngine {
   }
 }
 
-/** Shared by all who use that cluster of Quorate. `client`: what `connect()` gives, or `node.client()` in a process that is a node itself. It stays open. */
+/**
+ * Creates a coordinator on a Quorate cluster. `client` comes from `connect()`, or from `node.client()` in a process
+ * with an embedded node. Closing the coordinator leaves the client open.
+ *
+ * @example
+ * const shared = quorate(node.client());
+ */
 export function quorate(client: QuorateClient, options: KeyspaceOptions = {}): Coordinator {
   return new Coordinator(new QuorateBackend(client, options), options.env ?? ownEnv());
 }

@@ -4,17 +4,18 @@ import { reasonInServerText } from '../denial.ts';
 import { asUnknown, EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../engine-error.ts';
 import { Faults } from './faults.ts';
 
-/** `Redis` and `Cluster` of ioredis. */
+/** A `Redis` or `Cluster` of ioredis. */
 export interface IoredisClient {
   call(command: string, ...args: (string | number)[]): Promise<unknown>;
 }
 
-/** What `createClient()` and `createCluster()` of `redis` give. */
+/** A client from `createClient()` or `createCluster()` of the `redis` package. */
 export interface NodeRedisClient {
   eval(script: string, options: { keys: string[]; arguments: string[] }): Promise<unknown>;
   evalSha(sha1: string, options: { keys: string[]; arguments: string[] }): Promise<unknown>;
 }
 
+/** Any supported Redis client. */
 export type RedisClient = IoredisClient | NodeRedisClient;
 
 export interface Script {

@@ -19,21 +19,24 @@ import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
 const OPTIONS: Names<RedisOptions> = { prefix: true, eviction: true, subscriber: true, env: true };
 
+/** Options of {@link redis}. */
 export interface RedisOptions {
   /**
-   * How all keys begin. Default `quorate`. In a cluster one node has all locks, records and logs of a prefix: give large parts of an application prefixes of their own.
+   * Prefix of all keys. Default `quorate`. In Redis Cluster, all locks, records and logs of a prefix are on one node,
+   * so use several prefixes to spread a large load.
    */
   readonly prefix?: string;
   /**
-   * What to do with a server that deletes keys when its memory is full. Default: `refuse` if it may delete any key, `warn` if only those that have an end, as locks
-   * do. Asked once, before the first call.
+   * What to do if the server's `maxmemory-policy` can evict keys: `refuse`, `warn` or `accept`. Checked once, before
+   * the first call. The default is `refuse` for `allkeys-*` policies and `warn` for `volatile-*` policies.
    */
   readonly eviction?: OnEviction;
   /**
-   * A connection that only listens, such as `client.duplicate()`: so that who waits for a lock hears at once when it is free and its turn, rather than ask now and then.
-   * Its user needs the right to the channel `{quorate}:turns`, or how else the keys begin.
+   * A dedicated pub/sub connection, such as `client.duplicate()`, so that lock waiters are notified instead of polling.
+   * Its user needs access to the channel `{<prefix>}:turns`. None by default.
    */
   readonly subscriber?: RedisSubscriber;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
   readonly env?: EngineEnv;
 }
 
@@ -42,6 +45,7 @@ const NOW = scriptOf(`
 local time = redis.call('time')
 return string.format('%.0f', time[1] * 1000 + time[2] / 1000)`);
 
+/** The backend behind {@link redis}. */
 export class RedisBackend implements Backend {
   readonly name = 'redis';
   readonly guarantees: Guarantees = {
@@ -60,7 +64,7 @@ export class RedisBackend implements Backend {
   readonly #asksInfo: boolean;
   readonly #run: Run;
   readonly #keys: Keys;
-  /** What processes share here besides. */
+  /** The implementation of shared data, presence and pub/sub. */
   readonly sharing: RedisSharing;
 
   constructor(client: RedisClient, options: RedisOptions = {}) {
@@ -92,7 +96,7 @@ export class RedisBackend implements Backend {
     return Number(await this.#run(NOW, [this.#keys.last]));
   }
 
-  /** Creates nothing. Rejects when the server cannot keep what it is given, which otherwise the first call does, and when a proxy spreads its keys. */
+  /** Checks the server and creates nothing. Rejects if its eviction policy is refused, or a proxy ignores hash tags. */
   async prepare(): Promise<void> {
     await this.#check();
     if (this.#asksInfo) await checkOneServer(this.#run, this.#keys);
@@ -111,7 +115,7 @@ function onceDone(work: () => Promise<void>): () => Promise<void> {
   };
 }
 
-/** What all engines offer, and the data, rooms and channels of `startNode({ core: false })`, kept in Redis. */
+/** A coordinator that also offers the shared data, presence and pub/sub of `startNode({ core: false })`, on Redis. */
 export class RedisCoordinator extends Coordinator implements Sharing {
   readonly #sharing: RedisSharing;
 
@@ -120,7 +124,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
     this.#sharing = engine.sharing;
   }
 
-  /** Data that all processes find on the server. */
+  /** Returns a named key-value store. `type` selects the kind of value, and defaults to `register`. */
   store<K extends keyof SharedTypes = 'register', T = Json>(
     name: string,
     options?: { readonly type?: K | undefined },
@@ -128,21 +132,22 @@ export class RedisCoordinator extends Coordinator implements Sharing {
     return this.#sharing.store(name, options);
   }
 
-  /** One server sees all writes, so it has nothing to do: it is here for code that also runs on `startNode({ core: false })`. */
+  /** Returns a session that has no effect, because one server sees all writes. It exists so that code is portable. */
   session(_token?: string | null): SharedSession {
     return this.#sharing.session();
   }
 
-  /** Who is in a room, in whichever process. */
+  /** Returns the members of a room across all processes. */
   presence<T = Json>(room: string): SharedPresence<T> {
     return this.#sharing.presence(room);
   }
 
-  /** Messages to all processes that listen, which takes a `subscriber`. */
+  /** Returns a pub/sub channel. Listening requires the `subscriber` option. */
   channel<T = Json>(name: string): SharedChannel<T> {
     return this.#sharing.channel(name);
   }
 
+  /** Shuts down gracefully. See {@link Coordinator.close}. */
   override async close(options?: CloseOptions): Promise<void> {
     const closed = super.close(options);
     const closeSharing = (): Promise<void> => this.#sharing.close(options?.timeoutMs);
@@ -151,8 +156,11 @@ export class RedisCoordinator extends Coordinator implements Sharing {
 }
 
 /**
- * Shared by all who use that Redis or Valkey. `client`: the one that the application has, of ioredis or `redis`, also for a cluster. Opens no connection, and keeps
- * none busy while it waits.
+ * Creates a coordinator on Redis or Valkey, using your ioredis or `redis` client, which may be a cluster client. It
+ * opens no connections of its own, and blocks none while waiting for a lock.
+ *
+ * @example
+ * const shared = redis(new Redis());
  */
 export function redis(client: RedisClient, options: RedisOptions = {}): RedisCoordinator {
   const engine = new RedisBackend(client, options);

@@ -4,7 +4,7 @@ import { EngineError, invalid, shown } from '../engine-error.ts';
 import { type Subscribe, Turns } from '../turns.ts';
 import { Faults } from './faults.ts';
 
-/** What `duplicate()` of ioredis gives. */
+/** A connection from `duplicate()` of ioredis. */
 export interface IoredisSubscriber {
   subscribe(channel: string): Promise<unknown>;
   unsubscribe?(channel: string): Promise<unknown>;
@@ -12,12 +12,13 @@ export interface IoredisSubscriber {
   call(command: string, ...args: (string | number)[]): Promise<unknown>;
 }
 
-/** What `duplicate()` of `redis` gives, once it is connected. */
+/** A connected client from `duplicate()` of the `redis` package. */
 export interface NodeRedisSubscriber {
   subscribe(channel: string, listener: (message: string) => void): Promise<unknown>;
   unsubscribe?(channel: string, listener: (message: unknown) => void): Promise<unknown>;
 }
 
+/** A dedicated pub/sub connection. */
 export type RedisSubscriber = IoredisSubscriber | NodeRedisSubscriber;
 
 const warnedOf = new WeakSet<NodeRedisSubscriber>();

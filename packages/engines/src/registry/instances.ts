@@ -10,16 +10,19 @@ import { type EngineEnv, rest } from '../world.ts';
 import { follow, tell, untilClosed } from './follow.ts';
 import { checkService, type Registered, signsOf, valuesOf } from './registration.ts';
 
+/** Options of `shared.instances()`. */
 export interface InstancesOptions<V> {
-  /** Told of all that there are after each change; and before `instances()` resolves, where there are any. */
+  /** Receives all instances after each change. If there are any, it is also called before `instances()` resolves. */
   readonly onChange?: ((all: readonly Instance<V>[]) => void) | undefined;
-  /** How often changes are looked for. Default 1,000. */
+  /** Polling interval in milliseconds. Default 1,000. */
   readonly pollMs?: number;
 }
 
+/** A registered instance of a service. */
 export interface Instance<V = unknown> {
+  /** Its id, unique within the service. */
   readonly id: string;
-  /** What it says of itself. */
+  /** The value that it registered. */
   readonly value: V;
 }
 
@@ -41,10 +44,12 @@ const REMOVALS_MAX = 32;
 const LAST_SIGN = new TextEncoder().encode('{}');
 
 /**
- * All instances of a service that live. Who has shown no sign of life for its time is gone; no clock of another process plays a part in that, only how long this one has
- * looked in vain.
+ * A live list of the instances of a service. Create it with `shared.instances()`.
+ *
+ * An instance is removed when this process has seen no heartbeat from it for its `ttlMs`. Clock skew has no effect.
  */
 export class Instances<V> implements AsyncDisposable {
+  /** The name of the service. */
   readonly service: string;
   readonly #env: EngineEnv;
   readonly #records: RecordStore;
@@ -69,7 +74,7 @@ export class Instances<V> implements AsyncDisposable {
   #hasNews = false;
   #all: readonly Instance<V>[] = [];
 
-  /** Resolves with those that there are. They are followed until `close`, or until all that is shared is closed. */
+  /** Reads the current instances and starts watching for changes. @internal */
   static async open<Tx, V>(
     place: Place<Tx>,
     service: string,
@@ -95,16 +100,17 @@ export class Instances<V> implements AsyncDisposable {
     });
   }
 
-  /** By their ids; another list after each change. */
+  /** The current instances, sorted by id. Each change produces a new array. */
   get all(): readonly Instance<V>[] {
     return this.#all;
   }
 
-  /** Follows changes no longer. Idempotent. */
+  /** Stops watching for changes. Idempotent. */
   close(): void {
     this.#closing.abort();
   }
 
+  /** Calls `close()`. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

@@ -10,10 +10,11 @@ import { ttlOn } from '../lock/ttl.ts';
 import type { RecordStore } from '../ports.ts';
 import { drawId, limited, rest } from '../world.ts';
 
+/** Options of `shared.register()`. */
 export interface RegisterOptions {
-  /** Unique in its service. Whoever has it keeps others waiting who want it too. Default: drawn. */
+  /** An id that is unique within the service. If another instance has it, `register()` waits. Random by default. */
   readonly id?: string;
-  /** How long after this process has vanished others count it as gone. Default 10,000. */
+  /** How long the instance stays listed after a crash, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;
 }
 
@@ -83,9 +84,11 @@ class Shown {
   }
 }
 
-/** One instance in the registry, for as long as it lives. */
+/** This instance's entry in the service registry. Create it with `shared.register()`. */
 export class Registration<V> implements AsyncDisposable {
+  /** The name of the service. */
   readonly service: string;
+  /** The id of this instance. */
   readonly id: string;
   /** One that was drawn nobody else has: it waits at most for an attempt of its own that came late. */
   readonly #isIdGiven: boolean;
@@ -103,7 +106,7 @@ export class Registration<V> implements AsyncDisposable {
   #change = new AbortController();
   #running: Promise<void> = Promise.resolve();
 
-  /** Resolves when others can see it. Goes on trying while the engine is away, and waits while another instance has its `id`. */
+  /** Resolves when the entry is visible. Retries during an outage, and waits while the id is in use. @internal */
   static async open<Tx, V>(
     place: Place<Tx>,
     service: string,
@@ -130,13 +133,16 @@ export class Registration<V> implements AsyncDisposable {
     this.#ttlMs = ttlOn(place.engine, ttlMs);
   }
 
-  /** Says something else of itself. Others see it a moment later. Should the engine refuse it, that is a warning, and they see what it said before. */
+  /**
+   * Replaces the registered value. Other instances see it shortly afterwards. If the backend refuses it, a warning is
+   * emitted and the previous value stays.
+   */
   update(value: V): void {
     this.#value = checkJson('value', value);
     this.#change.abort();
   }
 
-  /** Takes it out of the registry. Idempotent. */
+  /** Removes the instance from the registry. Idempotent. */
   async deregister(): Promise<void> {
     this.#ending.abort();
     await this.#running;
@@ -147,6 +153,7 @@ export class Registration<V> implements AsyncDisposable {
     return this.deregister();
   }
 
+  /** Calls `deregister()`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.deregister();
   }

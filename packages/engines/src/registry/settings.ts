@@ -10,10 +10,14 @@ import { Rounds } from '../rounds.ts';
 import { type EngineEnv, pause } from '../world.ts';
 import { follow, tell, untilClosed } from './follow.ts';
 
+/** Options of `shared.settings()`. */
 export interface SettingsOptions<T> {
-  /** Told of the values after each change, by whomever; and before `settings()` resolves, where they are not the defaults. */
+  /**
+   * Receives the values after each change by any instance. If they differ from the defaults, it is also called before
+   * `settings()` resolves.
+   */
   readonly onChange?: ((values: Readonly<T>) => void) | undefined;
-  /** How often changes are looked for. Default 1,000. */
+  /** Polling interval in milliseconds. Default 1,000. */
   readonly pollMs?: number;
 }
 
@@ -25,8 +29,12 @@ const ATTEMPTS_MAX = 20;
 const ATTEMPTS_AT_ONCE = 3;
 const PAUSE_MS = 50;
 
-/** Configuration that all instances share and follow. One record has all of it, so that settings which change together are seen together. */
+/**
+ * Dynamic configuration shared by all instances. It is stored in one record, so values that are set together are seen
+ * together. Create it with `shared.settings()`.
+ */
 export class Settings<T extends object> implements AsyncDisposable {
+  /** The name of these settings. */
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #records: RecordStore;
@@ -42,7 +50,7 @@ export class Settings<T extends object> implements AsyncDisposable {
   #unsent: Changed = {};
   readonly #writes = new Rounds<void>();
 
-  /** Resolves with the values that there are. They are followed until `close`, or until all that is shared is closed. */
+  /** Reads the current values and starts watching for changes. @internal */
   static async open<Tx, T extends object>(
     place: Place<Tx>,
     name: string,
@@ -67,14 +75,16 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.#values = Object.freeze(copyOf(this.#defaults));
   }
 
-  /** As they are now: another object after each change. A value that is not of its default's type is passed over, and the default stands. */
+  /**
+   * The current values. Each change produces a new object. A stored value of another type than its default is ignored.
+   */
   get values(): Readonly<T> {
     return this.#values;
   }
 
   /**
-   * Changes these settings, all at once, for everybody; `undefined` gives one its default again. Resolves when it is done, and `values` has it. Who calls it again before
-   * that has the last word.
+   * Changes settings atomically for all instances. `undefined` restores a default. Resolves when `values` has the
+   * change. Of overlapping calls in one process, the later one wins.
    */
   async set(changes: { readonly [K in keyof T]?: T[K] | undefined }): Promise<void> {
     checkObject('the changes', changes);
@@ -104,11 +114,12 @@ export class Settings<T extends object> implements AsyncDisposable {
     });
   }
 
-  /** Follows changes no longer. Idempotent. */
+  /** Stops watching for changes. Idempotent. */
   close(): void {
     this.#closing.abort();
   }
 
+  /** Calls `close()`. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

@@ -23,41 +23,58 @@ import type { KeptEnd, SagaKeys, SagaParts, SagaResult } from './worker.ts';
 const RUN: Names<SagaRunOptions> = { signal: true };
 const RECOVER: Names<RecoverOptions> = { signal: true, pollMs: true };
 
+/** Options of `shared.sagas()`. */
 export interface SagaOptions<Tx = never, I = unknown, R = unknown> {
-  /** Change it together with the steps. Default 1. */
+  /** The version of the steps. Change it whenever you change them. Default 1. */
   readonly version?: number;
-  /** The steps of earlier versions, for sagas that were begun with them and have not ended. */
+  /** The steps of earlier versions, by version number, for sagas that started with them and have not finished. */
   readonly before?: Readonly<Record<number, readonly Step<Tx, I, R>[]>>;
-  /** How long the sagas of a process that vanished wait for another. Default 10,000. */
+  /** How long the sagas of a crashed process wait before another can resume them, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;
-  /** How long the end of a saga is kept at least, where engines can remove it; a while after that its id is new again. Default 30 days. */
+  /**
+   * Minimum time to keep the result of a saga, in milliseconds, on backends that support expiry. After its deletion the
+   * id counts as new. Default 30 days.
+   */
   readonly keepMs?: number;
 }
 
+/** Options of {@link Sagas.run}. */
 export interface SagaRunOptions {
-  /** Ends the waiting, not the saga. */
+  /** Stops waiting for the result. The saga continues. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of {@link Sagas.recover}. */
 export interface RecoverOptions {
+  /** Stops the recovery loop. */
   readonly signal?: AbortSignal | undefined;
-  /** How often it looks for sagas of instances that have died. Default 5,000. */
+  /** Interval between checks for the sagas of crashed instances, in milliseconds. Default 5,000. */
   readonly pollMs?: number;
 }
 
 /** In milliseconds. */
 const MONTH = 30 * 24 * 3_600_000;
 
+/** A saga that needs manual intervention. */
 export interface StuckSaga {
+  /** The id passed to `run()`. */
   readonly id: string;
+  /** The name of the step that failed. */
   readonly step: string;
+  /** `forward` if the step failed, and `back` if its compensation did. */
   readonly direction: 'forward' | 'back';
+  /** The error of the last attempt. */
   readonly why: string;
 }
 
 type StuckAt = Partial<Pick<StuckSaga, 'step' | 'direction'>>;
 
-/** What has become of the step that a saga is stuck at, when somebody has found out, or has done it by hand. With `step` or `direction` it counts only while it is stuck there. While that step is being tried again, `applied` counts should it get stuck there anew, and `not-applied` does not. */
+/**
+ * The outcome of a stuck step, as an operator has established it. For {@link Sagas.retry}.
+ *
+ * With `step` or `direction`, it applies only if the saga is stuck there. While that step is being retried, `applied`
+ * takes effect if it gets stuck again, and `not-applied` is ignored.
+ */
 export type StepVerdict<R> = StuckAt &
   ({ readonly kind: 'applied'; readonly result: R } | { readonly kind: 'not-applied'; readonly why: string });
 
@@ -68,8 +85,12 @@ const LOOK_MAX_MS = 1000;
 const FAILURES_MAX = 8;
 const UNCONFIRMED_MAX = 1000;
 
-/** Work in several steps, in several systems: it goes on after a crash, on any instance, and is undone in reverse when a step is refused. */
+/**
+ * A saga definition. Its runs are durable: they resume on any instance after a crash, and are compensated in reverse
+ * order when a step is refused. Create it with `shared.sagas()`.
+ */
 export class Sagas<Tx = never, I = unknown, R = unknown> {
+  /** The name of the definition. */
   readonly name: string;
   readonly #place: Place<Tx>;
   readonly #records: RecordStore;
@@ -85,6 +106,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   /** Verdicts whose call has failed, with where the saga was stuck: said again, they are about the same step. */
   readonly #unconfirmed = new LruMap<StuckAt>(UNCONFIRMED_MAX);
 
+  /** @internal */
   constructor(
     place: Place<Tx>,
     name: string,
@@ -127,8 +149,11 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   /**
-   * Begins the saga `id`, unless there is one, and gives its end, which is the same for all who ask. Should this process die, the saga goes on elsewhere, where `recover` is
-   * called. `signal` ends the waiting, not the saga; so does `close()`, at which this rejects with `closed` and `outcome: 'unknown'`.
+   * Starts the saga `id` unless it exists, and returns its result, which is the same for all callers. If this process
+   * crashes, an instance that calls `recover()` resumes it.
+   *
+   * `signal` and `close()` stop the wait, not the saga. After `close()`, this rejects with `closed` and `outcome:
+   * 'unknown'`.
    */
   async run(id: string, input: I, options: SagaRunOptions = {}): Promise<SagaResult<R>> {
     checkKnown('sagas.run', options, RUN);
@@ -175,8 +200,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   /**
-   * Goes on with the sagas of instances that have died, for as long as this one lives. Call it in all of them. Ends when `signal` aborts or `close()` is called; rejects only
-   * with errors that will not pass.
+   * Keeps resuming the sagas of crashed instances. Call it in every instance. Resolves when `signal` aborts or the
+   * coordinator is closed, and rejects only on permanent errors.
    */
   async recover(options: RecoverOptions = {}): Promise<void> {
     checkKnown('sagas.recover', options, RECOVER);
@@ -202,7 +227,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     }
   }
 
-  /** Sagas that can neither go on nor be undone: a step that must succeed has failed for about an hour. */
+  /** Lists the sagas that can neither proceed nor be compensated, by default after about an hour of failed attempts. */
   async stuck(): Promise<readonly StuckSaga[]> {
     const records = this.#records;
     const prefix = this.#parts.keys.stuck('');
@@ -213,7 +238,10 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     });
   }
 
-  /** Lets a stuck saga go on, and gives its end. `verdict`: what has become of its step; without it, the step is tried again. After `lease-lost`, ask again. */
+  /**
+   * Resumes a stuck saga and returns its result. The failed step is tried again, unless `verdict` states its outcome.
+   * If this rejects with `lease-lost`, call it again.
+   */
   async retry(id: string, verdict?: StepVerdict<R>): Promise<SagaResult<R>> {
     this.#checkId(id);
     if (verdict !== undefined) checkVerdict(verdict);

@@ -8,35 +8,43 @@ import { checkResult } from '../json.ts';
 import { Operation, type OperationCall } from '../operations/operation.ts';
 import { warnOfUndone, whole } from '../undone.ts';
 
+/** What a saga step receives from the coordinator. */
 export interface StepTools<Tx> {
-  /** Aborts when another instance takes over, and when this one is to end: then the step comes again, under the same key. */
+  /** Aborts when another instance takes over or this one shuts down. The step then runs again with the same key. */
   readonly signal: AbortSignal;
   /**
-   * For what the step does in the engine's own database: `fn` is done once for this attempt, in a transaction with the record of its answer, and not at all once another
-   * instance has taken over. A step has one: put all that it writes into that. A `SagaRefusal` belongs within `fn`: after it, nothing undoes what was written.
-   * The step does not end before its `once` has, and one that is called after the step has ended is refused.
+   * Runs the step's writes to the backend's own database exactly once per attempt. `fn` runs in a transaction that also
+   * stores its result, and not at all after another instance has taken over.
+   *
+   * Call it at most once per step, with all its writes. Throw a `SagaRefusal` inside `fn`: thrown afterwards, it would
+   * not undo the writes. The step does not end until this call has, and a call after the step has ended is rejected.
    */
   once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T>;
 }
 
+/** The second argument of a step's `run`. */
 export type StepCall<Tx = never> = SagaCall & StepTools<Tx>;
+/** The second argument of a step's `compensate`. */
 export type StepUndo<Tx = never> = SagaUndo & StepTools<Tx>;
 
+/** One step of a saga. `I` is the saga's input type, and `R` the result type of its steps. */
 export interface Step<Tx = never, I = unknown, R = unknown> {
-  /** Kept in the journal: a step that has another name is another step. */
+  /** Identifies the step in the saga's journal. A renamed step counts as a different step. */
   readonly name: string;
-  /** `call.key` is for whom the step calls, as an idempotency key. Reject with `SagaRefusal` when it was refused for good. */
+  /** Performs the step. Pass `call.key` on as an idempotency key. Throw a `SagaRefusal` for a permanent refusal. */
   run(scope: SagaScope<I, R>, call: StepCall<Tx>): R | Promise<R>;
-  /** Undoes the step when a later one is refused. May come though `run` never arrived. */
+  /** Undoes the step when a later one is refused. It may be called although `run` never took effect. */
   compensate?(scope: SagaScope<I, R>, call: StepUndo<Tx>): unknown;
   /**
-   * Default: `compensatable` with a `compensate`; the first step without one is the `pivot`, which may still be refused; those after it are `retriable`, and tried until
-   * they succeed.
+   * Overrides the step's role. By default, a step with `compensate` is compensatable. The first step without one is the
+   * `pivot`, the last that may be refused. Later steps are `retriable` and must eventually succeed.
    */
   readonly kind?: 'pivot' | 'retriable';
   /**
-   * How often `run` is tried at most. Default: 3, then the saga turns back; 20, which take about an hour, where it cannot: after the pivot, and at a pivot of which nobody
-   * knows whether it was done. Then the saga is stuck. `compensate` is always tried 20 times.
+   * Maximum number of attempts of `run`. Default 3, after which the saga is compensated.
+   *
+   * Where compensation is impossible (after the pivot, or at a pivot with an unknown outcome), the default is 20, which
+   * takes about an hour, and the saga is then stuck. `compensate` always has 20 attempts.
    */
   readonly attemptsMax?: number;
 }

@@ -11,6 +11,7 @@ import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
 import type { Suspects } from './suspects.ts';
 
+/** How a saga ended: `completed`, `compensated` or `stuck`. */
 export type SagaResult<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
 
 /** Results as JSON can hold them: without a value, only the name. No `results`: they are too large for one record, and the journal has them. */

@@ -8,12 +8,16 @@ import type { Deliver, Delivery } from '../outbox/delivery.ts';
 import { discardBody } from '../outbox/failed-response.ts';
 import { ownEnv } from '../own-env.ts';
 
+/** The destination of a webhook. */
 export interface WebhookReceiver {
-  /** A user and a password in it are sent as `Authorization: Basic`. */
+  /** The HTTP or HTTPS URL. A user name and password in it are sent as `Authorization: Basic`. Required. */
   readonly url: string;
-  /** `whsec_` and 24 to 64 bytes in base64, which the receiver has, too. Several while one takes the place of another: each signs. */
+  /**
+   * The signing secret: `whsec_` followed by 24 to 64 bytes in base64. To rotate it, pass several; each adds a
+   * signature.
+   */
   readonly secret: string | readonly string[];
-  /** Sends it. Default: that of Node.js. Called without `this`. */
+  /** The function that sends the request. It is called without `this`. Defaults to the global `fetch`. */
   readonly fetch?: WebhookFetch;
 }
 
@@ -35,8 +39,15 @@ const HINTS = new Map([
 ]);
 
 /**
- * For `outbox.relay`: posts the body of each message as JSON, with `webhook-id`, the same each time, `webhook-timestamp` and `webhook-signature`. It is delivered once the
- * receiver answers with 2xx; after 410, which says that it wants nothing more, it is parked at once; `Retry-After` is followed. `to`: the receiver, or who finds out that of a message.
+ * Creates a delivery function for `outbox.relay()` that sends signed webhooks, following Standard Webhooks. It posts
+ * each body as JSON, with the headers `webhook-id`, `webhook-timestamp` and `webhook-signature`.
+ *
+ * Status 2xx counts as delivered, and 410 dead-letters the message immediately. Other statuses are retried, honouring
+ * `Retry-After`.
+ *
+ * @param to The receiver, or a function that returns the receiver of each message.
+ * @example
+ * void shared.outbox().relay(webhookTarget({ url: 'https://example.com/hooks', secret }));
  */
 export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),

@@ -29,23 +29,28 @@ const OPTIONS: Names<ZooKeeperOptions> = {
   env: true,
 };
 
+/** Options of {@link zookeeper}. */
 export interface ZooKeeperOptions {
-  /** `host:port` of the servers. When one does not answer, the next is asked. */
+  /** The servers as `host:port`. If one does not respond, the next is tried. Required. */
   readonly endpoints: readonly string[];
-  /** `name:password`, for a part of the tree that is not open to all. What is created belongs to that pair then. */
+  /** Digest credentials as `name:password`. Nodes that Quorate creates then belong to that user. None by default. */
   readonly digest?: string;
-  /** For the servers' `secureClientPort`: `ca`, and `cert` and `key` where clients must show who they are, as `tls.connect` takes them. `{}` trusts what Node.js trusts. */
+  /**
+   * TLS options for the servers' `secureClientPort`, as for `tls.connect`. `{}` trusts the default CAs of Node.js. By
+   * default TLS is off.
+   */
   readonly tls?: ConnectionOptions;
-  /** Below which node everything is. Default `/quorate`. */
+  /** The path under which all nodes are created. Default `/quorate`. */
   readonly prefix?: string;
-  /** The servers' `minSessionTimeout`, if it is not 4 seconds: two ticks of 2 seconds. */
+  /** The servers' `minSessionTimeout`, in milliseconds. Default 4,000. */
   readonly ttlMinMs?: number;
-  /** The servers' `jute.maxbuffer`, if it is not 1,048,575. At least 65,535. */
+  /** The servers' `jute.maxbuffer`, in bytes, at least 65,535. Default 1,048,575. */
   readonly requestMaxBytes?: number;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
   readonly env?: EngineEnv;
 }
 
-/** No meters: each call would be a write that a majority has to keep. */
+/** The backend behind {@link zookeeper}. It has no rate limits, because every call would need a quorum write. */
 export class ZooKeeperBackend implements Backend {
   readonly name = 'zookeeper';
   readonly guarantees: Guarantees;
@@ -94,7 +99,13 @@ export class ZooKeeperBackend implements Backend {
   }
 }
 
-/** Shared by all who use that ZooKeeper, version 3.5 or later. Connects when it is first asked; idle connections keep no process alive. */
+/**
+ * Creates a coordinator on ZooKeeper 3.5 or later. It connects on first use, and idle connections do not keep the
+ * process alive.
+ *
+ * @example
+ * const shared = zookeeper({ endpoints: ['127.0.0.1:2181'] });
+ */
 export function zookeeper(options: ZooKeeperOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("zookeeper() takes an object: zookeeper({ endpoints: ['127.0.0.1:2181'] })");
