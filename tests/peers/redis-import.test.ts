@@ -83,7 +83,7 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
     `redis://127.0.0.1:${nodes.ports[0]}`,
   );
   expect(stdout).toMatch(
-    /^copied 3 keys .*; skipped as unsupported: 1 of type set under "consistent:".*\nskipped "huge": .*\nnot 1 key of database 2: .*\n$/,
+    /^copied 3 keys .*; skipped as unsupported: 1 of type set under "consistent:".*\nskipped "huge": .*\nskipped 1 key in database 2: .*\n$/,
   );
   expect([await target.llen('long'), await target.lindex('long', 1), await target.lindex('long', 4)]).toEqual([
     5,
