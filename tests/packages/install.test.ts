@@ -141,7 +141,7 @@ describe('on Node.js', () => {
           initialCluster: { a: '127.0.0.1:${port}' },
         });
         const client = await node.client();
-        await client.changeUsers({ action: 'add-user', user: 'root', password: 'secret' });
+        await client.cluster.changeUsers({ action: 'add-user', user: 'root', password: 'secret' });
         const script = await fetch('http://127.0.0.1:${httpPort}/live.js');
         console.log(job.name, script.status, (await script.text()).length > 1000);
         await client.close();
