@@ -1,7 +1,7 @@
 /**
- * `node tools/check/complete-lockfile.js`: writes the optional platform packages that a package asks for, and that the lock file lacks, into
- * the lock file. npm leaves them out when the registry it is run against does not have them, and then `npm ci` refuses the lock
- * file, here or wherever the registry does have them. Without an integrity: nothing was downloaded to compute it from.
+ * `node tools/check/complete-lockfile.js` adds missing optional platform packages to the lock file. npm omits those
+ * that its registry lacks, and `npm ci` then rejects the lock file. The added entries have no integrity hash, because
+ * nothing is downloaded.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

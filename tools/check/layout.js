@@ -1,7 +1,8 @@
-/** How the repository is laid out: which package may import which, and what each may touch. */
+/** The repository's architecture as data: which package may import which, and which code may do I/O. */
 
 /**
- * Who may import whom (design, section 2). `tests` is what a package's own test files may import besides: they are not published.
+ * The packages that each package may import. `tests` lists additional imports for its test files, which are not
+ * published.
  *
  * @type {Readonly<Record<string, { readonly code: readonly string[], readonly tests: readonly string[] }>>}
  */
@@ -23,11 +24,11 @@ export const MAY_IMPORT = {
 };
 
 /**
- * Rooms of a package, in the order in which one meets them on the way from an application's call down to the bytes. At run time each needs only those behind it.
+ * The layers of a package, from the public API down to the bytes. At run time, a layer may import only later ones.
  *
  * @type {Readonly<Record<string, readonly string[]>>}
  */
-export const ROOMS = {
+export const LAYERS = {
   cluster: [
     'node',
     'client',
@@ -47,23 +48,23 @@ export const ROOMS = {
 };
 
 /**
- * Folders whose files may know each other's types, all the way round, with the reason.
+ * Folders in which type-only import cycles are allowed, with the reason.
  *
  * @type {Readonly<Record<string, string>>}
  */
-export const KNOW_EACH_OTHER = {
-  'packages/patterns/src/consensus/raft/': 'one state machine, in parts that share its state',
-  'packages/sim/src/disk/': 'a disk and the files that are open on it',
-  'packages/sim/src/net/': 'a network and the ends of its connections',
-  'packages/sim/src/world/': 'a world, its machines and their processes',
+export const TYPE_CYCLES_ALLOWED = {
+  'packages/patterns/src/consensus/raft/': 'the parts of one state machine share its state',
+  'packages/sim/src/disk/': 'a disk and its open files refer to each other',
+  'packages/sim/src/net/': 'a network and its connection endpoints refer to each other',
+  'packages/sim/src/world/': 'a world, its machines and their processes refer to each other',
 };
 
 /**
- * What runs, in the words of the catalogue's last column. A file belongs to the first folder that holds it.
+ * Production folders and their labels in the catalogue's "Used in" column. The first matching folder wins.
  *
  * @type {Readonly<Record<string, string>>}
  */
-export const WHAT_RUNS = {
+export const PRODUCTION_FOLDERS = {
   'packages/cluster/src/raft/': 'consensus',
   'packages/cluster/src/storage/': 'log',
   'packages/cluster/src/transport/': 'network',
@@ -83,51 +84,51 @@ export const WHAT_RUNS = {
   'packages/scenarios/src/store/measure/': 'measurements',
 };
 
-/** Packages without any dependency but each other. */
+/** Packages that have no third-party dependencies. */
 export const WITHOUT_DEPENDENCIES = ['patterns', 'env', 'ready', 'sim'];
 
-/** Packages that run wherever JavaScript does: no `node:`, and none of the world but through `Env`. */
+/** Packages that run on any JavaScript runtime. They import nothing from `node:` and do all I/O through `Env`. */
 const PURE = ['patterns', 'env', 'ready', 'sim', 'cluster', 'scenarios'];
 
-/** Files in pure packages that may touch the world, with the reason. A path that ends in `/` stands for all below it. */
-const WORLDLY = {
+/** Files in pure packages that may do I/O, with the reason. A path that ends in `/` covers the whole folder. */
+const MAY_DO_IO = {
   'packages/env/src/node/': 'implements Env on Node.js',
   'packages/ready/src/platform/globals.ts': 'binds clock, timers and randomness to the globals of any runtime',
 };
 
-/** Code that is published as one file with all that it imports, so that whoever installs the package needs nothing more, with the reason. */
+/** Code that is bundled with its imports, which may therefore be development dependencies. The value says where. */
 export const IN_ONE_FILE = {
-  'packages/lab/src/live/': 'becomes live.js, by tools/lab/main.js',
-  'packages/lab/src/data/': 'becomes data.js and data-worker.js, by tools/lab/main.js',
-  'packages/lab/src/histories/': 'becomes histories.js and histories-worker.js, by tools/lab/main.js',
+  'packages/lab/src/live/': 'bundled into live.js by tools/lab/main.js',
+  'packages/lab/src/data/': 'bundled into data.js and data-worker.js by tools/lab/main.js',
+  'packages/lab/src/histories/': 'bundled into histories.js and histories-worker.js by tools/lab/main.js',
   'packages/quorate/src/certificates/make.ts':
     'is bundled with its library into the command, by tools/build/rolldown.config.js',
-  'packages/lab/src/page/': 'becomes index.js, by tools/lab/main.js',
-  'packages/lab/src/learn/': 'becomes learn.js, by tools/lab/main.js',
-  'packages/lab/src/parts/': 'part of what the pages share, by tools/lab/main.js',
+  'packages/lab/src/page/': 'bundled into index.js by tools/lab/main.js',
+  'packages/lab/src/learn/': 'bundled into learn.js by tools/lab/main.js',
+  'packages/lab/src/parts/': "bundled into the pages' shared chunk by tools/lab/main.js",
 };
 
-/** Single uses of globals in pure packages, with the reason. Each must be there. */
+/** Permitted uses of globals in pure packages, with the reason. An entry that is no longer needed is an error. */
 export const NAMED_EXCEPTIONS = [
   {
     path: 'packages/patterns/src/resilience/http-failure.ts',
     names: ['Date'],
-    reason: 'reads the date in a header; what time it is now is passed in',
+    reason: 'parses the date in a header; the current time is passed in',
   },
   {
     path: 'packages/sim/src/engine/drain.ts',
     names: ['process', 'MessageChannel'],
-    reason: 'runs the promise reactions that are due between two simulated events',
+    reason: 'drains the microtask queue between two simulated events',
   },
   {
     path: 'packages/sim/src/world/guard.test.ts',
     names: ['Math.random', 'setTimeout', 'setInterval'],
-    reason: 'shows that each of them is caught inside a simulated run',
+    reason: 'tests that a simulation detects each of these calls',
   },
   {
     path: 'packages/sim/src/world/determinism.test.ts',
     names: ['Math.random'],
-    reason: 'shows that comparing two runs can fail',
+    reason: 'tests that the determinism check can fail',
   },
 ];
 
@@ -144,8 +145,8 @@ export const isTest = (path) =>
 /** Source files of packages, tests excluded. @param {string} path */
 export const isPackageCode = (path) => /^packages\/[^/]+\/src\//.test(path) && isSource(path) && !isTest(path);
 
-/** True for a file that may not touch the world. @param {string} path */
+/** Whether the file must not do I/O directly. @param {string} path */
 export const isPure = (path) =>
   PURE.includes(packageOf(path) ?? '') &&
   /^packages\/[^/]+\/src\//.test(path) &&
-  !Object.keys(WORLDLY).some((worldly) => (worldly.endsWith('/') ? path.startsWith(worldly) : path === worldly));
+  !Object.keys(MAY_DO_IO).some((allowed) => (allowed.endsWith('/') ? path.startsWith(allowed) : path === allowed));

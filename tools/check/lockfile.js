@@ -1,18 +1,19 @@
 /**
- * A lock file, as far as it is used here.
+ * The parts of package-lock.json that are used here.
  *
- * @typedef {{ version?: string, dev?: boolean, license?: string, engines?: object, optionalDependencies?: Record<string, string> }} Entry
+ * @typedef {{ version?: string, dev?: boolean, license?: string, engines?: object, optionalDependencies?:
+ * Record<string, string> }} Entry
  * @typedef {{ packages: Record<string, Entry> }} Lockfile
  * @typedef {{ readonly path: string, readonly version: string, readonly of: Entry }} Missing
  */
 
-/** `@scope/cli-linux-x64-musl`: system, processor, and which C library or ABI. */
+/** Matches the operating system, CPU and ABI in a name such as `@scope/cli-linux-x64-musl`. */
 const PLATFORM =
   /-(?<os>aix|android|darwin|freebsd|linux|netbsd|openbsd|openharmony|sunos|win32)-(?<cpu>[a-z0-9]+)(?:-(?<abi>[a-z]+))?$/;
 
 /**
- * The platform packages that others ask for as optional and that a lock file does not list. Optional ones without a platform, such as
- * those for WebAssembly, are left out: npm would install them.
+ * Returns the optional platform packages that the lock file needs but does not list. Optional packages without a
+ * platform, such as WebAssembly builds, are ignored because npm would install them.
  *
  * @param {Lockfile} lock
  * @returns {Missing[]}
@@ -26,7 +27,7 @@ export function missingIn(lock) {
 }
 
 /**
- * In the folder of the package that asks, or in any above it.
+ * Whether `name` is listed in the `node_modules` of the package at `path`, or of any parent.
  *
  * @param {Lockfile} lock
  * @param {string} path
@@ -41,7 +42,7 @@ function isListed(lock, path, name) {
 }
 
 /**
- * The lock file with what it lacks.
+ * Returns the lock file with the missing platform packages added.
  *
  * @param {Lockfile} lock
  * @returns {Lockfile}

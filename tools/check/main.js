@@ -1,4 +1,7 @@
-/** `npm run check:repo`: the repository's own rules. Prints each problem with its place; exit status 1 when there is one. */
+/**
+ * `npm run check:repo` applies the repository's rules. It prints each problem, and exits with status 1 if there are
+ * any.
+ */
 import { fileURLToPath } from 'node:url';
 import { openRepo } from './repo.js';
 import { boundaries } from './rules/boundaries.js';
@@ -7,13 +10,13 @@ import { cycles } from './rules/cycles.js';
 import { exportsByName } from './rules/exports.js';
 import { families } from './rules/families.js';
 import { globals } from './rules/globals.js';
+import { layers } from './rules/layers.js';
 import { leftovers } from './rules/leftovers.js';
 import { links } from './rules/links.js';
+import { machinePathsRule } from './rules/machine-paths.js';
 import { mutants } from './rules/mutants.js';
 import { names } from './rules/names.js';
 import { packages } from './rules/packages.js';
-import { places } from './rules/places.js';
-import { rooms } from './rules/rooms.js';
 import { sizes } from './rules/sizes.js';
 import { syntax } from './rules/syntax.js';
 
@@ -32,8 +35,8 @@ const RULES = [
   mutants,
   names,
   packages,
-  places,
-  rooms,
+  machinePathsRule,
+  layers,
   sizes,
 ];
 
@@ -42,7 +45,7 @@ const repo = openRepo(process.argv[2] ?? fileURLToPath(new URL('../..', import.m
 const problems = [];
 for (const rule of RULES) {
   problems.push(...rule.check(repo).map((problem) => ({ ...problem, rule: rule.name })));
-  // The other rules read what this one could parse.
+  // The other rules need files that parse.
   if (rule === syntax && problems.length > 0) break;
 }
 for (const { path, line, message, rule } of problems) {

@@ -1,7 +1,8 @@
 /**
- * A code block between fences.
+ * A fenced code block.
  *
- * @typedef {{ readonly info: string, readonly code: string, readonly line: number }} Fence `line` is that of its first line of code.
+ * @typedef {{ readonly info: string, readonly code: string, readonly line: number }} Fence `line` is its first line of
+ * code.
  */
 
 /**
@@ -53,7 +54,7 @@ export function fencesOf(text) {
 }
 
 /**
- * The anchors of a text's headings, as GitHub makes them.
+ * Returns the anchors that GitHub generates for a document's headings.
  *
  * @param {string} text
  * @returns {string[]}
@@ -85,7 +86,7 @@ export const slugOf = (heading) =>
     .replace(/\s/g, '-');
 
 /**
- * Calls `visit` for every line but the closing fences. For an opening fence `info` is what follows it; it counts as code.
+ * Calls `visit` for every line except closing fences. An opening fence counts as code, and `info` is its info string.
  *
  * @param {string} text
  * @param {(line: string, number: number, isCode: boolean, info?: string) => void} visit

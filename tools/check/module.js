@@ -38,7 +38,7 @@ function requestsOf(program, lineOf) {
 }
 
 /**
- * The string literal that names the module which a node asks for.
+ * Returns the module specifier that a node imports or re-exports, as a string literal node.
  *
  * @param {Node} node
  * @returns {Node | undefined}
@@ -80,7 +80,7 @@ function lineStarts(text) {
 }
 
 /**
- * How many of the ascending `starts` are at most `offset`.
+ * Counts the sorted `starts` that are at most `offset`.
  *
  * @param {readonly number[]} starts
  * @param {number} offset

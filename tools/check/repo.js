@@ -6,7 +6,7 @@ import { parseModule } from './module.js';
 /** @import { Repo } from './types.ts' */
 
 /**
- * The repository at `root`: what git tracks, and new files that it does not ignore.
+ * Opens the repository at `root`, with its tracked files and any new files that git does not ignore.
  *
  * @param {string} root
  * @returns {Repo}
@@ -25,7 +25,7 @@ export function openRepo(root) {
 }
 
 /**
- * A repository of a few files in memory, for the tests of the rules.
+ * Creates an in-memory repository, for testing the rules.
  *
  * @param {Readonly<Record<string, string>>} files
  * @param {string} [root]

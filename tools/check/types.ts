@@ -1,7 +1,7 @@
-/** Something in the repository that a rule does not allow. */
+/** A violation of a rule. */
 export interface Problem {
   readonly path: string;
-  /** From 1; 0 for the whole file. */
+  /** The 1-based line, or 0 for the whole file. */
   readonly line: number;
   /** What is wrong and what to do instead. */
   readonly message: string;
@@ -12,11 +12,11 @@ export interface Rule {
   check(repo: Repo): Problem[];
 }
 
-/** The files that git tracks or would track, as rules see them. */
+/** The files that git tracks or would track. */
 export interface Repo {
-  /** Absolute; names what must not appear in files. */
+  /** The absolute path of the checkout, which must not appear in any file. */
   readonly root: string;
-  /** Relative to the root, with `/`, in order. */
+  /** Sorted paths, relative to the root, with `/` as the separator. */
   readonly paths: readonly string[];
   has(path: string): boolean;
   /** True for a file or for a directory with files in it. */
@@ -28,7 +28,7 @@ export interface Repo {
   module(path: string): Module;
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: read by rules that know which file it is
+// biome-ignore lint/suspicious/noExplicitAny: each rule knows the shape of the file that it reads
 export type Json = { readonly [name: string]: any };
 
 /** A syntax tree node in ESTree's shape. */
@@ -43,7 +43,7 @@ export interface Node {
 export interface ModuleRequest {
   readonly specifier: string;
   readonly line: number;
-  /** Gone at run time. */
+  /** Whether the import is type-only. */
   readonly isType: boolean;
 }
 
@@ -51,7 +51,7 @@ export interface ModuleRequest {
 export interface Module {
   readonly program: Node;
   readonly comments: readonly { readonly start: number; readonly end: number }[];
-  /** Static, dynamic, type-only and re-exported alike. */
+  /** All imports and re-exports, including dynamic and type-only ones. */
   readonly requests: readonly ModuleRequest[];
   lineOf(offset: number): number;
 }

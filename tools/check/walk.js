@@ -21,7 +21,7 @@ export function childrenOf(node) {
 }
 
 /**
- * Calls `visit` for a node and all below it, in the order of the source; `false` keeps it from going below that one.
+ * Visits a node and its descendants in source order. If `visit` returns `false`, that node's children are skipped.
  *
  * @param {Node} node
  * @param {(node: Node) => unknown} visit

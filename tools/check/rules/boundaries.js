@@ -4,7 +4,11 @@ import { IN_ONE_FILE, isPure, isSource, isTest, MAY_IMPORT, packageOf } from '..
 
 /** @import { ModuleRequest, Repo, Rule } from '../types.ts' */
 
-/** Every import stays inside its package, or names a package that it may know by a path that this package exports. @type {Rule} */
+/**
+ * An import must stay inside its package, or name an exported subpath of a permitted package.
+ *
+ * @type {Rule}
+ */
 export const boundaries = {
   name: 'boundaries',
   check: (repo) =>
@@ -32,10 +36,10 @@ function wrongRelative(repo, path, { specifier, isType }) {
   if (isType && specifier.endsWith('.d.ts')) return undefined;
   return repo.has(target) || /(^|\/)dist\//.test(target)
     ? undefined
-    : `imports ${specifier}, which is not there; give the file's full name`;
+    : `imports ${specifier}, which does not exist; include the file extension`;
 }
 
-/** A program's start file may load what was built from its own package. @param {string} path @param {string} target */
+/** Scripts outside the packages may load a package's build output. @param {string} path @param {string} target */
 const isNeutral = (path, target) => packageOf(path) === undefined && /\/(dist|bin)\//.test(target);
 
 /**
@@ -46,7 +50,7 @@ const isNeutral = (path, target) => packageOf(path) === undefined && /\/(dist|bi
 function wrongByName(repo, path, specifier) {
   if (specifier.startsWith('node:')) {
     return isPure(path) && !isTest(path)
-      ? `imports ${specifier}; this package runs without Node.js: take it from Env`
+      ? `imports ${specifier}, but this package must run without Node.js; use Env`
       : undefined;
   }
   if (builtinModules.includes(specifier)) return `imports ${specifier}; write node:${specifier}`;
@@ -82,7 +86,7 @@ function wrongNeighbour(repo, path, name, subpath) {
 }
 
 /**
- * The source of what a package exports under a subpath, as Node.js finds it: the entry of that name, else the longest pattern that fits.
+ * Resolves a subpath to its source file as Node.js does: an exact `exports` entry first, then the longest pattern.
  *
  * @param {Readonly<Record<string, { readonly 'quorate:source'?: string }>>} exported
  * @param {string | undefined} subpath
@@ -99,9 +103,8 @@ function sourceOf(exported, subpath) {
 }
 
 /**
- * A package must be declared where it is used: for tests, tools and benchmarks also as a development dependency, their own or the
- * repository's. Whoever copies an example installs `quorate`, and
- * what comes with a package.json of the example's own.
+ * A dependency must be declared where it is used. Tests, tools and benchmarks may also use their own or the root's
+ * development dependencies. An example may use only `quorate` and what its own package.json declares.
  *
  * @param {Repo} repo
  * @param {string} path

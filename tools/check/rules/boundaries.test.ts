@@ -139,7 +139,7 @@ describe('refused are', () => {
       'node: in pure code',
       'packages/patterns/src/a.ts',
       "import fs from 'node:fs';",
-      'imports node:fs; this package runs without Node.js',
+      'imports node:fs, but this package must run without Node.js',
     ],
     [
       'node: in env outside of its node folder',
@@ -148,7 +148,7 @@ describe('refused are', () => {
       'imports node:fs',
     ],
     ['a builtin without node:', 'tests/a.test.ts', "import 'fs';", 'write node:fs'],
-    ['a file that is not there', 'packages/env/src/a.ts', "import './b';", 'imports ./b, which is not there'],
+    ['a file that is not there', 'packages/env/src/a.ts', "import './b';", 'imports ./b, which does not exist'],
     ['a package that is not in the table', 'packages/fresh/src/a.ts', "import '@quorate/env';", 'not in the table'],
   ])('%s', (_name, path, text, message) => {
     const found = problems(path, `\n${text}`);

@@ -3,7 +3,7 @@ import { CATALOGUE } from '../../docs/catalogue/rows.js';
 
 /** @import { Rule } from '../types.ts' */
 
-/** The catalogue says where the cluster uses each pattern today. @type {Rule} */
+/** The catalogue's "Used in" column must match the imports. @type {Rule} */
 export const catalogue = {
   name: 'catalogue',
   check(repo) {
@@ -14,7 +14,7 @@ export const catalogue = {
     return right.flatMap((line, at) =>
       line === lines[at]
         ? []
-        : { path: CATALOGUE, line: at + 1, message: `run npm run catalogue, which makes it: ${line}` },
+        : { path: CATALOGUE, line: at + 1, message: `run npm run catalogue, which changes this line to: ${line}` },
     );
   },
 };

@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
-import { isSource, KNOW_EACH_OTHER } from '../layout.js';
+import { isSource, TYPE_CYCLES_ALLOWED } from '../layout.js';
 
 /** @import { Repo, Rule } from '../types.ts' */
 
 /**
- * No file needs itself, however long the way round: neither at run time nor, but for a few folders, to be understood.
+ * Forbids import cycles. Type-only cycles are allowed in the folders listed in `TYPE_CYCLES_ALLOWED`.
  *
  * @type {Rule}
  */
@@ -14,7 +14,7 @@ export const cycles = {
     const atRunTime = cyclesIn(repo, false);
     const known = new Set(atRunTime.map(String));
     const ofTypes = cyclesIn(repo, true).filter((cycle) => !known.has(String(cycle)));
-    const folders = Object.keys(KNOW_EACH_OTHER);
+    const folders = Object.keys(TYPE_CYCLES_ALLOWED);
     const excused = (/** @type {string[]} */ cycle) => folders.find((f) => cycle.every((path) => path.startsWith(f)));
     const needed = new Set(ofTypes.map(excused));
     return [
@@ -25,13 +25,13 @@ export const cycles = {
       })),
       ...folders
         .filter((folder) => !needed.has(folder) && repo.paths.some((path) => path.startsWith(folder)))
-        .map((path) => ({ path, line: 0, message: 'needs no place in KNOW_EACH_OTHER any more; remove it' })),
+        .map((path) => ({ path, line: 0, message: 'no longer has a type cycle; remove it from TYPE_CYCLES_ALLOWED' })),
     ];
   },
 };
 
 /**
- * One cycle for each set of files that import each other, starting at its first file by name.
+ * Finds import cycles. Each is rotated to start at its alphabetically first file.
  *
  * @param {Repo} repo
  * @param {boolean} withTypes

@@ -2,12 +2,16 @@ import { isPackageCode } from '../layout.js';
 
 /** @import { Node, Rule } from '../types.ts' */
 
-/** Where `quorate` offers the other packages, each subpath under its name. */
+/** The folder through which `quorate` re-exports each subpath of the other packages. */
 const BY_NAME = 'packages/quorate/src/by-name/';
 /** The variants of the root entry point, which re-export the index and replace a few of its functions. */
 const ENTRY_POINTS = 'packages/quorate/src/entry/';
 
-/** What a package offers is written out by name, and needs no more of TypeScript than types. @type {Rule} */
+/**
+ * Exports must be listed by name, and may use only TypeScript syntax that can be erased.
+ *
+ * @type {Rule}
+ */
 export const exportsByName = {
   name: 'exports',
   check: (repo) =>
@@ -29,7 +33,7 @@ export const exportsByName = {
 };
 
 /**
- * `quorate/patterns/time` is all of `@quorate/patterns/time`, whose own index names what that is.
+ * A file in that folder contains only `export *` from the matching subpath.
  *
  * @param {string} path
  * @param {Node} node
@@ -50,7 +54,7 @@ function wrongStatement(statement) {
     return 'default export; give it its name';
   if (statement.type === 'TSExportAssignment') return 'export = is not for ESM; use a named export';
   if (node.type === 'TSEnumDeclaration') return `enum ${node.id.name}; use a union of strings, or a const object`;
-  // `declare global` is no namespace: it adds to the types of the language.
+  // `declare global` augments global types, and is not a namespace.
   if (node.type === 'TSModuleDeclaration' && node.id.type === 'Identifier' && node.id.name !== 'global')
     return `namespace ${node.id.name}; use a module`;
   return undefined;

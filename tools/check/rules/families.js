@@ -4,25 +4,29 @@ import { examplesIn } from '../../docs/readme-examples.js';
 /** @import { Row } from '../../docs/catalogue/rows.js' */
 /** @import { Problem, Repo, Rule } from '../types.ts' */
 
-/** What every family needs is no family: it has no pattern to choose. */
-const GROUND = 'base';
-/** What `quorate` itself exports: the ready-made functions. */
+/** `base` holds shared types and no patterns, so it is exempt. */
+const BASE = 'base';
+/** The API snapshot of the root entry point, which exports the ready-to-use functions. */
 const ENTRY = 'docs/api/quorate/index.md';
 
-/** A family of patterns can be found, its README shows at least one thing that runs, and the catalogue names what there is. @type {Rule} */
+/**
+ * Each pattern family needs a README with a runnable example, an examples folder and rows in the catalogue.
+ *
+ * @type {Rule}
+ */
 export const families = {
   name: 'families',
   check(repo) {
     const names = repo.paths.flatMap((path) => /^packages\/patterns\/src\/(.+)\/index\.ts$/.exec(path)?.[1] ?? []);
     const rows = rowsOf(textOf(repo, CATALOGUE));
     return [
-      ...names.filter((name) => name !== GROUND).flatMap((name) => wrongFamily(repo, name, rows)),
+      ...names.filter((name) => name !== BASE).flatMap((name) => wrongFamily(repo, name, rows)),
       ...rows.flatMap((row) => wrongRow(repo, row)),
     ];
   },
 };
 
-/** What a row names can be imported. @param {Repo} repo @param {Row} row @returns {Problem[]} */
+/** Checks that every name in a catalogue row is exported. @param {Repo} repo @param {Row} row @returns {Problem[]} */
 function wrongRow(repo, { line, family, exports, ready }) {
   const missing = (/** @type {string} */ page, /** @type {readonly string[]} */ names) => {
     const declared = textOf(repo, page);
@@ -41,23 +45,24 @@ function wrongRow(repo, { line, family, exports, ready }) {
 /** @param {Repo} repo @param {string} name @param {readonly Row[]} rows @returns {Problem[]} */
 function wrongFamily(repo, name, rows) {
   const specifier = `quorate/patterns/${name}`;
-  // Those below one folder, as `consensus/raft` and `consensus/paxos`, share a folder of examples.
-  const room = /** @type {string} */ (name.split('/')[0]);
+  // Nested families, such as `consensus/raft` and `consensus/paxos`, share one examples folder.
+  const folder = /** @type {string} */ (name.split('/')[0]);
   const readme = `packages/patterns/src/${name}/README.md`;
   /** @type {Problem[]} */
   const problems = [];
-  const complain = (/** @type {string} */ path, /** @type {string} */ message) =>
+  const report = (/** @type {string} */ path, /** @type {string} */ message) =>
     void problems.push({ path, line: 0, message });
 
-  if (!repo.has(readme)) complain(readme, `${specifier} has no README: which problem, which pattern, when not`);
+  if (!repo.has(readme)) report(readme, `${specifier} has no README that explains its patterns and when to use them`);
   else if (!examplesIn(readme, repo.text(readme)).some(({ code }) => code.includes(`'${specifier}'`))) {
-    complain(readme, `has no example that is run: a block fenced as "ts run" that imports ${specifier}`);
+    report(readme, `has no example that is run: a block fenced as "ts run" that imports ${specifier}`);
   }
   if (!rows.some(({ family }) => family === name))
-    complain(CATALOGUE, `has no row of ${specifier}: | what one wants | \`what to take\` | [${name}] |`);
-  if (!repo.hasPath(`examples/${room}`)) complain(`examples/${room}`, `is missing: an example of ${specifier} to run`);
-  if (!textOf(repo, 'examples/README.md').includes(`(${room})`))
-    complain('examples/README.md', `does not name examples/${room}`);
+    report(CATALOGUE, `has no row of ${specifier}: | Use case | Pattern: \`Export\` | [${name}] |`);
+  if (!repo.hasPath(`examples/${folder}`))
+    report(`examples/${folder}`, `is missing: an example of ${specifier} to run`);
+  if (!textOf(repo, 'examples/README.md').includes(`(${folder})`))
+    report('examples/README.md', `does not name examples/${folder}`);
   return problems;
 }
 

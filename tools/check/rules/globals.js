@@ -3,7 +3,7 @@ import { isPure, isSource, isTest, NAMED_EXCEPTIONS } from '../layout.js';
 
 /** @import { Module, Node, Rule } from '../types.ts' */
 
-/** Globals that pure code may not touch, and what it uses instead. @type {Readonly<Record<string, string>>} */
+/** Globals that pure code must not use, each with its replacement. @type {Readonly<Record<string, string>>} */
 const INSTEAD = {
   Date: 'env.clock, or a time that is passed in',
   performance: 'env.clock',
@@ -21,14 +21,14 @@ const INSTEAD = {
   process: 'settings that are passed in',
   Buffer: 'Uint8Array, DataView and TextEncoder',
   fetch: 'env.net',
-  WeakRef: 'explicit ownership: when it is collected differs from run to run',
-  FinalizationRegistry: 'explicit ownership: when it runs differs from run to run',
-  'AbortSignal.any': 'a listener that is removed again: it leaks',
+  WeakRef: 'explicit ownership, because garbage collection is not deterministic',
+  FinalizationRegistry: 'explicit ownership, because finalizers are not deterministic',
+  'AbortSignal.any': 'a listener that you remove afterwards, because this one leaks',
   'AbortSignal.timeout': 'env.timers',
 };
-/** What tests of pure code may not touch: real time and chance make them differ from run to run. */
+/** Globals that tests of pure code must not use, because real time and randomness make them flaky. */
 const IN_TESTS = ['setTimeout', 'setInterval', 'Math.random', 'AbortSignal.timeout'];
-/** What may stand around an expression without changing it. */
+/** Node types that wrap an expression without changing its value. */
 const WRAPPERS = [
   'ParenthesizedExpression',
   'TSAsExpression',
@@ -36,10 +36,10 @@ const WRAPPERS = [
   'TSSatisfiesExpression',
   'TSTypeAssertion',
 ];
-/** Objects that hold all globals. */
-const WHOLE = ['globalThis', 'window', 'self', 'global'];
+/** Names of the global object. */
+const GLOBAL_OBJECTS = ['globalThis', 'window', 'self', 'global'];
 
-/** Pure packages take time, chance and the rest of the world as inputs (design, section 3). @type {Rule} */
+/** Pure packages must take time, randomness and I/O as inputs. @type {Rule} */
 export const globals = {
   name: 'globals',
   check: (repo) =>
@@ -73,8 +73,8 @@ const usesIn = (module) =>
   );
 
 /**
- * What a use of a global amounts to: the global itself, a member of it (`Math.random`), or a member of the whole (`globalThis.Date`),
- * by a dot, by brackets or by taking it apart.
+ * Returns the banned names that a reference to a global uses: the global itself, a member such as `Math.random`, or a
+ * property of the global object such as `globalThis.Date`. Handles dots, brackets and destructuring.
  *
  * @param {Node} node
  * @param {readonly Node[]} parents
@@ -83,7 +83,7 @@ const usesIn = (module) =>
 function namesUsed(node, parents) {
   const name = node['name'];
   const members = membersTaken(node, parents);
-  const names = WHOLE.includes(name) ? members : [name, ...members.map((member) => `${name}.${member}`)];
+  const names = GLOBAL_OBJECTS.includes(name) ? members : [name, ...members.map((member) => `${name}.${member}`)];
   return names.filter((each) => each in INSTEAD);
 }
 

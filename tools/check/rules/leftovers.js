@@ -8,7 +8,7 @@ const LEFT = ['only', 'skip', 'todo', 'fails'];
 const SHORT = ['fit', 'xit', 'fdescribe', 'xdescribe', 'xtest'];
 
 /**
- * No test is switched off, or the only one switched on, by hand. `skipIf` and `runIf` are: they say when.
+ * Forbids skipped and focused tests. `skipIf` and `runIf` are allowed, because they state a condition.
  *
  * @type {Rule}
  */

@@ -6,7 +6,7 @@ import { headingsOf, proseLines } from '../markdown.js';
 const INLINE = /!?\[(?:[^\]\\]|\\.)*\]\(\s*<?([^)\s>]+)>?(?:\s+"[^"]*")?\s*\)/g;
 const REFERENCE = /^\s{0,3}\[[^\]]+\]:\s*<?(\S+?)>?(?:\s|$)/;
 
-/** Every relative link in the manual leads somewhere, down to the heading. @type {Rule} */
+/** Every relative Markdown link must resolve, including its anchor. @type {Rule} */
 export const links = {
   name: 'links',
   check: (repo) =>

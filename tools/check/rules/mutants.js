@@ -3,7 +3,11 @@ import { familiesOf, mutantsOfFamily } from '../../test/mutation/family.js';
 
 /** @import { Rule } from '../types.ts' */
 
-/** What no test need notice is there, and says why. Whether tests notice it now is for `npm run mutation` to say. @type {Rule} */
+/**
+ * Every accepted mutant must still exist and have a reason. `npm run mutation` checks whether it still survives.
+ *
+ * @type {Rule}
+ */
 export const mutants = {
   name: 'mutants',
   check(repo) {

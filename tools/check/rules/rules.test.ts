@@ -5,13 +5,13 @@ import type { Rule } from '../types.ts';
 import { cycles } from './cycles.js';
 import { exportsByName } from './exports.js';
 import { families } from './families.js';
+import { layers } from './layers.js';
 import { leftovers } from './leftovers.js';
 import { links } from './links.js';
+import { machinePathsRule } from './machine-paths.js';
 import { mutants } from './mutants.js';
 import { names } from './names.js';
 import { packages } from './packages.js';
-import { places } from './places.js';
-import { rooms } from './rooms.js';
 import { sizes } from './sizes.js';
 import { syntax } from './syntax.js';
 
@@ -50,7 +50,7 @@ describe('cycles', () => {
     shows(cycles, types, `${src}/a.ts:0 is part of an import cycle`, round);
   });
   test('a folder that has no such parts any more needs no exception', () =>
-    shows(cycles, { 'packages/sim/src/disk/a.ts': '' }, 'needs no place in KNOW_EACH_OTHER', {}));
+    shows(cycles, { 'packages/sim/src/disk/a.ts': '' }, 'no longer has a type cycle', {}));
   test('a file that imports itself is found', () =>
     expect(problems(cycles, { 'tools/a.js': "import './a.js';" })).toHaveLength(1));
 });
@@ -62,11 +62,11 @@ describe('rooms', () => {
     const good = "import '../../wire/b.ts'; import type { C } from '../../core/service/c.ts';";
     const index = { 'packages/cluster/src/wire/index.ts': "export { c } from '../core/service/c.ts';" };
     const bad = "import { c } from '../../core/service/c.ts';";
-    const message = `${file}:1 protocol needs packages/cluster/src/core/service/c.ts, which comes before it`;
-    shows(rooms, { ...rest, [file]: bad }, message, { ...rest, ...index, [file]: good });
+    const message = `${file}:1 protocol imports packages/cluster/src/core/service/c.ts from a higher layer`;
+    shows(layers, { ...rest, [file]: bad }, message, { ...rest, ...index, [file]: good });
   });
   test('a new folder is given its place', () =>
-    shows(rooms, { 'packages/cluster/src/new/a.ts': '' }, 'is in no room', { 'packages/patterns/src/new/a.ts': '' }));
+    shows(layers, { 'packages/cluster/src/new/a.ts': '' }, 'is in no layer', { 'packages/patterns/src/new/a.ts': '' }));
 });
 
 describe('exports', () => {
@@ -119,10 +119,10 @@ describe('families', () => {
 
   test('that can be found and show something that runs are fine', () => expect(problems(families, good)).toEqual([]));
   test.each([
-    [readme, `${readme}:0 quorate/patterns/toys/top has no README: which problem, which pattern, when not`],
+    [readme, `${readme}:0 quorate/patterns/toys/top has no README that explains its patterns and when to use them`],
     [
       'docs/catalogue.md',
-      'docs/catalogue.md:0 has no row of quorate/patterns/toys/top: | what one wants | `what to take` | [toys/top] |',
+      'docs/catalogue.md:0 has no row of quorate/patterns/toys/top: | Use case | Pattern: `Export` | [toys/top] |',
     ],
     ['examples/toys/main.ts', 'examples/toys:0 is missing: an example of quorate/patterns/toys/top to run'],
     ['examples/README.md', 'examples/README.md:0 does not name examples/toys'],
@@ -317,16 +317,16 @@ describe('places', () => {
     }),
   };
   test.each([
-    ['the checkout', { 'a.md': 'see\n/somewhere/checkout/README.md' }, 'a.md:2 names a place on one machine'],
-    ['what stands beside it', { 'a.json': '"/somewhere/else"' }, 'names a place on one machine (/somewhere/'],
-    ['a home', { 'a.sh': `cd ${home}x` }, `names a place on one machine (${home}`],
+    ['the checkout', { 'a.md': 'see\n/somewhere/checkout/README.md' }, 'a.md:2 contains a machine-specific path'],
+    ['what stands beside it', { 'a.json': '"/somewhere/else"' }, 'contains a machine-specific path (/somewhere/'],
+    ['a home', { 'a.sh': `cd ${home}x` }, `contains a machine-specific path (${home}`],
     ['a registry', { '.npmrc': `registry=https://${registry}/` }, 'names the package registry'],
     [
       'download addresses',
       { 'package-lock.json': JSON.stringify({ packages: { a: { resolved: 'https://example.org/a.tgz' } } }) },
       'has download addresses (1, first of a)',
     ],
-  ])('%s is found', (_name, bad, message) => shows(places, bad as unknown as Files, message, good));
+  ])('%s is found', (_name, bad, message) => shows(machinePathsRule, bad as unknown as Files, message, good));
 });
 
 describe('sizes', () => {

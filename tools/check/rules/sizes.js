@@ -6,7 +6,7 @@ const LINES_MAX = 500;
 const BYTES_MAX = 1 << 20;
 const EXCEPTIONS = 'tools/check/file-length-exceptions.json';
 
-/** Files stay short enough to be read, or say why not; nothing big is tracked. @type {Rule} */
+/** Limits the length of source files and the size of tracked files. @type {Rule} */
 export const sizes = {
   name: 'sizes',
   check(repo) {
@@ -21,7 +21,7 @@ export const sizes = {
     const problems = [];
     for (const [path, lines] of tooLong) {
       if (typeof reasons[path] === 'string' && reasons[path].length >= 20) continue;
-      const message = `${lines} lines, of at most ${LINES_MAX}: look for the second idea in it, or give a reason in ${EXCEPTIONS}`;
+      const message = `${lines} lines, of at most ${LINES_MAX}: split the file, or give a reason in ${EXCEPTIONS}`;
       problems.push({ path, line: 0, message });
     }
     for (const path of Object.keys(reasons)) {

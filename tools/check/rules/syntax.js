@@ -2,7 +2,7 @@ import { isSource } from '../layout.js';
 
 /** @import { Rule } from '../types.ts' */
 
-/** Every source file can be parsed: what the other rules see depends on it. @type {Rule} */
+/** Every source file must parse, because the other rules read its syntax tree. @type {Rule} */
 export const syntax = {
   name: 'syntax',
   check: (repo) =>

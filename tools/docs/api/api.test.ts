@@ -78,7 +78,7 @@ export interface Other {
   });
   test('cannot be read when it names what is not there', () => {
     expect(() => surfaceOf({ 'dist/index.d.ts': "export { a } from './a.ts';", 'dist/a.d.ts': '' })).toThrow(
-      'dist/a.d.ts exports no a; build anew',
+      'dist/a.d.ts exports no a; run npm run build',
     );
   });
 });
@@ -124,11 +124,11 @@ describe('the check', () => {
     expect(stdout).toContain(`${page}: the public API is not as recorded
     - function tick(): void;
     + function tick(by: number): void;
-If that is meant, run npm run api`);
+If the change is intended, run npm run api`);
   });
   test('fails when a recorded subpath is gone, and recording removes its page', () => {
     rmSync(join(root, 'packages/patterns/src/time'), { recursive: true });
-    expect(run('--check')).toMatchObject({ status: 1, stdout: expect.stringContaining(`${page}: what it records`) });
+    expect(run('--check')).toMatchObject({ status: 1, stdout: expect.stringContaining(`${page}: this subpath`) });
     expect(run().stdout).toBe('0 subpaths, 0 pages written, 1 removed\n');
     expect(run('--check').status).toBe(0);
   });

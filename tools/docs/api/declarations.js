@@ -4,13 +4,14 @@ import { walk } from '../../check/walk.js';
 /** @import { Node } from '../../check/types.ts' */
 
 /**
- * Where a name comes from: another file or package (`from`), under the name it has there.
+ * The module that a name is imported from, and its name there.
  *
  * @typedef {{ readonly from: string, readonly name: string }} Origin
  */
 
 /**
- * One declaration file, by name: what it declares (several nodes for overloads, or for a type and a value of one name), imports and exports.
+ * The names that a declaration file declares, imports and exports. A name has several nodes if it is overloaded, or is
+ * both a type and a value.
  *
  * @typedef {{
  *   readonly text: string,
@@ -62,7 +63,7 @@ function namesDeclared(declaration) {
 }
 
 /**
- * The names of types and values that a declaration speaks of, `a.B` when they stand in a namespace.
+ * Returns the types and values that a declaration refers to. Names in a namespace are qualified, as in `a.B`.
  *
  * @param {Node} declaration
  * @returns {Set<string>}
@@ -104,8 +105,7 @@ export const isPrivate = (node) => node['key']?.type === 'PrivateIdentifier' || 
 const LINE_MAX = 120;
 
 /**
- * A declaration as people read it: without comments, private members and the words that all declarations have. A union has a line for
- * each of its members, wherever comments once stood.
+ * Formats a declaration without comments, private members or `declare`. A long union gets one line per member.
  *
  * @param {Declarations} file
  * @param {Node} declaration

@@ -1,6 +1,6 @@
 /**
- * `npm run api` records in docs/api/ what each package offers, from the declarations that the compiler made; with `--check`, as in
- * `npm run check`, it writes nothing, prints what is no longer as recorded, and ends with status 1 if anything is.
+ * `npm run api` writes a snapshot of each package's public API to docs/api/, from the compiled declarations. With
+ * `--check` it only prints the differences, and exits with status 1 if there are any.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { openRepo } from '../../check/repo.js';
 import { differenceOf, FOLDER, pagesOf } from './pages.js';
 
-/** A change of one type can show in many lines; the first ones say which. */
+/** One changed type can affect many lines, and the first few are enough to identify it. */
 const LINES_MAX = 12;
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { check: { type: 'boolean' } } });
@@ -20,15 +20,15 @@ const gone = repo.paths.filter((path) => path.startsWith(FOLDER) && path.endsWit
 const changed = [...pages].filter(([path, text]) => !repo.has(path) || repo.text(path) !== text);
 
 if (values.check) {
-  for (const path of gone) process.stdout.write(`${path}: what it records cannot be imported any more\n`);
+  for (const path of gone) process.stdout.write(`${path}: this subpath can no longer be imported\n`);
   for (const [path, text] of changed) {
     const lines = differenceOf(repo.has(path) ? repo.text(path) : '', text);
     const shown = lines.slice(0, LINES_MAX).map((line) => `    ${line}\n`);
-    const more = lines.length > LINES_MAX ? `    … and ${lines.length - LINES_MAX} lines more\n` : '';
+    const more = lines.length > LINES_MAX ? `    … and ${lines.length - LINES_MAX} more lines\n` : '';
     process.stdout.write(`${path}: the public API is not as recorded\n${shown.join('')}${more}`);
   }
   const wrong = gone.length + changed.length;
-  if (wrong > 0) process.stdout.write('If that is meant, run npm run api and commit what it writes.\n');
+  if (wrong > 0) process.stdout.write('If the change is intended, run npm run api and commit the result.\n');
   process.stdout.write(`${pages.size} subpaths, ${wrong} not as recorded\n`);
   process.exitCode = wrong === 0 ? 0 : 1;
 } else {

@@ -11,7 +11,7 @@ import { declarationFiles, keyOf, resolve, usedBy } from './surface.js';
 
 /** @import { Node, Repo } from '../../check/types.ts' */
 /** @import { Declarations } from './declarations.js' */
-/** @import { Place } from './surface.js' */
+/** @import { Location } from './surface.js' */
 
 /** @typedef {{ readonly name: string, readonly file: Declarations, readonly nodes: readonly Node[] }} Item */
 
@@ -30,7 +30,7 @@ export function referencePages(repo, read) {
   const entries = Object.keys(MAY_IMPORT).flatMap((name) => entriesOf(repo, name));
   const typesOf = new Map(entries.map(({ specifier, types }) => [specifier, types]));
 
-  /** @param {string} path @param {string} name @returns {Place} */
+  /** @param {string} path @param {string} name @returns {Location} */
   const locate = (path, name) => {
     const found = resolve(file, path, name);
     if (!('specifier' in found)) return found;
@@ -38,7 +38,7 @@ export function referencePages(repo, read) {
     if (next === undefined) throw new Error(`${path} re-exports ${name} from the unknown module ${found.specifier}`);
     return locate(next, found.name);
   };
-  /** @param {string} name @param {Place} place @returns {Item} */
+  /** @param {string} name @param {Location} place @returns {Item} */
   const item = (name, place) => ({
     name,
     file: file(place.path),

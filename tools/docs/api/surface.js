@@ -4,18 +4,18 @@ import { namesUsed, readDeclarations, textOf } from './declarations.js';
 /** @import { Declarations } from './declarations.js' */
 
 /**
- * What one subpath of a package offers: the texts of its exports, in the order of their names, and of the types that those speak of but
- * that no subpath exports.
+ * The API of one subpath: its exports sorted by name, and the types that they refer to but that no subpath exports.
  *
- * @typedef {{ readonly specifier: string, readonly exported: readonly string[], readonly used: readonly string[] }} Surface
+ * @typedef {{ readonly specifier: string, readonly exported: readonly string[], readonly used: readonly string[] }}
+ * Surface
  */
 
-/** @typedef {{ readonly path: string, readonly name: string }} Place A declaration: its file and its name there. */
+/** @typedef {{ readonly path: string, readonly name: string }} Location A declaration's file and its name there. */
 
 /**
- * The surfaces of one package.
+ * Returns the API of each subpath of one package.
  *
- * @param {ReadonlyMap<string, string>} entries From a specifier to the declaration file of its `index.ts`.
+ * @param {ReadonlyMap<string, string>} entries Maps a specifier to the declaration file of its `index.ts`.
  * @param {(path: string) => string} read
  * @returns {Surface[]}
  */
@@ -46,7 +46,7 @@ export function declarationFiles(read) {
   };
 }
 
-/** @param {Place} place */
+/** @param {Location} place */
 export const keyOf = ({ path, name }) => `${path}#${name}`;
 
 /** @param {string} a @param {string} b */
@@ -55,10 +55,10 @@ const byName = (a, b) => (a < b ? -1 : a > b ? 1 : 0);
 /**
  * @param {(path: string) => Declarations} file
  * @param {string} entry
- * @returns {{ places: Place[], texts: string[] }}
+ * @returns {{ places: Location[], texts: string[] }}
  */
 function exportsOf(file, entry) {
-  /** @type {Place[]} */
+  /** @type {Location[]} */
   const places = [];
   /** @type {string[]} */
   const texts = [];
@@ -78,7 +78,7 @@ function exportsOf(file, entry) {
 
 /**
  * @param {(path: string) => Declarations} file
- * @param {Place} place
+ * @param {Location} place
  */
 const textsOf = (file, { path, name }) =>
   (file(path).declared.get(name) ?? []).map((declaration) => textOf(file(path), declaration));
@@ -89,11 +89,11 @@ const textsOf = (file, { path, name }) =>
  * @param {(path: string) => Declarations} file
  * @param {string} path
  * @param {string} name
- * @returns {Place | { readonly specifier: string, readonly name: string }}
+ * @returns {Location | { readonly specifier: string, readonly name: string }}
  */
 export function resolve(file, path, name) {
   const origin = file(path).exported.get(name);
-  if (origin === undefined) throw new Error(`${path} exports no ${name}; build anew`);
+  if (origin === undefined) throw new Error(`${path} exports no ${name}; run npm run build`);
   if (typeof origin !== 'string') return follow(file, path, origin.from, origin.name);
   if (file(path).declared.has(origin)) return { path, name: origin };
   const imported = file(path).imported.get(origin);
@@ -114,15 +114,15 @@ function follow(file, path, from, name) {
 }
 
 /**
- * The declarations that some speak of, and those that these speak of, unless they are visible elsewhere; by name.
+ * Returns the declarations that `places` refer to, directly or indirectly, except those in `visible`. Sorted by name.
  *
  * @param {(path: string) => Declarations} file
- * @param {readonly Place[]} places
+ * @param {readonly Location[]} places
  * @param {ReadonlySet<string>} visible
- * @returns {Place[]}
+ * @returns {Location[]}
  */
 export function usedBy(file, places, visible) {
-  /** @type {Map<string, Place>} */
+  /** @type {Map<string, Location>} */
   const used = new Map();
   const open = [...places];
   for (let place = open.pop(); place !== undefined; place = open.pop()) {
@@ -137,12 +137,12 @@ export function usedBy(file, places, visible) {
 }
 
 /**
- * Where a name that a file uses is declared; undefined when that is outside of the package.
+ * Finds the declaration of a name that a file uses. Returns undefined if it is outside the package.
  *
  * @param {(path: string) => Declarations} file
  * @param {string} path
  * @param {string} name
- * @returns {Place | undefined}
+ * @returns {Location | undefined}
  */
 function placeOf(file, path, name) {
   const [first = '', member = ''] = name.split('.');

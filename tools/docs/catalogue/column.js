@@ -6,8 +6,8 @@ import { usersOf } from './users.js';
 /** @import { Row } from './rows.js' */
 
 /**
- * The rows of a catalogue with those that use them, as the imports of a repository say. Each part of what runs is linked to one of its files: to the one that
- * the row has, as long as that is right, so that a new file elsewhere does not change the page.
+ * Returns the catalogue's rows with the "Used in" column computed from the imports. Each component links to one file.
+ * An existing link is kept while it is valid, so that adding a file does not change the page.
  *
  * @param {Repo} repo
  * @param {string} text
@@ -28,7 +28,7 @@ export function rowsInUse(repo, text) {
 }
 
 /**
- * A catalogue whose last column is right.
+ * Returns the catalogue with its last column replaced.
  *
  * @param {string} text
  * @param {readonly Row[]} rows

@@ -1,5 +1,6 @@
 /**
- * `npm run catalogue` writes into docs/catalogue.md where the cluster uses each pattern. With the folder of another checkout it writes nothing, and counts what is in use there.
+ * `npm run catalogue` updates the "Used in" column of docs/catalogue.md. Given the path of another checkout, it only
+ * counts the patterns in use there.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -14,4 +15,4 @@ const other = process.argv[2];
 const text = readFileSync(file, 'utf8');
 const rows = rowsInUse(openRepo(other ?? root), text);
 if (other === undefined) writeFileSync(file, withColumn(text, rows));
-process.stdout.write(`${countOf(rows)} of ${CATALOGUE} are in use where a cluster runs\n`);
+process.stdout.write(`${countOf(rows)} of ${CATALOGUE} are used by production code\n`);

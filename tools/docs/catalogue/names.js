@@ -35,9 +35,9 @@ export function namesOf({ program }) {
     else {
       const declaration = statement['declaration'] ?? statement;
       const declared = declaredBy(declaration);
-      const spoken = spokenOf(declaration);
+      const referenced = identifiersIn(declaration);
       for (const name of declared.length === 0 ? [''] : declared)
-        needs.set(name, new Set([...(needs.get(name) ?? []), ...spoken]));
+        needs.set(name, new Set([...(needs.get(name) ?? []), ...referenced]));
       if (declaration !== statement) for (const name of declared) exports.set(name, name);
     }
   }
@@ -75,7 +75,7 @@ const nameOf = (node) => node['name'] ?? node['value'];
 /** @param {Node} node @returns {string[]} */
 function declaredBy(node) {
   if (node.type === 'VariableDeclaration')
-    return node['declarations'].flatMap((/** @type {Node} */ each) => [...spokenOf(each['id'])]);
+    return node['declarations'].flatMap((/** @type {Node} */ each) => [...identifiersIn(each['id'])]);
   const isNamed = ['FunctionDeclaration', 'ClassDeclaration'].includes(node.type) && node['id'] !== null;
   return isNamed ? [node['id'].name] : [];
 }
@@ -86,8 +86,8 @@ function declaredBy(node) {
  * @param {Node} node
  * @param {Set<string>} [found]
  */
-function spokenOf(node, found = new Set()) {
-  for (const part of partsOf(node)) spokenOf(part, found);
+function identifiersIn(node, found = new Set()) {
+  for (const part of partsOf(node)) identifiersIn(part, found);
   if (node.type === 'Identifier') found.add(node['name']);
   return found;
 }

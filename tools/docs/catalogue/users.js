@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { isPackageCode, WHAT_RUNS } from '../../check/layout.js';
+import { isPackageCode, PRODUCTION_FOLDERS } from '../../check/layout.js';
 import { namesOf } from './names.js';
 
 /** @import { Repo } from '../../check/types.ts' */
@@ -15,7 +15,7 @@ import { namesOf } from './names.js';
 export function usersOf(repo) {
   const patterns = new Patterns(repo);
   const offered = patterns.offered();
-  const parts = Object.entries(WHAT_RUNS);
+  const parts = Object.entries(PRODUCTION_FOLDERS);
   const files = repo.paths.filter(isPackageCode).flatMap((path) => {
     const part = parts.find(([folder]) => path.startsWith(folder))?.[1];
     const named = part === undefined ? [] : patterns.namedBy(path);

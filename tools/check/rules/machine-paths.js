@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 
 const TEXT =
   /\.(?:[cm]?[jt]sx?|json|jsonc|md|txt|ya?ml|toml|html|css|proto|sh|svg)$|(?:^|\/)(?:run|\.npmrc|\.gitignore|Dockerfile|LICENSE)$/;
-/** Folders that mean nothing by themselves: many checkouts stand in them, and many programs name them. */
+/** Generic folders. A checkout may be in one of them, but mentioning them does not identify a machine. */
 const ANYWHERE = [
   '/',
   '/tmp',
@@ -23,9 +23,9 @@ const ANYWHERE = [
 ];
 const REGISTRIES = /\bregistry\.(?:npmjs\.org|yarnpkg\.com|npmmirror\.com)\b|\bnpm\.pkg\.github\.com\b/;
 
-/** Nothing in the repository depends on the machine it was written on, or on one registry. @type {Rule} */
-export const places = {
-  name: 'places',
+/** Forbids paths of a particular machine and hosts of package registries. @type {Rule} */
+export const machinePathsRule = {
+  name: 'machine-paths',
   check(repo) {
     const paths = machinePaths(repo.root);
     const host = registryHost();
@@ -52,12 +52,10 @@ export const places = {
 function wrongLine(line, paths, host) {
   for (const pattern of paths) {
     const found = pattern.exec(line);
-    if (found !== null) return `names a place on one machine (${found[0]}…); use a relative path`;
+    if (found !== null) return `contains a machine-specific path (${found[0]}…); use a relative path`;
   }
   const registry = REGISTRIES.exec(line)?.[0] ?? (host !== undefined && line.includes(host) ? host : undefined);
-  return registry === undefined
-    ? undefined
-    : `names the package registry ${registry}; leave the choice to whoever installs`;
+  return registry === undefined ? undefined : `names the package registry ${registry}; users choose their own`;
 }
 
 /** @param {string} root */
@@ -70,7 +68,7 @@ function machinePaths(root) {
   ];
 }
 
-/** The registry that this run of npm uses, when it is not the public one. */
+/** Returns the host of the registry that npm is configured to use. */
 function registryHost() {
   const address = process.env['npm_config_registry'];
   return address === undefined ? undefined : URL.canParse(address) ? new URL(address).host : undefined;
