@@ -2,12 +2,12 @@ import { expect, test, vi } from 'vitest';
 import { KeySpace } from './key-space.ts';
 import { readLongRange, readRange, takesLong } from './range.ts';
 import { ReplicatedLeases } from './replicated-leases.ts';
-import { placeOf } from './value-arena.ts';
+import { spanOf } from './value-arena.ts';
 
 test('a page looks at no more keys than it holds, and still says how many there are, now and before', () => {
   const space = new KeySpace(new ReplicatedLeases());
   const put = (i: number): void => {
-    space.put(`key/${String(i).padStart(4, '0')}`, placeOf(new Uint8Array(1)), 0);
+    space.put(`key/${String(i).padStart(4, '0')}`, spanOf(new Uint8Array(1)), 0);
     space.commit();
   };
   for (let i = 0; i < 2000; i++) put(i);
@@ -36,7 +36,7 @@ test('a page looks at no more keys than it holds, and still says how many there 
 
 test('an answer that takes long is of one moment, whatever is written, compacted and pruned meanwhile', () => {
   const space = new KeySpace(new ReplicatedLeases());
-  const value = (text: string) => placeOf(new TextEncoder().encode(text));
+  const value = (text: string) => spanOf(new TextEncoder().encode(text));
   const keys = Array.from({ length: 10_000 }, (_, i) => `key/${String(i).padStart(5, '0')}`);
   for (const key of keys) space.put(key, value('before'), 0);
   space.commit();
@@ -67,7 +67,7 @@ test('an answer that takes long is of one moment, whatever is written, compacted
 test('a version behind a long history of one key is looked for with pauses', () => {
   const space = new KeySpace(new ReplicatedLeases());
   for (let i = 0; i < 70_000; i++) {
-    space.put('hot', placeOf(new Uint8Array(1)), 0);
+    space.put('hot', spanOf(new Uint8Array(1)), 0);
     space.commit();
   }
   const old = { kind: 'range', key: new TextEncoder().encode('hot'), revision: 5 } as const;
