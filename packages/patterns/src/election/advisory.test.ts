@@ -50,7 +50,7 @@ describe('Garcia-Molina 1982, the bully', () => {
     return { world, nodes, start, elect, leaders };
   }
 
-  test('the highest living name leads, whoever asks; when it dies the next does; when it is back it takes over', () => {
+  test('the highest live member leads; the next takes over when it dies, and yields when it returns', () => {
     const { world, nodes, start, elect, leaders } = bullies();
     elect('a');
     world.run(1000);
@@ -67,11 +67,11 @@ describe('Garcia-Molina 1982, the bully', () => {
     world.run(3000);
     expect(leaders().slice(0, 3)).toEqual(['e', 'e', 'e']);
   });
-  test('at worst N² messages: the lowest begins', () => {
+  test('takes N² messages in the worst case, when the lowest member starts', () => {
     const { world, elect } = bullies();
     elect('a');
     world.run(1000);
-    // N(N-1)/2 elections, at most as many answers, N-1 coordinators and as many repeated to those who still asked.
+    // N(N-1)/2 election messages, at most as many answers, and N-1 coordinator messages, each possibly resent.
     expect(world.sent).toBeGreaterThanOrEqual(10 + 6 + 4);
     expect(world.sent).toBeLessThanOrEqual(25);
   });
@@ -91,7 +91,7 @@ describe('Garcia-Molina 1982, the bully', () => {
 });
 
 describe('Chang and Roberts 1979, the ring', () => {
-  /** Synchronous: each message arrives before the next is sent on. Unreachable members hand messages back. */
+  /** A synchronous ring. Each message arrives before the next is sent, and unreachable members bounce theirs. */
   function rings(ring: readonly string[], down: readonly string[] = []) {
     const nodes = new Map(ring.map((self) => [self, new RingElection({ self, ring, electionMs: 1000 })]));
     const counts = { election: 0, elected: 0 };
@@ -125,14 +125,14 @@ describe('Chang and Roberts 1979, the ring', () => {
       expect(counts).toEqual({ election: expected, elected: 5 });
     }
   });
-  test('one that stands alone is enough, and who cannot be reached is stepped over', () => {
+  test('one initiator is enough, and unreachable members are skipped', () => {
     const { step, run, leaders, nodes } = rings(names, ['b', 'e']);
     step('a', { kind: 'elect' });
     run();
     expect(leaders()).toEqual(['d', 'd', 'd']);
     expect([nodes.get('d')!.held(at(0))?.leader, nodes.get('a')!.held(at(0))]).toEqual(['d', undefined]);
   });
-  test('the last one left leads; an election that does not end starts again', () => {
+  test('the only surviving member leads, and a stalled election restarts', () => {
     const alone = rings(names, ['a', 'b', 'd', 'e']);
     alone.step('c', { kind: 'elect' });
     alone.run();
@@ -153,7 +153,7 @@ describe('Chang and Roberts 1979, the ring', () => {
 });
 
 describe('safety in types', () => {
-  test('a fenced resource takes tokens, never an advisory leadership, and refuses those of the past', () => {
+  test('a fenced resource accepts only tokens, and rejects stale ones', () => {
     const resource = new FencedResource();
     expect([3, 3, 5, 4].map((token) => resource.admit(FencingToken.of(token)))).toEqual([true, true, true, false]);
     expect(resource.highest).toBe(5);

@@ -1,4 +1,6 @@
-/** Members that are cut, healed, restarted and paused, with losses, delays and repetitions: afterwards one leads, and all know it. */
+/**
+ * After partitions, restarts, pauses, and lost, delayed and duplicated messages, all members must agree on one leader.
+ */
 import { describe, expect, test } from 'vitest';
 import { assert, Instant, randomBelow } from '../base/index.ts';
 import { Trouble } from '../detection/trouble.fixture.ts';
@@ -65,20 +67,20 @@ describe('advisory elections', () => {
   });
 
   test.each(seeds)('ring: the highest leads; seed %d', (seed) => {
-    type Letter = { readonly id: number; readonly message: RingMessage | undefined };
+    type Envelope = { readonly id: number; readonly message: RingMessage | undefined };
     const random = seeded(seed);
     const trouble = new Trouble(random);
-    const world = new World<Letter>(trouble.network);
+    const world = new World<Envelope>(trouble.network);
     const nodes = new Map<string, RingElection>();
     const ring = ['c', 'a', 'e', 'b', 'd'];
     let id = 0;
     const start = (self: string): void => {
       const node = new RingElection({ self, ring, electionMs: 5000 });
       nodes.set(self, node);
-      // What is not acknowledged within a second could not be given to the next.
+      // A message that is not acknowledged within a second counts as undeliverable.
       const open = new Map<number, Sent<RingMessage> & { readonly dueAt: number }>();
       const heard = new Set<string>();
-      const step = (input: RingElectionInput): Sent<Letter>[] => {
+      const step = (input: RingElectionInput): Sent<Envelope>[] => {
         const out: RingElectionEffect[] = [];
         node.step(input, at(world.now), out);
         return out.flatMap((effect) => {
@@ -101,7 +103,7 @@ describe('advisory elections', () => {
             return [ack, ...step({ kind: 'message', from, message: letter.message })];
           }
           if (letter !== undefined) open.delete(letter.id);
-          const sends: Sent<Letter>[] = [];
+          const sends: Sent<Envelope>[] = [];
           for (const [sent, { to, message, dueAt }] of [...open]) {
             if (world.now < dueAt || !open.delete(sent)) continue;
             sends.push(...step({ kind: 'unreachable', member: to, message }));
@@ -119,7 +121,7 @@ describe('advisory elections', () => {
   });
 });
 
-test.each(seeds)('emergent leader: one leads, of all who live; seed %d', (seed) => {
+test.each(seeds)('emergent leader: all live members agree on one leader; seed %d', (seed) => {
   const random = seeded(seed);
   const trouble = new Trouble(random);
   const world = new World<EmergentMessage>(trouble.network);
@@ -216,7 +218,7 @@ describe('elections in a store', () => {
     expect(nodes.get(held()[0]!)!.known?.token).toBe(lease.token);
   });
 
-  test.each(seeds)('held elsewhere: never two at a time, and one in the end; seed %d', (seed) => {
+  test.each(seeds)('external leader: never two at a time, and one in the end; seed %d', (seed) => {
     type Message =
       | { readonly kind: 'ask'; readonly session: string; readonly isCandidate: boolean; readonly sentAt: Instant }
       | {
@@ -231,7 +233,7 @@ describe('elections in a store', () => {
     const trouble = new Trouble(random);
     const world = new World<Message>(trouble.network);
     const sessionMs = 10_000;
-    /** Candidates by the session that carries them, in the order in which they came. */
+    /** The candidates by session, in order of arrival. */
     const candidates = new Map<string, { member: string; token: number; until: number }>();
     const over = new Set<string>();
     let revision = 0;
@@ -280,7 +282,7 @@ describe('elections in a store', () => {
         step: (_from, answer, now) => {
           if (answer?.kind === 'answer') {
             const { sentAt, leader, isOver, token } = answer;
-            // Of a run before this one.
+            // Drop a response that belongs to an earlier run of the process.
             if (Number(answer.session.split(' ')[1]) < first) return [];
             if (isOver && answer.session === session) step({ kind: 'session-expired' });
             else if (!isOver) step({ kind: 'kept-alive', sentAt });

@@ -26,7 +26,7 @@ describe('election by lease', () => {
     node.step(input, at(ms), out);
     return out;
   };
-  test('a grant counts from before it was asked for, and ends early', () => {
+  test('a lease is measured from before its request, and ends early by the margin', () => {
     const node = new LeaseElection(options);
     const step = stepOf(node);
     expect(step(0, { kind: 'stand' })).toEqual([{ kind: 'acquire', id: 1, ttlMs: 1000 }]);
@@ -38,7 +38,7 @@ describe('election by lease', () => {
     expect(step(310, { kind: 'granted', id: 2, token: 7 })).toEqual([]);
     expect(node.held(at(1199))?.token).toBe(7);
   });
-  test('unanswered renewals end it, and it asks anew', () => {
+  test('unanswered renewals end the leadership, and it tries to acquire the lease again', () => {
     const node = new LeaseElection(options);
     const step = stepOf(node);
     step(0, { kind: 'stand' });
@@ -57,7 +57,7 @@ describe('election by lease', () => {
     expect(stepOf(gone)(2, { kind: 'granted', id: 1, token: 8 })).toEqual([{ kind: 'release', token: 8 }]);
     expect(gone.deadline).toBeUndefined();
   });
-  test('a refusal says who leads, and is followed by another try; resigning gives the lease back', () => {
+  test('a refusal names the leader and is retried, and resigning releases the lease', () => {
     const node = new LeaseElection(options);
     const step = stepOf(node);
     step(0, { kind: 'stand' });
@@ -75,13 +75,13 @@ describe('election by lease', () => {
     ] as const)
       expect(() => new LeaseElection({ ...options, ...wrong })).toThrow(message);
   });
-  test('three candidates, a store that loses and delays: never two that may act at one time, and tokens grow', () => {
+  test('three candidates on a lossy, slow store: never two leaders at once, and tokens increase', () => {
     let changes = 0;
     for (let seed = 1; seed <= 25; seed++) changes += contest(seed);
     expect(changes).toBeGreaterThan(60);
   });
 
-  /** Runs candidates for a minute; how often the leadership changed hands. */
+  /** Runs the candidates for a minute, and returns the number of leader changes. */
   function contest(seed: number): number {
     const random = seeded(seed);
     const lease = { holder: '', token: 0, until: 0 };
@@ -133,7 +133,7 @@ describe('election by lease', () => {
       }
       const acting = nodes.filter(({ node }) => node.held(at(now)) !== undefined);
       assert(acting.length < 2, 'at most one leads');
-      for (const { node } of acting) assert(resource.admit(node.held(at(now))!.token), 'who leads is admitted');
+      for (const { node } of acting) assert(resource.admit(node.held(at(now))!.token), 'the leader is admitted');
     }
     return lease.token;
   }
@@ -151,7 +151,7 @@ describe('a leader held in an external service', () => {
   };
   const mine = { kind: 'observed', leader: { member: 'a', token: 12 } } as const;
 
-  test('leads while the service says so and the session is certain, no longer', () => {
+  test('leads only while the service says so and its session is certainly alive', () => {
     const { node, step } = make();
     expect([step(0, { kind: 'stand' }), step(0, { kind: 'stand' }), step(1, mine)]).toEqual([['campaign'], [], []]);
     expect(step(2, { kind: 'kept-alive', sentAt: at(0) })).toEqual(['leader']);
@@ -159,7 +159,7 @@ describe('a leader held in an external service', () => {
     expect(step(900, { kind: 'tick' })).toEqual(['lost']);
     expect(step(950, { kind: 'kept-alive', sentAt: at(920) })).toEqual(['leader']);
   });
-  test('an expired session loses it for good, and it campaigns anew', () => {
+  test('loses leadership permanently when its session expires, and campaigns again', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     step(1, { kind: 'kept-alive', sentAt: at(0) });
@@ -167,7 +167,7 @@ describe('a leader held in an external service', () => {
     expect(step(3, { kind: 'session-expired' })).toEqual(['campaign', 'lost']);
     expect([step(4, { kind: 'kept-alive', sentAt: at(3) }), node.known]).toEqual([[], undefined]);
   });
-  test('others are known, older news is not, nobody is possible, and resigning withdraws', () => {
+  test('tracks other leaders or none, ignores stale observations, and withdraws on resigning', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     step(0, { kind: 'kept-alive', sentAt: at(0) });
@@ -188,7 +188,7 @@ describe('emergent leader', () => {
     readonly nodes = new Map<string, EmergentLeader>();
     readonly mail: { from: string; to: string; message: EmergentMessage }[] = [];
     readonly byToken = new Map<number, string>();
-    /** What each has said that it holds. */
+    /** The token that each member has announced through its effects. */
     readonly said = new Map<string, number>();
     now = 0;
 
@@ -208,16 +208,19 @@ describe('emergent leader', () => {
         } else this.hear(name, effect);
       }
       const held = node.held(at(this.now));
-      assert(this.said.get(name) === held?.token, 'it has said what it holds');
+      assert(this.said.get(name) === held?.token, 'the effects agree with held()');
       if (held === undefined) return;
       expect(held).toEqual(node.known);
       expect(held.leader).toBe(name);
-      // The promise: one leader per token.
+      // The guarantee: one leader per token.
       expect(this.byToken.get(held.token) ?? name).toBe(name);
       this.byToken.set(held.token, name);
     }
 
-    /** A leadership is announced once, and taken back before another one is: whoever acts by the effects acts as `held` says. */
+    /**
+     * Checks that each leadership is announced once, and is lost before the next, so that the effects agree with
+     * `held`.
+     */
     hear(name: string, effect: Exclude<EmergentLeaderEffect, { kind: 'send' }>): void {
       const { leader, token } = effect.leadership;
       const said = this.said.get(name);
@@ -253,7 +256,7 @@ describe('emergent leader', () => {
     }
   }
 
-  test('the oldest leads; when it falls silent the next oldest does, with a higher token and without it', () => {
+  test('the oldest member leads; when it fails, the next oldest takes over with a higher token and removes it', () => {
     const group = new Group(['a', 'b', 'c', 'd', 'e']);
     group.settle();
     expect(group.leaders).toEqual(['a']);
@@ -266,7 +269,7 @@ describe('emergent leader', () => {
     expect(node.view.members).toEqual(['b', 'c', 'd', 'e']);
     for (const other of group.nodes.values()) expect(other.known?.leader).toBe('b');
   });
-  test('a member lets in one claimant per generation, again when asked again, and none after a higher one', () => {
+  test('a member grants one claim per generation, repeats that grant, and grants no lower one', () => {
     const node = new EmergentLeader({ self: 'c', founders: ['a', 'b', 'c'], retryMs: 100 });
     const claim = (from: string, generation: number): string[] => {
       const out: EmergentLeaderEffect[] = [];
@@ -277,7 +280,7 @@ describe('emergent leader', () => {
     const answers = [claim('a', 5), claim('b', 5), claim('a', 5), claim('b', 6), claim('a', 5)];
     expect(answers).toEqual([['grant'], ['refused'], ['grant'], ['grant'], ['refused']]);
   });
-  test('who joins is the youngest', () => {
+  test('a joining member is the youngest', () => {
     const group = new Group(['a', 'b', 'c']);
     group.settle();
     group.nodes.set('a2', new EmergentLeader({ self: 'a2', retryMs: 100 }));
@@ -297,7 +300,7 @@ describe('emergent leader', () => {
     group.settle();
     expect(group.leaders).toEqual([]);
   });
-  test('a majority that still hears its leader lets nobody else in', () => {
+  test('a majority that still hears its leader grants no other claim', () => {
     const group = new Group(['a', 'b', 'c']);
     group.settle();
     group.feed('b', { kind: 'suspect', member: 'a' });
@@ -308,7 +311,7 @@ describe('emergent leader', () => {
     expect(group.leaders.length).toBeLessThanOrEqual(1);
     expect(() => new EmergentLeader({ self: 'a', retryMs: 0 })).toThrow(/retryMs/);
   });
-  test('whatever is suspected, lost, delayed, joined or crashed: a token has one leader; and when all is well again one leads', () => {
+  test('each token has one leader under false suspicions, losses, delays, joins and crashes, and a leader emerges afterwards', () => {
     let tokens = 0;
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
@@ -348,7 +351,7 @@ describe('emergent leader', () => {
   });
 });
 
-test('a token that is no whole number is none, and a resource admits only numbers', () => {
+test('a token must be an integer, and a resource admits only numbers', () => {
   for (const token of [Number.NaN, Number.POSITIVE_INFINITY, 1.5, 2 ** 53])
     expect(() => FencingToken.of(token)).toThrow(/a fencing token must be a safe integer/);
   const resource = new FencedResource();
@@ -357,7 +360,7 @@ test('a token that is no whole number is none, and a resource admits only number
   expect([resource.admit(FencingToken.of(4)), resource.highest]).toEqual([false, 5]);
 });
 
-test('a founder who is named twice would be two of a majority, and is refused', () => {
+test('a duplicate founder is rejected', () => {
   expect(() => new EmergentLeader({ self: 'a', founders: ['a', 'a', 'b'], retryMs: 10 })).toThrow(
     /founders must be distinct, not a, a, b/,
   );

@@ -6,7 +6,7 @@ interface Item extends Due {
   readonly id: number;
 }
 
-test('against a list that is searched each time: the earliest is the earliest, and what was removed is gone', () => {
+test('the heap agrees with a linear search on the earliest item, and skips removed ones', () => {
   const action = fc.record({
     kind: fc.constantFrom('add', 'add', 'take', 'remove'),
     dueAt: fc.nat(9),
@@ -34,7 +34,7 @@ test('against a list that is searched each time: the earliest is the earliest, a
   );
 });
 
-test('adding and removing without end does not fill the memory', () => {
+test('repeated adding and removing does not leak memory', () => {
   const heap = new DeadlineHeap<Due>();
   const live: Due[] = [];
   for (let i = 0; i < 20_000; i++) {

@@ -3,7 +3,7 @@ import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } f
 
 type Step = (input: LeaseSemaphoreInput<string>) => string[];
 
-/** Of two permits. Effects are given as their values, in words. */
+/** Creates a semaphore of two permits, whose effects are returned as text. */
 function open(): Step {
   const semaphore = new LeaseSemaphore<string>({ size: 2 });
   return (input) => {
@@ -15,8 +15,8 @@ function open(): Step {
 
 const want = (caller: string, waits = true, first = 1) => ({ kind: 'want', caller, first, waits }) as const;
 
-/** Ann and Ben wait; questions 3 and 4 are for permits 0 and 1. */
-function withLine(): Step {
+/** Ann and Ben are queued. Requests 3 and 4 are for permits 0 and 1. */
+function withQueue(): Step {
   const step = open();
   step(want('ann'));
   step({ kind: 'refused', id: 1 });
@@ -26,7 +26,7 @@ function withLine(): Step {
 }
 
 describe('a semaphore of leases', () => {
-  test('tries each permit once, from the first on, and turns away who does not wait', () => {
+  test('tries each permit once, starting at first, and turns away a caller that does not wait', () => {
     const step = open();
     expect(step(want('ann', false))).toEqual(['ask 1 1 false']);
     expect(step(want('ann', false))).toEqual([]);
@@ -34,7 +34,7 @@ describe('a semaphore of leases', () => {
     expect(step({ kind: 'refused', id: 2 })).toEqual(['turn-away ann']);
   });
 
-  test('tells who tries of a grant or a failure, once', () => {
+  test('reports a grant or a failure to the caller once', () => {
     const step = open();
     step(want('ann'));
     step(want('ben'));
@@ -43,16 +43,16 @@ describe('a semaphore of leases', () => {
     expect(step({ kind: 'failed', id: 2 })).toEqual(['fail ben']);
   });
 
-  test('serves its line in order, lets nobody past it, and asks again while somebody is left', () => {
-    const step = withLine();
+  test('serves its queue in order, lets no caller overtake, and keeps requesting while callers wait', () => {
+    const step = withQueue();
     expect(step(want('cem', false))).toEqual(['turn-away cem']);
     expect(step({ kind: 'granted', id: 4 })).toEqual(['admit 4 ann', 'ask 5 1 true']);
     expect(step({ kind: 'granted', id: 3 })).toEqual(['admit 3 ben', 'withdraw 5']);
     expect(step({ kind: 'granted', id: 5 })).toEqual(['release 5']);
   });
 
-  test('withdraws what it asked for those who leave', () => {
-    const step = withLine();
+  test('withdraws the requests of callers that leave', () => {
+    const step = withQueue();
     expect(step({ kind: 'leave', caller: 'ann' })).toEqual([]);
     expect(step({ kind: 'leave', caller: 'ben' })).toEqual(['withdraw 3', 'withdraw 4']);
     expect(step({ kind: 'failed', id: 3 })).toEqual([]);
@@ -60,13 +60,13 @@ describe('a semaphore of leases', () => {
     expect(step({ kind: 'leave', caller: 'cem' })).toEqual(['withdraw 5']);
   });
 
-  test('fails the first when all permits have failed, and begins anew for the next', () => {
-    const step = withLine();
+  test('fails the first caller when all permits have failed, and starts again for the next', () => {
+    const step = withQueue();
     expect(step({ kind: 'failed', id: 3 })).toEqual([]);
     expect(step({ kind: 'failed', id: 4 })).toEqual(['fail ann', 'ask 5 0 true', 'ask 6 1 true']);
   });
 
-  test('lets no more try than there are permits, and serves them in the order in which they came', () => {
+  test('lets at most size callers try at once, and serves them in order of arrival', () => {
     const step = open();
     step(want('ann'));
     step(want('ben'));
@@ -79,7 +79,7 @@ describe('a semaphore of leases', () => {
     expect(step({ kind: 'granted', id: 6 })).toEqual(['admit 6 cem', 'withdraw 8']);
   });
 
-  test('forgets who has had an answer, or has left', () => {
+  test('forgets callers that were answered or have left', () => {
     const step = open();
     step(want('ann'));
     step({ kind: 'granted', id: 1 });
@@ -88,8 +88,8 @@ describe('a semaphore of leases', () => {
     expect(step(want('ann'))).toEqual(['ask 3 1 false']);
   });
 
-  test('asks again for a permit that failed when the line has another first, or when told to', () => {
-    const step = withLine();
+  test('retries a failed permit when the head of the queue changes, or on again', () => {
+    const step = withQueue();
     step({ kind: 'failed', id: 3 });
     expect(step(want('cem'))).toEqual([]);
     expect(step({ kind: 'leave', caller: 'cem' })).toEqual([]);
@@ -98,8 +98,8 @@ describe('a semaphore of leases', () => {
     expect([step({ kind: 'again' }), step({ kind: 'again' })]).toEqual([['ask 6 0 true'], []]);
   });
 
-  test('fails the first also when the permits fail in turns, and counts anew for the next', () => {
-    const step = withLine();
+  test('also fails the first caller when the permits fail in turn, and resets the count for the next', () => {
+    const step = withQueue();
     step({ kind: 'failed', id: 3 });
     step({ kind: 'again' });
     expect(step({ kind: 'failed', id: 4 })).toEqual(['fail ann', 'ask 6 1 true']);
@@ -107,7 +107,7 @@ describe('a semaphore of leases', () => {
     expect(step({ kind: 'failed', id: 6 })).toEqual(['fail ben']);
   });
 
-  test('refuses numbers that do not fit, by their names', () => {
+  test('rejects invalid numbers by name', () => {
     for (const size of [0, 1.5]) expect(() => new LeaseSemaphore({ size })).toThrow('size must be a positive integer');
     for (const first of [-1, 0.5, 2])
       expect(() => open()(want('ann', true, first))).toThrow('first must be from 0 to 1');

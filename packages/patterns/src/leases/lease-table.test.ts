@@ -22,8 +22,8 @@ class Bench {
   }
 }
 
-describe('the keeper of leases', () => {
-  test('expires a lease when its time is up, not before, and says in which term', () => {
+describe('the primary lease table', () => {
+  test('expires a lease when its TTL has elapsed, and reports the term', () => {
     const bench = new Bench();
     bench.promote(0, 3);
     bench.at(100, { kind: 'granted', id: 7, ttlMs: 5000 });
@@ -32,7 +32,7 @@ describe('the keeper of leases', () => {
     expect(bench.at(5100, { kind: 'tick' })).toEqual([{ kind: 'expire', id: 7, term: 3 }]);
   });
 
-  test('is less than a millisecond late between two of them, and never early', () => {
+  test('is never early, and less than a millisecond late', () => {
     const bench = new Bench();
     bench.promote(0.25, 1, { 7: 1000 });
     expect(bench.table.deadline).toBe(1001);
@@ -40,7 +40,7 @@ describe('the keeper of leases', () => {
     expect(bench.tick(1001)).toEqual([7]);
   });
 
-  test('gives a renewed lease its full time from then on', () => {
+  test('restarts the full TTL on renewal', () => {
     const bench = new Bench();
     bench.promote(0, 1, { 7: 5000 });
     expect(bench.at(4000, { kind: 'renew', id: 7 })).toEqual([{ kind: 'renewed', id: 7, ttlMs: 5000 }]);
@@ -49,7 +49,7 @@ describe('the keeper of leases', () => {
     expect(bench.tick(9000)).toEqual([7]);
   });
 
-  test('does not renew what it has found expired, because the revocation may be under way', () => {
+  test('does not renew an expired lease, whose revocation may be in flight', () => {
     const bench = new Bench();
     bench.promote(0, 1, { 7: 5000 });
     bench.tick(5000);
@@ -68,7 +68,7 @@ describe('the keeper of leases', () => {
     expect(bench.table.deadline).toBeUndefined();
   });
 
-  test('emits an expiry again when nothing has come of it', () => {
+  test('emits an expiry again if the lease was not revoked', () => {
     const bench = new Bench({ retryMs: 300 });
     bench.promote(0, 1, { 7: 1000 });
     expect(bench.tick(1000)).toEqual([7]);
@@ -78,7 +78,7 @@ describe('the keeper of leases', () => {
     expect(bench.tick(5000)).toEqual([]);
   });
 
-  test('begins by giving every lease its full time and an election timeout', () => {
+  test('gives every lease its full TTL plus an election timeout on promotion', () => {
     const bench = new Bench();
     bench.promote(10_000, 2, { 7: 5000, 8: 1000 }, 300);
     expect(bench.tick(11_299)).toEqual([]);
@@ -86,7 +86,7 @@ describe('the keeper of leases', () => {
     expect(bench.tick(15_300)).toContain(7);
   });
 
-  test('a renewal never shortens what a promotion gave', () => {
+  test('never shortens a promotion’s extension on renewal', () => {
     const bench = new Bench();
     bench.promote(0, 2, { 7: 5000 }, 300);
     bench.at(1, { kind: 'renew', id: 7 });
@@ -110,7 +110,7 @@ describe('the keeper of leases', () => {
   });
 });
 
-describe('a node that does not keep the leases', () => {
+describe('a demoted lease table', () => {
   test('expires nothing and renews nothing', () => {
     const bench = new Bench();
     bench.at(0, { kind: 'granted', id: 7, ttlMs: 1000 });
@@ -135,7 +135,7 @@ const action = fc.record({
   waitMs: fc.constantFrom(0, 5, 10, 25, 60),
 });
 
-test('against a list that is searched each time: the same leases expire, at the same time', () => {
+test('the table agrees with a linear search on which leases expire, and when', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 150 }), (actions) => {
       const bench = new Bench({ expiriesPerSecondMax: 1e9, retryMs: 40 });
@@ -164,7 +164,7 @@ test('against a list that is searched each time: the same leases expire, at the 
         }
         const earliest = Math.min(...[...model.values()].map((l) => l.due));
         const { deadline } = bench.table;
-        // It may be too early, when a lease was renewed, but not too late.
+        // The deadline may be early after a renewal, but never late.
         if (model.size === 0) expect(deadline).toBeUndefined();
         else expect(deadline).toBeLessThanOrEqual(earliest);
       }
@@ -173,7 +173,7 @@ test('against a list that is searched each time: the same leases expire, at the 
   );
 });
 
-test('granting and revoking without end does not fill the memory', () => {
+test('repeated granting and revoking does not leak memory', () => {
   const bench = new Bench();
   bench.promote(0, 1);
   for (let i = 1; i <= 20_000; i++) {
@@ -184,7 +184,7 @@ test('granting and revoking without end does not fill the memory', () => {
   expect(bench.table.pending).toBe(10);
 });
 
-test('a lease without a time, and options that are none, are refused', () => {
+test('an invalid TTL and invalid options are rejected', () => {
   const table = new LeaseTable();
   table.step({ kind: 'promote', term: 1, leases: [], extendMs: 0 }, Instant.of(0), []);
   for (const ttlMs of [-1, Number.NaN])

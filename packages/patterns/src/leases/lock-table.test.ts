@@ -32,13 +32,13 @@ class Bench {
 }
 
 describe('a lock', () => {
-  test('goes to one after the other in the order in which they asked, each with a higher token', () => {
+  test('is granted in request order, each time with a higher token', () => {
     const bench = new Bench();
     expect(['a', 'b', 'c'].map((owner) => bench.acquire(owner))).toEqual(['a granted 1', 'b queued 0', 'c queued 1']);
     expect([bench.release('a'), bench.release('b'), bench.release('c')]).toEqual(['b granted 2', 'c granted 3', '']);
     expect([bench.table.size, bench.acquire('a')]).toEqual([0, 'a granted 4']);
   });
-  test('asked for again is answered again, with the same token or place', () => {
+  test('answers a repeated request with the same token or queue position', () => {
     const bench = new Bench();
     for (const owner of ['a', 'b', 'c']) bench.acquire(owner);
     expect(['a', 'c', 'b'].map((owner) => bench.acquire(owner))).toEqual(['a granted 1', 'c queued 1', 'b queued 0']);
@@ -48,26 +48,26 @@ describe('a lock', () => {
       undefined,
     ]);
   });
-  test('is shared by those who ask to share it, under one token, so that none of them fences off another', () => {
+  test('gives shared holders one token, so that they do not fence each other off', () => {
     const bench = new Bench();
     expect(['a', 'b'].map((owner) => bench.acquire(owner, 'shared'))).toEqual(['a granted 1', 'b granted 1']);
     expect([bench.acquire('c'), bench.release('a'), bench.release('b')]).toEqual(['c queued 0', '', 'c granted 2']);
   });
-  test('lets nobody overtake one who waits to have it alone; those behind come in together', () => {
+  test('lets no request overtake an exclusive waiter, and admits the shared waiters behind it together', () => {
     const bench = new Bench();
     bench.acquire('a', 'shared');
     bench.acquire('x');
     expect(['b', 'c'].map((owner) => bench.acquire(owner, 'shared'))).toEqual(['b queued 1', 'c queued 2']);
     expect([bench.release('a'), bench.release('x')]).toEqual(['x granted 2', 'b granted 3,c granted 3']);
   });
-  test('when one who waited to have it alone gives up, those behind him join the holders', () => {
+  test('admits the shared waiters behind an exclusive waiter that gives up', () => {
     const bench = new Bench();
     bench.acquire('a', 'shared');
     bench.acquire('x');
     bench.acquire('b', 'shared');
     expect(bench.release('x')).toBe('b granted 1');
   });
-  test('is refused to who does not want to wait, wants it in another mode than he has, or finds no room', () => {
+  test('is refused if the caller does not wait, holds it in the other mode, or exceeds a limit', () => {
     const bench = new Bench();
     bench.acquire('a');
     expect(bench.acquire('b', 'exclusive', 'k', false)).toBe('b refused held');
@@ -95,7 +95,7 @@ describe('a lock', () => {
   });
 });
 
-test('whose lease has run out without his noticing writes no more, though he believes he has the lock', () => {
+test('a holder whose lease expired unnoticed is fenced off', () => {
   const leases = new LeaseTable();
   const locks = new LockTable();
   const resource = new FencedResource();
@@ -140,13 +140,13 @@ const action = fc.record({
   mode: fc.constantFrom<LockMode>('exclusive', 'shared'),
 });
 
-test('against a plain list of requests: the same hold it, in the order of asking, and tokens grow from one group of holders to the next', () => {
+test('the table agrees with a list of requests on the holders and their order, and tokens increase', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const table = new LockTable();
-      /** Loaded from a snapshot now and then: must go on as the original does. */
+      /** Periodically reloaded from a snapshot. It must behave like the original. */
       let twin = new LockTable();
-      /** By key: all who hold it or wait, in order of asking; who holds it is computed from that. */
+      /** The model: each key's holders and waiters, in request order. */
       const asked = new Map<string, { owner: string; mode: LockMode; holds: boolean }[]>([
         ['k', []],
         ['l', []],

@@ -34,8 +34,8 @@ class World {
   }
 }
 
-describe('a watch of a store that is compacted before everybody has been told', () => {
-  test('tells those who have missed something so, and goes on for those who come later', () => {
+describe('a watch of a store that is compacted before all watchers were notified', () => {
+  test('cancels the watchers that missed changes, and keeps working for later ones', () => {
     const world = new World();
     const first = world.listen();
     world.watch.flush();
@@ -50,7 +50,7 @@ describe('a watch of a store that is compacted before everybody has been told', 
     expect(second).toMatchObject([{ kind: 'created' }, { kind: 'events', revision: 5, events: [{ revision: 5 }] }]);
   });
 
-  test('also when a watcher does that while it is told', () => {
+  test('also when a watcher compacts the store during delivery', () => {
     const world = new World();
     const heard: string[] = [];
     world.watch.watch(ALL, 0, (notice) => {
@@ -63,7 +63,7 @@ describe('a watch of a store that is compacted before everybody has been told', 
     expect(heard).toEqual(['created', 'events', 'canceled']);
   });
 
-  test('every watcher hears each change from its beginning, once and in order, to the end or until it is told that it cannot', () => {
+  test('delivers each change once and in order, until the end or a compacted notice', () => {
     for (let seed = 1; seed <= 300; seed++) {
       const random = seeded(seed);
       const world = new World();
@@ -87,7 +87,7 @@ describe('a watch of a store that is compacted before everybody has been told', 
   });
 });
 
-test('of more watchers than may be, those who came first are let in', () => {
+test('beyond watchersMax, the earliest watchers are admitted', () => {
   const store = new VersionedStore<string, Change>(new SortedArrayMap());
   const watch = new StateWatch<Change>(store, { keyOf: ({ cell }) => cell.key, watchersMax: 2 });
   const heard: string[] = [];

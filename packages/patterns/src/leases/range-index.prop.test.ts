@@ -10,7 +10,7 @@ interface Interval {
 const edge = fc.stringMatching(/^[a-d]{0,2}$/);
 const interval: fc.Arbitrary<Interval> = fc.record({ low: edge, high: fc.option(edge, { nil: undefined }) });
 
-test('finds exactly the intervals that contain the key, however they came and went', () => {
+test('finds exactly the intervals that contain the key, after any additions and removals', () => {
   fc.assert(
     fc.property(
       fc.array(interval, { maxLength: 120 }),

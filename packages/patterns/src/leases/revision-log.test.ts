@@ -14,7 +14,7 @@ describe('a revision log', () => {
     expect([log.seek(0), log.seek(1), log.seek(2), log.seek(2500), log.seek(9999)]).toEqual([0, 0, 2, 4998, 5000]);
   });
 
-  test('keeps the places of items when older ones are dropped', () => {
+  test('keeps the indexes of items when older ones are dropped', () => {
     const log = filled(5000);
     log.dropBefore(3001);
     expect([log.first, log.end, log.size]).toEqual([3001, 5000, 1999]);

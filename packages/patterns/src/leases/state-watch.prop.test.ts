@@ -29,7 +29,7 @@ class Source {
     this.compactRevision = revision;
   }
 
-  /** Forgetting may come later than compaction, but not before what happened has been told. */
+  /** Prunes the log. This may lag behind compaction, but happens only after the changes were delivered. */
   forget(): void {
     this.log.dropBefore(this.log.seek(this.compactRevision));
   }
@@ -40,8 +40,8 @@ const range = (low: string, high?: string): WatchRange => ({ low, high, single: 
 const inRange = (r: WatchRange, key: string): boolean =>
   r.single ? key === r.low : key >= r.low && (r.high === undefined || key < r.high);
 
-/** A watcher with all that it heard. */
-class Ear {
+/** A watcher that records its notices. */
+class RecordingWatcher {
   readonly heard: WatchNotice<Change>[] = [];
   readonly from: number;
   readonly range: WatchRange;
@@ -71,30 +71,30 @@ const hubOf = (source: Source, noticeEventsMax = 1024): StateWatch<Change> =>
   new StateWatch<Change>(source, { keyOf: (change) => change.key, noticeEventsMax });
 
 describe('a state watch', () => {
-  test('says created first, later and never inside the call', () => {
+  test('delivers created first, and never inside the watch call', () => {
     const source = new Source();
     const hub = hubOf(source);
-    const ear = new Ear(hub, source, single('a'), 0);
+    const ear = new RecordingWatcher(hub, source, single('a'), 0);
     expect(ear.heard).toEqual([]);
     source.commit('a');
     hub.flush();
     expect(ear.kinds).toEqual(['created', 'events']);
   });
 
-  test('from 0 means from the revision after the present one', () => {
+  test('from revision 0 starts after the current revision', () => {
     const source = new Source();
     source.commit('a');
     const hub = hubOf(source);
-    const ear = new Ear(hub, source, single('a'), 0);
+    const ear = new RecordingWatcher(hub, source, single('a'), 0);
     source.commit('a');
     hub.flush();
     expect(ear.events.map((e) => e.revision)).toEqual([3]);
   });
 
-  test('a watch from a revision to come hears nothing older', () => {
+  test('from a future revision receives nothing older', () => {
     const source = new Source();
     const hub = hubOf(source);
-    const ear = new Ear(hub, source, range(''), 4);
+    const ear = new RecordingWatcher(hub, source, range(''), 4);
     for (let i = 0; i < 4; i++) {
       source.commit('a');
       hub.flush();
@@ -102,14 +102,14 @@ describe('a state watch', () => {
     expect(ear.events.map((e) => e.revision)).toEqual([4, 5]);
   });
 
-  test('a watch from the compact revision itself hears what happened at it', () => {
+  test('from the compact revision receives the changes of that revision', () => {
     const source = new Source();
     source.commit('a');
     source.commit('b');
     source.compact(3);
     source.forget();
     const hub = hubOf(source);
-    const ear = new Ear(hub, source, range(''), 3);
+    const ear = new RecordingWatcher(hub, source, range(''), 3);
     hub.flush();
     expect(ear.events.map((e) => e.revision)).toEqual([3]);
   });
@@ -120,7 +120,7 @@ describe('a state watch', () => {
     source.commit('b');
     source.compact(3);
     const hub = hubOf(source);
-    const ear = new Ear(hub, source, range(''), 2);
+    const ear = new RecordingWatcher(hub, source, range(''), 2);
     hub.flush();
     expect(ear.heard).toEqual([
       { kind: 'created', revision: 3 },
@@ -129,11 +129,11 @@ describe('a state watch', () => {
     expect(hub.size).toBe(0);
   });
 
-  test('progress waits until everything up to then has been told', () => {
+  test('delivers progress only after all earlier changes', () => {
     const source = new Source();
     for (let i = 0; i < 10; i++) source.commit('a');
     const hub = hubOf(source, 2);
-    const ear = new Ear(hub, source, single('a'), 2);
+    const ear = new RecordingWatcher(hub, source, single('a'), 2);
     ear.watcher.requestProgress();
     expect(hub.flush(2)).toBe(true);
     expect(ear.kinds).toEqual(['created', 'events']);
@@ -142,10 +142,10 @@ describe('a state watch', () => {
     expect(ear.events.length).toBe(10);
   });
 
-  test('a paused watcher that is compacted over is told so when it resumes', () => {
+  test('cancels a paused watcher on resume if its revision was compacted', () => {
     const source = new Source();
     const hub = hubOf(source);
-    const ear = new Ear(hub, source, single('a'), 0);
+    const ear = new RecordingWatcher(hub, source, single('a'), 0);
     hub.flush();
     ear.watcher.pause();
     source.commit('a');
@@ -160,10 +160,10 @@ describe('a state watch', () => {
     expect(ear.kinds).toEqual(['created', 'canceled']);
   });
 
-  test('watchers of one range are given the very same notice', () => {
+  test('shares one notice object between watchers of the same range', () => {
     const source = new Source();
     const hub = hubOf(source);
-    const ears = [1, 2, 3].map(() => new Ear(hub, source, range('a', 'c'), 0));
+    const ears = [1, 2, 3].map(() => new RecordingWatcher(hub, source, range('a', 'c'), 0));
     hub.flush();
     source.commit('b');
     hub.flush();
@@ -173,7 +173,7 @@ describe('a state watch', () => {
   test('a watch of an empty range is created and canceled', () => {
     const source = new Source();
     const hub = hubOf(source);
-    const ear = new Ear(hub, source, range('b', 'b'), 0);
+    const ear = new RecordingWatcher(hub, source, range('b', 'b'), 0);
     hub.flush();
     expect(ear.heard.at(-1)).toEqual({ kind: 'canceled', revision: 1, why: 'empty-range' });
   });
@@ -181,17 +181,17 @@ describe('a state watch', () => {
   test('one watcher too many is created and canceled', () => {
     const source = new Source();
     const hub = new StateWatch<Change>(source, { keyOf: (c) => c.key, watchersMax: 1 });
-    new Ear(hub, source, single('a'), 0);
+    new RecordingWatcher(hub, source, single('a'), 0);
     hub.flush();
-    const second = new Ear(hub, source, single('a'), 0);
+    const second = new RecordingWatcher(hub, source, single('a'), 0);
     hub.flush();
     expect(second.heard.at(-1)).toEqual({ kind: 'canceled', revision: 1, why: 'too-many-watchers' });
   });
 
-  test('watchers may pause, resume and cancel themselves and each other while they are told', () => {
+  test('lets watchers pause, resume and cancel themselves and each other during delivery', () => {
     const source = new Source();
     const hub = hubOf(source);
-    const ears = [0, 1, 2, 3, 4].map(() => new Ear(hub, source, single('a'), 0));
+    const ears = [0, 1, 2, 3, 4].map(() => new RecordingWatcher(hub, source, single('a'), 0));
     hub.flush();
     for (const [i, ear] of ears.entries()) {
       ear.onNotice = () => {
@@ -241,8 +241,8 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'rebase' as const }) },
 );
 
-/** What must have been heard so far, given how far the watcher says it has been told. */
-function checkEar(ear: Ear, source: Source): void {
+/** Checks that a watcher has received exactly the changes up to its revision. */
+function checkWatcher(ear: RecordingWatcher, source: Source): void {
   const { events, heard } = ear;
   if (heard.length > 0) expect(heard[0]!.kind).toBe('created');
   const expected = source.all.filter((c) => c.revision >= ear.from && inRange(ear.range, c.key));
@@ -258,16 +258,16 @@ function checkEar(ear: Ear, source: Source): void {
   }
 }
 
-test('every watcher hears every change of its range from its start, once, in order, whole revisions at a time, or is told that it cannot', () => {
+test('every watcher receives each change of its range once, in order and in whole revisions, or is cancelled', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const source = new Source();
       const hub = hubOf(source, 2);
-      const ears: Ear[] = [];
+      const ears: RecordingWatcher[] = [];
       let current: Source = source;
       for (const a of actions) {
         if (a.kind === 'commit') current.commit(...a.keys);
-        else if (a.kind === 'watch') ears.push(new Ear(hub, current, a.range, a.from));
+        else if (a.kind === 'watch') ears.push(new RecordingWatcher(hub, current, a.range, a.from));
         else if (a.kind === 'compact') current.compact(current.revision - a.back);
         else if (a.kind === 'flush') {
           hub.flush(a.budget);
@@ -285,12 +285,12 @@ test('every watcher hears every change of its range from its start, once, in ord
           if (a.kind === 'progress') ear.watcher.requestProgress();
           else ear.watcher[a.kind]();
         }
-        for (const ear of ears) checkEar(ear, current);
+        for (const ear of ears) checkWatcher(ear, current);
       }
       for (const ear of ears) ear.watcher.resume();
       while (hub.flush()) {}
       for (const ear of ears) {
-        checkEar(ear, current);
+        checkWatcher(ear, current);
         if (ear.watcher.state === 'canceled') continue;
         expect(ear.watcher.revision).toBeGreaterThanOrEqual(current.revision);
       }
@@ -299,7 +299,7 @@ test('every watcher hears every change of its range from its start, once, in ord
   );
 });
 
-test('a thousand watchers of one key cost one gathering of the changes', () => {
+test('a thousand watchers of one key share one scan of the changes', () => {
   const source = new Source();
   let asked = 0;
   const hub = new StateWatch<Change>(source, {

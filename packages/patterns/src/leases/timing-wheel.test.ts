@@ -19,7 +19,7 @@ function takeAll(wheel: TimingWheel<Named>, now: number): string[] {
 }
 
 describe('a timing wheel (Varghese and Lauck 1987, scheme 7)', () => {
-  test('gives timers when they are due, earlier ones first, whatever level they were in', () => {
+  test('returns timers when they are due, earliest first, from any level', () => {
     const wheel = new TimingWheel<Named>(at(0));
     for (const ms of [5_000_000, 70, 1, 4096, 63, 64, 300_000]) wheel.start(new Named(`${ms}`), at(ms));
     expect(wheel.size).toBe(7);
@@ -30,14 +30,14 @@ describe('a timing wheel (Varghese and Lauck 1987, scheme 7)', () => {
     }
     expect([wheel.size, wheel.deadline]).toEqual([0, undefined]);
   });
-  test('a time that is past, or between two ticks, is never early, and late by less than a tick', () => {
+  test('a deadline in the past or between ticks fires never early, and less than a tick late', () => {
     const wheel = new TimingWheel<Named>(at(10));
     wheel.start(new Named('past'), at(3));
     wheel.start(new Named('between'), at(12.3));
     expect([wheel.deadline, takeAll(wheel, 10.5)]).toEqual([10, ['past']]);
     expect([takeAll(wheel, 12.9), wheel.deadline, takeAll(wheel, 13)]).toEqual([[], 13, ['between']]);
   });
-  test('a stopped timer does not come, and can be started again', () => {
+  test('a stopped timer does not fire, and can be restarted', () => {
     const wheel = new TimingWheel<Named>(at(0));
     const timer = new Named('it');
     wheel.start(timer, at(100));
@@ -51,7 +51,7 @@ describe('a timing wheel (Varghese and Lauck 1987, scheme 7)', () => {
     wheel.start(timer, at(200));
     expect([takeAll(wheel, 199), takeAll(wheel, 200), wheel.isWaiting(timer)]).toEqual([[], ['it'], false]);
   });
-  test('what is further away than the wheel reaches comes at its time, all the same', () => {
+  test('a timer beyond the wheel’s range still fires on time', () => {
     const wheel = new TimingWheel<Named>(at(0));
     const far = 3 * 365 * 24 * 60 * 60 * 1000 + 17;
     wheel.start(new Named('far'), at(far));
@@ -65,13 +65,13 @@ describe('a timing wheel (Varghese and Lauck 1987, scheme 7)', () => {
     expect(now).toBe(far);
     expect(wakes).toBeLessThan(12);
   });
-  test('many that are due within a slot of a higher level: it is early, not late', () => {
+  test('with many timers in a higher-level slot, the deadline is early rather than late', () => {
     const wheel = new TimingWheel<Named>(at(0));
     for (let i = 0; i < 100; i++) wheel.start(new Named(`${i}`), at(70_000 + i));
     expect(wheel.deadline).toBe(Math.floor(70_000 / 4096) * 4096);
     expect([takeAll(wheel, 69_999).length, wheel.deadline, takeAll(wheel, 70_099).length]).toEqual([0, 70_000, 100]);
   });
-  test('emptied, it holds nothing, and what was in it can be started elsewhere', () => {
+  test('clear removes all timers, which can then be started in another wheel', () => {
     const wheel = new TimingWheel<Named>(at(0));
     const timers = [1, 100, 10_000].map((ms) => new Named(`${ms}`));
     for (const timer of timers) wheel.start(timer, at(Number(timer.name)));
@@ -82,7 +82,7 @@ describe('a timing wheel (Varghese and Lauck 1987, scheme 7)', () => {
   });
 });
 
-test('against a list that is searched each time: the same timers, in order of their ticks, and a deadline that is never too late', () => {
+test('the wheel agrees with a linear search on timers and their order, and its deadline is never late', () => {
   const wait = fc.constantFrom(0, 1, 3, 62, 63, 64, 65, 500, 4095, 4096, 300_000);
   const action = fc.record({
     kind: fc.constantFrom('start', 'start', 'stop', 'pass', 'pass', 'jump'),
@@ -121,13 +121,13 @@ test('against a list that is searched each time: the same timers, in order of th
   );
 });
 
-test('a timer that is due at no number is refused', () => {
+test('a timer with a NaN deadline is rejected', () => {
   const wheel = new TimingWheel<WheelTimer>(Instant.of(0));
   expect(() => wheel.start(new WheelTimer(), Number.NaN as Instant)).toThrow(/dueAt must be a number/);
   expect(wheel.size).toBe(0);
 });
 
-test('of what is due in more than two years the deadline is never too late, whichever was started first', () => {
+test('the deadline is never late for timers more than two years away, in any start order', () => {
   const wheel = new TimingWheel<WheelTimer>(Instant.of(0));
   const years = (count: number) => Instant.of(count * 365 * 86_400_000);
   wheel.start(new WheelTimer(), years(4));

@@ -6,7 +6,7 @@ interface Change {
   readonly revision: number;
 }
 
-test('ranges of any characters are told apart: one that ends at Ā from one without an end, and others that read alike', () => {
+test('similar-looking ranges are distinct groups, such as one that ends at Ā and an unbounded one', () => {
   const log = new RevisionLog<Change>();
   const source = { revision: 0, compactRevision: 0, log };
   const watch = new StateWatch<Change>(source, { keyOf: ({ key }) => key });
@@ -33,7 +33,7 @@ test('ranges of any characters are told apart: one that ends at Ā from one with
   );
 });
 
-test('a watcher that throws hears no more, and costs no other what it would have heard', () => {
+test('a watcher that throws is cancelled, and the others are unaffected', () => {
   const log = new RevisionLog<Change>();
   const source = { revision: 0, compactRevision: 0, log };
   const watch = new StateWatch<Change>(source, { keyOf: ({ key }) => key });
@@ -59,7 +59,7 @@ test('a watcher that throws hears no more, and costs no other what it would have
   expect([watch.size, watchers.map(({ state }) => state)]).toEqual([2, ['canceled', 'synced', 'canceled', 'synced']]);
 });
 
-test('what one watcher throws while it catches up is thrown as it is', () => {
+test('an exception from a single watcher that is catching up is rethrown unwrapped', () => {
   const log = new RevisionLog<Change>();
   const source = { revision: 1, compactRevision: 0, log };
   log.append({ key: 'x', revision: 1 });

@@ -5,7 +5,7 @@ import { LowWaterMark, MemoryLog } from './index.ts';
 const at = WallTime.of;
 const value = Uint8Array.of(1);
 
-test('numbers as keys are told apart by a compaction, which keeps the last record of each', () => {
+test('compaction distinguishes numeric keys, and keeps the last record of each', () => {
   const log = new MemoryLog({ roll: { segmentBytesMax: 60 }, compaction: { dirtyRatioMin: 0 } });
   for (const key of [1, 2, 1, 3, 4, 5]) log.append({ key: key as unknown as string, value, timestamp: at(1) }, at(1));
   log.advance(6);
@@ -13,7 +13,7 @@ test('numbers as keys are told apart by a compaction, which keeps the last recor
   expect(log.read(0, 10).map(({ key }) => key)).toEqual(['2', '1', '3', '4', '5']);
 });
 
-test('keys that would become others on the way, and values that are no bytes, are refused', () => {
+test('keys that UTF-8 would alter, and values that are not bytes, are rejected', () => {
   const log = new MemoryLog();
   const append = (key: unknown, bytes: unknown) => () =>
     log.append({ key: key as string, value: bytes as Uint8Array, timestamp: at(1) }, at(1));
@@ -23,7 +23,7 @@ test('keys that would become others on the way, and values that are no bytes, ar
   expect(log.endOffset).toBe(0);
 });
 
-test('a record of no time is refused: its segment would never end by age', () => {
+test('a record with an invalid time is rejected, since its segment would never roll by age', () => {
   const log = new MemoryLog();
   const append = (timestamp: number, now: number) => () =>
     log.append({ key: 'k', value, timestamp: at(timestamp) }, at(now));
@@ -32,7 +32,7 @@ test('a record of no time is refused: its segment would never end by age', () =>
   expect(log.endOffset).toBe(0);
 });
 
-test('a segment is kept when it is released up to what is no number', () => {
+test('releasing up to NaN is rejected, and the segment is kept', () => {
   const marks = new LowWaterMark();
   marks.opened(1);
   marks.written(1, 1, 5);

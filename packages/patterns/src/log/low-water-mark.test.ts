@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { LowWaterMark } from './index.ts';
 
 describe('low-water mark', () => {
-  test('a segment may go once every stream has released its entries, and not before', () => {
+  test('a segment is removable only once every stream has released its entries', () => {
     const mark = new LowWaterMark();
     mark.opened(1);
     mark.written(0, 1, 5);
@@ -20,7 +20,7 @@ describe('low-water mark', () => {
     expect([mark.removable, mark.holders]).toEqual([undefined, []]);
   });
 
-  test('the newest segment never goes', () => {
+  test('the newest segment is never removable', () => {
     const mark = new LowWaterMark();
     mark.opened(1);
     mark.written(0, 1, 5);
@@ -28,7 +28,7 @@ describe('low-water mark', () => {
     expect(mark.removable).toBeUndefined();
   });
 
-  test('segments go from the oldest on, even when only a later one is free', () => {
+  test('segments are removed oldest first, even if only a later one is free', () => {
     const mark = new LowWaterMark();
     mark.opened(1);
     mark.written(0, 1, 1);
@@ -43,7 +43,7 @@ describe('low-water mark', () => {
     expect(mark.removable).toBe(2);
   });
 
-  test('entries that were replaced hold nothing', () => {
+  test('overwritten entries do not pin a segment', () => {
     const mark = new LowWaterMark();
     mark.opened(1);
     mark.written(0, 1, 50);
@@ -63,7 +63,7 @@ describe('low-water mark', () => {
     expect(mark.removable).toBe(1);
   });
 
-  test('a segment whose entries were all replaced goes, though the stream needs earlier ones, once these are gone', () => {
+  test('a fully overwritten segment is removable once the earlier ones are gone', () => {
     const mark = new LowWaterMark();
     mark.opened(1);
     mark.written(0, 1, 4);
@@ -75,7 +75,7 @@ describe('low-water mark', () => {
     expect([mark.removable, mark.holders]).toEqual([2, []]);
   });
 
-  test('a stream that restarts behind a snapshot holds nothing from before', () => {
+  test('a stream that restarts after a snapshot pins no earlier segment', () => {
     const mark = new LowWaterMark();
     mark.opened(1);
     mark.written(0, 1, 50);
@@ -85,7 +85,7 @@ describe('low-water mark', () => {
   });
 });
 
-test('against a plain list of entries: what may go holds no entry that is in force and not released', () => {
+test('a removable segment holds no live, unreleased entry, according to a list model', () => {
   const operation = fc.oneof(
     fc.record({
       kind: fc.constant('write' as const),
@@ -103,7 +103,7 @@ test('against a plain list of entries: what may go holds no entry that is in for
       let newest = 1;
       let oldest = 1;
       mark.opened(newest);
-      /** By stream: for each index from 1 on, the segment that holds the entry in force. */
+      /** The model: for each stream and index (from 1), the segment that holds the live entry. */
       const held = [0, 1, 2].map((): number[] => []);
       const released = [0, 0, 0];
       for (const each of operations) {

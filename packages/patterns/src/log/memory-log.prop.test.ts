@@ -7,7 +7,7 @@ const time = WallTime.of;
 const TOMBSTONE_MS = 40;
 const RETENTION_MS = 120;
 
-/** The dumb model: every record that is there, in order, and where segments begin. */
+/** The model: all retained records in order, and the segment boundaries. */
 interface Kept {
   readonly offset: number;
   readonly key: string;
@@ -32,7 +32,7 @@ const operation = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('wait' as const), ms: fc.constantFrom(5, 20, 60) }) },
 );
 
-test('a log answers like a list of its records, whatever was retained and compacted; and compaction changes the value of no key', () => {
+test('a log behaves like a list of its records under retention and compaction, which changes no key’s value', () => {
   let [dropped, retained, deleted] = [0, 0, 0];
   fc.assert(
     fc.property(fc.array(operation, { minLength: 20, maxLength: 80 }), (operations) => {
@@ -123,7 +123,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.constantFrom('compact' as const, 'wait' as const, 'read' as const, 'read' as const) },
 );
 
-/** A reader begins at the start and reads two records at a time, while the log is written to and compacted. Does it end with the state as it is? */
+/** Whether a reader that reads two records at a time, during writes and compactions, ends up with the current state. */
 function readerSeesAll(before: readonly unknown[], during: readonly unknown[], tombstoneMs: number): boolean {
   const log = new MemoryLog({
     roll: { segmentBytesMax: 45 },
@@ -155,7 +155,7 @@ function readerSeesAll(before: readonly unknown[], during: readonly unknown[], t
   for (const each of before) if (each !== 'read') act(each);
   const began = now;
   for (const each of during) {
-    // It may take as long as tombstones stay, and no longer.
+    // The reader may lag by up to the tombstone retention time.
     if (each !== 'wait' || now + 10 - began < TOMBSTONE_MS) act(each);
   }
   while (log.read(next, 1).length > 0) act('read');
@@ -163,19 +163,19 @@ function readerSeesAll(before: readonly unknown[], during: readonly unknown[], t
 }
 const steps = fc.array(step, { minLength: 5, maxLength: 40 });
 
-test('a reader that comes to the end before tombstones may go has seen every deletion, whatever was compacted meanwhile', () => {
+test('a reader that finishes before tombstones expire sees every deletion, despite compaction', () => {
   fc.assert(
     fc.property(steps, steps, (before, during) => readerSeesAll(before, during, TOMBSTONE_MS)),
     { numRuns: 300 },
   );
 });
 
-test('and one for which they go too early does not: the check can fail', () => {
+test('it misses deletions if tombstones expire too early, so the check can fail', () => {
   const runs = fc.sample(fc.tuple(steps, steps), { numRuns: 500, seed: 1 });
   expect(runs.filter(([before, during]) => !readerSeesAll(before, during, 0)).length).toBeGreaterThan(0);
 });
 
-test('a segment whose index is damaged, or of another time, is read as before: it makes a new one', () => {
+test('a segment rebuilds a damaged or stale index, and reads the same', () => {
   const segment = new MemorySegment(5, { intervalBytes: 20 });
   const add = (offset: number): void =>
     segment.append({ offset, timestamp: time(offset * 7), key: 'k', value: new Uint8Array(9), horizon: undefined });

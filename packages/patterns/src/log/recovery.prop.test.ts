@@ -38,7 +38,7 @@ test('what was written is read', () => {
   );
 });
 
-test('whatever sectors of the last batch came, the others are there, and nothing is reported', () => {
+test('whichever sectors of the last batch were written, earlier batches survive and no damage is reported', () => {
   fc.assert(
     fc.property(batches, fc.nat(), (all, missing) => {
       const builder = built(all);
@@ -55,7 +55,7 @@ test('whatever sectors of the last batch came, the others are there, and nothing
   );
 });
 
-test('whatever is done to the bytes, no record is read that was not written, and what is missing is reported', () => {
+test('after any corruption, no unwritten record is returned and missing ones are reported', () => {
   const harm = fc.record({ at: fc.nat(), length: fc.constantFrom(1, 1, 4, 512, 513), value: fc.nat(255) });
   fc.assert(
     fc.property(batches, fc.array(harm, { minLength: 1, maxLength: 3 }), fc.boolean(), (all, harms, last) => {
@@ -73,14 +73,14 @@ test('whatever is done to the bytes, no record is read that was not written, and
         expect(at, 'records come in the order in which they were written').toBeGreaterThanOrEqual(next);
         next = at + 1;
       }
-      // Only the last batch may be taken for one that was never finished.
+      // Only the last batch may be treated as torn.
       if (found.damages.length === 0) expect(found.records.length).toBeGreaterThanOrEqual(countOf(all, all.length - 1));
     }),
     { numRuns: 500 },
   );
 });
 
-test('any bytes at all are scanned to an end', () => {
+test('the scan terminates on arbitrary bytes', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), fc.boolean(), (noise, last) => {
       const bytes = new Uint8Array(512 + noise.length);
@@ -90,7 +90,7 @@ test('any bytes at all are scanned to an end', () => {
   );
 });
 
-test('a batch that is wiped out is reported also when the next has only the copy of its head', () => {
+test('a wiped batch is reported even if only the second header of the next one survives', () => {
   const builder = built([[record(0, 8)], [record(1, 8)]]);
   const found = scan(builder.bytes().fill(0, builder.offsets[0], builder.offsets[1]! + 1));
   expect(found.verdict).toMatchObject({ kind: 'corrupt', offset: builder.offsets[0] });

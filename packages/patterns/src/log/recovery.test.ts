@@ -30,7 +30,7 @@ describe('a segment as it was written', () => {
     });
   });
 
-  test('may have no batch, and no room behind its last one', () => {
+  test('may have no batches, and no free space after the last', () => {
     expect(scan(new SegmentBuilder().bytes(0))).toMatchObject({
       verdict: { kind: 'clean' },
       validBytes: 512,
@@ -49,7 +49,7 @@ describe('a segment as it was written', () => {
     expect(brief(found.records)).toEqual(brief([zeros, empty, record(3, 100_000)]));
   });
 
-  test('a batch with many records has a head of several sectors', () => {
+  test('a batch with many records has a header of several sectors', () => {
     const records = Array.from({ length: 200 }, (_, i) => record(i, i % 50));
     expect(scan(new SegmentBuilder().batch(...records).bytes()).records).toEqual(records);
   });
@@ -58,7 +58,7 @@ describe('a segment as it was written', () => {
 describe('the last batch of the last segment', () => {
   const builder = () => new SegmentBuilder().batch(record(1, 30)).batch(record(1, 900), record(2, 1000));
 
-  test('that lacks any set of its sectors is torn, and what is before it is kept', () => {
+  test('is torn if any of its sectors are missing, and earlier batches are kept', () => {
     const whole = builder().bytes();
     const [from, to] = [builder().offsets[1]!, builder().end];
     const sectors = (to - from) / 512;
@@ -77,7 +77,7 @@ describe('the last batch of the last segment', () => {
         expect(found).toMatchObject({ verdict: { kind: nothing ? 'clean' : 'torn' }, validBytes: from, sequence: 11 });
       }
     }
-    // Only the last one, which holds nothing but the second head.
+    // The exception is the last sector, which holds only the second header.
     expect(kept).toBe(1);
   });
 
@@ -85,13 +85,13 @@ describe('the last batch of the last segment', () => {
     const whole = builder().bytes(0);
     for (let length = builder().offsets[1]! + 1; length < whole.length; length += 37) {
       const found = scan(whole.slice(0, length));
-      // Of the last sector only zeros and the second head may be missing.
+      // The batch survives only if no more than padding and the second header are missing.
       if (found.sequence === 12) expect(length).toBeGreaterThanOrEqual(whole.length - 568);
       else expect(found).toMatchObject({ torn: true, validBytes: builder().offsets[1], damages: [] });
     }
   });
 
-  test('whose head of several sectors came only in part is torn', () => {
+  test('is torn if its multi-sector header was only partly written', () => {
     const records = Array.from({ length: 60 }, (_, i) => record(i, 20));
     const bytes = new SegmentBuilder().batch(...records).bytes();
     for (let sector = 1; sector <= 2; sector++) {
@@ -100,7 +100,7 @@ describe('the last batch of the last segment', () => {
     }
   });
 
-  test('of which all sectors are there but a bit is wrong is corrupt, since no interrupted write looks like that', () => {
+  test('is corrupt if all sectors are present but a bit is wrong, which no interrupted write causes', () => {
     const bytes = builder().bytes();
     const found = scan(flipped(bytes, builder().offsets[1]! + 300));
     expect(found.verdict).toMatchObject({ kind: 'corrupt' });
@@ -110,12 +110,12 @@ describe('the last batch of the last segment', () => {
     expect(found.records).toEqual([record(1, 30), record(2, 1000)]);
   });
 
-  test('that lacks sectors although a seal follows it is corrupt', () => {
+  test('is corrupt if sectors are missing although a seal follows it', () => {
     const bytes = builder().seal().bytes();
     const from = builder().offsets[1]!;
     for (let sector = 0; sector < 5; sector++) {
       const found = scan(zeroed(bytes, from + sector * 512, from + (sector + 1) * 512));
-      // Without the first or the last sector the other head, and all bodies that were not in it, are still there.
+      // Losing the first or last sector may leave the other header and all bodies intact.
       if (found.damages.length === 0) expect(found).toMatchObject({ sequence: 12, verdict: { kind: 'clean' } });
       else expect(found.verdict.kind).toBe('corrupt');
     }
@@ -123,11 +123,11 @@ describe('the last batch of the last segment', () => {
   });
 });
 
-describe('a batch that others follow', () => {
+describe('a batch before the last', () => {
   test.each([
     ['the first', 0],
     ['the second', 1],
-  ])('and that is gone is corruption: %s', (_which, i) => {
+  ])('is corruption if it is missing: %s', (_which, i) => {
     const { offsets } = three();
     const found = scan(zeroed(three().bytes(), offsets[i]!, offsets[i + 1]!));
     expect(found).toMatchObject({ torn: false, sequence: 13, verdict: { kind: 'corrupt', offset: offsets[i] } });
@@ -135,7 +135,7 @@ describe('a batch that others follow', () => {
     expect(found.records.length).toBeGreaterThan(0);
   });
 
-  test('and whose first head is damaged is read from its second, and nothing is lost', () => {
+  test('is read from its second header if the first is damaged, and loses nothing', () => {
     const { offsets } = three();
     for (const at of [0, 5, 9, 13, 20, 30, 40, 50, 60]) {
       const found = scan(flipped(three().bytes(), offsets[1]! + at));
@@ -145,7 +145,7 @@ describe('a batch that others follow', () => {
     expect(scan(flipped(three().bytes(), offsets[1]! + 5)).healed).toBe(1);
   });
 
-  test('and whose body is damaged costs that record only', () => {
+  test('loses only the record whose body is damaged', () => {
     const { offsets } = three();
     const found = scan(flipped(three().bytes(), offsets[1]! + 300));
     expect(found.damages).toMatchObject([{ stream: 1 }]);
@@ -153,16 +153,16 @@ describe('a batch that others follow', () => {
   });
 });
 
-describe('a segment that others follow', () => {
-  test('has no torn end: what lacks sectors there is corrupt', () => {
+describe('a segment before the last', () => {
+  test('cannot have a torn tail, so missing sectors are corruption', () => {
     const { offsets } = three();
     const bytes = zeroed(three().bytes(), offsets[1]! + 1024, offsets[2]!);
     expect(scan(zeroed(bytes, offsets[2]!, offsets[3]!), false).verdict.kind).toBe('corrupt');
   });
 });
 
-describe('what is behind the last batch', () => {
-  test('is cut when it is not zeros, and never read', () => {
+describe('data after the last batch', () => {
+  test('is truncated if it is not zeros, and never read', () => {
     const bytes = three().bytes();
     for (let at = three().end; at < bytes.length; at += 11) {
       expect(scan(flipped(bytes, at))).toMatchObject({
@@ -173,7 +173,7 @@ describe('what is behind the last batch', () => {
     }
   });
 
-  test('is cut behind a seal too, where the next batch was about to come', () => {
+  test('is also truncated after a seal that the next batch was about to overwrite', () => {
     const sealed = three().seal().bytes();
     expect(scan(sealed)).toMatchObject({ verdict: { kind: 'clean' }, validBytes: three().end, sequence: 13 });
     expect(scan(flipped(sealed, three().end + 700))).toMatchObject({
@@ -183,11 +183,11 @@ describe('what is behind the last batch', () => {
   });
 });
 
-describe('what belongs elsewhere', () => {
-  test('a batch of another segment, of another place or of an earlier time is not taken for one of this', () => {
+describe('misplaced data', () => {
+  test('a batch from another segment, offset or earlier sequence is not accepted', () => {
     const bytes = three().bytes(4096);
     const { offsets, end } = three();
-    // The first batch once more, behind the last: right in itself, but not there.
+    // Copy the first batch after the last. It is valid in itself, but not at that offset.
     bytes.set(bytes.slice(offsets[0], offsets[1]), end);
     const found = scan(bytes);
     expect(found.records).toHaveLength(4);
@@ -195,7 +195,7 @@ describe('what belongs elsewhere', () => {
     expect(found.verdict.kind).toBe('corrupt');
   });
 
-  test('a batch that does not follow on the one before is reported', () => {
+  test('a batch that does not chain from the previous one is reported', () => {
     const bytes = new SegmentBuilder().batch(record(1, 30)).batch(record(1, 31)).bytes();
     const other = new SegmentBuilder().batch(record(1, 29)).bytes();
     bytes.set(other.slice(512, 1024), 512);

@@ -6,7 +6,7 @@ import { expiredSegments, type LogMarks, MemoryLog, planCompaction, rollReason, 
 const time = WallTime.of;
 const NOBODY = { highWaterMark: Number.POSITIVE_INFINITY, lowWaterMark: Number.POSITIVE_INFINITY };
 
-/** Segments of ten records and 100 bytes each, with these youngest timestamps; the last is written to. */
+/** Returns segments of ten records and 100 bytes each, with these highest timestamps. The last is the active one. */
 function segments(...youngest: readonly (number | undefined)[]): SegmentSummary[] {
   return youngest.map((at, i) => ({
     baseOffset: i * 10,
@@ -22,15 +22,15 @@ const gone = (...of: Parameters<typeof expiredSegments>): string =>
     .join();
 
 describe('retention', () => {
-  test('removes what is older than the policy, by the youngest record of each segment', () => {
+  test('removes segments whose newest record is older than retentionMs', () => {
     expect(gone(segments(10, 20, 30, 40), { retentionMs: 100 }, NOBODY, time(121))).toBe('0 age,10 age');
     expect(gone(segments(10, 20, 30, 40), { retentionMs: 100 }, NOBODY, time(120))).toBe('0 age');
   });
-  test('keeps at least what the policy says, if there is so much, and less than a segment more', () => {
+  test('keeps at least retentionBytes, and less than one segment more', () => {
     expect(gone(segments(1, 1, 1, 1), { retentionBytes: 250 }, NOBODY, time(1))).toBe('0 size');
     expect(gone(segments(1, 1, 1, 1), { retentionBytes: 200 }, NOBODY, time(1))).toBe('0 size,10 size');
   });
-  test('never removes the segment that is written to, nor what is not on a quorum, nor what somebody needs', () => {
+  test('never removes the active segment, uncommitted records, or records that a reader needs', () => {
     const all = segments(1, 1, 1, 1);
     const policy = { retentionMs: 0, retentionBytes: 0 };
     expect(gone(all, policy, NOBODY, time(99))).toBe('0 age,10 age,20 age');
@@ -38,16 +38,16 @@ describe('retention', () => {
     expect(gone(all, policy, { ...NOBODY, lowWaterMark: 19 }, time(99))).toBe('0 age');
     expect(gone([], policy, NOBODY, time(99))).toBe('');
   });
-  test('leaves no gap: a young segment keeps the older ones behind it', () => {
+  test('leaves no gap: a recent segment keeps older ones that follow it', () => {
     expect(gone(segments(10, 500, 20, 30), { retentionMs: 100 }, NOBODY, time(200))).toBe('0 age');
   });
-  test('a segment that was compacted to nothing is as old as can be; without a policy everything stays', () => {
+  test('treats an empty segment as infinitely old, and keeps everything without a policy', () => {
     expect(gone(segments(undefined, 1), { retentionMs: 1e12 }, NOBODY, time(1))).toBe('0 age');
     expect(gone(segments(undefined, 1, 1), {}, NOBODY, time(1))).toBe('');
     expect(() => gone([], { retentionMs: -1 }, NOBODY, time(0))).toThrow(/retentionMs/);
     expect(() => gone([], { retentionBytes: -1 }, NOBODY, time(0))).toThrow(/retentionBytes/);
   });
-  test('against the rules one by one', () => {
+  test('agrees with a direct implementation of the rules', () => {
     const shape = fc.record({ at: fc.nat(9), sizeBytes: fc.nat(3) });
     const mark = fc.constantFrom(0, 5, 10, 20, 25, 40, Number.POSITIVE_INFINITY);
     fc.assert(
@@ -79,19 +79,19 @@ describe('retention', () => {
   });
 });
 
-describe('a new segment is begun', () => {
+describe('the segment rolls', () => {
   const active = { baseOffset: 0, sizeBytes: 90, startedAt: time(0), isIndexFull: false };
   const batch = { lastOffset: 5, sizeBytes: 10 };
   const options = { segmentBytesMax: 100, segmentMs: 1000 };
 
-  test('before one would become too long, when its first record is too old, when its index is full, and when offsets do not fit', () => {
+  test('on size, on age, when its index is full, and when offsets would overflow', () => {
     expect(rollReason(active, batch, time(999), options)).toBeUndefined();
     expect(rollReason(active, { ...batch, sizeBytes: 11 }, time(0), options)).toBe('size');
     expect(rollReason(active, batch, time(1000), options)).toBe('age');
     expect(rollReason({ ...active, isIndexFull: true }, batch, time(0), options)).toBe('index-full');
     expect(rollReason(active, { ...batch, lastOffset: 2 ** 31 }, time(0), options)).toBe('offsets');
   });
-  test('never behind an empty one, not even for a batch that is too long for any', () => {
+  test('never when it is empty, even for an oversized batch', () => {
     expect(
       rollReason({ ...active, sizeBytes: 0, startedAt: undefined }, { ...batch, sizeBytes: 1e9 }, time(0), options),
     ).toBeUndefined();
@@ -101,7 +101,7 @@ describe('a new segment is begun', () => {
   });
 });
 
-test('marks that are no numbers are refused: they would keep nothing', () => {
+test('NaN marks are rejected', () => {
   const marks = { highWaterMark: 0, lowWaterMark: 0 };
   const expire = (wrong: Partial<LogMarks>) => () => expiredSegments([], {}, { ...marks, ...wrong }, time(0));
   expect(expire({ highWaterMark: Number.NaN })).toThrow(/highWaterMark must be a number/);

@@ -23,7 +23,7 @@ test('any single flipped bit is healed from the second copy', () => {
   }
 });
 
-test('both copies damaged, or cut off, is damage', () => {
+test('a header with both copies damaged, or truncated, is reported as damaged', () => {
   const bytes = writeSegmentHeader(header);
   bytes[20]! ^= 1;
   bytes[276]! ^= 1;

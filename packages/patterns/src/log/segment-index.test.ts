@@ -23,25 +23,25 @@ const segmentOf = (all: readonly IndexedBatch[]) => ({
 });
 
 describe('the index of a segment', () => {
-  test('has a pair for every so many bytes, and finds the nearest place before an offset', () => {
+  test('has one entry per interval, and finds the nearest position before an offset', () => {
     const index = SegmentIndex.rebuild(10, batches([1, 2, 3, 4, 5]), options);
     expect(index.size).toBe(3);
     expect([9, 10, 11, 12, 13, 14, 99].map((offset) => index.positionOf(offset))).toEqual([
       0, 0, 0, 120, 120, 240, 240,
     ]);
   });
-  test('finds from where on to look for a time, though times do not ascend', () => {
+  test('finds where to start scanning for a time, even if timestamps are out of order', () => {
     const index = SegmentIndex.rebuild(10, batches([5, 9, 2, 1, 7]), options);
     expect(index.maxTimestamp).toBe(9);
-    // Pairs: up to offset 10 at most 5; up to 12 at most 9; up to 14 at most 9.
+    // The entries: the highest timestamp is 5 up to offset 10, 9 up to offset 12, and 9 up to offset 14.
     expect([0, 5, 6, 9, 10].map((at) => index.offsetAt(time(at)))).toEqual([10, 10, 11, 11, 15]);
   });
-  test('is full at its bound, and still right', () => {
+  test('is full at entriesMax, and still correct', () => {
     const all = batches([1, 2, 3, 4, 5, 6, 7]);
     const index = SegmentIndex.rebuild(10, all, { intervalBytes: 1, entriesMax: 2 });
     expect([index.isFull, index.size, index.positionOf(16), index.offsetAt(time(7))]).toEqual([true, 2, 60, 12]);
   });
-  test('is read back as it was written, and goes on', () => {
+  test('round-trips through its encoding, and can be appended to afterwards', () => {
     const all = batches([-3, 5, 2, 9]);
     const reading = SegmentIndex.read(SegmentIndex.rebuild(10, all, options).toBytes(), segmentOf(all), options);
     if (reading.kind !== 'read') throw new Error(reading.why);
@@ -49,7 +49,7 @@ describe('the index of a segment', () => {
     for (const batch of longer.slice(4)) reading.index.append(batch);
     expect(reading.index.toBytes()).toEqual(SegmentIndex.rebuild(10, longer, options).toBytes());
   });
-  test('no damage goes unnoticed: any flipped bit, any cut', () => {
+  test('detects any flipped bit and any truncation', () => {
     const all = batches([1, 2, 3, 4, 5, 6]);
     const bytes = SegmentIndex.rebuild(10, all, options).toBytes();
     for (let bit = 0; bit < bytes.length * 8; bit++) {
@@ -60,13 +60,13 @@ describe('the index of a segment', () => {
     for (let length = 0; length < bytes.length; length++)
       expect(SegmentIndex.read(bytes.subarray(0, length), segmentOf(all)).kind).toBe('damaged');
   });
-  test('one that belongs to the segment as it was before is stale', () => {
+  test('is stale if it was saved for an earlier state of the segment', () => {
     const all = batches([1, 2, 3]);
     const bytes = SegmentIndex.rebuild(10, all).toBytes();
     for (const other of [{ baseOffset: 9 }, { endOffset: 14 }, { sizeBytes: 1 }])
       expect(SegmentIndex.read(bytes, { ...segmentOf(all), ...other })).toMatchObject({ kind: 'stale' });
   });
-  test('forgets what was cut off its segment', () => {
+  test('drops the entries of a truncated tail', () => {
     const all = batches([9, 1, 2, 3, 4]);
     const index = SegmentIndex.rebuild(10, all, options);
     index.truncate(12, 120);
@@ -74,7 +74,7 @@ describe('the index of a segment', () => {
     index.append(all[2]!);
     expect(index.positionOf(12)).toBe(120);
   });
-  test('batches that do not follow on are a defect of the writer', () => {
+  test('rejects out-of-order batches', () => {
     const index = SegmentIndex.rebuild(10, batches([1, 2]));
     expect(() => index.append(batches([1])[0]!)).toThrow(/offsets/);
     expect(() => index.append({ ...batches([1])[0]!, firstOffset: 12, lastOffset: 12 })).toThrow(/positions/);
@@ -87,7 +87,7 @@ describe('the index of a segment', () => {
   });
 });
 
-test('against reading everything: a search starts at or before what is looked for, not further back than an interval and a batch', () => {
+test('a lookup starts at or before its target, and at most one interval and one batch before', () => {
   const batch = fc.record({
     gap: fc.constantFrom(0, 0, 1, 5),
     records: fc.integer({ min: 1, max: 3 }),

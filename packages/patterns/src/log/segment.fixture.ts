@@ -53,7 +53,7 @@ export class SegmentBuilder {
     return this;
   }
 
-  /** The segment, with zeros behind it. */
+  /** Returns the segment, followed by `zeros` zero bytes. */
   bytes(zeros: number = 1024): Uint8Array {
     return joined([...this.#parts, new Uint8Array(zeros)]);
   }

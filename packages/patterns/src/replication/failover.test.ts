@@ -23,14 +23,14 @@ const make = (options: Partial<FailoverOptions> = {}) => {
 };
 
 describe('failover', () => {
-  test('fences all, and chooses who lags least once enough have answered and the others had their time', () => {
+  test('fences all replicas, and chooses the most up-to-date once enough have responded and gatherMs has passed', () => {
     const { failover, step, position } = make();
     expect(step(0, { kind: 'start' }).map((effect) => effect.kind === 'send' && effect.to)).toEqual(['a', 'b', 'c']);
     expect([position(10, 'b', 6, 40), position(20, 'c', 6, 44), failover.deadline]).toEqual([[], [], 100]);
     expect(step(100, { kind: 'tick' })).toMatchObject([{ kind: 'chosen', leader: 'c', generation: 7, mayLose: false }]);
     expect([failover.deadline, position(101, 'a', 6, 50)]).toEqual([undefined, []]);
   });
-  test('does not wait when all have answered, and of equals takes the first named', () => {
+  test('does not wait if all have responded, and breaks ties by list order', () => {
     const { step, position } = make();
     step(0, { kind: 'start' });
     position(1, 'c', 6, 40);
@@ -41,14 +41,14 @@ describe('failover', () => {
     for (const name of ['b', 'c']) preferred.position(1, name, 6, 40);
     expect(preferred.step(100, { kind: 'tick' })).toMatchObject([{ leader: 'c' }]);
   });
-  test('a longer log of an earlier generation lags more than a shorter one of a later', () => {
+  test('ranks a shorter log of a later generation above a longer one of an earlier generation', () => {
     const { step, position } = make();
     step(0, { kind: 'start' });
     position(1, 'a', 2, 99);
     position(1, 'b', 5, 3);
     expect(step(100, { kind: 'tick' })).toMatchObject([{ leader: 'b' }]);
   });
-  test('too few answers: says so once, asks again, and waits for as long as it takes', () => {
+  test('with too few responses, reports that once, retries, and waits indefinitely', () => {
     const { failover, step, position } = make();
     step(0, { kind: 'start' });
     position(1, 'a', 6, 40);
@@ -57,7 +57,7 @@ describe('failover', () => {
     expect(step(250, { kind: 'tick' }).map((effect) => effect.kind === 'send' && effect.to)).toEqual(['b', 'c']);
     expect(position(9000, 'b', 6, 41)).toMatchObject([{ leader: 'b', mayLose: false }]);
   });
-  test('loses only when told to, after the time it was told, and says what that means', () => {
+  test('risks data loss only after lossAfterMs, and reports it', () => {
     const { failover, step, position } = make({ mode: ASYNC, lossAfterMs: 1000 });
     step(0, { kind: 'start' });
     position(1, 'b', 6, 40);
@@ -71,7 +71,7 @@ describe('failover', () => {
     nobody.step(0, { kind: 'start' });
     expect(nobody.step(5000, { kind: 'tick' }).map(({ kind }) => kind)).not.toContain('chosen');
   });
-  test('synchronous: any one of the in-sync set will do, nobody else', () => {
+  test('in synchronous mode, needs any one in-sync replica and chooses no other', () => {
     const { step, position } = make({ mode: sync(2), inSync: ['a', 'b'] });
     step(0, { kind: 'start' });
     position(1, 'c', 6, 99);
@@ -79,7 +79,7 @@ describe('failover', () => {
     expect(position(101, 'b', 6, 40)).toMatchObject([{ leader: 'b', mayLose: false }]);
     expect(() => make({ mode: sync(2) })).toThrow(/in-sync set/);
   });
-  test('answers to other failovers, of strangers and of before do not count, and a higher generation ends it', () => {
+  test('ignores stale responses and non-replicas, and ends on a higher generation', () => {
     const { step, position } = make();
     expect(position(0, 'a', 6, 40)).toEqual([]);
     step(0, { kind: 'start' });
@@ -92,7 +92,7 @@ describe('failover', () => {
   });
 });
 
-test('a replica that is named twice would promise for two, and is refused', () => {
+test('a duplicate replica is rejected', () => {
   expect(() => make({ replicas: ['a', 'a', 'b'] })).toThrow('replicas must be distinct, not a, a, b');
   expect(() => make({ mode: sync(2), inSync: ['b', 'b'] })).toThrow('replicas must be distinct, not b, b');
 });

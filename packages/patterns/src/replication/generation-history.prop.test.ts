@@ -16,7 +16,7 @@ const historyOf = (log: readonly number[], start = 0): GenerationHistory =>
   log.reduce((history, generation, at) => history.appended(generation, start + at), GenerationHistory.empty);
 
 describe('the history of a log', () => {
-  test('knows of each index which generation wrote it and where its run ends', () => {
+  test('knows the generation of each index, and where that generation ends', () => {
     fc.assert(
       fc.property(logs, (log) => {
         const history = historyOf(log);
@@ -30,7 +30,7 @@ describe('the history of a log', () => {
       }),
     );
   });
-  test('answers with the largest generation that is not above the one asked for, and its end (KIP-279)', () => {
+  test('returns the largest generation not above the requested one, and its end (KIP-279)', () => {
     fc.assert(
       fc.property(logs, fc.integer({ min: 0, max: 12 }), (log, asked) => {
         const known = log.filter((generation) => generation <= asked);
@@ -41,7 +41,7 @@ describe('the history of a log', () => {
       }),
     );
   });
-  test('after a cut at either end is the history of what is left', () => {
+  test('describes the remaining records after truncating or trimming', () => {
     fc.assert(
       fc.property(logs, fc.nat({ max: 20 }), (log, at) => {
         const end = Math.min(at, log.length);
@@ -51,8 +51,8 @@ describe('the history of a log', () => {
       }),
     );
   });
-  test('two numbers at a time, two logs that grew under the same leaders find where they part', () => {
-    // Whoever leads a generation appends to its own log; others copy it whole, or in part.
+  test('lets two logs find where they diverge by exchanging two numbers at a time', () => {
+    // Each generation's leader appends to its own log, and the others copy all or part of it.
     const lives = fc.array(
       fc.record({
         leader: fc.nat({ max: 2 }),
@@ -75,7 +75,7 @@ describe('the history of a log', () => {
       }),
     );
   });
-  test('tells what it has of another log from what it may get and what it never will', () => {
+  test('classifies a position as contained, not yet reached, or lost', () => {
     const leader = historyOf([1, 1, 3, 3]);
     expect(leader.relationTo({ generation: 1, index: 2 }, 4)).toBe('has');
     expect(leader.relationTo({ generation: 3, index: 3 }, 4)).toBe('has');
@@ -84,12 +84,12 @@ describe('the history of a log', () => {
     // The second leader wrote index 2, and the third did not have it.
     expect(leader.relationTo({ generation: 2, index: 3 }, 4)).toBe('lost');
     expect(leader.relationTo({ generation: 1, index: 3 }, 4)).toBe('lost');
-    // A tail that nobody acknowledged stands where the position's records belong: it will be cut away.
+    // An unacknowledged tail occupies the position's indexes, and will be truncated.
     expect(historyOf([1, 1, 1]).relationTo({ generation: 2, index: 2 }, 3)).toBe('behind');
     expect(historyOf([2, 3], 10).relationTo({ generation: 1, index: 9 }, 12)).toBe('has');
     expect(GenerationHistory.empty.relationTo({ generation: 0, index: 0 }, 0)).toBe('has');
   });
-  test('refuses what cannot be', () => {
+  test('rejects an inconsistent history', () => {
     expect(() =>
       GenerationHistory.of([
         { generation: 2, start: 0 },
@@ -118,7 +118,7 @@ function adopt(copy: number[], log: readonly number[], more: number): void {
   copy.push(...log.slice(copy.length, copy.length + more));
 }
 
-/** What a follower does with the answers of a leader. */
+/** Truncates a follower's log according to the leader's responses. */
 function cut(mine: readonly number[], theirs: readonly number[]): number {
   let history = historyOf(mine);
   let end = mine.length;

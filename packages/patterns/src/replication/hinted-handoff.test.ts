@@ -35,7 +35,7 @@ const make = (options: Partial<HintedHandoffOptions> = {}) => {
 };
 
 describe('hints', () => {
-  test('wait for ever where tombstones do, unless they are withdrawn', () => {
+  test('never expire if tombstones do not, unless they are withdrawn', () => {
     const never = Number.POSITIVE_INFINITY;
     const { handoff, step, store } = make({ ttlMs: never, tombstoneGraceMs: never, windowMs: never });
     store(0, 1);
@@ -47,7 +47,7 @@ describe('hints', () => {
     expect(handoff.gaps).toEqual([]);
   });
 
-  test('are kept while their target is down, and given back in order when it is up', () => {
+  test('are stored while their target is down, and replayed in order when it is up', () => {
     const { handoff, step, store } = make();
     expect(store(0, 1)).toEqual([{ kind: 'keep', id: 1, target: 'x' }]);
     store(5, 2);
@@ -104,7 +104,7 @@ describe('hints', () => {
     ] as const)
       expect(() => make(wrong)).toThrow(message);
   });
-  test('after a restart are as old as they were, and tell how old the oldest is', () => {
+  test('keep their age across a restart, and report the oldest', () => {
     const { handoff, step, store } = make();
     store(0, 1, 'x', 10, 500);
     store(0, 2, 'x', 10, 4000);
@@ -112,7 +112,7 @@ describe('hints', () => {
     expect(handoff.oldestAt).toBe(-4000);
     expect(step(1, { kind: 'up', target: 'x' })).toMatchObject([{ kind: 'deliver', id: 2, remainingMs: 5999 }]);
   });
-  test('are no longer taken for a target that is gone for long, also when it comes and goes (CASSANDRA-14309)', () => {
+  test('are refused for a target that has been down too long, even if it flaps (CASSANDRA-14309)', () => {
     const { step, store } = make();
     store(0, 1);
     for (const ms of [1000, 2000]) {
@@ -121,7 +121,7 @@ describe('hints', () => {
     }
     expect(store(3001, 2)[0]).toMatchObject({ kind: 'refused', why: 'window' });
   });
-  test('that fail, or are not answered, wait in their old place, and the target is left alone for longer and longer', () => {
+  test('that fail or time out are requeued in place, with exponential backoff', () => {
     const { handoff, step, store } = make();
     store(0, 1);
     step(0, { kind: 'up', target: 'x' });
@@ -131,11 +131,11 @@ describe('hints', () => {
     expect(handoff.deadline).toBe(305);
     expect(step(305, { kind: 'tick' })).toEqual([]);
     expect(handoff.deadline).toBe(305 + 400);
-    // An answer that comes late is an answer.
+    // A late response still counts.
     expect(step(310, { kind: 'delivered', id: 1 })[0]).toMatchObject({ kind: 'discard', why: 'delivered' });
     expect(step(311, { kind: 'failed', id: 1 })).toEqual([]);
   });
-  test('of a member that has left for good are given up, so that others can ask for the data', () => {
+  test('for a permanently removed member are discarded', () => {
     const { handoff, step, store } = make();
     store(0, 1);
     store(0, 2);
@@ -145,7 +145,7 @@ describe('hints', () => {
     ]);
     expect([handoff.count, step(2, { kind: 'removed', target: 'z' })]).toEqual([0, []]);
   });
-  test('can be waited for: a sync point says when all there were are settled, and how many were missed (scylladb)', () => {
+  test('can be awaited with a sync point, which reports how many were missed (scylladb)', () => {
     const { step, store } = make();
     expect(step(0, { kind: 'sync-point', id: 1 })).toEqual([{ kind: 'sync-point-reached', id: 1, missed: 0 }]);
     store(0, 1);
@@ -162,32 +162,32 @@ function must(holds: boolean, what: string): void {
   if (!holds) throw new Error(what);
 }
 
-describe('whatever happens', () => {
-  type Story = { readonly seed: number; readonly hides?: 'discard' | 'refused' | 'gap' };
-  /** A random life; what became of each hint. Throws when something goes missing. */
-  function live({ seed, hides }: Story): { delivered: number; refused: number; expired: number } {
+describe('under random faults', () => {
+  type Scenario = { readonly seed: number; readonly hides?: 'discard' | 'refused' | 'gap' };
+  /** Runs a random scenario and counts the hints' outcomes. Throws if a hint is unaccounted for. */
+  function live({ seed, hides }: Scenario): { delivered: number; refused: number; expired: number } {
     const random = seeded(seed);
     const { handoff, step } = make();
     const open = new Map<number, { target: string; size: number; writtenAt: number }>();
-    const underWay = new Map<number, number>();
+    const inFlight = new Map<number, number>();
     const missed = new Set<string>();
     const told = new Set<string>();
     const sum = { delivered: 0, refused: 0, expired: 0 };
     let now = 0;
     const play = (input: HintedHandoffInput): void => {
-      for (const [one, sentAt] of underWay) if (now >= sentAt + limits.answerMs) underWay.delete(one);
+      for (const [one, sentAt] of inFlight) if (now >= sentAt + limits.answerMs) inFlight.delete(one);
       for (const effect of step(now, input)) {
         if (effect.kind === hides) continue;
         if (effect.kind === 'gap') told.add(effect.target);
         if (effect.kind === 'deliver') {
           const hint = open.get(effect.id)!;
-          must(!underWay.has(effect.id), 'a hint is under way once');
-          must(now + effect.remainingMs === hint.writtenAt + limits.ttlMs, 'and as old as it is');
-          underWay.set(effect.id, now);
+          must(!inFlight.has(effect.id), 'a hint is in flight at most once');
+          must(now + effect.remainingMs === hint.writtenAt + limits.ttlMs, 'remainingMs matches its age');
+          inFlight.set(effect.id, now);
         }
         if (effect.kind !== 'discard' && effect.kind !== 'refused') continue;
-        must(open.delete(effect.id), 'each has one end');
-        underWay.delete(effect.id);
+        must(open.delete(effect.id), 'each hint is discarded once');
+        inFlight.delete(effect.id);
         if (effect.why === 'delivered') sum.delivered += 1;
         else if (effect.kind === 'refused') sum.refused += 1;
         else sum.expired += 1;
@@ -198,7 +198,7 @@ describe('whatever happens', () => {
       now += randomBelow(random, 300);
       const target = ['x', 'y', 'z'][randomBelow(random, 3)]!;
       const fate = randomBelow(random, 100);
-      const sent = [...underWay.keys()][randomBelow(random, Math.max(1, underWay.size))];
+      const sent = [...inFlight.keys()][randomBelow(random, Math.max(1, inFlight.size))];
       if (fate < 40) {
         const size = 1 + randomBelow(random, 300);
         const ageMs = randomBelow(random, 4) === 0 ? randomBelow(random, 12_000) : 0;
@@ -207,12 +207,12 @@ describe('whatever happens', () => {
       } else if (fate < 70 && sent !== undefined) {
         if (fate < 60) play({ kind: 'delivered', id: sent });
         else {
-          underWay.delete(sent);
+          inFlight.delete(sent);
           play({ kind: 'failed', id: sent });
         }
       } else if (fate < 76) play({ kind: 'up', target });
       else if (fate < 80) {
-        for (const one of [...underWay.keys()]) if (open.get(one)!.target === target) underWay.delete(one);
+        for (const one of [...inFlight.keys()]) if (open.get(one)!.target === target) inFlight.delete(one);
         play({ kind: 'down', target });
       } else if (fate === 80) play({ kind: 'removed', target });
       else {
@@ -234,7 +234,7 @@ describe('whatever happens', () => {
     }
     return sum;
   }
-  test('each hint is delivered, refused or given up, once; bounds hold; what is missed is told', () => {
+  test('each hint is delivered, refused or expired exactly once, limits hold, and misses are reported', () => {
     const sum = { delivered: 0, refused: 0, expired: 0 };
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
@@ -249,18 +249,18 @@ describe('whatever happens', () => {
     expect(sum.refused).toBeGreaterThan(200);
     expect(sum.expired).toBeGreaterThan(100);
   });
-  test.each(['discard', 'refused', 'gap'] as const)('this is found out when a %s is kept quiet', (hides) => {
+  test.each(['discard', 'refused', 'gap'] as const)('the checks detect a suppressed %s effect', (hides) => {
     expect(() => {
       for (let seed = 1; seed < 20; seed++) live({ seed, hides });
     }).toThrow(/goes missing|is named/);
   });
 });
 
-describe('the pace', () => {
+describe('the throttle', () => {
   const MIB = 1024 * 1024;
   /**
-   * `nodes` give back hints of 1 MiB to one target, which takes `capacityAt(ms)` MiB per second in all, one after the other. When all were taken, and per second how
-   * many, and the longest wait.
+   * Simulates `nodes` replaying 1 MiB hints to one target, which processes them serially at `capacityAt(ms)` MiB/s.
+   * Returns the completion time, the throughput per second, and the longest wait.
    */
   function replay(nodes: number, hints: number, capacityAt: (ms: number) => number, untilMs: number) {
     const many = {
@@ -304,13 +304,13 @@ describe('the pace', () => {
     }
     return { doneAtMs: now, perSecond, longestMs };
   }
-  test('empties in minutes what a constant of 1 MiB/s takes two hours for (Cassandra’s own arithmetic)', () => {
+  test('replays in minutes what a fixed 1 MiB/s takes two hours for (Cassandra’s own figures)', () => {
     const { doneAtMs, longestMs } = replay(1, 7300, () => 100, 1e9);
     expect((7300 * MIB) / MIB / 3600).toBeGreaterThan(2);
     expect(doneAtMs).toBeLessThan(2 * 60_000);
     expect(longestMs).toBeLessThan(1000);
   });
-  test('a target that gets slower is given less, one that recovers more again', () => {
+  test('slows down with the target, and speeds up when it recovers', () => {
     const { perSecond } = replay(1, 4000, (ms) => (ms > 30_000 && ms < 60_000 ? 4 : 60), 90_000);
     const mean = (from: number, to: number): number => {
       let sum = 0;
@@ -321,13 +321,13 @@ describe('the pace', () => {
     expect(mean(45, 60)).toBeLessThan(4.5);
     expect(mean(75, 90)).toBeGreaterThan(mean(45, 60) * 5);
   });
-  test('many that replay to one at once do not drown it', () => {
+  test('does not overload a target that many nodes replay to', () => {
     const { doneAtMs, longestMs } = replay(8, 200, () => 40, 1e9);
     expect(longestMs).toBeLessThan(1500);
     // 1600 MiB at 40 MiB/s take 40 s at best.
     expect(doneAtMs).toBeLessThan(100_000);
   });
-  test('doubles until the target is slow, halves, doubles up to half of where that was, then grows by steps', () => {
+  test('doubles until the target is slow, halves, doubles up to the threshold, then grows linearly', () => {
     const pace = new HandoffThrottle({
       startBytesPerSecond: 1000,
       minBytesPerSecond: 300,
@@ -348,7 +348,7 @@ describe('the pace', () => {
     expect(() => new HandoffThrottle({ startBytesPerSecond: 1 })).toThrow(/ascend/);
     expect(() => new HandoffThrottle({ slowMs: 0 })).toThrow(/above 0/);
   });
-  test('is slower for large hints and does not save up idle time', () => {
+  test('waits longer after large hints, and does not accumulate idle time', () => {
     const pace = new HandoffThrottle({ startBytesPerSecond: MIB });
     pace.sent(MIB, Instant.of(0));
     expect(pace.nextAt).toBe(1000);
@@ -357,14 +357,14 @@ describe('the pace', () => {
   });
 });
 
-test('a size or an age that is none is refused: it would lift the bounds for good', () => {
+test('an invalid size or age is rejected, since it would disable the limits', () => {
   const { handoff, store } = make();
   expect(() => store(0, 1, 'x', Number.NaN)).toThrow(/sizeBytes must be >= 0, not NaN/);
   expect(() => store(0, 1, 'x', 10, -1)).toThrow(/ageMs must be >= 0, not -1/);
   expect([handoff.count, handoff.sizeBytes]).toEqual([0, 0]);
 });
 
-test('nodes that are up take no room of those that are not: in a large cluster hints are kept, and given back', () => {
+test('nodes that are up do not count towards targetsMax, so a large cluster still stores and replays hints', () => {
   const { step, store } = make({ targetsMax: 2 });
   for (let i = 0; i < 50; i++) step(0, { kind: 'up', target: `n${i}` });
   step(1, { kind: 'down', target: 'n49' });

@@ -16,16 +16,19 @@ import {
 type State = DottedVersionVectorSet<string>;
 const none = DottedVersionVectorSet.of<string>([]);
 
-/** Five nodes keep one key: three at home, two that stand in with hints. Nodes go down and up; whoever keeps hints may burn. */
+/**
+ * Five nodes store one key: three home nodes and two fallbacks. Nodes fail and recover, and a fallback may lose its
+ * disk.
+ */
 class Store {
   readonly names = ['a', 'b', 'c', 'd', 'e'];
   readonly held = new Map<string, State>();
   readonly up = new Set(this.names);
   readonly handoffs = new Map<string, HintedHandoff>();
   readonly hints = new Map<string, State>();
-  /** Home nodes whose lack of writes was told. */
+  /** The home nodes for which a gap was reported. */
   readonly gaps = new Set<string>();
-  /** Home nodes for whom nobody could stand in. */
+  /** The home nodes that had no fallback for some write. */
   readonly missing = new Set<string>();
   acknowledged: { readonly version: VectorClock; readonly value: string }[] = [];
   now = 0;
@@ -73,8 +76,8 @@ class Store {
     for (const other of this.names) this.step(other, { kind: isUp ? 'up' : 'down', target: name });
   }
 
-  /** A node loses its disk: the hints that it kept are gone without anybody to tell. */
-  burn(name: string): void {
+  /** Destroys a node's disk. Its hints are lost without any report. */
+  destroyDisk(name: string): void {
     this.held.delete(name);
     this.#found(name);
   }
@@ -87,7 +90,7 @@ class Store {
     }
   }
 
-  /** A read of two of the three home nodes, with everybody answering. */
+  /** Reads from two of the three home nodes, without failures. */
   read(order: readonly string[]): State | undefined {
     const read = new ReadRepair<string, State>({
       nodes: order,
@@ -137,7 +140,11 @@ class Store {
   }
 }
 
-function live(seed: number, limits: { readonly countMax: number; readonly ttlMs: number }, burns: boolean): Store {
+function live(
+  seed: number,
+  limits: { readonly countMax: number; readonly ttlMs: number },
+  destroysDisks: boolean,
+): Store {
   const random = seeded(seed);
   const store = new Store(limits);
   for (let turn = 0; turn < 80; turn++) {
@@ -147,8 +154,8 @@ function live(seed: number, limits: { readonly countMax: number; readonly ttlMs:
     if (fate < 6) store.write(`v${turn}`);
     else if (fate < 8) store.see(name, !store.up.has(name));
     else for (const one of store.names) store.step(one, { kind: 'tick' });
-    // Those that stand in: an acknowledged write is on a home node, too, unless two are down.
-    if (burns && randomBelow(random, 30) === 0) store.burn(['d', 'e'][randomBelow(random, 2)]!);
+    // Destroy only fallbacks. An acknowledged write is also on a home node, unless two are down.
+    if (destroysDisks && randomBelow(random, 30) === 0) store.destroyDisk(['d', 'e'][randomBelow(random, 2)]!);
   }
   store.settle();
   return store;
@@ -157,8 +164,8 @@ function live(seed: number, limits: { readonly countMax: number; readonly ttlMs:
 const untold = (store: Store): number =>
   store.lacking().filter((name) => !store.missing.has(name) && !store.gaps.has(name)).length;
 
-describe('a store without a leader', () => {
-  test('whoever lacks an acknowledged write, when all is well again, is one of those of whom that was told', () => {
+describe('a leaderless store', () => {
+  test('every node that lacks an acknowledged write after recovery was reported', () => {
     let acknowledged = 0;
     let told = 0;
     for (let seed = 1; seed <= 60; seed++) {
@@ -170,19 +177,19 @@ describe('a store without a leader', () => {
     expect(acknowledged).toBeGreaterThan(1000);
     expect(told).toBeGreaterThan(20);
   });
-  test('with room for all hints nobody lacks anything for whom somebody could stand in', () => {
+  test('with room for all hints, a node that had a fallback misses nothing', () => {
     for (let seed = 1; seed <= 30; seed++) {
       const store = live(seed, { countMax: 1000, ttlMs: 1e6 }, false);
       expect([store.lacking().filter((name) => !store.missing.has(name)), [...store.gaps]]).toEqual([[], []]);
       for (const handoff of store.handoffs.values()) expect(handoff.count).toBe(0);
     }
   });
-  test('a node that burns takes its hints with it, untold: hints are no guarantee', () => {
+  test('a destroyed disk loses its hints silently, so hints are no guarantee', () => {
     let lacking = 0;
     for (let seed = 1; seed <= 60; seed++) lacking += untold(live(seed, { countMax: 1000, ttlMs: 1e6 }, true));
     expect(lacking).toBeGreaterThan(0);
   });
-  test('a read of two of three then finds what is there, and brings it to those it asked', () => {
+  test('a read of two of three then finds the data, and repairs the nodes that it queried', () => {
     for (let seed = 1; seed <= 30; seed++) {
       const random = seeded(seed);
       const store = live(seed, { countMax: 3, ttlMs: 500 }, false);
@@ -196,8 +203,11 @@ describe('a store without a leader', () => {
 });
 
 describe('a hint and a tombstone', () => {
-  /** A value is hinted for a node; it is deleted everywhere; the tombstone is collected; then the keeper of the hint comes back. What the node shows. */
-  function story(ttlMs: number, saidGraceMs: number, graceMs: number): string | undefined {
+  /**
+   * A value is hinted for a node and then deleted everywhere. The tombstone is collected before the hint's holder
+   * returns. Returns the value that the node ends up with.
+   */
+  function scenario(ttlMs: number, saidGraceMs: number, graceMs: number): string | undefined {
     const times = { ttlMs, tombstoneGraceMs: saidGraceMs, windowMs: ttlMs, answerMs: 50, backoffMs: 20 };
     const handoff = new HintedHandoff({
       countMax: 9,
@@ -208,17 +218,17 @@ describe('a hint and a tombstone', () => {
     });
     const out: HintedHandoffEffect[] = [];
     handoff.step({ kind: 'store', id: 1, target: 'x', sizeBytes: 1 }, Instant.of(0), out);
-    // The deletion, at 10, reaches x by another way, and is forgotten there at 10 + grace: x has nothing.
+    // The deletion reaches x directly at time 10, and its tombstone is collected at 10 + grace.
     let shown: string | undefined;
     handoff.step({ kind: 'up', target: 'x' }, Instant.of(10 + graceMs), out);
     for (const effect of out) if (effect.kind === 'deliver') shown = 'deleted long ago';
     return shown;
   }
-  test('a deleted value does not come back, as the hint is gone before the tombstone is', () => {
-    expect(story(1000, 5000, 5000)).toBeUndefined();
+  test('a deleted value is not resurrected, because the hint expires before the tombstone', () => {
+    expect(scenario(1000, 5000, 5000)).toBeUndefined();
   });
-  test('it does when hints live longer than tombstones, which is refused unless one lies', () => {
-    expect(() => story(8000, 5000, 5000)).toThrow(/bring back what was deleted/);
-    expect(story(8000, 9000, 5000)).toBe('deleted long ago');
+  test('it is resurrected if hints outlive tombstones, which only a wrong tombstoneGraceMs allows', () => {
+    expect(() => scenario(8000, 5000, 5000)).toThrow(/bring back what was deleted/);
+    expect(scenario(8000, 9000, 5000)).toBe('deleted long ago');
   });
 });

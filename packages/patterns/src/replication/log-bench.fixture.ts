@@ -9,7 +9,7 @@ import {
   type ReplicationMode,
 } from './index.ts';
 
-/** Replicas on a table: disks are immediate, messages wait until `pump`, nothing happens by itself. */
+/** Replicas driven directly by a test. Writes complete immediately, and messages wait until `pump`. */
 export class LogBench {
   readonly replicas = new Map<string, LogReplica>();
   readonly mail: { readonly from: string; readonly to: string; readonly message: LogMessage }[] = [];
@@ -17,7 +17,7 @@ export class LogBench {
   readonly seen: (LogEffect & { readonly at: string })[] = [];
   readonly down = new Set<string>();
   now = 0;
-  /** Replicas whose disk does not answer; what they wrote waits here. */
+  /** The pending write tickets of replicas whose disk is stalled. */
   readonly slow = new Map<string, number[]>();
   readonly #mode: ReplicationMode;
   readonly #options: Partial<LogReplicaOptions>;
@@ -58,7 +58,7 @@ export class LogBench {
     return out;
   }
 
-  /** Delivers what is there and what comes of it. */
+  /** Delivers messages until none is in flight. */
   pump(isLost: (message: LogMessage, to: string) => boolean = () => false): void {
     for (let letter = this.mail.shift(); letter !== undefined; letter = this.mail.shift()) {
       const { from, to, message } = letter;

@@ -2,25 +2,28 @@ import { type RandomNumber, randomBelow } from '../base/index.ts';
 import type { LogCluster, Machine } from './log-cluster.fixture.ts';
 
 interface LogChaosOptions {
-  readonly burnMax: number;
+  readonly destroyedMax: number;
   readonly slow?: number;
-  /** Whether readers are done with records, which are then dropped. */
+  /** Whether readers release records, so that they are dropped. */
   readonly releases?: boolean;
 }
 
-/** What befalls a cluster. Each run has a character of its own: what is rare in one happens all the time in another. */
+/**
+ * Injects faults into a cluster. Each run draws its own fault rates, so a fault that is rare in one is common in
+ * another.
+ */
 export class LogChaos {
   readonly #cluster: LogCluster;
   readonly #random: RandomNumber;
-  readonly #burnMax: number;
+  readonly #destroyedMax: number;
   readonly #releases: number;
-  /** Of 1000 turns; for `far` and `slow` one turn in so many. */
+  /** Probabilities per 1,000 turns. For `far` and `slow`, one turn in this many. */
   readonly #odds: { readonly [what in 'crash' | 'cut' | 'failOver' | 'far' | 'slow']: number };
 
   constructor(cluster: LogCluster, random: RandomNumber, options: LogChaosOptions) {
     this.#cluster = cluster;
     this.#random = random;
-    this.#burnMax = options.burnMax;
+    this.#destroyedMax = options.destroyedMax;
     this.#releases = options.releases === true ? 30 : 0;
     const oneOf = (...odds: readonly number[]): number => odds[randomBelow(random, odds.length)]!;
     this.#odds = {
@@ -58,7 +61,8 @@ export class LogChaos {
     if (isNow(15)) cluster.mend();
     if (isNow(failOver)) cluster.failOver();
     if (isNow(15)) cluster.refresh(machine);
-    if (isNow(2) && cluster.machines.filter(({ burnt }) => burnt).length < this.#burnMax) cluster.burn(machine);
+    if (isNow(2) && cluster.machines.filter(({ burnt }) => burnt).length < this.#destroyedMax)
+      cluster.destroyDisk(machine);
     if (isNow(this.#releases)) {
       const { highWaterMark } = machine.up ? machine.replica.status : { highWaterMark: 0 };
       cluster.feed(machine, { kind: 'release', index: Math.max(0, highWaterMark - randomBelow(this.#random, 6)) });
@@ -68,7 +72,7 @@ export class LogChaos {
   }
 
   #append(): void {
-    // Clients do not know that somebody has been deposed.
+    // Clients may still write to a deposed leader.
     const leaders = this.#cluster.machines.filter(({ up, replica }) => up && replica.status.role === 'leader');
     const leader = leaders[randomBelow(this.#random, Math.max(1, leaders.length))];
     if (leader !== undefined) this.#cluster.append(leader, 1 + randomBelow(this.#random, 2));

@@ -1,6 +1,7 @@
 /**
- * Replicas of a log in a simulated world: disks that lag, lose what was not flushed, and sometimes burn; a network that loses, delays, doubles, reorders and splits; a core
- * that gives out generations and decides about the in-sync set; and somebody who runs failovers at the worst of times.
+ * A simulated cluster of log replicas. Disks lag, lose unflushed writes, and are sometimes destroyed. The network
+ * loses, delays, duplicates and reorders messages, and partitions. A controller issues generations, decides the in-sync
+ * set, and runs failovers at the worst moments.
  */
 import { Instant, type RandomNumber, randomBelow } from '../base/index.ts';
 import { Failover, type FailoverEffect } from './failover.ts';
@@ -9,8 +10,8 @@ import { LogReplica, type ReplicationMode } from './index.ts';
 import { LogCopy } from './log-copy.fixture.ts';
 import { LogInvariants, Violation } from './log-invariants.fixture.ts';
 
-/** A deliberate bug in the world around the kernel, or in what it is told. */
-export type Cheat =
+/** A deliberate bug in the kernel's driver or inputs. */
+export type Bug =
   | 'truncate-to-mark'
   | 'position-without-promise'
   | 'persisted-before-disk'
@@ -26,7 +27,7 @@ export type Cheat =
   | 'believe-any-leader'
   | 'abandon-quietly';
 
-type Letter =
+type Envelope =
   | { readonly kind: 'input'; readonly to: string; readonly input: LogInput; readonly values: readonly number[] }
   | { readonly kind: 'coordinator'; readonly generation: number; readonly from: string; readonly message: LogMessage };
 
@@ -53,7 +54,7 @@ export class Machine {
   lastTicket = 0;
   writes: Write[] = [];
   durable = 0;
-  outbox: { readonly after: number; readonly letter: Letter }[] = [];
+  outbox: { readonly after: number; readonly letter: Envelope }[] = [];
   lastTold = 0;
 
   constructor(name: string) {
@@ -73,14 +74,14 @@ export class LogCluster {
   readonly #mode: ReplicationMode;
   readonly #options: Partial<LogReplicaOptions>;
   readonly #random: RandomNumber;
-  readonly #cheat: Cheat | undefined;
+  readonly #bug: Bug | undefined;
   readonly #lossAfterMs: number | undefined;
   readonly #mayLose: boolean;
-  readonly #mail: Extract<Letter, { kind: 'input' }>[] = [];
-  /** Who runs failovers is far away. */
-  readonly #farMail: Extract<Letter, { kind: 'coordinator' }>[] = [];
+  readonly #mail: Extract<Envelope, { kind: 'input' }>[] = [];
+  /** Delayed messages to the failover controller. */
+  readonly #delayedMail: Extract<Envelope, { kind: 'coordinator' }>[] = [];
   readonly #cut = new Set<string>();
-  /** Who was said, at some time, to be too far behind. */
+  /** The replicas that were ever reported as abandoned. */
   readonly #abandoned = new Set<string>();
   readonly #appends = new Map<number, number[]>();
   #failover: { readonly generation: number; readonly kernel: Failover } | undefined;
@@ -91,13 +92,13 @@ export class LogCluster {
     readonly mode: ReplicationMode;
     readonly replicas: number;
     readonly random: RandomNumber;
-    readonly cheat?: Cheat;
+    readonly bug?: Bug;
     readonly lossAfterMs?: number;
     readonly replica?: Partial<LogReplicaOptions>;
   }) {
     this.#mode = options.mode;
     this.#random = options.random;
-    this.#cheat = options.cheat;
+    this.#bug = options.bug;
     this.#lossAfterMs = options.lossAfterMs;
     this.#options = options.replica ?? {};
     this.machines = ['a', 'b', 'c', 'd', 'e'].slice(0, options.replicas).map((name) => new Machine(name));
@@ -126,7 +127,7 @@ export class LogCluster {
   start(machine: Machine): void {
     if (machine.up || machine.burnt) return;
     const { disk } = machine;
-    if (this.#cheat === 'truncate-to-mark') disk.log.truncate(disk.mark);
+    if (this.#bug === 'truncate-to-mark') disk.log.truncate(disk.mark);
     machine.up = true;
     machine.run += 1;
     machine.log = disk.log.copy();
@@ -135,7 +136,7 @@ export class LogCluster {
     machine.outbox = [];
     machine.durable = 0;
     machine.lastTold = 0;
-    const synced = this.#cheat === 'lead-twice' ? Math.max(0, disk.synced - 1) : disk.synced;
+    const synced = this.#bug === 'lead-twice' ? Math.max(0, disk.synced - 1) : disk.synced;
     const { generation, mark: highWaterMark } = disk;
     const { starts, start, end } = disk.log;
     machine.replica = new LogReplica(
@@ -159,13 +160,13 @@ export class LogCluster {
     machine.up = false;
   }
 
-  /** Never comes back, nor does its disk. */
-  burn(machine: Machine): void {
+  /** Destroys a machine and its disk permanently. */
+  destroyDisk(machine: Machine): void {
     machine.up = false;
     machine.burnt = true;
   }
 
-  /** The core's word on who leads. */
+  /** Tells a replica who the leader is, according to the controller. */
   refresh({ name }: Machine): void {
     const { generation, leader, inSync } = this.core;
     if (leader === undefined) return;
@@ -182,7 +183,7 @@ export class LogCluster {
     const values = Array.from({ length: count }, (_, i) => id + i);
     this.#appends.set(id, values);
     const { end, role } = machine.replica.status;
-    if (this.#cheat === 'acknowledge-on-append' && role === 'leader') this.#acknowledge(end, values);
+    if (this.#bug === 'acknowledge-on-append' && role === 'leader') this.#acknowledge(end, values);
     this.feed(machine, { kind: 'append', id, count }, values);
     return id;
   }
@@ -193,9 +194,7 @@ export class LogCluster {
     this.core.leader = undefined;
     const { generation, inSync } = this.core;
     const mode: ReplicationMode =
-      this.#cheat === 'too-few-answers'
-        ? { kind: 'semi-synchronous', followers: this.machines.length - 1 }
-        : this.#mode;
+      this.#bug === 'too-few-answers' ? { kind: 'semi-synchronous', followers: this.machines.length - 1 } : this.#mode;
     const options = { generation, mode, replicas: this.#names, inSync: inSync.members, gatherMs: 40, retryMs: 60 };
     const kernel = new Failover(lossAfterMs === undefined ? options : { ...options, lossAfterMs });
     this.#failover = { generation, kernel };
@@ -212,7 +211,7 @@ export class LogCluster {
 
   feed(machine: Machine, input: LogInput, values: readonly number[] = []): void {
     if (!machine.up) return;
-    if (this.#cheat === 'position-without-promise' && input.kind === 'message' && input.message.kind === 'fence') {
+    if (this.#bug === 'position-without-promise' && input.kind === 'message' && input.message.kind === 'fence') {
       const { generation } = input.message;
       const position: LogMessage = {
         kind: 'position',
@@ -220,7 +219,7 @@ export class LogCluster {
         synced: machine.disk.synced,
         end: machine.disk.log.end,
       };
-      this.#farMail.push({ kind: 'coordinator', generation, from: machine.name, message: position });
+      this.#delayedMail.push({ kind: 'coordinator', generation, from: machine.name, message: position });
       return;
     }
     if (input.kind === 'message' && input.message.kind === 'records') machine.lastTold = input.message.mark;
@@ -232,14 +231,14 @@ export class LogCluster {
     }
     for (const effect of out) this.#run(machine, effect, values);
     this.#observe(machine);
-    if (this.#cheat !== 'persisted-before-disk') return;
+    if (this.#bug !== 'persisted-before-disk') return;
     const ticket = machine.writes[machine.writes.length - 1]?.ticket ?? 0;
     if (ticket <= machine.durable) return;
     machine.durable = ticket;
     this.feed(machine, { kind: 'persisted', ticket });
   }
 
-  /** One disk write of the machine is done. */
+  /** Completes one of the machine's disk writes. */
   flush(machine: Machine): boolean {
     const write = machine.writes.shift();
     if (!machine.up || write === undefined) return false;
@@ -248,7 +247,7 @@ export class LogCluster {
     const ready = machine.outbox.filter(({ after }) => after <= machine.durable);
     machine.outbox = machine.outbox.filter(({ after }) => after > machine.durable);
     for (const { letter } of ready) this.#post(letter);
-    if (this.#cheat !== 'persisted-before-disk') this.feed(machine, { kind: 'persisted', ticket: write.ticket });
+    if (this.#bug !== 'persisted-before-disk') this.feed(machine, { kind: 'persisted', ticket: write.ticket });
     return true;
   }
 
@@ -259,13 +258,13 @@ export class LogCluster {
     return true;
   }
 
-  /** One of the first few letters: they overtake each other. */
+  /** Delivers one of the first few messages, which reorders them. */
   deliverAny(): boolean {
     return this.deliver(randomBelow(this.#random, Math.max(1, Math.min(6, this.#mail.length))));
   }
 
   deliverFar(): boolean {
-    const letter = this.#farMail.shift();
+    const letter = this.#delayedMail.shift();
     if (letter === undefined || letter.generation !== this.#failover?.generation) return letter !== undefined;
     const { from, message } = letter;
     const { kernel } = this.#failover;
@@ -282,7 +281,7 @@ export class LogCluster {
       this.#stepFailover((out) => kernel?.step({ kind: 'tick' }, Instant.of(this.now), out));
   }
 
-  /** All is well again: everybody who can comes back, and works on until the logs are the same, and once more. */
+  /** Ends the faults, restarts all surviving machines, and runs until their logs have converged. */
   settle(): void {
     this.#calm = true;
     this.mend();
@@ -302,7 +301,7 @@ export class LogCluster {
     }
   }
 
-  /** Delivers and writes all there is, as far as it comes to an end. Who runs failovers hears nothing. */
+  /** Delivers all messages and completes all writes, except messages to the failover controller. */
   work(): void {
     for (let busy = true, events = 0; busy && events < 200; events++) {
       busy = this.deliver();
@@ -310,7 +309,7 @@ export class LogCluster {
     }
   }
 
-  /** All letters to that machine are lost. */
+  /** Drops all messages to this machine. */
   lose(name: string): void {
     const kept = this.#mail.filter(({ to }) => to !== name);
     this.#mail.splice(0, this.#mail.length, ...kept);
@@ -326,9 +325,9 @@ export class LogCluster {
     const { name, run } = machine;
     const { records } = machine.log;
     const { generation, role, highWaterMark, end, start, freshAsOf } = machine.replica.status;
-    let mark = this.#cheat === 'show-everything' ? end : highWaterMark;
-    if (this.#cheat === 'mark-as-last-told' && role === 'follower') mark = Math.min(machine.lastTold, end);
-    // A leader that crashes before its leadership is on disk has told nobody of it, and may begin again.
+    let mark = this.#bug === 'show-everything' ? end : highWaterMark;
+    if (this.#bug === 'mark-as-last-told' && role === 'follower') mark = Math.min(machine.lastTold, end);
+    // A leader that crashes before its leadership is durable has sent nothing yet, and may lead that generation again.
     const isLeader = role === 'leader' && machine.disk.synced === generation;
     if (role === 'leader' && !isLeader) return;
     if (end !== machine.log.end || start !== machine.log.start)
@@ -370,7 +369,7 @@ export class LogCluster {
       case 'unknown':
         return;
       case 'abandoned':
-        if (this.#cheat !== 'abandon-quietly') this.#abandoned.add(effect.replica);
+        if (this.#bug !== 'abandon-quietly') this.#abandoned.add(effect.replica);
         return;
       case 'low-water-mark':
         this.#mail.push({
@@ -388,7 +387,7 @@ export class LogCluster {
     return { name, run, generation, isLeader: true, highWaterMark, freshAsOf: undefined, start, records: log.records };
   }
 
-  /** At the end: everybody alive has everything. */
+  /** Checks that all live replicas have the whole log. */
   checkEqual(): void {
     for (const machine of this.machines.filter(({ burnt }) => !burnt)) {
       this.invariants.lacking(this.#view(machine));
@@ -409,7 +408,10 @@ export class LogCluster {
       .map((value) => ({ generation: records?.generation ?? 0, value }));
     const { restartAt } = effect;
     if (!this.#mayLose && (restartAt ?? 0) > machine.log.end && !this.#abandoned.has(machine.name))
-      throw new Violation('named', `${machine.name} at ${machine.log.end} is cut off up to ${restartAt}, untold`);
+      throw new Violation(
+        'named',
+        `${machine.name} at ${machine.log.end} must restart at ${restartAt}, but was never reported as abandoned`,
+      );
     machine.log.change(effect, added);
     machine.lastTicket = ticket;
     const apply = (disk: Disk): void => {
@@ -429,17 +431,16 @@ export class LogCluster {
   }
 
   #altered(message: LogMessage): LogMessage {
-    if (this.#cheat === 'longest-log' && message.kind === 'position') return { ...message, synced: 0 };
-    if (this.#cheat === 'count-unsynced' && message.kind === 'fetch') return { ...message, held: message.from };
-    if (this.#cheat === 'hide-divergence' && message.kind === 'fetch')
-      return { ...message, latest: message.generation };
-    if (this.#cheat === 'never-held' && message.kind === 'fetch') return { ...message, held: undefined };
-    if (this.#cheat === 'believe-any-leader' && message.kind === 'records') return { ...message, confirmedAgoMs: 0 };
-    if (this.#cheat === 'never-held' && message.kind === 'held') return { ...message, end: 0 };
+    if (this.#bug === 'longest-log' && message.kind === 'position') return { ...message, synced: 0 };
+    if (this.#bug === 'count-unsynced' && message.kind === 'fetch') return { ...message, held: message.from };
+    if (this.#bug === 'hide-divergence' && message.kind === 'fetch') return { ...message, latest: message.generation };
+    if (this.#bug === 'never-held' && message.kind === 'fetch') return { ...message, held: undefined };
+    if (this.#bug === 'believe-any-leader' && message.kind === 'records') return { ...message, confirmedAgoMs: 0 };
+    if (this.#bug === 'never-held' && message.kind === 'held') return { ...message, end: 0 };
     return message;
   }
 
-  #letter(machine: Machine, to: string, message: LogMessage): Letter {
+  #letter(machine: Machine, to: string, message: LogMessage): Envelope {
     if (to === 'coordinator')
       return { kind: 'coordinator', generation: message.generation, from: machine.name, message };
     const { from, count } = message.kind === 'records' ? message : { from: 0, count: 0 };
@@ -447,13 +448,13 @@ export class LogCluster {
     return { kind: 'input', to, input: { kind: 'message', from: machine.name, message }, values };
   }
 
-  #post(letter: Letter): void {
-    if (letter.kind === 'coordinator') this.#farMail.push(letter);
+  #post(letter: Envelope): void {
+    if (letter.kind === 'coordinator') this.#delayedMail.push(letter);
     else this.#mail.push(letter);
     if (!this.#calm && letter.kind === 'input' && randomBelow(this.#random, 20) === 0) this.#mail.push(letter);
   }
 
-  /** The core: decides if the version fits and nobody has begun to replace the one who asks. */
+  /** The controller accepts a proposal if its version matches and no failover has superseded the proposer. */
   #propose(
     { name }: Machine,
     { generation, version, members }: LogEffect & { readonly kind: 'propose-in-sync' },

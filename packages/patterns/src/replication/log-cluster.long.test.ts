@@ -8,6 +8,6 @@ test.each([
   [sync(2), 3, 1],
   [sync(3), 5, 2],
   [ASYNC, 3, 0],
-] as const)('%o with %i replicas, many seeds', (mode, replicas, burnMax) => {
-  expect(runAll(400, { mode, replicas, burnMax }).lost).toBe(0);
+] as const)('%o with %i replicas, many seeds', (mode, replicas, destroyedMax) => {
+  expect(runAll(400, { mode, replicas, destroyedMax }).lost).toBe(0);
 });

@@ -3,7 +3,7 @@ import type { LogRecordView } from './log-invariants.fixture.ts';
 
 type PersistEffect = LogEffect & { readonly kind: 'persist' };
 
-/** The records of one replica, in memory or on disk: what a driver does with the effects of a kernel. */
+/** One replica's records, in memory or on disk, as a driver maintains them from the kernel's effects. */
 export class LogCopy {
   start = 0;
   records: LogRecordView[] = [];

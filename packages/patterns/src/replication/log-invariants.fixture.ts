@@ -1,4 +1,4 @@
-/** What must hold of a replicated log, whatever happens. Each check is tried on a broken variant in `log-cluster.test.ts`. */
+/** The invariants of a replicated log. `log-cluster.test.ts` tests each check against a deliberate bug. */
 
 export interface LogRecordView {
   readonly generation: number;
@@ -7,12 +7,12 @@ export interface LogRecordView {
 
 interface ReplicaView {
   readonly name: string;
-  /** Counts the starts of the process: what is only in memory begins anew with each. */
+  /** Counts process starts. Volatile state is reset by each. */
   readonly run: number;
   readonly generation: number;
   readonly isLeader: boolean;
   readonly highWaterMark: number;
-  /** All that was acknowledged before then is said to be below the mark. */
+  /** The replica claims that everything acknowledged before this time is below its mark. */
   readonly freshAsOf: number | undefined;
   readonly start: number;
   readonly records: readonly LogRecordView[];
@@ -28,16 +28,16 @@ export class Violation extends Error {
 }
 
 export class LogInvariants {
-  /** By index, what a client was told or a reader shown. */
+  /** The value acknowledged to a client or exposed to a reader, by index. */
   readonly #acknowledged = new Map<number, number>();
   readonly #shown = new Map<number, number>();
-  /** In the order of time: from then on, so much was acknowledged. */
+  /** The acknowledged end of the log over time. */
   readonly #ends: { readonly at: number; readonly end: number }[] = [{ at: Number.NEGATIVE_INFINITY, end: 0 }];
   readonly #leaders = new Map<number, string>();
   readonly #marks = new Map<string, number>();
   /** By index and generation: the value, and the generation of the record before. */
   readonly #written = new Map<string, string>();
-  /** Up to where the shown log of a run was compared. */
+  /** How far each run's visible log has been checked. */
   readonly #checked = new Map<string, number>();
   readonly #isLossAllowed: boolean;
 
@@ -64,7 +64,10 @@ export class LogInvariants {
     this.#fresh(view);
   }
 
-  /** A leader was chosen, or all is quiet: it must have what was acknowledged. How much it lacks, when that is allowed. */
+  /**
+   * Checks that a new leader, or a converged replica, has all acknowledged records. If loss is allowed, returns how
+   * many it lacks.
+   */
   lacking(view: ReplicaView): number {
     let missing = 0;
     for (const [index, value] of this.#acknowledged)
@@ -94,7 +97,7 @@ export class LogInvariants {
   #monotone({ name, run, generation, highWaterMark }: ReplicaView): void {
     const key = `${name} ${run} ${generation}`;
     const before = this.#marks.get(key) ?? 0;
-    // A new generation may find that the log was cut; within one the mark only grows.
+    // The mark may fall after a truncation in a new generation, but never within one.
     if (highWaterMark < before && !this.#isLossAllowed)
       throw new Violation('monotone', `the mark of ${key} fell from ${before} to ${highWaterMark}`);
     this.#marks.set(key, highWaterMark);
@@ -102,7 +105,7 @@ export class LogInvariants {
 
   /** Two logs that have a record of the same index and generation have the same record, and agree before it. */
   #matching({ name, start, records }: ReplicaView): void {
-    // A step adds no more than that many.
+    // A step appends at most four records.
     for (let at = Math.max(0, records.length - 4); at < records.length; at++) {
       const { generation, value } = records[at]!;
       const key = `${start + at} ${generation}`;
@@ -114,7 +117,7 @@ export class LogInvariants {
     }
   }
 
-  /** What one replica shows at an index, no other shows otherwise. */
+  /** Checks that no two replicas expose different records at the same index. */
   #agree({ name, run, start, highWaterMark, records }: ReplicaView): void {
     const key = `${name} ${run}`;
     const from = Math.max(start, Math.min(this.#checked.get(key) ?? start, highWaterMark));

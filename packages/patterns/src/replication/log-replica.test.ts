@@ -15,7 +15,7 @@ const ends = (bench: LogBench): number[] => [...bench.replicas.values()].map(({ 
 const marks = (bench: LogBench): number[] => [...bench.replicas.values()].map(({ status }) => status.highWaterMark);
 
 describe('leader and followers', () => {
-  test('a record is acknowledged when as many hold it on disk as the mode says, and shown by all soon after', () => {
+  test('a record is acknowledged once it is durable on as many replicas as the mode requires, and soon visible on all', () => {
     for (const [mode, needed] of [
       [ASYNC, 1],
       [semi(1), 2],
@@ -46,7 +46,7 @@ describe('leader and followers', () => {
       expect(marks(bench)).toEqual([1, 1, 1]);
     }
   });
-  test('leader and followers write at the same time: followers are sent what is not on the leader’s disk yet', () => {
+  test('followers are sent records before they are durable on the leader', () => {
     const bench = trio(semi(1));
     bench.lead('a', 1, ['b', 'c']);
     bench.pump();
@@ -57,7 +57,7 @@ describe('leader and followers', () => {
     // b and c hold it, which is enough whether or not a does.
     expect(bench.kinds('a')).toContain('acknowledged');
   });
-  test('nothing leaves a leader before its leadership is on disk', () => {
+  test('a leader sends nothing before its leadership is durable', () => {
     const bench = trio();
     const out: LogEffect[] = [];
     const replica = bench.replicas.get('a')!;
@@ -66,7 +66,7 @@ describe('leader and followers', () => {
     replica.step({ kind: 'message', from: 'b', message: fetch }, Instant.of(0), out);
     expect(out.find(({ kind }) => kind === 'send')).toMatchObject({ to: 'b', after: 2 });
   });
-  test('leads a generation once: after a crash, records of it that others have may be missing here', () => {
+  test('a replica leads a generation at most once, since it may have lost records in a crash', () => {
     const bench = new LogBench(semi(1));
     const replica = bench.start('a', { ...logOf([1], 1), synced: 1 });
     bench.step('a', { kind: 'lead', generation: 1, replicas: ['a', 'b', 'c'] });
@@ -74,7 +74,7 @@ describe('leader and followers', () => {
     bench.step('a', { kind: 'lead', generation: 2, replicas: ['a', 'b', 'c'] });
     expect(replica.status.role).toBe('leader');
   });
-  test('a slow disk is not fed from a faster network', () => {
+  test('a follower with a slow disk stops fetching', () => {
     const bench = trio(semi(1), { writesMax: 2, batchMax: 1 });
     bench.lead('a', 1, ['b', 'c']);
     bench.pump();
@@ -86,7 +86,7 @@ describe('leader and followers', () => {
     bench.pump();
     expect(ends(bench)).toEqual([9, 4, 9]);
   });
-  test('refuses when too much waits, or when it does not lead and then says who does', () => {
+  test('an append is refused if too many are pending, or by a follower, which names the leader', () => {
     const bench = trio(semi(2), { unacknowledgedMax: 2 });
     bench.lead('a', 1, ['b', 'c']);
     for (const id of [1, 2, 3]) bench.step('a', append(id));
@@ -96,20 +96,20 @@ describe('leader and followers', () => {
       { id: 4, why: 'not-leader', leader: 'a' },
     ]);
   });
-  test('waiting too long ends in an unknown outcome, never in an acknowledgement (MySQL falls back to asynchronous)', () => {
+  test('a timeout results in an unknown outcome, never an acknowledgement (MySQL falls back to asynchronous)', () => {
     const bench = trio(semi(1), { appendTimeoutMs: 1000 });
     bench.lead('a', 1, ['b', 'c']);
     for (const name of ['b', 'c']) bench.down.add(name);
     bench.step('a', append(1));
     bench.wait(5000);
     expect(bench.kinds('a')).toEqual(['role', 'unknown']);
-    // The record is not shown either (MySQL's AFTER_COMMIT shows it), and may be acknowledged yet.
+    // The record is not visible either (with MySQL's AFTER_COMMIT it is), and may still be replicated.
     expect(bench.replicas.get('a')!.status).toMatchObject({ end: 1, highWaterMark: 0 });
     bench.down.clear();
     bench.wait(3000);
     expect(marks(bench)).toEqual([1, 1, 1]);
   });
-  test('an answer that is lost is asked for again, and what was held is said with each fetch', () => {
+  test('a lost response is fetched again, and each fetch reports the durable position', () => {
     const bench = trio(semi(2));
     bench.lead('a', 1, ['b', 'c']);
     bench.pump();
@@ -138,7 +138,7 @@ describe('fencing by generation', () => {
       { kind: 'role', role: 'fenced', generation: 2 },
     ]);
   });
-  test('a position is a promise: it waits for the disk, and nothing older is taken from then on', () => {
+  test('a position response waits for the disk, and fences off older generations', () => {
     const bench = new LogBench(semi(1));
     bench.start('b', logOf([1, 1, 2], 2));
     const fence = (generation: number) =>
@@ -152,7 +152,7 @@ describe('fencing by generation', () => {
     bench.step('b', { kind: 'follow', generation: 4, leader: 'a' });
     expect(bench.replicas.get('b')!.status).toMatchObject({ role: 'fenced', generation: 5 });
   });
-  test('answers that come twice, late, or from somebody else change nothing', () => {
+  test('duplicate and late responses, and those from another replica, change nothing', () => {
     const bench = trio();
     bench.lead('a', 1, ['b', 'c']);
     bench.step('a', append(1));
@@ -176,7 +176,7 @@ describe('fencing by generation', () => {
 
 describe('truncation by generation, as in KIP-101', () => {
   test('scenario 1: a follower that restarts with an old high-water mark keeps what was acknowledged', () => {
-    // m1 and m2 are on both; the mark that b knows is still 1. It restarts, and a fails before b has fetched again.
+    // Both have m1 and m2, but b's mark is still 1. Then b restarts, and a fails before b fetches again.
     const bench = new LogBench(semi(1));
     const b = bench.start('b', logOf([1, 1], 1));
     bench.lead('b', 2, ['a', 'c']);
@@ -197,10 +197,10 @@ describe('truncation by generation, as in KIP-101', () => {
     bench.pump();
     expect(bench.replicas.get('a')!.relationTo({ generation: 2, index: 2 })).toBe('has');
     expect(bench.replicas.get('a')!.relationTo({ generation: 1, index: 2 })).toBe('lost');
-    // m2 was shown: asynchronous replication has lost it, and says so.
+    // m2 had been visible. Asynchronous replication has lost it, and reports that.
     expect(bench.seen.filter(({ kind }) => kind === 'lost')).toMatchObject([{ at: 'a', from: 1, to: 2 }]);
   });
-  test('KIP-279: a tail of several generations that the leader never had goes, one generation after the other', () => {
+  test('KIP-279: a divergent tail of several generations is truncated one generation at a time', () => {
     const bench = new LogBench(semi(1));
     const a = bench.start('a', logOf([1, 1, 3, 3, 5], 2));
     bench.start('b', logOf([1, 1, 1, 2, 4, 4, 4], 2, 4));
@@ -210,7 +210,7 @@ describe('truncation by generation, as in KIP-101', () => {
     expect([a.status.end, a.shown]).toEqual([8, { generation: 6, index: 8 }]);
     expect(bench.kinds('a')).not.toContain('lost');
   });
-  test('nothing in common, or what is needed is dropped: the follower begins anew', () => {
+  test('a follower restarts its log if it shares nothing with the leader, or the records it needs were dropped', () => {
     for (const theirs of [[1, 1, 1], [], [9, 9]]) {
       const bench = new LogBench(semi(1));
       const b = bench.start('b', { ...logOf([2, 2, 2, 2], 4), start: 2, starts: [{ generation: 2, start: 2 }] });
@@ -222,7 +222,7 @@ describe('truncation by generation, as in KIP-101', () => {
       expect(b.status.highWaterMark).toBe(5);
     }
   });
-  test('what is acknowledged and dropped here or there is not called lost, nor fetched again', () => {
+  test('acknowledged records that either side has dropped are neither reported lost nor fetched again', () => {
     const leader = {
       ...logOf([1, 1, 1, 1, 2], 5),
       start: 2,
@@ -248,7 +248,7 @@ describe('truncation by generation, as in KIP-101', () => {
       expect(bench.kinds('a')).not.toContain('lost');
     }
   });
-  test('an idle leader whose log is trimmed does not send a follower round in circles (KAFKA-15608)', () => {
+  test('an idle leader with a trimmed log does not put a follower in a loop (KAFKA-15608)', () => {
     const bench = new LogBench(semi(1));
     bench.start('b', { ...logOf([2, 2], 2), start: 2, starts: [{ generation: 2, start: 2 }] });
     const a = bench.start('a', logOf([1, 2], 2));
@@ -257,7 +257,7 @@ describe('truncation by generation, as in KIP-101', () => {
     expect(a.status).toMatchObject({ end: 2, highWaterMark: 2 });
     expect(bench.mail).toHaveLength(0);
   });
-  test('a new leader does not vouch for what earlier ones wrote until enough follow it (Raft, section 5.4.2)', () => {
+  test('a new leader does not commit earlier leaders’ records until enough replicas follow it (Raft, section 5.4.2)', () => {
     const bench = trio(semi(1));
     bench.start('a', logOf([1, 2], 1));
     bench.lead('a', 3, ['b', 'c']);
@@ -278,7 +278,7 @@ describe('the in-sync set', () => {
   const decide = (bench: LogBench, version: number, members: string[]) =>
     bench.step('a', { kind: 'in-sync', inSync: { version, members } });
 
-  test('who lags is proposed to leave; until that is decided elsewhere, it is waited for', () => {
+  test('a lagging replica is proposed for removal, and waited for until that is decided', () => {
     const bench = group(2);
     bench.down.add('c');
     bench.step('a', append(1));
@@ -288,7 +288,7 @@ describe('the in-sync set', () => {
     decide(bench, 2, ['a', 'b']);
     expect(bench.kinds('a')).toContain('acknowledged');
   });
-  test('whoever may be in the set already is counted: a proposal to join binds at once (KIP-497)', () => {
+  test('a replica counts as soon as it is proposed to join (KIP-497)', () => {
     const bench = group(2);
     bench.down.add('c');
     bench.wait(1500);
@@ -300,7 +300,7 @@ describe('the in-sync set', () => {
     bench.step('a', append(1));
     bench.pump();
     expect(bench.kinds('a')).not.toContain('acknowledged');
-    // Old news does not end the proposal: it may be decided at this very moment.
+    // A stale decision does not end the proposal, which may be being decided right now.
     decide(bench, 2, ['a', 'b']);
     expect(bench.kinds('a')).not.toContain('acknowledged');
     bench.wait(1200);
@@ -308,7 +308,7 @@ describe('the in-sync set', () => {
     decide(bench, 4, ['a', 'b']);
     expect(bench.kinds('a')).toContain('acknowledged');
   });
-  test('never shrinks below the copies that acknowledged records have; writes are refused instead', () => {
+  test('never shrinks below copiesMin; writes are refused instead', () => {
     const bench = group(2);
     for (const name of ['b', 'c']) bench.down.add(name);
     bench.wait(1500);
@@ -319,7 +319,7 @@ describe('the in-sync set', () => {
     bench.step('a', append(1));
     expect(bench.seen.slice(-1)).toMatchObject([{ kind: 'refused', why: 'too-few-copies' }]);
   });
-  test('a follower outside the set holds nobody up (KAFKA-15021), and one that only just has what is acknowledged stays out (KAFKA-19996)', () => {
+  test('a follower outside the set delays no write (KAFKA-15021), and stays out if it only reaches the mark (KAFKA-19996)', () => {
     const bench = group(2);
     bench.down.add('c');
     bench.wait(1500);
@@ -327,7 +327,7 @@ describe('the in-sync set', () => {
     bench.step('a', append(1));
     bench.pump();
     expect(marks(bench)).toEqual([1, 1, 0]);
-    // c holds what is acknowledged, and is told of more at once: it has not caught up.
+    // c has all acknowledged records, but the leader already has more, so c has not caught up.
     const before = proposals(bench).length;
     bench.slow.set('b', []);
     bench.step('a', append(2, 50));
@@ -338,7 +338,7 @@ describe('the in-sync set', () => {
 });
 
 describe('the low-water mark', () => {
-  test('is the lowest index that anybody needs, and never above what is acknowledged', () => {
+  test('is the lowest index still needed, and never above the high-water mark', () => {
     const bench = trio(semi(1));
     bench.lead('a', 1, ['b', 'c']);
     bench.pump();
@@ -354,7 +354,7 @@ describe('the low-water mark', () => {
     expect(bench.replicas.get('a')!.status).toMatchObject({ start: 4, end: 5 });
     expect(() => bench.step('a', { kind: 'dropped', start: 5 })).toThrow(/low-water mark/);
   });
-  test('a follower that is gone does not fill the disk, nor is it cut off without a word (slots, binary logs)', () => {
+  test('a dead follower neither fills the disk nor is dropped silently (replication slots, binary logs)', () => {
     const bench = trio(semi(1), { retainMax: 3 });
     bench.lead('a', 1, ['b', 'c']);
     bench.pump();
@@ -374,7 +374,7 @@ describe('the low-water mark', () => {
 });
 
 describe('the low-water mark of a new leader', () => {
-  test('waits for followers that it has not heard of, as long as it retains records for one that is behind', () => {
+  test('waits for followers that have not reported, for up to retainMax records', () => {
     const bench = new LogBench(semi(1), { retainMax: 3 });
     bench.start('a', logOf([1, 1, 1, 1], 4));
     bench.start('b', logOf([1, 1, 1, 1], 4));
@@ -394,8 +394,8 @@ describe('the low-water mark of a new leader', () => {
   });
 });
 
-describe('how fresh a follower is', () => {
-  test('counts from when it asked, less how long ago the leader was known to lead', () => {
+describe('a follower’s freshness', () => {
+  test('is the time of its fetch, minus the age of the leader’s last confirmation', () => {
     const bench = trio(semi(1));
     bench.lead('a', 1, ['b', 'c']);
     bench.pump();
@@ -405,13 +405,13 @@ describe('how fresh a follower is', () => {
     expect(before).toBeLessThan(bench.now);
     bench.wait(1000);
     expect(bench.replicas.get('b')!.status.freshAsOf).toBe(before + 1000);
-    // Cut off from the others, the leader does not know whether it still leads: its followers stay where they are.
+    // A partitioned leader cannot confirm its leadership, so its followers' freshness stops advancing.
     bench.down.add('a');
     const last = bench.replicas.get('b')!.status.freshAsOf;
     bench.wait(3000);
     expect(bench.replicas.get('b')!.status.freshAsOf).toBe(last);
   });
-  test('is not known before the leader has heard what earlier leaders acknowledged', () => {
+  test('is unknown until the leader’s mark covers what earlier leaders acknowledged', () => {
     const bench = trio(semi(2));
     bench.start('a', logOf([1], 0));
     bench.lead('a', 2, ['b', 'c']);
@@ -421,7 +421,7 @@ describe('how fresh a follower is', () => {
   });
 });
 
-describe('what a mode promises', () => {
+describe('the guarantees of a mode', () => {
   test('in numbers', () => {
     expect(replicationFacts(ASYNC, 3)).toMatchObject({
       copies: 1,
@@ -460,14 +460,14 @@ describe('what a mode promises', () => {
     );
     expect(() => new LogReplica({ self: 'a', mode: ASYNC }, { ...logOf([1], 0), generation: 0 })).toThrow(/promised/);
   });
-  test('bounds and times that are none are refused', () => {
+  test('invalid limits and times are rejected', () => {
     for (const name of ['batchMax', 'writesMax', 'unacknowledgedMax', 'retainMax'])
       for (const wrong of [0, -1, Number.NaN])
         expect(() => new LogReplica({ self: 'a', mode: ASYNC, [name]: wrong })).toThrow(`${name} must be >= 1`);
     for (const name of ['appendTimeoutMs', 'lagMaxMs'])
       expect(() => new LogReplica({ self: 'a', mode: ASYNC, [name]: Number.NaN })).toThrow(`${name} must be > 0`);
   });
-  test('a replica that is named twice does not count for two', () => {
+  test('a duplicate replica is rejected', () => {
     const lead = (mode: ReplicationMode, replicas: string[], members = ['a', 'b']) =>
       new LogBench(mode)
         .start('a')
@@ -481,7 +481,7 @@ describe('what a mode promises', () => {
       'members must be distinct, not b, a, b',
     );
   });
-  test('appends one record or more', () => {
+  test('an append needs at least one record', () => {
     const bench = trio();
     bench.lead('a', 1, ['b', 'c']);
     for (const wrong of [0, -1, 0.5, Number.NaN])

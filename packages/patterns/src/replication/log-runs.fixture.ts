@@ -1,7 +1,7 @@
 import { seeded } from '../testing/random.fixture.ts';
 import type { ReplicationMode } from './index.ts';
 import { LogChaos } from './log-chaos.fixture.ts';
-import { type Cheat, LogCluster } from './log-cluster.fixture.ts';
+import { type Bug, LogCluster } from './log-cluster.fixture.ts';
 import { Violation } from './log-invariants.fixture.ts';
 
 export const semi = (followers: number): ReplicationMode => ({ kind: 'semi-synchronous', followers });
@@ -11,18 +11,18 @@ export const ASYNC: ReplicationMode = { kind: 'asynchronous' };
 interface RunOptions {
   readonly mode: ReplicationMode;
   readonly replicas: number;
-  /** Disks that may burn. */
-  readonly burnMax: number;
-  readonly cheat?: Cheat;
+  /** The maximum number of disks to destroy. */
+  readonly destroyedMax: number;
+  readonly bug?: Bug;
   readonly lossAfterMs?: number;
 }
 
-/** A whole life of a cluster. Throws `Violation`; the same seed gives the same run. */
-function run(seed: number, { burnMax, ...options }: RunOptions): LogCluster {
+/** Runs one seeded, reproducible simulation. Throws `Violation` if an invariant is broken. */
+function run(seed: number, { destroyedMax, ...options }: RunOptions): LogCluster {
   const random = seeded(seed);
   const cluster = new LogCluster({ ...options, random, replica: { retainMax: 8 } });
-  const slow = options.cheat === 'persisted-before-disk' ? { slow: 8 } : {};
-  const chaos = new LogChaos(cluster, random, { burnMax, releases: true, ...slow });
+  const slow = options.bug === 'persisted-before-disk' ? { slow: 8 } : {};
+  const chaos = new LogChaos(cluster, random, { destroyedMax, releases: true, ...slow });
   cluster.failOver();
   for (let turn = 0; turn < 500; turn++) chaos.turn();
   cluster.settle();
@@ -30,7 +30,7 @@ function run(seed: number, { burnMax, ...options }: RunOptions): LogCluster {
   return cluster;
 }
 
-/** Runs seeds from 1 on. What they did in all. */
+/** Runs the seeds from 1 to `seeds`, and returns their totals. */
 export function runAll(seeds: number, options: RunOptions): { acknowledged: number; failovers: number; lost: number } {
   const sum = { acknowledged: 0, failovers: 0, lost: 0 };
   for (let seed = 1; seed <= seeds; seed++) {
@@ -46,7 +46,7 @@ export function runAll(seeds: number, options: RunOptions): { acknowledged: numb
   return sum;
 }
 
-/** Which invariants broke, of the first `seeds` runs; stops at the first run that broke `wanted`. */
+/** Returns the invariants violated in the first `seeds` runs, stopping once `wanted` is violated. */
 export function broken(seeds: number, options: RunOptions, wanted: string): Set<string> {
   const found = new Set<string>();
   for (let seed = 1; seed <= seeds && !found.has(wanted); seed++) {

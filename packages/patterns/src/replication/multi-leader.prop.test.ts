@@ -17,7 +17,7 @@ import {
 
 type Payload = { readonly key: string; readonly record: ReplicatedRecord<string> };
 
-/** Leaders with a table each, linked in some topology; the network is a list of letters. */
+/** Leaders with one table each, linked in some topology. The network is a list of messages. */
 class Leaders {
   readonly kernels = new Map<string, MultiLeader<Payload>>();
   readonly tables = new Map<string, Map<string, ReplicatedRecord<string>>>();
@@ -25,7 +25,7 @@ class Leaders {
   readonly mail: { readonly from: string; readonly to: string; readonly message: LeaderMessage<Payload> }[] = [];
   readonly down = new Set<string>();
   readonly clock = new HybridClock();
-  /** How a change gets into the table; another way than a merge is a bug, and so is to call others' changes one's own. */
+  /** Applies a change to the table. Tests substitute something other than a merge as a deliberate bug. */
   readonly #combine: (mine: ReplicatedRecord<string>, theirs: ReplicatedRecord<string>) => ReplicatedRecord<string>;
   renames = false;
   changesSent = 0;
@@ -119,23 +119,21 @@ const longest: ConflictResolution<string> = {
 };
 
 describe('changes among several leaders', () => {
-  test.each(topologies)(
-    '$kind: each change is applied once everywhere, and no message goes round in circles',
-    (topology) => {
-      const leaders = new Leaders(names, topology);
-      leaders.settle();
-      leaders.changesSent = 0;
-      for (const name of names) leaders.write(name, 'k', name);
-      while (leaders.deliver());
-      for (const [name, applied] of leaders.applied)
-        expect(applied.sort()).toEqual(names.filter((one) => one !== name).map((one) => `${one} 1`));
-      // Star and all-to-all: to each of the four others once. Ring: both ways round, so the farthest hear twice.
-      expect(leaders.changesSent).toBe(topology.kind === 'ring' ? 5 * 6 : 5 * 4);
-      leaders.settle();
-      expect(leaders.changesSent).toBe(topology.kind === 'ring' ? 5 * 6 : 5 * 4);
-    },
-  );
-  test('whatever is lost, doubled, reordered or down: when all is well again all have the same, in any resolution', () => {
+  test.each(topologies)('$kind: each change is applied once on every leader, and no message loops', (topology) => {
+    const leaders = new Leaders(names, topology);
+    leaders.settle();
+    leaders.changesSent = 0;
+    for (const name of names) leaders.write(name, 'k', name);
+    while (leaders.deliver());
+    for (const [name, applied] of leaders.applied)
+      expect(applied.sort()).toEqual(names.filter((one) => one !== name).map((one) => `${one} 1`));
+    // Star and all-to-all send each change once to the four others. A ring sends both ways, so the farthest get it
+    // twice.
+    expect(leaders.changesSent).toBe(topology.kind === 'ring' ? 5 * 6 : 5 * 4);
+    leaders.settle();
+    expect(leaders.changesSent).toBe(topology.kind === 'ring' ? 5 * 6 : 5 * 4);
+  });
+  test('all leaders converge after loss, duplication, reordering and outages, with any resolution', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e9 }), fc.constantFrom(...topologies), (seed, topology) => {
         const random = seeded(seed);
@@ -171,7 +169,7 @@ describe('changes among several leaders', () => {
       { numRuns: 30, seed: 5 },
     );
   });
-  test('who was away too long for the backlog copies the whole state, and so do those behind it', () => {
+  test('a leader that falls behind the backlog copies the whole state, as do those downstream of it', () => {
     const leaders = new Leaders(names, { kind: 'ring' }, 3);
     leaders.down.add('a');
     leaders.down.add('d');
@@ -182,7 +180,7 @@ describe('changes among several leaders', () => {
     leaders.settle();
     for (const name of names) expect(leaders.shown(name, keep)).toEqual(leaders.shown('b', keep));
   });
-  test('these checks find a leader that lets the last to arrive win, and one that passes changes on as its own', () => {
+  test('the checks detect a leader that lets the last arrival win, and one that forwards changes as its own', () => {
     const arrival = new Leaders(names, { kind: 'ring' }, 1000, (_mine, theirs) => theirs);
     arrival.settle();
     for (const name of names) arrival.write(name, 'k', name);
@@ -196,7 +194,7 @@ describe('changes among several leaders', () => {
     for (let i = 0; i < 500; i++) renamed.deliver();
     expect(renamed.changesSent).toBeGreaterThan(100);
   });
-  test('a change of a leader that is gone does not circle for ever (MySQL, bugs 25998 and 27808)', () => {
+  test('a change from a removed leader does not loop forever (MySQL, bugs 25998 and 27808)', () => {
     const leaders = new Leaders(['a', 'b', 'c'], { kind: 'ring' });
     leaders.settle();
     leaders.write('b', 'k', 'from b');
@@ -213,7 +211,7 @@ describe('changes among several leaders', () => {
     expect(leaders.changesSent).toBe(sent);
     expect(leaders.shown('c', keep)).toEqual([['k', ['from b']]]);
   });
-  test('without its hub a star stands still; a ring and all-to-all go on without any one', () => {
+  test('a star stops without its hub; a ring and all-to-all tolerate any one failure', () => {
     for (const topology of topologies) {
       const leaders = new Leaders(names, topology);
       leaders.down.add('c');
@@ -222,14 +220,14 @@ describe('changes among several leaders', () => {
       expect(leaders.record('d', 'k').siblings).toBe(topology.kind === 'star' ? 0 : 1);
     }
   });
-  test('bounds and times that are none are refused', () => {
+  test('invalid limits and times are rejected', () => {
     const make = (wrong: object) =>
       new MultiLeader<Payload>({ self: 'a', links: ['b'], relay: 'all', summaryMs: 1, ...wrong });
     for (const batchMax of [0, 0.5, Number.NaN]) expect(() => make({ batchMax })).toThrow('batchMax must be >= 1');
     for (const backlogMax of [-1, Number.NaN]) expect(() => make({ backlogMax })).toThrow('backlogMax must be >= 0');
     for (const summaryMs of [0, Number.NaN]) expect(() => make({ summaryMs })).toThrow('summaryMs must be > 0');
   });
-  test('an answer to an old summary does not make anybody copy the whole state', () => {
+  test('a late response to an old summary does not trigger a state copy', () => {
     const kernel = new MultiLeader<string>({
       self: 'a',
       links: ['b'],
@@ -262,7 +260,7 @@ describe('changes among several leaders', () => {
 describe('a record that several leaders write', () => {
   const stamp = (wallMs: number, node: string): NodeTimestamp => ({ at: hybridTimestamp(wallMs), node });
   const none = ReplicatedRecord.none<string>();
-  test('keeps concurrent writes beside each other, and drops what a writer had seen', () => {
+  test('keeps concurrent writes as siblings, and drops the versions that a writer had seen', () => {
     const base = none.write('0', { actor: 'a', stamp: stamp(1, 'a') });
     const left = base.write('left', { actor: 'a', stamp: stamp(2, 'a') });
     const right = base.write('right', { actor: 'b', stamp: stamp(3, 'b') });
@@ -275,12 +273,12 @@ describe('a record that several leaders write', () => {
     const blind = both.write('blind', { actor: 'a', stamp: stamp(4, 'a'), context: base.context });
     expect(blind.siblings).toBe(3);
   });
-  test('a newer write that has seen an older one wins, whatever their stamps say', () => {
+  test('a write that has seen an older one wins, regardless of timestamps', () => {
     const ahead = none.write('ahead', { actor: 'a', stamp: stamp(9_000, 'a') });
     const next = ahead.write('next', { actor: 'b', stamp: stamp(5, 'b') });
     expect(ahead.merge(next).resolve(last).values).toEqual(['next']);
   });
-  test('a concurrent deletion wins or loses with the last writer, and does not count in a merge', () => {
+  test('a concurrent deletion takes part in last-writer, and is ignored by a merge', () => {
     const base = none.write('0', { actor: 'a', stamp: stamp(1, 'a') });
     const gone = base.write(undefined, { actor: 'a', stamp: stamp(5, 'a') });
     const kept = base.write('kept', { actor: 'b', stamp: stamp(4, 'b') });
@@ -321,7 +319,7 @@ describe('a record that several leaders write', () => {
       }),
     );
   });
-  test('a merge that is no semilattice is found out before it counts twice', () => {
+  test('checkMerge detects a merge that is not a semilattice', () => {
     const equals = (a: number, b: number) => a === b;
     expect(checkMerge(Math.max, [1, 2, 3], equals)).toBeUndefined();
     expect(checkMerge((a, b) => a + b, [0, 1, 2], equals)).toMatch(/idempotent: of 1/);

@@ -45,20 +45,20 @@ const make = (options: Partial<ReadRepairOptions<string, State>> = {}) => {
   return { read, step, state, digest };
 };
 
-describe('what a read answers, and whom it mends', () => {
-  test('all agree: the state, and nothing to mend', () => {
+describe('the result of a read, and its repairs', () => {
+  test('when all agree, returns the state and repairs nothing', () => {
     const { step, state } = make();
     expect(step(0, { kind: 'start' })).toEqual(['a', 'b'].map((to) => ({ kind: 'read', to, want: 'state' })));
     expect([state('a', v1), state('b', v1)]).toEqual([[], [{ kind: 'done', state: v1, stale: [] }]]);
   });
-  test('blocking: who is behind is mended first, and only then is it answered', () => {
+  test('blocking: repairs stale replicas before returning', () => {
     const { step, state } = make();
     step(0, { kind: 'start' });
     state('a', v1);
     expect(state('b', v2)).toEqual([{ kind: 'repair', to: 'a', state: v2 }]);
     expect(step(2, { kind: 'repaired', from: 'a' })).toEqual([{ kind: 'done', state: v2, stale: ['a'] }]);
   });
-  test('asynchronous: answered at once, mended then; none: only told', () => {
+  test('asynchronous: returns and then repairs; none: only reports stale replicas', () => {
     for (const [repair, more] of [
       ['asynchronous', [{ kind: 'repair', to: 'b', state: v2 }]],
       ['none', []],
@@ -69,7 +69,7 @@ describe('what a read answers, and whom it mends', () => {
       expect(state('b', undefined)).toEqual([{ kind: 'done', state: v2, stale: ['b'] }, ...more]);
     }
   });
-  test('concurrent versions are put together, and all who lack one of them are mended', () => {
+  test('merges concurrent versions, and repairs every replica that lacks one', () => {
     const { step, state } = make();
     step(0, { kind: 'start' });
     state('a', v2);
@@ -83,7 +83,7 @@ describe('what a read answers, and whom it mends', () => {
     expect(step(2, { kind: 'repaired', from: 'b' })).toMatchObject([{ kind: 'done', stale: ['a', 'b'] }]);
     expect(merged.values.sort()).toEqual(['beside', 'two']);
   });
-  test('who answers later is mended too, when more were asked than needed', () => {
+  test('repairs late responders too, when more than R were queried', () => {
     const { step, state } = make({ ask: 3, repair: 'asynchronous' });
     step(0, { kind: 'start' });
     state('a', v2);
@@ -93,7 +93,7 @@ describe('what a read answers, and whom it mends', () => {
     other(0, { kind: 'start' });
     says('a', v2);
     says('b', v1);
-    // The third has it: no need to wait for the repair of the second.
+    // The third replica has the state, so the read need not wait for the repair of the second.
     expect(says('c', v2)).toEqual([{ kind: 'done', state: v2, stale: ['b'] }]);
   });
   test('with R = 1 nothing is compared (as with Cassandra’s ONE), unless more are asked', () => {
@@ -101,7 +101,7 @@ describe('what a read answers, and whom it mends', () => {
     expect(step(0, { kind: 'start' })).toHaveLength(1);
     expect(state('a', v1)).toEqual([{ kind: 'done', state: v1, stale: [] }]);
   });
-  test('a tombstone that may be collected does not go back to who has collected it', () => {
+  test('a collectable tombstone is not restored to a replica that has collected it', () => {
     const { step, state } = make({ restores: () => false });
     step(0, { kind: 'start' });
     state('a', v2);
@@ -120,14 +120,14 @@ describe('digests', () => {
     expect([digest('b', v1), digest('c', v1)]).toEqual([[], []]);
     expect(state('a', v1)).toEqual([{ kind: 'done', state: v1, stale: [] }]);
   });
-  test('who differs is asked for its state', () => {
+  test('a replica whose digest differs is asked for its state', () => {
     const { step, state, digest } = make({ digestOf });
     step(0, { kind: 'start' });
     state('a', v1);
     expect(digest('b', v2)).toEqual([{ kind: 'read', to: 'b', want: 'state' }]);
     expect(state('b', v2)).toEqual([{ kind: 'repair', to: 'a', state: v2 }]);
   });
-  test('when the one that was to send its state fails, another must, and one more is asked', () => {
+  test('if the replica asked for its state fails, another is asked for it and one more is queried', () => {
     const { step, digest } = make({ digestOf });
     step(0, { kind: 'start' });
     digest('b', v1);
@@ -137,7 +137,7 @@ describe('digests', () => {
     for (const from of ['b', 'c']) says(from, v1);
     expect(other(1, { kind: 'error', from: 'a' })).toEqual([{ kind: 'read', to: 'b', want: 'state' }]);
   });
-  test('equal versions with different data are no conflict but damage, and are reported', () => {
+  test('equal versions with different data are reported as corruption', () => {
     const { step, state, digest } = make({ digestOf });
     const twin = DottedVersionVectorSet.of([{ actor: 'a', counter: 1, values: ['other'] }]);
     step(0, { kind: 'start' });
@@ -145,7 +145,7 @@ describe('digests', () => {
     digest('b', twin);
     expect(state('b', twin)[0]).toEqual({ kind: 'corrupt', nodes: ['a', 'b'] });
   });
-  test('give what whole states would have given', () => {
+  test('give the same result as full states', () => {
     const states = fc.array(fc.constantFrom(undefined, v1, v2, beside, v2.merge(beside)), {
       minLength: 3,
       maxLength: 3,
@@ -182,15 +182,15 @@ describe('digests', () => {
   }
 });
 
-describe('who does not answer', () => {
-  test('one that fails is replaced; when too few are left, it fails', () => {
+describe('unresponsive replicas', () => {
+  test('a failed replica is replaced, and the read fails if too few are left', () => {
     const { step, state } = make();
     step(0, { kind: 'start' });
     expect(step(1, { kind: 'error', from: 'a' })).toEqual([{ kind: 'read', to: 'c', want: 'state' }]);
     state('b', v1);
     expect(step(2, { kind: 'error', from: 'c' })).toEqual([{ kind: 'failed', why: 'too-few', answers: 1 }]);
   });
-  test('one that is slow is hedged, and the whole is given up in the end', () => {
+  test('a slow replica is hedged, and the read eventually times out', () => {
     const { read, step, state } = make({ hedgeMs: 50 });
     step(0, { kind: 'start' });
     expect(read.deadline).toBe(50);
@@ -200,7 +200,7 @@ describe('who does not answer', () => {
     expect(step(1000, { kind: 'tick' })).toEqual([{ kind: 'failed', why: 'timed-out', answers: 1 }]);
     expect([read.deadline, state('b', v1, 1001)]).toEqual([undefined, []]);
   });
-  test('a repair that fails goes to another replica instead, so that as many have it', () => {
+  test('a failed repair goes to another replica, so that R have the state', () => {
     const { step, state } = make();
     step(0, { kind: 'start' });
     state('a', v1);
@@ -213,7 +213,7 @@ describe('who does not answer', () => {
     says('b', v2);
     expect(other(2, { kind: 'error', from: 'a' })).toEqual([{ kind: 'failed', why: 'too-few', answers: 2 }]);
   });
-  test('numbers that do not fit are refused', () => {
+  test('invalid numbers are rejected', () => {
     expect(() => make({ read: 4 })).toThrow(RangeError);
     expect(() => make({ read: 2, ask: 1 })).toThrow(RangeError);
     expect(() => make({ nodes: ['a', 'a'] })).toThrow(/distinct/);
@@ -221,8 +221,10 @@ describe('who does not answer', () => {
   });
 });
 
-describe('reads that follow one another', () => {
-  /** Writes that reach any number of the replicas; reads of two of three, one after the other, with failures. How often a read went back. */
+describe('consecutive reads', () => {
+  /**
+   * Runs partial writes and sequential reads of two of three, with failures. Counts the reads that went back in time.
+   */
   function goBack(
     seed: number,
     repair: 'blocking' | 'asynchronous',
@@ -275,14 +277,14 @@ describe('reads that follow one another', () => {
     };
   };
   test.each([false, true])(
-    'never go back with blocking repair and a majority, though writes fail halfway (digests: %s)',
+    'are monotonic with blocking repair and a majority, despite partial writes (digests: %s)',
     (digests) => {
       const { reads, back } = all('blocking', digests);
       expect(back).toBe(0);
       expect(reads).toBeGreaterThan(700);
     },
   );
-  test('do so with asynchronous repair, when a repair is lost', () => {
+  test('are not monotonic with asynchronous repair if a repair is lost', () => {
     expect(all('asynchronous', false).back).toBeGreaterThan(10);
   });
 });
@@ -299,7 +301,7 @@ describe('comparers of versions', () => {
     expect([by.compare(one, two), by.compare(two, one), by.compare(one, one)]).toEqual(['before', 'after', 'equal']);
     expect([by.merge(one, two), by.merge(two, one)]).toEqual([two, two]);
   });
-  test('of records, as their siblings say', () => {
+  test('for records, compare their sibling sets', () => {
     const by = recordVersions<string>();
     const stamp = { at: hybridTimestamp(1), node: 'n' };
     const one = ReplicatedRecord.none<string>().write('x', { actor: 'a', stamp });

@@ -14,13 +14,13 @@ import {
 } from './index.ts';
 import { LogBench, logOf } from './log-bench.fixture.ts';
 import { LogChaos } from './log-chaos.fixture.ts';
-import { type Cheat, LogCluster } from './log-cluster.fixture.ts';
+import { type Bug, LogCluster } from './log-cluster.fixture.ts';
 import { ASYNC, semi } from './log-runs.fixture.ts';
 
 const at = (generation: number, index: number): LogPosition => ({ generation, index });
 
 describe('a session token', () => {
-  test('asks of a replica what the session has written, read, or both', () => {
+  test('requires a replica to have the session’s writes, reads, or both', () => {
     const token = SessionToken.start(logPositions).wrote(at(1, 5)).saw(at(2, 3)).wrote(at(1, 4));
     expect(token.needsToRead('read-your-writes')).toEqual(at(1, 5));
     expect(token.needsToRead('monotonic-reads')).toEqual(at(2, 3));
@@ -61,13 +61,13 @@ describe('reads at a follower', () => {
       step({ kind: 'read', id, waitMaxMs: 100, otherwise: 'refuse', ...input } as FollowerReadsInput<LogPosition>);
     return { bench, reads, step, read };
   };
-  test('an age or a wait that is none is refused, not served', () => {
+  test('reject an invalid staleness or wait', () => {
     const { reads, read } = make();
     expect(() => read(1, { staleMaxMs: Number.NaN })).toThrow(/staleMaxMs must be >= 0, not NaN/);
     expect(() => read(1, { position: at(9, 9), waitMaxMs: Number.NaN })).toThrow(/waitMaxMs must be >= 0, not NaN/);
     expect(reads.size).toBe(0);
   });
-  test('waits for the position, and is served as soon as it is shown', () => {
+  test('wait for the position, and are served as soon as it is visible', () => {
     const { bench, reads, step, read } = make();
     expect([read(1, { position: at(1, 1) }), reads.deadline]).toEqual([[], 100]);
     bench.step('a', { kind: 'append', id: 1, count: 1 });
@@ -76,7 +76,7 @@ describe('reads at a follower', () => {
     expect([reads.size, reads.deadline]).toEqual([0, undefined]);
     expect(read(2, { position: at(1, 1), waitMaxMs: 0 })).toEqual([{ kind: 'serve', id: 2, position: at(1, 1) }]);
   });
-  test('when time is up goes to the leader, or is refused, as the reader says', () => {
+  test('are forwarded or refused on timeout, as the reader chooses', () => {
     const { bench, step, read } = make();
     read(1, { position: at(1, 1), otherwise: 'forward' });
     read(2, { position: at(1, 1) });
@@ -88,12 +88,12 @@ describe('reads at a follower', () => {
       { kind: 'refuse', id: 2, why: 'behind' },
     ]);
   });
-  test('is refused when too many wait', () => {
+  test('are refused when too many are waiting', () => {
     const { read } = make(1);
     read(1, { position: at(1, 1) });
     expect(read(2, { position: at(1, 1), otherwise: 'forward' })).toEqual([{ kind: 'refuse', id: 2, why: 'full' }]);
   });
-  test('of bounded staleness is served only while the follower is known to be that fresh', () => {
+  test('with bounded staleness are served only while the follower is known to be that fresh', () => {
     const { bench, read } = make();
     bench.wait(2000);
     expect(read(1, { staleMaxMs: 1500 })).toMatchObject([{ kind: 'serve' }]);
@@ -104,7 +104,7 @@ describe('reads at a follower', () => {
     ]);
     expect(read(3, { waitMaxMs: 0 })).toMatchObject([{ kind: 'serve' }]);
   });
-  test('says that what the session wrote is lost, instead of waiting for it, or showing something else under its index', () => {
+  test('report a lost session write, instead of waiting or returning another record at its index', () => {
     const bench = new LogBench(ASYNC);
     bench.start('a', logOf([1, 1], 2));
     const replica = bench.start('b', logOf([1], 1));
@@ -117,7 +117,7 @@ describe('reads at a follower', () => {
     reads.step(read, Instant.of(0), out);
     expect(out).toEqual([{ kind: 'refuse', id: 1, why: 'lost' }]);
   });
-  test('a tail that is not acknowledged does not make a reader believe that something is lost', () => {
+  test('do not report a loss because of an unacknowledged tail', () => {
     const bench = new LogBench(semi(1));
     const replica = bench.start('b', logOf([1, 3], 1));
     expect(replica.relationTo(at(2, 2))).toBe('behind');
@@ -125,16 +125,16 @@ describe('reads at a follower', () => {
 });
 
 describe('sessions in a cluster that fails over', () => {
-  /** Sessions write at leaders and read anywhere. What one has not seen though it should have. */
-  function wander(
+  /** Sessions write to leaders and read from any replica. Counts the violations of their guarantees. */
+  function runSessions(
     seed: number,
     needs: 'token' | 'nothing',
     mode = semi(1),
-    cheat?: Cheat,
+    bug?: Bug,
   ): { served: number; broken: number } {
     const random = seeded(seed);
     const options = { mode, replicas: 3, random };
-    const cluster = new LogCluster(cheat === undefined ? options : { ...options, cheat });
+    const cluster = new LogCluster(bug === undefined ? options : { ...options, bug });
     const sessions = [0, 1].map(() => ({
       token: SessionToken.start(logPositions),
       writes: [] as number[],
@@ -142,7 +142,7 @@ describe('sessions in a cluster that fails over', () => {
       read: [] as number[],
     }));
     const sum = { served: 0, broken: 0 };
-    const chaos = new LogChaos(cluster, random, { burnMax: 0 });
+    const chaos = new LogChaos(cluster, random, { destroyedMax: 0 });
     cluster.failOver();
     for (let turn = 0; turn < 400; turn++) {
       chaos.turn();
@@ -178,13 +178,13 @@ describe('sessions in a cluster that fails over', () => {
     return sum;
   }
   const all = (...args: [needs: 'token' | 'nothing', mode?: ReturnType<typeof semi>]) => {
-    const sums = Array.from({ length: 15 }, (_, seed) => wander(seed + 1, ...args));
+    const sums = Array.from({ length: 15 }, (_, seed) => runSessions(seed + 1, ...args));
     return {
       served: sums.reduce((sum, one) => sum + one.served, 0),
       broken: sums.reduce((sum, one) => sum + one.broken, 0),
     };
   };
-  test('a session reads its writes and never goes back, at whichever replica it asks', () => {
+  test('a session reads its own writes monotonically on every replica', () => {
     const sum = all('token');
     expect(sum.broken).toBe(0);
     expect(sum.served).toBeGreaterThan(600);

@@ -17,7 +17,7 @@ type Work = { readonly of: string };
 const at = Instant.of;
 const participant = (): CommitParticipant<Work> => new CommitParticipant({ self: 'p', activeMs: 50, inquiryMs: 10 });
 
-/** A participant whose disk works at once, and whose resource votes as it is told. */
+/** A participant whose writes complete immediately, and whose resource manager votes as the test says. */
 class Node {
   readonly log: ParticipantRecord<Work>[] = [];
   readonly told: string[] = [];
@@ -49,7 +49,7 @@ function recovered(records: readonly ParticipantRecord<Work>[]) {
 
 const byName = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1);
 
-test('a participant that recovers from a checkpoint is as one that recovers from the whole log, and its resource hears of nothing without its work', () => {
+test('a participant recovers the same state from a checkpoint as from the whole log, and gets no outcome without its work', () => {
   const kinds = ['enlist', 'prepare', 'yes', 'yes', 'no', 'commit', 'abort', 'decide', 'tick'] as const;
   let committed = 0;
   for (let seed = 1; seed <= 300; seed++) {
@@ -79,7 +79,7 @@ test('a participant that recovers from a checkpoint is as one that recovers from
     expect(names.map((name) => short.kernel.ended(name))).toEqual(names.map((name) => whole.kernel.ended(name)));
     for (const { out } of [whole, short])
       for (const effect of out) {
-        // After a guess that was wrong, the resource keeps to what it was told.
+        // After a wrong heuristic decision, the resource manager keeps that outcome.
         if (effect.kind === 'commit' || effect.kind === 'abort')
           expect([seed, node.told]).toEqual([seed, expect.arrayContaining([`${effect.kind} ${effect.transaction}`])]);
         if ('work' in effect) expect(effect.work).toEqual({ of: effect.transaction });
@@ -89,7 +89,7 @@ test('a participant that recovers from a checkpoint is as one that recovers from
   expect(committed).toBeGreaterThan(100);
 });
 
-test('a coordinator that recovers from a checkpoint goes on as one that recovers from the whole log', () => {
+test('a coordinator behaves the same after recovering from a checkpoint as from the whole log', () => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = seeded(seed);
     const log: CoordinatorRecord[] = [];
@@ -122,7 +122,7 @@ test('a coordinator that recovers from a checkpoint goes on as one that recovers
   }
 });
 
-test('a time or a ticket that is none is refused, or confirms nothing', () => {
+test('an invalid time is rejected, and an invalid ticket confirms nothing', () => {
   for (const kernel of [participant(), new CommitCoordinator({ votesMs: 1, retryMs: 1 })])
     expect(() => kernel.step({ kind: 'tick' }, at(Number.NaN), [])).toThrow(
       'now must be a finite number of milliseconds',

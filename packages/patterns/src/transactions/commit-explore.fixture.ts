@@ -1,9 +1,10 @@
 /**
- * All that can happen to one transaction of a coordinator and two participants. Messages are never taken out of the network, so each may come late, many
- * times, in any order or never; each node may crash at any time, with any part of what it had not forced. Time is left out of the states: a tick is
- * always late for everything. So there are finitely many, and all are visited.
+ * A model checker for one transaction with a coordinator and two participants. Messages stay in the network, so each
+ * may arrive late, repeatedly, in any order, or never. Each node may crash at any time, losing any part of its unforced
+ * writes. Time is not part of the state: a tick fires every timer. The state space is therefore finite, and is explored
+ * completely.
  *
- * A node's state is a number, and what an input does to it is computed once: by a kernel that is fed its inputs since its last start.
+ * Node states are numbered. Each transition is computed once, by replaying the node's inputs since its last start.
  */
 import { Instant } from '../base/index.ts';
 import type { CommitCoordinatorInput, CommitParticipantInput } from './index.ts';
@@ -18,12 +19,12 @@ export interface ShownEffect {
   readonly message?: unknown;
   readonly outcome?: string;
 }
-/** A kernel, seen without its types, and without time. */
+/** An untyped, untimed view of a kernel. */
 export interface Station {
   step(input: unknown, now: Instant, out: ShownEffect[]): void;
-  /** All that its behaviour depends on. */
+  /** The state that determines its behaviour. */
   shown(): unknown;
-  /** Undefined: not known, or ended. */
+  /** Undefined if the transaction is unknown or has ended. */
   readonly phase: string | undefined;
 }
 export type MakeStation = (name: string) => Station;
@@ -61,9 +62,9 @@ interface NodeState {
   readonly durable: readonly unknown[];
   readonly tail: readonly { readonly forced: boolean; readonly ticket: number; readonly record: unknown }[];
   readonly isAsked: boolean;
-  /** What the application or the resource was told, or found out, ever. */
+  /** Every outcome that the application or resource manager has ever seen. */
   readonly told: string;
-  /** What it voted, ever. */
+  /** The vote that it has cast, if any. */
   readonly voted: string;
   readonly phase: string | undefined;
 }
@@ -73,18 +74,21 @@ interface Led {
   readonly sent: number;
 }
 
-/** `crash 1`: one record of the tail survives; `vote yes`: what the resource answers; a number: that message arrives. */
+/**
+ * A transition. `crash 1`: a crash that one unforced record survives. `vote yes`: the resource manager's vote. A
+ * number: the delivery of that message.
+ */
 type Move = string | number;
 
 export class Exploration {
   readonly #make: MakeStation;
   readonly #messages: string[] = [];
   readonly #ids = new Map<string, number>();
-  /** By node: the messages that are for it. */
+  /** For each node, a bit set of the messages addressed to it. */
   readonly #inbox = [0, 0, 0];
   readonly #states: NodeState[][] = [[], [], []];
   readonly #numbers: Map<string, number>[] = [new Map(), new Map(), new Map()];
-  /** By node and state: what each move leads to. */
+  /** The cached transitions, by node and state. */
   readonly #led: Map<Move, Led>[][] = [[], [], []];
   readonly #movesOf: Move[][][] = [[], [], []];
   readonly #votes: readonly string[];
@@ -102,7 +106,7 @@ export class Exploration {
     return this.#states[node]![state]!;
   }
 
-  /** The first state of all: both participants work, and the coordinator has just been asked to commit. */
+  /** The initial state: both participants are active, and the coordinator has just been asked to commit. */
   start(): number[] {
     let sent = 0;
     const nodes = names.map((name, node) => {
@@ -119,7 +123,7 @@ export class Exploration {
     return [...nodes, sent];
   }
 
-  /** What can happen at a node in this state, messages aside. */
+  /** The moves possible at a node in this state, other than message deliveries. */
   movesOf(node: number, state: number): readonly Move[] {
     return this.#movesOf[node]![state]!;
   }
@@ -162,7 +166,7 @@ export class Exploration {
     const [kind, argument] = move.split(' ') as [string, string];
     if (kind === 'crash') {
       const durable = [...state.durable, ...state.tail.slice(0, Number(argument)).map(({ record }) => record)];
-      // What was neither prepared nor read-only is undone by the crash: as good as an abort.
+      // A crash rolls back a transaction that is neither prepared nor read-only, which counts as an abort.
       const isLost = node > 0 && durable.length === 0 && state.voted !== 'read-only';
       const told = isLost ? both(state.told, 'abort') : state.told;
       const dead: NodeState = { ...state, inputs: [], durable, tail: [], isAsked: false, told };
@@ -249,7 +253,7 @@ function both(told: string, more: string): string {
 
 interface Report {
   readonly states: number;
-  /** What led to the first state in which not all were told the same. */
+  /** The trace to the first state with conflicting outcomes. */
   readonly violation: readonly string[] | undefined;
 }
 
@@ -299,7 +303,7 @@ function isNew(seen: Map<number, Set<number>>, here: readonly number[]): boolean
   return true;
 }
 
-/** Was anybody told commit, and anybody abort? */
+/** Whether one node saw a commit and another an abort. */
 export function isMixed(exploration: Exploration, here: readonly number[]): boolean {
   let mask = 0;
   for (let node = 0; node < 3; node++) mask |= exploration.toldMask(node, here[node]!);
@@ -316,8 +320,8 @@ function path(exploration: Exploration, from: readonly number[], by: readonly Mo
 }
 
 /**
- * From here on nothing is lost any more and nobody crashes, but what was on its way is gone, and who is not `alive` stays away. Returns the state in which
- * everything has come to rest, after a few rounds of ticks.
+ * Drops the messages in flight, and runs a few rounds of ticks without further faults. Nodes that are not `alive` stay
+ * down. Returns the resulting state.
  */
 export function heal(
   exploration: Exploration,

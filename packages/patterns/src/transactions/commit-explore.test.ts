@@ -4,21 +4,21 @@ import { MUTANTS } from './commit-mutants.fixture.ts';
 
 const VOTES = ['yes', 'no', 'read-only'];
 
-describe('one coordinator and two participants, whatever is lost, repeated, reordered, and whoever crashes whenever', () => {
+describe('one coordinator and two participants, under all message faults and crashes', () => {
   const exploration = new Exploration(VOTES);
   const all: number[][] = [];
   const report = explore(exploration, 200_000, (here) => all.push([...here]));
   const node = (index: number, here: readonly number[]) => exploration.node(index, here[index]!);
   const told = (here: readonly number[]): string[] => [0, 1, 2].map((index) => node(index, here).told);
 
-  test('all who reach an outcome reach the same one, in every state (Bernstein et al. 1987, AC1 and AC2)', () => {
+  test('all nodes that reach an outcome reach the same one, in every state (Bernstein et al. 1987, AC1 and AC2)', () => {
     expect(report).toEqual({ states: all.length, violation: undefined });
-    // Guards the exploration: fewer states would mean that something does not happen any more.
+    // Guard the exploration: fewer states would mean that the model has lost transitions.
     expect(report.states).toBeGreaterThan(90_000);
     expect(exploration.messages.length).toBeGreaterThanOrEqual(26);
   });
 
-  test('nobody commits unless all have voted, and none no (AC3)', () => {
+  test('no node commits unless all have voted and none voted no (AC3)', () => {
     const committed = all.filter((here) => told(here).includes('commit'));
     const unwilling = committed.filter((here) =>
       [1, 2].some((index) => !['yes', 'read-only'].includes(node(index, here).voted)),
@@ -26,7 +26,7 @@ describe('one coordinator and two participants, whatever is lost, repeated, reor
     expect([committed.length > 1000, unwilling]).toEqual([true, []]);
   });
 
-  test('once failures end, everybody reaches an outcome and all locks are free (AC5)', () => {
+  test('once failures end, every node reaches an outcome and all locks are released (AC5)', () => {
     for (const here of all) {
       const rest = heal(exploration, here);
       const open = [0, 1, 2].map((index) => node(index, rest).phase);
@@ -35,7 +35,7 @@ describe('one coordinator and two participants, whatever is lost, repeated, reor
     }
   });
 
-  test('without its coordinator a participant in doubt learns from one that knows, or that had not voted; else it stays in doubt', () => {
+  test('without the coordinator, an in-doubt participant learns from one that knows or has not voted, and otherwise blocks', () => {
     let [resolved, blocked] = [0, 0];
     for (const here of all) {
       const before = [1, 2].map((index) => node(index, here));

@@ -1,4 +1,4 @@
-/** Deliberate bugs, each one that somebody has made: what the exploration must find. */
+/** Deliberate bugs, all seen in real systems, that the model checker must find. */
 import type { Instant } from '../base/index.ts';
 import { type MakeStation, type ShownEffect, type Station, soundStations } from './commit-explore.fixture.ts';
 
@@ -22,7 +22,7 @@ const isCoordinator = (name: string): boolean => name === 'c';
 const isParticipant = (name: string): boolean => name !== 'c';
 const T = { transaction: 't' };
 
-/** Does not wait for a forced record of this kind to be durable, nor forces it. */
+/** A mutant that treats forced records of this kind as unforced, and does not wait for them. */
 function unforced(isWanted: (name: string) => boolean, kind: string): MakeStation {
   return mutant(isWanted, (station, input, now, out) => {
     const made: ShownEffect[] = [];
@@ -35,7 +35,7 @@ function unforced(isWanted: (name: string) => boolean, kind: string): MakeStatio
   });
 }
 
-/** Answers inquiries in this phase with a guess. */
+/** A mutant that guesses an outcome when it receives an inquiry in this phase. */
 function guessing(isWanted: (name: string) => boolean, phase: string, answer: object): MakeStation {
   return mutant(isWanted, (station, input, now, out) => {
     const { kind, from, message } = input as { kind: string; from: string; message: { kind: string } };
@@ -62,7 +62,7 @@ export const MUTANTS: Readonly<Record<string, MakeStation>> = {
     outcome: 'abort',
     ...T,
   }),
-  'a participant whose prepared record is on its way tells another one to abort': mutant(
+  'a participant whose prepared record is not durable yet tells another one to abort': mutant(
     isParticipant,
     (station, input, now, out) => {
       const { kind, from, message } = input as { kind: string; from: string; message: { kind: string } };

@@ -1,6 +1,7 @@
 /**
- * Banks that transfer money among each other. Two nodes can be their coordinator, over one replicated log of decisions; messages are lost, repeated and
- * late, nodes crash and stall, and either coordinator may believe to be the newest. The same seed gives the same run.
+ * A seeded simulation of transfers between banks. Two nodes can act as the coordinator, sharing one replicated decision
+ * log. Messages are lost, duplicated and delayed, nodes crash and pause, and both coordinators may consider themselves
+ * the newest.
  */
 import { Instant, type RandomNumber, randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -23,32 +24,32 @@ interface Bank {
   kernel: CommitParticipant<number>;
   durable: ParticipantRecord<number>[];
   tail: { readonly ticket: number; readonly record: ParticipantRecord<number> }[];
-  /** What was begun and not yet prepared: lost in a crash. By transaction, the amount. */
+  /** The amount of each unprepared transaction. Lost in a crash. */
   work: Map<string, number>;
   balance: number;
   applied: Set<string>;
   life: number;
 }
 
-interface Office {
+interface CoordinatorNode {
   readonly kernel: CommitCoordinator;
   generation: number;
-  /** What it has proposed comes into the log in this order. */
+  /** When this coordinator's last proposal reaches the log. Later proposals are ordered after it. */
   proposedUntil: number;
   life: number;
 }
 
 interface BankWorldOptions {
   readonly seed: number;
-  /** The bug to be found: an office presumes without asking the log whether it is the newest. */
+  /** A deliberate bug: a coordinator presumes abort without confirming that it is the newest. */
   readonly confirmsNothing?: boolean;
 }
 
 export class BankWorld {
   readonly banks: Bank[];
-  readonly offices: Office[];
+  readonly coordinatorNodes: CoordinatorNode[];
   readonly register: DecisionRegister = new DecisionRegister();
-  /** By transaction: every outcome that anybody has seen. */
+  /** Every outcome seen by any node, by transaction. */
   readonly seen: Map<string, Set<string>> = new Map();
   readonly #random: RandomNumber;
   readonly #confirmsNothing: boolean;
@@ -61,7 +62,7 @@ export class BankWorld {
     this.#random = seeded(options.seed);
     this.#confirmsNothing = options.confirmsNothing ?? false;
     const make = { votesMs: 300, retryMs: 60 };
-    this.offices = [0, 1].map(() => ({
+    this.coordinatorNodes = [0, 1].map(() => ({
       kernel: new CommitCoordinator(make),
       generation: 0,
       proposedUntil: 0,
@@ -69,11 +70,13 @@ export class BankWorld {
     }));
     this.banks = ['p', 'q', 'r'].map((name) => this.#open(name));
     for (const bank of this.banks) this.#ask(bank, { kind: 'recover', records: [] });
-    this.#takeOver(this.offices[0]!);
+    this.#takeOver(this.coordinatorNodes[0]!);
   }
 
-  get #newest(): Office | undefined {
-    return this.offices.find(({ kernel, generation }) => !kernel.isAway && generation === this.register.generation);
+  get #newest(): CoordinatorNode | undefined {
+    return this.coordinatorNodes.find(
+      ({ kernel, generation }) => !kernel.isAway && generation === this.register.generation,
+    );
   }
 
   get total(): number {
@@ -84,12 +87,13 @@ export class BankWorld {
     this.#isFaulty = isFaulty;
     for (; this.now < untilMs; this.now += 5) {
       if (isFaulty) this.#cause();
-      else if (this.now % 100 === 0 && this.#newest === undefined) this.#takeOver(this.offices[1]!);
+      else if (this.now % 100 === 0 && this.#newest === undefined) this.#takeOver(this.coordinatorNodes[1]!);
       const due = this.#events.filter(({ at }) => at <= this.now);
       this.#events = this.#events.filter(({ at }) => at > this.now);
       for (const { run } of due.sort((a, b) => a.at - b.at)) run();
-      for (const office of this.offices)
-        if ((office.kernel.deadline ?? this.now + 1) <= this.now) this.#tell(office, { kind: 'tick' });
+      for (const coordinatorNode of this.coordinatorNodes)
+        if ((coordinatorNode.kernel.deadline ?? this.now + 1) <= this.now)
+          this.#tell(coordinatorNode, { kind: 'tick' });
       for (const bank of this.banks)
         if ((bank.kernel.deadline ?? this.now + 1) <= this.now) this.#ask(bank, { kind: 'tick' });
     }
@@ -98,19 +102,19 @@ export class BankWorld {
   #cause(): void {
     if (this.#chance(0.05)) this.#transfer();
     if (this.#chance(0.01)) this.#crash(this.#any(this.banks));
-    if (this.#chance(0.005)) this.#takeOver(this.#any(this.offices));
+    if (this.#chance(0.005)) this.#takeOver(this.#any(this.coordinatorNodes));
     if (this.#chance(0.002)) {
-      const office = this.#any(this.offices);
-      office.life += 1;
-      this.#tell(office, { kind: 'superseded' });
+      const coordinatorNode = this.#any(this.coordinatorNodes);
+      coordinatorNode.life += 1;
+      this.#tell(coordinatorNode, { kind: 'superseded' });
     }
   }
 
   #transfer(): void {
-    const office = this.#any(this.offices);
+    const coordinatorNode = this.#any(this.coordinatorNodes);
     const from = this.#any(this.banks);
     const to = this.#any(this.banks.filter((bank) => bank !== from));
-    if (office.kernel.isAway) return;
+    if (coordinatorNode.kernel.isAway) return;
     this.#next += 1;
     const transaction = `t${this.#next}`;
     const amount = 1 + randomBelow(this.#random, 50);
@@ -122,58 +126,65 @@ export class BankWorld {
       this.#ask(bank, { kind: 'enlist', transaction, coordinator: 'c' });
     }
     const participants = [from.name, to.name];
-    const { life } = office;
+    const { life } = coordinatorNode;
     this.#later(20, () => {
-      if (office.life === life) this.#tell(office, { kind: 'commit', transaction, participants, hasUpdates: false });
+      if (coordinatorNode.life === life)
+        this.#tell(coordinatorNode, { kind: 'commit', transaction, participants, hasUpdates: false });
     });
   }
 
-  #tell(office: Office, input: CommitCoordinatorInput): void {
+  #tell(coordinatorNode: CoordinatorNode, input: CommitCoordinatorInput): void {
     const out: CommitCoordinatorEffect[] = [];
-    office.kernel.step(input, Instant.of(this.now), out);
+    coordinatorNode.kernel.step(input, Instant.of(this.now), out);
     for (const effect of out) {
       if (effect.kind === 'send') this.#send(effect.to, 'c', effect.message);
       else if (effect.kind === 'outcome') this.#saw(effect.transaction, effect.outcome);
-      else if (effect.kind === 'presume') this.#presume(office, effect.to, effect.transaction);
+      else if (effect.kind === 'presume') this.#presume(coordinatorNode, effect.to, effect.transaction);
       else if (effect.kind === 'record') {
-        const { generation, life } = office;
-        this.#propose(office, { kind: 'record', generation, record: effect.record }, (verdict) => {
-          if (office.life !== life) return;
-          this.#tell(office, verdict === 'done' ? { kind: 'recorded', ticket: effect.ticket } : { kind: 'superseded' });
+        const { generation, life } = coordinatorNode;
+        this.#propose(coordinatorNode, { kind: 'record', generation, record: effect.record }, (verdict) => {
+          if (coordinatorNode.life !== life) return;
+          this.#tell(
+            coordinatorNode,
+            verdict === 'done' ? { kind: 'recorded', ticket: effect.ticket } : { kind: 'superseded' },
+          );
         });
       }
     }
   }
 
-  #presume(office: Office, to: string, transaction: string): void {
+  #presume(coordinatorNode: CoordinatorNode, to: string, transaction: string): void {
     const message = { kind: 'abort', transaction } as const;
     if (this.#confirmsNothing) return this.#send(to, 'c', message);
-    const { generation, life } = office;
+    const { generation, life } = coordinatorNode;
     this.#later(20, () => {
-      if (office.life === life && this.register.generation === generation) this.#send(to, 'c', message);
+      if (coordinatorNode.life === life && this.register.generation === generation) this.#send(to, 'c', message);
     });
   }
 
-  #takeOver(office: Office): void {
+  #takeOver(coordinatorNode: CoordinatorNode): void {
     const generation = this.register.generation + 1 + randomBelow(this.#random, 2);
-    office.life += 1;
-    const { life } = office;
-    this.#propose(office, { kind: 'take-over', generation }, (verdict, records) => {
-      if (office.life !== life || verdict !== 'done') return;
-      office.generation = generation;
-      this.#tell(office, { kind: 'recover', records });
+    coordinatorNode.life += 1;
+    const { life } = coordinatorNode;
+    this.#propose(coordinatorNode, { kind: 'take-over', generation }, (verdict, records) => {
+      if (coordinatorNode.life !== life || verdict !== 'done') return;
+      coordinatorNode.generation = generation;
+      this.#tell(coordinatorNode, { kind: 'recover', records });
     });
   }
 
-  /** The answer, and what the register held then, come back later. */
+  /** Proposes a command. Its result, and the register's state at that point, arrive asynchronously. */
   #propose(
-    office: Office,
+    coordinatorNode: CoordinatorNode,
     command: DecisionCommand,
     then: (verdict: 'done' | 'superseded', records: DecisionRegister['records']) => void,
   ): void {
-    office.proposedUntil = Math.max(office.proposedUntil, this.now + this.#random() * (this.#chance(0.1) ? 300 : 20));
+    coordinatorNode.proposedUntil = Math.max(
+      coordinatorNode.proposedUntil,
+      this.now + this.#random() * (this.#chance(0.1) ? 300 : 20),
+    );
     this.#events.push({
-      at: office.proposedUntil,
+      at: coordinatorNode.proposedUntil,
       run: () => {
         const verdict = this.register.apply(command);
         const { records } = this.register;
@@ -237,7 +248,7 @@ export class BankWorld {
     return { name, kernel, ...blank, balance: INITIAL, life: 0 };
   }
 
-  /** To a bank, or to the coordinator: whichever of the offices the network takes for it. */
+  /** Sends to a bank, or to whichever coordinator the network currently routes to. */
   #send(to: string, from: string, message: object): void {
     const copies = !this.#isFaulty ? 1 : this.#chance(0.1) ? 0 : this.#chance(0.1) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
@@ -245,7 +256,9 @@ export class BankWorld {
       this.#later(this.#isFaulty && this.#chance(0.05) ? 500 : 20, () => {
         if (to !== 'c') return this.#ask(this.banks.find(({ name }) => name === to)!, input);
         this.#tell(
-          this.#isFaulty && this.#chance(0.2) ? this.#any(this.offices) : (this.#newest ?? this.offices[0]!),
+          this.#isFaulty && this.#chance(0.2)
+            ? this.#any(this.coordinatorNodes)
+            : (this.#newest ?? this.coordinatorNodes[0]!),
           input,
         );
       });

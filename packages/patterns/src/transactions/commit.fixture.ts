@@ -1,4 +1,6 @@
-/** One coordinator and some participants over a network and disks that work at once; everything that was said and written is kept. */
+/**
+ * One coordinator and some participants, with a synchronous network and disks. All messages and records are captured.
+ */
 import { Instant } from '../base/index.ts';
 import {
   CommitCoordinator,
@@ -24,9 +26,9 @@ export class Bench {
   readonly said: { readonly from: string; readonly to: string; readonly kind: string }[] = [];
   readonly written: { readonly by: string; readonly forced: boolean; readonly kind: string }[] = [];
   readonly logs: Map<string, (CoordinatorRecord | ParticipantRecord<string>)[]> = new Map();
-  /** What the application and the resources heard, as `who kind`. */
+  /** The outcomes delivered to the application and the resource managers, as `node kind`. */
   readonly heard: string[] = [];
-  /** Messages that are lost: those for which this holds. */
+  /** Messages for which this returns true are dropped. */
   isLost: (from: string, to: string, kind: string) => boolean = () => false;
   now = 0;
   readonly #mail: { from: string; to: string; message: CoordinatorMessage | ParticipantMessage }[] = [];
@@ -45,7 +47,7 @@ export class Bench {
     return new CommitParticipant<string>({ self, activeMs: 5000, inquiryMs: 200, transactionsMax: 3, endedMax: 2 });
   }
 
-  /** Everything that follows from the coordinator's being asked to commit. */
+  /** Asks the coordinator to commit, and runs the protocol as far as it goes. */
   commit(hasUpdates: boolean = false, transaction: string = T): void {
     this.tell({ kind: 'commit', transaction, participants: [...this.votes.keys()], hasUpdates });
     this.settle();
@@ -58,7 +60,7 @@ export class Bench {
     this.settle();
   }
 
-  /** An input of the coordinator. Returns its effects. */
+  /** Delivers an input to the coordinator, and returns its effects. */
   tell(input: CommitCoordinatorInput): CommitCoordinatorEffect[] {
     const out: CommitCoordinatorEffect[] = [];
     this.coordinator.step(input, Instant.of(this.now), out);
@@ -75,7 +77,7 @@ export class Bench {
     return out;
   }
 
-  /** An input of a participant. Returns its effects. */
+  /** Delivers an input to a participant, and returns its effects. */
   ask(name: string, input: CommitParticipantInput<string>): CommitParticipantEffect<string>[] {
     const out: CommitParticipantEffect<string>[] = [];
     this.participants.get(name)?.step(input, Instant.of(this.now), out);
@@ -113,7 +115,7 @@ export class Bench {
     this.logs.set(by, log);
   }
 
-  /** Records, and how many of them were forced, of one node. */
+  /** Returns a node's number of log records, and of forced ones. */
   records(by: string): [number, number] {
     const written = this.written.filter((each) => each.by === by);
     return [written.length, written.filter((each) => each.forced).length];

@@ -7,7 +7,7 @@ function mixed(world: BankWorld): string[] {
 }
 
 describe('transfers between three banks, with two coordinators over one replicated log of decisions', () => {
-  test('nobody sees two outcomes of one transfer, all end when the faults do, and no money is made or lost', () => {
+  test('each transfer has one outcome, all finish after the faults end, and money is conserved', () => {
     let [commits, aborts, takeOvers] = [0, 0, 0];
     for (let seed = 1; seed <= 40; seed++) {
       const world = new BankWorld({ seed });
@@ -25,7 +25,7 @@ describe('transfers between three banks, with two coordinators over one replicat
     expect([commits, aborts, takeOvers].map((count) => count > 150)).toEqual([true, true, true]);
   });
 
-  test('a coordinator that presumes without asking whether it is the newest is found out', () => {
+  test('the checks detect a coordinator that presumes abort without confirming that it is the newest', () => {
     let found = 0;
     for (let seed = 1; seed <= 40; seed++) {
       const world = new BankWorld({ seed, confirmsNothing: true });
@@ -40,7 +40,7 @@ describe('a register of decisions', () => {
   const commit = (generation: number, transaction: string, participants = ['p']) =>
     ({ kind: 'record', generation, record: { kind: 'commit', transaction, participants } }) as const;
 
-  test('takes records of the newest coordinator only', () => {
+  test('accepts records from the newest coordinator only', () => {
     const register = new DecisionRegister();
     expect(register.apply({ kind: 'take-over', generation: 3 })).toBe('done');
     expect(register.apply(commit(3, 'a'))).toBe('done');
@@ -51,7 +51,7 @@ describe('a register of decisions', () => {
     expect(register.apply({ kind: 'record', generation: 5, record: { kind: 'end', transaction: 'a' } })).toBe('done');
     expect(register.records).toEqual([]);
   });
-  test('goes on from a snapshot as the original does', () => {
+  test('behaves like the original after loading a snapshot', () => {
     const register = new DecisionRegister();
     register.apply({ kind: 'take-over', generation: 2 });
     register.apply(commit(2, 'a'));

@@ -31,7 +31,7 @@ describe('Mohan, Lindsay, Obermarck 1986, table I: presumed abort, committing', 
     ]);
     expect(bench.heard).toEqual(['app commit', 'p commit', 'q commit']);
   });
-  test('a participant that only read writes nothing, and takes no part in the second phase', () => {
+  test('a read-only participant writes nothing, and skips the second phase', () => {
     const bench = new Bench({ p: 'yes', q: 'read-only' });
     bench.commit(true);
     expect(costs(bench)).toEqual({ coordinator: [2, 1], first: updates, second: reads });
@@ -42,13 +42,13 @@ describe('Mohan, Lindsay, Obermarck 1986, table I: presumed abort, committing', 
     bench.commit(true);
     expect(costs(bench)).toEqual({ coordinator: [1, 1], first: reads, second: reads });
   });
-  test('when nobody has updates nobody writes anything', () => {
+  test('a fully read-only transaction writes nothing', () => {
     const bench = new Bench({ p: 'read-only', q: 'read-only' });
     bench.commit(false);
     expect(costs(bench)).toEqual({ coordinator: [0, 0], first: reads, second: reads });
     expect(bench.heard).toEqual(['app commit']);
   });
-  test('an abort forces nothing but what was prepared before, is not acknowledged, and does not go to who voted no', () => {
+  test('an abort forces only earlier prepared records, is not acknowledged, and is not sent to a participant that voted no', () => {
     const bench = new Bench({ p: 'yes', q: 'no' });
     bench.commit(true);
     expect(costs(bench)).toEqual({
@@ -61,7 +61,7 @@ describe('Mohan, Lindsay, Obermarck 1986, table I: presumed abort, committing', 
 });
 
 describe('a coordinator', () => {
-  test('asks those that are silent again, and gives up when votes do not come in time', () => {
+  test('resends prepare to silent participants, and aborts if votes do not arrive in time', () => {
     const bench = new Bench({ p: 'yes', q: 'yes' });
     bench.isLost = (_from, to) => to === 'q';
     bench.commit();
@@ -74,7 +74,7 @@ describe('a coordinator', () => {
     expect(bench.heard).toEqual(['app abort', 'p abort']);
     expect([bench.coordinator.transactions.size, bench.coordinator.deadline]).toEqual([0, undefined]);
   });
-  test('sends a commit until all have acknowledged it, also after a restart', () => {
+  test('resends commit until all have acknowledged it, even after a restart', () => {
     const bench = new Bench({ p: 'yes', q: 'yes' });
     bench.isLost = (from, _to, kind) => from === 'q' && kind === 'ack';
     bench.commit();
@@ -89,7 +89,7 @@ describe('a coordinator', () => {
     bench.tickAt(200);
     expect([bench.records(C), bench.coordinator.checkpoint()]).toEqual([[2, 1], []]);
   });
-  test('does not say outcome or commit before the commit is durable, and cannot abort any more', () => {
+  test('announces nothing while the commit record is being written, and can no longer abort', () => {
     const kernel = new CommitCoordinator({ votesMs: 1000, retryMs: 100 });
     const step = (input: Parameters<CommitCoordinator['step']>[0]) => {
       const out: Parameters<CommitCoordinator['step']>[2] = [];
@@ -129,7 +129,7 @@ describe('a coordinator', () => {
     ]);
     expect(step({ kind: 'abort', transaction: T, participants: ['p'] })).toMatchObject([{ kind: 'refused' }]);
   });
-  test('refuses a transaction beyond its bound, and one whose id is in use', () => {
+  test('refuses a transaction beyond transactionsMax, and one whose id is in use', () => {
     const bench = new Bench({ p: 'yes' });
     bench.isLost = () => true;
     for (const id of ['a', 'b', 'c']) bench.commit(false, id);
@@ -141,7 +141,7 @@ describe('a coordinator', () => {
     expect(() => new CommitCoordinator({ votesMs: 1, retryMs: 0 })).toThrow(/retryMs/);
     expect(() => new CommitCoordinator({ votesMs: 1, retryMs: 1, transactionsMax: 0 })).toThrow(/transactionsMax/);
   });
-  test('tells participants of a transaction that was given up before it was to be committed', () => {
+  test('notifies the participants of a transaction aborted before commit was requested', () => {
     const bench = new Bench({ p: 'yes', q: 'yes' });
     bench.tell({ kind: 'abort', transaction: T, participants: ['p', 'q'] });
     bench.settle();
@@ -172,7 +172,7 @@ describe('a participant', () => {
     expect(bench.participants.get('p')!.ended(T)).toBe('commit');
     expect(bench.coordinator.transactions.size).toBe(0);
   });
-  test('recovers what was prepared as in doubt, with its locks, and what ended as it ended', () => {
+  test('recovers prepared transactions as in doubt with their locks, and ended ones with their outcome', () => {
     const log: ParticipantRecord<string>[] = [
       { kind: 'prepared', transaction: 'a', coordinator: C, participants: ['p'], work: 'wa' },
       { kind: 'prepared', transaction: 'b', coordinator: C, participants: ['p'], work: 'wb' },
@@ -196,7 +196,7 @@ describe('a participant', () => {
     expect(kernel.checkpoint()).toEqual([log[2], log[1]]);
     expect(() => kernel.step({ kind: 'recover', records: [] }, Instant.of(0), [])).toThrow(/once/);
   });
-  test('keeps the last outcomes only, refuses more transactions than it may, and ids in use', () => {
+  test('remembers only endedMax outcomes, and refuses excess transactions and ids in use', () => {
     const bench = new Bench({ p: 'no' });
     const kernel = bench.participants.get('p')!;
     for (const transaction of ['a', 'b']) bench.ask('p', { kind: 'enlist', transaction, coordinator: C });
@@ -212,14 +212,14 @@ describe('a participant', () => {
   });
 });
 
-describe('an operator decides for a participant in doubt', () => {
+describe('a heuristic decision for an in-doubt participant', () => {
   function inDoubt(): Bench {
     const bench = new Bench({ p: 'yes', q: 'yes' });
     bench.isLost = (from, _to, kind) => from === C && kind !== 'prepare';
     bench.commit();
     return bench;
   }
-  test('a guess that was right ends quietly', () => {
+  test('ends silently if it was right', () => {
     const bench = inDoubt();
     bench.ask('p', { kind: 'decide', transaction: T, outcome: 'commit' });
     expect(bench.heard).toEqual(['app commit', 'p commit']);
@@ -228,7 +228,7 @@ describe('an operator decides for a participant in doubt', () => {
     expect(bench.heard).toEqual(['app commit', 'p commit', 'q commit']);
     expect([bench.participants.get('p')!.ended(T), bench.coordinator.transactions.size]).toEqual(['commit', 0]);
   });
-  test('a guess that was wrong is a conflict, which is said, and does not keep the coordinator waiting', () => {
+  test('reports a conflict if it was wrong, and does not block the coordinator', () => {
     const bench = inDoubt();
     bench.ask('p', { kind: 'decide', transaction: T, outcome: 'abort' });
     bench.isLost = () => false;
@@ -236,7 +236,7 @@ describe('an operator decides for a participant in doubt', () => {
     expect(bench.heard).toEqual(['app commit', 'p abort', 'p conflict', 'q commit']);
     expect(bench.coordinator.transactions.size).toBe(0);
   });
-  test('a guess is not passed on to others, and outlives a restart', () => {
+  test('is not propagated to other participants, and survives a restart', () => {
     const bench = inDoubt();
     bench.ask('p', { kind: 'decide', transaction: T, outcome: 'abort' });
     const asked = { kind: 'message', from: 'q', message: { kind: 'inquiry', transaction: T } } as const;
@@ -254,7 +254,7 @@ describe('an operator decides for a participant in doubt', () => {
     bench.tickAt(200);
     expect(bench.heard).toContain('p conflict');
   });
-  test('nothing is decided for one that is not in doubt', () => {
+  test('is ignored for a transaction that is not in doubt', () => {
     const bench = new Bench({ p: 'yes' });
     expect(bench.ask('p', { kind: 'decide', transaction: T, outcome: 'commit' })).toEqual([]);
   });

@@ -6,7 +6,7 @@ import { IdempotencyKeys, type KeyResult } from './index.ts';
 const at = Instant.of;
 
 describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
-  test('a key that was not seen is new; after its answer the same request gets the stored one, an error too', () => {
+  test('an unseen key is new, and a retry after completion gets the stored response, even an error', () => {
     const keys = new IdempotencyKeys<string>();
     expect(keys.receive('k', 'print', at(0))).toEqual({ kind: 'new', ticket: 1 });
     expect(keys.record('k', 1, '500 no luck', at(10))).toBe(true);
@@ -17,20 +17,20 @@ describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
     keys.receive('k', 'print', at(5));
     expect(keys.receive('k', 'print', at(6))).toEqual({ kind: 'in-progress', since: 5 });
   });
-  test('a key that comes again with another request is a mismatch, in progress and done', () => {
+  test('a key reused for another request is a mismatch, both in progress and done', () => {
     const keys = new IdempotencyKeys<string>();
     keys.receive('k', 'print', at(0));
     expect(keys.receive('k', 'other', at(1))).toEqual({ kind: 'mismatch' });
     keys.record('k', 1, 'done', at(2));
     expect(keys.receive('k', 'other', at(3))).toEqual({ kind: 'mismatch' });
   });
-  test('a request that had no effect is released, and can come again under its key', () => {
+  test('a request that had no effect is released, and can be retried with its key', () => {
     const keys = new IdempotencyKeys<string>();
     keys.receive('k', 'print', at(0));
     expect([keys.release('k', 7), keys.release('k', 1), keys.release('k', 1)]).toEqual([false, true, false]);
     expect(keys.receive('k', 'print', at(1))).toEqual({ kind: 'new', ticket: 2 });
   });
-  test('an answer expires, and not before its time', () => {
+  test('a response expires exactly after keepMs', () => {
     const keys = new IdempotencyKeys<string>({ keepMs: 100 });
     keys.receive('k', 'print', at(0));
     expect(keys.deadline).toBe(24 * 60 * 60 * 1000);
@@ -38,7 +38,7 @@ describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
     expect([keys.receive('k', 'print', at(149)).kind, keys.deadline]).toEqual(['replay', 150]);
     expect(keys.receive('k', 'print', at(150)).kind).toBe('new');
   });
-  test('a worker that was taken for dead can no longer record: whoever has the key now does', () => {
+  test('an abandoned worker can no longer record, but the key’s new holder can', () => {
     const keys = new IdempotencyKeys<string>({ abandonMs: 100 });
     keys.receive('k', 'print', at(0));
     expect(keys.receive('k', 'print', at(100))).toEqual({ kind: 'new', ticket: 2 });
@@ -46,7 +46,7 @@ describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
     expect(keys.record('k', 2, 'done', at(102))).toBe(true);
     expect(keys.receive('k', 'print', at(103))).toEqual({ kind: 'replay', reply: 'done' });
   });
-  test('when full refuses new keys and still answers old ones; or forgets the oldest answer, never what is in progress', () => {
+  test('when full, refuses new keys and replays old ones, or evicts the oldest response but no request in progress', () => {
     const fill = (whenFull: 'refuse' | 'forget-oldest') => {
       const keys = new IdempotencyKeys<string>({ keysMax: 2, whenFull });
       keys.receive('a', '', at(0));
@@ -64,7 +64,7 @@ describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
     expect(['c', 'd'].map((key) => forgets.receive(key, '', at(3)).kind)).toEqual(['new', 'full']);
     expect([forgets.size, forgets.receive('b', '', at(4)).kind]).toEqual([2, 'in-progress']);
   });
-  test('no ticket is given out twice, not even by a copy: a dead worker cannot record for a living one', () => {
+  test('tickets are not reused, even after a reload, so an abandoned worker cannot record for a live one', () => {
     const keys = new IdempotencyKeys<string>({ abandonMs: 10 });
     keys.receive('k', '', at(0));
     keys.expire(at(10));
@@ -73,7 +73,7 @@ describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
     expect(copy.receive('k', '', at(11))).toEqual({ kind: 'new', ticket: 2 });
     expect(copy.record('k', 1, 'late', at(12))).toBe(false);
   });
-  test('a time that is none is refused, and forgets nothing', () => {
+  test('an invalid time is rejected, and expires nothing', () => {
     const keys = new IdempotencyKeys<string>();
     keys.receive('k', 'print', at(0));
     keys.record('k', 1, 'done', at(1));
@@ -83,7 +83,7 @@ describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
     }
     expect(keys.receive('k', 'print', at(2))).toEqual({ kind: 'replay', reply: 'done' });
   });
-  test('requests without a key are refused: they would all get the answer to the first', () => {
+  test('requests without a key are rejected', () => {
     const keys = new IdempotencyKeys<string>();
     expect(() => keys.receive(undefined as unknown as string, '', at(0))).toThrow(
       'an idempotency key must be text or a number, not undefined',
@@ -105,7 +105,7 @@ const call = fc.record({
   waitMs: fc.constantFrom(0, 0, 10, 30, 60),
 });
 
-test('against a list that is searched each time: the same verdicts, whatever expires, and after a reload too', () => {
+test('the table agrees with a linear search, across expiry and reloads', () => {
   fc.assert(
     fc.property(fc.array(call, { maxLength: 60 }), fc.boolean(), (calls, forgets) => {
       const options = {
@@ -161,7 +161,7 @@ test('against a list that is searched each time: the same verdicts, whatever exp
   );
 });
 
-test('keys that are loaded after a restart, which began the clock anew, are kept no longer than others', () => {
+test('keys loaded after a clock reset are kept no longer than others', () => {
   const options = { keysMax: 2, keepMs: 60_000 };
   const before = new IdempotencyKeys<string>(options);
   const month = 30 * 86_400_000;
@@ -176,7 +176,7 @@ test('keys that are loaded after a restart, which began the clock anew, are kept
   expect(after.receive('new', 'print', at(15_000)).kind).toBe('new');
 });
 
-test('an answer without a ticket, such as to a request that was not new, is refused', () => {
+test('a response without a valid ticket is refused', () => {
   const keys = new IdempotencyKeys<string>();
   expect(keys.record('k', undefined as never, 'done', at(0))).toBe(false);
   expect(keys.receive('k', 'print', at(1)).kind).toBe('new');

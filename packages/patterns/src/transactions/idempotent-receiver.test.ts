@@ -12,7 +12,7 @@ const dump = (receiver: IdempotentReceiver<Reply>): string =>
     .join(' ');
 
 describe('an idempotent receiver', () => {
-  test('answers a repeated request with what it answered first', () => {
+  test('returns the stored response to a retried request', () => {
     const receiver = new IdempotentReceiver<Reply>();
     receiver.open(7);
     expect(receiver.receive(7, 1, 1)).toBe('new');
@@ -20,7 +20,7 @@ describe('an idempotent receiver', () => {
     expect(receiver.receive(7, 1, 1)).toEqual(reply('one'));
   });
 
-  test('takes requests in any order', () => {
+  test('accepts requests in any order', () => {
     const receiver = new IdempotentReceiver<Reply>();
     receiver.open(7);
     for (const sequence of [30, 2, 17]) {
@@ -30,7 +30,7 @@ describe('an idempotent receiver', () => {
     expect(dump(receiver)).toBe('7/1:2=2,17=17,30=30');
   });
 
-  test('forgets an answer once it is acknowledged, and does not carry out a late copy of its request', () => {
+  test('discards an acknowledged response, and does not execute a late duplicate of its request', () => {
     const receiver = new IdempotentReceiver<Reply>();
     receiver.open(7);
     receiver.receive(7, 1, 1);
@@ -40,7 +40,7 @@ describe('an idempotent receiver', () => {
     expect(receiver.receive(7, 1, 1)).toBe('acknowledged');
   });
 
-  test('does not believe that the answer to a request has arrived before the request has', () => {
+  test('does not let a request acknowledge its own response', () => {
     const receiver = new IdempotentReceiver<Reply>();
     receiver.open(7);
     expect(receiver.receive(7, 5, 1000)).toBe('new');
@@ -48,7 +48,7 @@ describe('an idempotent receiver', () => {
     expect(receiver.receive(7, 5, 1000)).toEqual(reply('five'));
   });
 
-  test('remembers whose a session is, also frozen, and forgets all of one owner', () => {
+  test('keeps a session’s owner across snapshots, and closes all sessions of an owner', () => {
     const receiver = new IdempotentReceiver<Reply>();
     for (const id of [1, 2, 3]) receiver.open(id);
     receiver.assign(1, 'ann');
@@ -61,7 +61,7 @@ describe('an idempotent receiver', () => {
     expect([1, 2, 3].map((id) => copy.ownerOf(id))).toEqual(['ann', 'ann', undefined]);
   });
 
-  test('refuses sessions that were never opened, that were closed and that were forgotten', () => {
+  test('refuses sessions that were never opened, were closed, or were evicted', () => {
     const receiver = new IdempotentReceiver<Reply>({ sessionsMax: 2 });
     expect(receiver.receive(1, 1, 1)).toBe('unknown-session');
     receiver.open(1);
@@ -75,7 +75,7 @@ describe('an idempotent receiver', () => {
     expect([2, 3, 4].map((s) => receiver.has(s))).toEqual([true, false, true]);
   });
 
-  test('refuses, and does not carry out, what lies beyond the window', () => {
+  test('refuses requests beyond the window', () => {
     const receiver = new IdempotentReceiver<Reply>({ windowMax: 4 });
     receiver.open(7);
     for (const sequence of [1, 2, 3, 4]) receiver.record(7, sequence, reply(`${sequence}`));
@@ -83,7 +83,7 @@ describe('an idempotent receiver', () => {
     expect(receiver.receive(7, 5, 2)).toBe('new');
   });
 
-  test('does not take numbers that cannot be counted up from', () => {
+  test('refuses sequence numbers that are too large', () => {
     const receiver = new IdempotentReceiver<Reply>();
     receiver.open(7);
     expect(receiver.receive(7, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)).toBe('window-full');
@@ -92,7 +92,7 @@ describe('an idempotent receiver', () => {
     expect(dump(receiver)).toBe(`7/${2 ** 52}:${2 ** 52}=last`);
   });
 
-  test('forgets the least recently used sessions when too much is remembered, and refuses a session that takes half by itself', () => {
+  test('evicts the least recently used sessions at weightMax, and refuses a session that uses half of it', () => {
     const receiver = new IdempotentReceiver<Reply>({ weightMax: 10, weigh: (r) => r.text.length });
     for (const session of [1, 2, 3]) {
       receiver.open(session);
@@ -105,7 +105,7 @@ describe('an idempotent receiver', () => {
     expect(receiver.receive(3, 3, 2)).toBe('new');
   });
 
-  test('what was frozen stays as it was', () => {
+  test('leaves a snapshot unaffected by later changes', () => {
     const receiver = new IdempotentReceiver<Reply>();
     receiver.open(7);
     receiver.record(7, 1, reply('one'));
@@ -124,7 +124,7 @@ const call = fc.record({
   acknowledged: fc.integer({ min: 0, max: 12 }),
 });
 
-test('no request is carried out twice, and a reloaded receiver goes on as the original', () => {
+test('no request is executed twice, and a reloaded receiver behaves like the original', () => {
   fc.assert(
     fc.property(fc.array(call, { maxLength: 60 }), (calls) => {
       const options = { sessionsMax: 3, windowMax: 8, weightMax: 40, weigh: (r: Reply): number => r.text.length };
@@ -163,7 +163,7 @@ test('no request is carried out twice, and a reloaded receiver goes on as the or
   );
 });
 
-test('a request whose number is none is refused, and not carried out each time that it comes', () => {
+test('a request with a non-integer number is rejected, rather than executed on every retry', () => {
   const receiver = new IdempotentReceiver<object>();
   receiver.open(1);
   for (const sequence of [Number.NaN, 1.5])
@@ -173,14 +173,14 @@ test('a request whose number is none is refused, and not carried out each time t
   expect(() => new IdempotentReceiver<object>({ weightMax: Number.NaN })).toThrow(/weightMax must be above 0/);
 });
 
-test('a request numbered 0 is refused aloud, not taken for one that was answered', () => {
+test('a request numbered 0 throws, rather than being treated as acknowledged', () => {
   const receiver = new IdempotentReceiver<object>();
   receiver.open(1);
   expect(() => receiver.receive(1, 0, 0)).toThrow('requests are numbered from 1, not from 0');
   expect(receiver.receive(1, 1, 0)).toBe('new');
 });
 
-test('an answer that nobody waits for any more is not kept, and one that is none is refused', () => {
+test('a response that was already acknowledged is not stored, and an undefined one is rejected', () => {
   const receiver = new IdempotentReceiver<object>();
   receiver.open(1);
   receiver.receive(1, 1, 0);

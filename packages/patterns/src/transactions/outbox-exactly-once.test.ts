@@ -10,12 +10,12 @@ import {
   type OutboxRelayInput,
 } from './index.ts';
 
-/** What the receiver does with an entry, in one transaction: its effect, once. */
+/** The receiver's handling of an entry: it deduplicates and applies the effect in one transaction. */
 type Receive = (id: number, key: string, message: string, acknowledgedTo: number) => void;
 
 /**
- * A producer whose state and outbox are one, its relay, and a receiver whose effects and memory are one. Only what is under way is lost in a crash:
- * everything the relay knows, and any message between them.
+ * A producer whose state and outbox commit together, its relay, and a receiver whose effects and deduplication state
+ * commit together. A crash loses the relay's state and all messages in flight.
  */
 class World {
   readonly effects: string[] = [];
@@ -23,7 +23,7 @@ class World {
   readonly #receive: Receive;
   #relay: OutboxRelay<string>;
   #queue: OutboxRelayInput<string>[] = [];
-  /** What the outside world was told to do: counted, to crash at each. */
+  /** Counts the effects executed, so that a test can crash at each. */
   acts = 0;
   crashAt = 0;
   now = 0;
@@ -58,11 +58,11 @@ class World {
     this.#relay.step(input, Instant.of(this.now), out);
     for (const effect of out) {
       this.acts += 1;
-      // Before it is done.
+      // Crash before the effect.
       if (this.acts === this.crashAt) return this.#crash();
       const answer = this.#act(effect);
       this.acts += 1;
-      // After it, before anybody hears of it.
+      // Crash after the effect, before its result is reported.
       if (this.acts === this.crashAt) return this.#crash();
       if (answer !== undefined) this.#queue.push(answer);
     }
@@ -130,7 +130,7 @@ function checkOrder(effects: readonly string[]): void {
 
 describe('an outbox and an idempotent receiver: each effect exactly once, in the order of its key, with a crash at any step', () => {
   for (const receiver of ['a table of keys', 'a window of numbers']) {
-    test(`that remembers in ${receiver}`, () => {
+    test(`deduplicating with ${receiver}`, () => {
       const { acts } = run(receiver, 0);
       expect(acts).toBeGreaterThan(30);
       for (let crashAt = 1; crashAt <= acts; crashAt++) {
@@ -141,13 +141,13 @@ describe('an outbox and an idempotent receiver: each effect exactly once, in the
     });
   }
 
-  test('without a memory some crash repeats an effect: the check can fail', () => {
+  test('without deduplication, some crash repeats an effect, so the check can fail', () => {
     const { acts } = run('nothing at all', 0);
     const counts = Array.from({ length: acts }, (_, i) => run('nothing at all', i + 1).effects.length);
     expect(Math.max(...counts)).toBeGreaterThan(STORED.length);
   });
 
-  test('with crash upon crash', () => {
+  test('with repeated crashes', () => {
     fc.assert(
       fc.property(
         fc.constantFrom('a table of keys', 'a window of numbers'),

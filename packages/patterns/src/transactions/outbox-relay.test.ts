@@ -3,7 +3,7 @@ import { Instant } from '../base/index.ts';
 import { OutboxRelay, type OutboxRelayEffect, type OutboxRelayInput } from './outbox-relay.ts';
 
 test.each(['each', 'up-to'] as const)(
-  'a relay reads ahead as many as fit, by the largest of before: %s',
+  'a relay reads ahead as many messages as fit, judging by the largest so far: %s',
   (acknowledges) => {
     const relay = new OutboxRelay<number>({ sendMs: 1000, acknowledges, aheadSize: { max: 100, of: (size) => size } });
     const limitAfter = (input: OutboxRelayInput<number>): number | undefined => {
@@ -27,7 +27,7 @@ test.each(['each', 'up-to'] as const)(
 );
 
 test.each([{ aheadMax: 200, aheadSize: { max: 1e9, of: () => 1 } }, { aheadSize: { max: 200, of: () => 1 } }])(
-  'a key that is delivered faster than it is read holds up no other: %j',
+  'a key that is delivered faster than it is read blocks no other: %j',
   (ahead) => {
     const keys = [...Array<string>(2000).fill('busy'), 'other'];
     const all = keys.map((key, at) => ({ position: at + 1, id: at + 1, key, message: 0 }));
@@ -57,7 +57,7 @@ test.each([{ aheadMax: 200, aheadSize: { max: 1e9, of: () => 1 } }, { aheadSize:
   },
 );
 
-test('a relay has passed what it has delivered or skipped, and not what it sends, will read again, or has not come to', () => {
+test('hasPassed is true for delivered and skipped messages, but not those in flight, to be re-read, or not yet read', () => {
   const relay = new OutboxRelay<number>({ sendMs: 1000, acknowledges: 'each' });
   const step = (input: OutboxRelayInput<number>): void => relay.step(input, Instant.of(0), []);
   const keys = ['unseen', 'fails', 'fails', 'slow', 'well', 'well'];
@@ -72,7 +72,7 @@ test('a relay has passed what it has delivered or skipped, and not what it sends
 test.each([
   [{}, true],
   [{ timesSends: false }, false],
-])('with %j, a message without an answer is given up: %s', (options, expected) => {
+])('with %j, a send without a response times out: %s', (options, expected) => {
   const relay = new OutboxRelay<number>({ sendMs: 1000, attemptsMax: 1, ...options });
   const out: OutboxRelayEffect<number>[] = [];
   relay.step({ kind: 'start', acknowledgedTo: 0 }, Instant.of(0), out);
@@ -81,7 +81,7 @@ test.each([
   expect(out.some(({ kind }) => kind === 'park')).toBe(expected);
 });
 
-test('a read that has failed or outlasted readMs is asked anew', () => {
+test('a read that fails or exceeds readMs is retried', () => {
   const relay = new OutboxRelay<number>({ sendMs: 10, readMs: 1000, aheadSize: { max: 1000, of: () => 1 } });
   const limitsAfter = (input: OutboxRelayInput<number>, now: number): number[] => {
     const out: OutboxRelayEffect<number>[] = [];

@@ -30,7 +30,7 @@ describe('an outbox', () => {
     expect([shown(outbox), outbox.acknowledgedTo]).toEqual(['3a:z', 2]);
     expect(() => outbox.acknowledge(4)).toThrow(/only what was stored/);
   });
-  test('refuses what it has no room for, so that the transaction does not commit', () => {
+  test('refuses an append when it is full, so that the transaction does not commit', () => {
     const outbox = new Outbox<string>({ entriesMax: 2 });
     expect([1, 2, 3].map((i) => outbox.append('a', `${i}`)?.position)).toEqual([1, 2, undefined]);
     outbox.acknowledge(1);
@@ -38,7 +38,7 @@ describe('an outbox', () => {
     expect(() => new Outbox({ entriesMax: 0 })).toThrow(/entriesMax/);
     expect(() => new Outbox({ parkedMax: -1 })).toThrow(/parkedMax/);
   });
-  test('a key that is held sets aside what comes later, and gives all of it back in order, under the same ids', () => {
+  test('parks later messages of a held key, and requeues them all in order with the same ids', () => {
     const outbox = new Outbox<string>({ entriesMax: 3, parkedMax: 1 });
     for (const message of ['1', '2']) outbox.append('a', message);
     outbox.append('b', '3');
@@ -54,7 +54,7 @@ describe('an outbox', () => {
     expect([outbox.unpark('a'), outbox.unpark('a')]).toEqual([3, 0]);
     expect([shown(outbox), outbox.after(4, 1)[0]?.id, outbox.parkedSize]).toEqual(['3b:3 5a:1 6a:2 7a:4', 1, 0]);
   });
-  test('a message parked alone leaves its key alone; what is parked can be given up', () => {
+  test('does not hold the key of a message parked alone, and can discard parked messages', () => {
     const outbox = new Outbox<string>();
     for (const message of ['1', '2']) outbox.append('a', message);
     outbox.park(1, false, '');
@@ -62,7 +62,7 @@ describe('an outbox', () => {
     expect(shown(outbox)).toBe('2a:2 3a:3');
     expect([outbox.discardParked('a'), outbox.discardParked('a'), outbox.parkedSize]).toEqual([1, 0, 0]);
   });
-  test('a key that is held takes the room of nobody: others are stored, and can be parked', () => {
+  test('does not let a held key use up the room for storing or parking others', () => {
     const outbox = new Outbox<string>({ entriesMax: 4, parkedMax: 2 });
     outbox.append('a', 'poison');
     outbox.park(1, true, '');
@@ -81,7 +81,7 @@ describe('an outbox', () => {
       ]);
     }
   });
-  test('what was frozen stays as it was while its key is held', () => {
+  test('leaves a snapshot unaffected by appends to a held key', () => {
     const outbox = new Outbox<string>();
     outbox.append('a', '1');
     outbox.park(1, true, '');
@@ -89,12 +89,12 @@ describe('an outbox', () => {
     outbox.append('a', '2');
     expect([frozen.parked[0]?.entries.length, outbox.parked.get('a')?.entries.length]).toEqual([1, 2]);
   });
-  test('who did not hear that a message was parked may ask again', () => {
+  test('accepts a repeated request to park the same message', () => {
     const outbox = new Outbox<string>();
     outbox.append('a', '1');
     expect([outbox.park(1, true, ''), outbox.park(1, true, ''), outbox.parkedSize]).toEqual([true, true, 1]);
   });
-  test('goes on from a snapshot as the original does', () => {
+  test('behaves like the original after loading a snapshot', () => {
     const outbox = new Outbox<string>();
     for (const key of ['a', 'b', 'a', 'c']) outbox.append(key, key);
     outbox.acknowledge(2);
@@ -160,7 +160,7 @@ class Bench {
 }
 
 describe('a relay', () => {
-  test('sends messages of different keys beside each other, and those of one key one after the other', () => {
+  test('sends different keys concurrently, and each key’s messages in order', () => {
     const bench = new Bench();
     bench.put('a1', 'a2', 'b1');
     expect(bench.start().sent).toBe('a1 b1');
@@ -169,7 +169,7 @@ describe('a relay', () => {
     bench.delivered(3, 2);
     expect([bench.outbox.acknowledgedTo, bench.outbox.size, bench.relay.deadline]).toEqual([3, 0, undefined]);
   });
-  test('sends again after a failure, later each time, and when no answer comes', () => {
+  test('retries with backoff after a failure or a timeout', () => {
     const bench = new Bench({ attemptsMax: 9 });
     bench.put('a1');
     bench.start();
@@ -180,7 +180,7 @@ describe('a relay', () => {
     expect(bench.at(135, { kind: 'tick' }).sent).toBe('a1');
     expect(new OutboxRelay({ sendMs: 1 }).deadline).toBeUndefined();
   });
-  test('takes a late answer for what it is: delivered', () => {
+  test('counts a late response as a delivery', () => {
     const bench = new Bench();
     bench.put('a1', 'a2');
     bench.start();
@@ -190,7 +190,7 @@ describe('a relay', () => {
     expect(bench.at(110, { kind: 'tick' }).sent).toBe('');
     expect(bench.delivered(111, 1).failed(112, 1).delivered(112, 77).sent).toBe('');
   });
-  test('parks a message that fails too often, or is poison, and holds its key; others go on', () => {
+  test('parks a poison or repeatedly failing message and holds its key, while other keys continue', () => {
     const bench = new Bench();
     bench.put('a1', 'b1', 'a2', 'b2');
     bench.start();
@@ -205,13 +205,13 @@ describe('a relay', () => {
     expect(bench.delivered(15, 6).sent).toBe('a2');
     expect(new Bench().start().at(0, { kind: 'stored' }).sent).toBe('');
   });
-  test('told to skip, parks the message alone', () => {
+  test('with skip, parks only that message', () => {
     const bench = new Bench({ whenPoisoned: 'skip' });
     bench.put('a1', 'a2');
     expect(bench.start().failed(0, 1, true).sent).toBe('a1 park 1 a2');
     expect([bench.delivered(1, 2).outbox.acknowledgedTo, bench.outbox.parkedSize]).toEqual([2, 1]);
   });
-  test('loses nothing when there is no room to park: the key waits, and is tried again', () => {
+  test('keeps retrying a message when there is no room to park it', () => {
     const bench = new Bench({ attemptsMax: 1 });
     bench.put('a1', 'b1', 'c1', 'c2');
     bench.start();
@@ -220,7 +220,7 @@ describe('a relay', () => {
     expect(bench.at(10, { kind: 'tick' }).sent).toBe('c1');
     expect(bench.delivered(11, 3).sent).toBe('c2');
   });
-  test('sends no more at once, and reads no further ahead, than it may', () => {
+  test('respects sendingMax and aheadMax', () => {
     const bench = new Bench({ sendingMax: 2, aheadMax: 3 });
     bench.put('a1', 'b1', 'c1', 'd1', 'e1');
     expect(bench.start().sent).toBe('a1 b1');
@@ -230,7 +230,7 @@ describe('a relay', () => {
       'd1 e1',
     ]);
   });
-  test('told to acknowledge each, lets no message that is not taken keep others, neither stored nor from being read', () => {
+  test('with each, a failing message blocks neither the deletion nor the reading of others', () => {
     const bench = new Bench({ acknowledges: 'each', aheadMax: 2 });
     bench.put('a1', 'b1', 'c1', 'd1');
     expect([bench.start().sent, bench.delivered(1, 2).sent, bench.delivered(2, 3).sent]).toEqual(['a1 b1', 'c1', 'd1']);
@@ -241,7 +241,7 @@ describe('a relay', () => {
     bench.put('e1', 'f1');
     expect(bench.at(6, { kind: 'stored' }).sent).toBe('e1 f1');
   });
-  test('told to acknowledge each, keeps one message of a key that fails, and reads the rest when that is taken', () => {
+  test('with each, keeps one message of a failing key in memory, and re-reads the rest once it is delivered', () => {
     const bench = new Bench({ acknowledges: 'each', aheadMax: 3, attemptsMax: 9 });
     bench.put('a1', 'a2', 'a3', 'a4', 'b1', 'b2', 'c1');
     expect([bench.start().sent, bench.failed(1, 1).sent]).toEqual(['a1 b1 c1', '']);
@@ -256,7 +256,7 @@ describe('a relay', () => {
     expect([1, 2, 3, 4, 8].map((position) => bench.delivered(12, position).sent)).toEqual(['a2', 'a3', 'a4', 'a5', '']);
     expect([bench.delivered(13, 9).outbox.size, bench.relay.deadline]).toEqual([0, undefined]);
   });
-  test('does not send what a read brings that was under way while its key was parked', () => {
+  test('does not send the results of a read that was in flight when their key was parked', () => {
     const bench = new Bench();
     const relay = new OutboxRelay<string>({ sendMs: 100, aheadMax: 3 });
     const step = (input: OutboxRelayInput<string>): string[] => {
@@ -275,7 +275,7 @@ describe('a relay', () => {
     expect(step({ kind: 'entries', entries: underWay })).toEqual(['read']);
     expect(step({ kind: 'entries', entries: bench.outbox.after(1, 2) })).toEqual(['b1', 'read']);
   });
-  test('gives the room to the next message that can be sent when a late answer has made another one’s turn needless', () => {
+  test('gives the send slot to the next message when a late response makes a retry unnecessary', () => {
     const bench = new Bench({ sendingMax: 1, attemptsMax: 9 });
     bench.put('a1', 'b1');
     bench.start();
@@ -294,7 +294,7 @@ describe('a relay', () => {
     bench.at(112, { kind: 'failed', position: 1, isPoison: false, why: 'no', attempt: 2 });
     expect([bench.sent, bench.outbox.parkedSize]).toEqual(['park 1', 1]);
   });
-  test('asks again for what it was not answered: a read, and a park', () => {
+  test('retries a read and a park that get no response', () => {
     const bench = new Bench();
     const relay = new OutboxRelay<string>({ sendMs: 100 });
     const step = (ms: number, input: OutboxRelayInput<string>): OutboxRelayEffect<string>[] => {
@@ -310,7 +310,7 @@ describe('a relay', () => {
     expect(step(101, { kind: 'entries', entries, id: 1 })).toEqual([]);
     const kinds = ['send', 'send', 'read'];
     expect(step(102, { kind: 'entries', entries, id: 2 }).map(({ kind }) => kind)).toEqual(kinds);
-    // The first answer once more, from somebody who does not say to what.
+    // Deliver the first result again, without a read id.
     expect(step(103, { kind: 'entries', entries }).map(({ kind }) => kind)).toEqual(['read']);
     step(104, { kind: 'entries', entries: [] });
     const park = { kind: 'park', position: 1, holdsKey: true, why: 'no' };
@@ -320,7 +320,7 @@ describe('a relay', () => {
     expect(step(206, { kind: 'parked', position: 1, isDone: true })).toEqual([{ kind: 'acknowledge', position: 2 }]);
     expect(relay.deadline).toBeUndefined();
   });
-  test('refuses a time that is none, and a delay that is none', () => {
+  test('rejects an invalid time and an invalid delay', () => {
     expect(() => new Bench().start(Number.NaN)).toThrow('now must be a finite number of milliseconds, not NaN');
     const bench = new Bench({ delayMs: () => Number.NaN });
     bench.put('a1');
@@ -336,7 +336,7 @@ describe('a relay', () => {
 });
 
 test.each(['up-to', 'each'] as const)(
-  'whatever fails and in whatever order answers come, acknowledging %s: messages of a key arrive first in their order, and all are settled',
+  'with acknowledges %s, under any failures and response order, each key’s messages first arrive in order and all settle',
   (acknowledges) => {
     const event = fc.record({
       kind: fc.constantFrom('put', 'put', 'put', 'answer', 'answer', 'answer', 'fail', 'poison', 'tick', 'unpark'),

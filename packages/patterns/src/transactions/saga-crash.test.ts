@@ -39,7 +39,7 @@ async function run(
   throw new Error('the saga does not end');
 }
 
-/** All or nothing, each once, and the reverse order. */
+/** Checks that all effects or none remain, each applied once, and compensated in reverse order. */
 function check({ end, services, plan }: Ran): void {
   const { effects } = services;
   expect(new Set(effects).size).toBe(effects.length);
@@ -63,7 +63,7 @@ const SCENARIOS: Record<string, Record<string, Behaviour[]>> = {
 
 describe('a crash at any record, before it is durable or after', () => {
   for (const [name, behaviours] of Object.entries(SCENARIOS)) {
-    test(`when ${name}: ends as without it, with each effect once`, async () => {
+    test(`when ${name}: ends as it would without the crash, with each effect once`, async () => {
       const quiet = await run('ccprr', behaviours, []);
       check(quiet);
       const { appends } = quiet.log;
@@ -72,7 +72,7 @@ describe('a crash at any record, before it is durable or after', () => {
         for (const isAfter of [false, true]) {
           const ran = await run('ccprr', behaviours, [[at, isAfter]]);
           check(ran);
-          // A crash uses up an attempt, so a step that had none left may end otherwise, but whole.
+          // A crash uses up an attempt, so a step with none left may end differently, though still atomically.
           if (!/does not answer|fail/.test(name)) expect(ran.end.kind).toBe(quiet.end.kind);
         }
       }
@@ -80,7 +80,7 @@ describe('a crash at any record, before it is durable or after', () => {
   }
 });
 
-test('whatever fails, however often it crashes: all effects or none, each once', async () => {
+test('under any failures and crashes, all effects or none remain, each applied once', async () => {
   const behaviour = fc.constantFrom<Behaviour>('ok', 'ok', 'refused', 'busy', 'lost-request', 'lost-answer');
   const soft = fc.constantFrom<Behaviour>('ok', 'busy', 'lost-request', 'lost-answer');
   const ends = new Set<string>();

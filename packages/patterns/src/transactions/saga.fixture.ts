@@ -1,4 +1,7 @@
-/** A log in memory that can crash, and services that can fail in every way a network allows, and that heed idempotency keys. */
+/**
+ * An in-memory log that can crash, and services that honour idempotency keys and can fail in every way a network
+ * allows.
+ */
 import { type SagaLog, type SagaPlan, type SagaRecord, SagaRefusal, type SagaStep } from './index.ts';
 
 export class Crash extends Error {}
@@ -25,15 +28,15 @@ export class MemorySagaLog<I, R> implements SagaLog<I, R> {
 }
 
 /**
- * How a service meets a request: `ok`; `refused`: no, for good, and for this key; `busy`: turned away before anybody looked at the key; `lost-request` and
- * `lost-answer`: nobody answers.
+ * How a service handles a request. `refused`: a permanent rejection under this key. `busy`: a transient rejection
+ * before the key is checked. `lost-request` and `lost-answer`: no response arrives.
  */
 export type Behaviour = 'ok' | 'refused' | 'busy' | 'lost-request' | 'lost-answer';
 
-/** The effects that services have had, and how they meet what comes. Each behaviour is used up once; then all is `ok`. */
+/** Simulated services and their effects. Each scripted behaviour is used once, after which requests succeed. */
 export class Services {
   readonly behaviours = new Map<string, Behaviour[]>();
-  /** Names of steps whose effect is there, in order; `-name` where it was undone. */
+  /** The names of the steps that took effect, in order. `-name` is a compensation. */
   readonly effects: string[] = [];
   readonly calls: string[] = [];
   readonly #answered = new Map<string, 'done' | 'void' | 'refused'>();
@@ -86,7 +89,7 @@ export function stepsOf(services: Services, kinds: string = 'ccprr'): SagaStep<s
   });
 }
 
-/** The effects of a plan's steps that are in force at the end. */
+/** Returns the effects that have not been compensated. */
 export function inForce(effects: readonly string[]): string[] {
   return effects.filter((name) => !name.startsWith('-') && !effects.includes(`-${name}`));
 }

@@ -33,7 +33,7 @@ class Bench {
 }
 
 describe('a saga (Garcia-Molina and Salem 1987)', () => {
-  test('does its steps in order, writes each down before and after, and hands on what they returned', async () => {
+  test('runs its steps in order, logs each before and after, and passes on their results', async () => {
     const bench = new Bench({}, 'cpr');
     expect(await bench.run()).toEqual({
       kind: 'completed',
@@ -55,13 +55,13 @@ describe('a saga (Garcia-Molina and Salem 1987)', () => {
       'ended',
     ]);
   });
-  test('counts no start that ends because its runner has to stop', async () => {
+  test('does not count a try that is interrupted by shutdown', async () => {
     const bench = new Bench({ c0: ['lost-request', 'lost-request', 'lost-request'] }, 'cp');
     const world = { ...bench.world, isStopping: () => true };
     expect(await runSaga(bench.plan, world, { id: 's', input: 'in' })).toMatchObject({ kind: 'completed' });
     expect([bench.effects, bench.pauses]).toEqual(['c0 p1', []]);
   });
-  test('undoes what was done, last first, when a step is refused', async () => {
+  test('compensates the completed steps in reverse order when a step is refused', async () => {
     const bench = new Bench({ p2: ['refused'] });
     expect(await bench.run()).toEqual({ kind: 'compensated', why: 'p2 is refused' });
     expect(bench.effects).toBe('c0 c1 -c1 -c0');
@@ -72,13 +72,13 @@ describe('a saga (Garcia-Molina and Salem 1987)', () => {
     const { length } = bench.log.records;
     expect([await bench.run(), bench.log.records.length]).toEqual([end, length]);
   });
-  test('after the pivot undoes nothing, and tries again', async () => {
+  test('retries rather than compensates after the pivot', async () => {
     const bench = new Bench({ r3: ['busy', 'lost-request'] });
     expect((await bench.run()).kind).toBe('completed');
     expect(bench.effects).toBe('c0 c1 p2 r3 r4');
     expect(bench.pauses).toEqual([1, 2]);
   });
-  test('without a pivot, and without any step, has its end', async () => {
+  test('completes without a pivot, and without any steps', async () => {
     const [both, none] = [new Bench({}, 'ccr'), new Bench({}, '')];
     expect([(await both.run()).kind, both.effects, (await none.run()).kind]).toEqual([
       'completed',
@@ -94,30 +94,30 @@ describe('idempotency keys', () => {
     expect((await bench.run()).kind).toBe('completed');
     expect([bench.effects, bench.services.calls]).toEqual(['c0', ['s/c0/forward/1', 's/c0/forward/1']]);
   });
-  test('one that certainly had no effect is followed by one under another key, so that a stored refusal is not answered again', async () => {
+  test('an attempt that definitely had no effect is followed by one with a new key, so that a stored refusal is not replayed', async () => {
     const bench = new Bench({ c0: ['busy'] }, 'c');
     expect((await bench.run()).kind).toBe('completed');
     expect(bench.services.calls).toEqual(['s/c0/forward/1', 's/c0/forward/2']);
   });
-  test('that a repetition was turned away does not mean that nothing has happened', async () => {
+  test('a transient refusal of a retry leaves the outcome unknown', async () => {
     const bench = new Bench({ c0: ['lost-answer', 'busy'], c1: ['refused'] }, 'cc', { attemptsMax: 3 });
     expect((await bench.run()).kind).toBe('compensated');
     expect(bench.services.calls.slice(0, 3)).toEqual(Array(3).fill('s/c0/forward/1'));
     expect(bench.effects).toBe('c0 -c0');
   });
-  test('a step whose outcome stays unknown is undone too, and told which attempt that means', async () => {
+  test('a step whose outcome stays unknown is compensated too, with the key of that attempt', async () => {
     for (const lost of ['lost-request', 'lost-answer'] as const) {
       const bench = new Bench({ c1: ['busy', lost, lost] }, 'cc', { attemptsMax: 3 });
       expect((await bench.run()).kind).toBe('compensated');
       expect(bench.effects).toBe(lost === 'lost-answer' ? 'c0 c1 -c1 -c0' : 'c0 -c0');
-      // What was lost on its way and arrives after all is without effect.
+      // A delayed request that arrives after its compensation has no effect.
       await expect(bench.services.do('c1', 's/c1/forward/2')).rejects.toThrow('cancelled');
     }
   });
 });
 
 describe('a saga is stuck', () => {
-  test('at a pivot whose outcome stays unknown, as late as at a step that must succeed: neither on nor back is safe', async () => {
+  test('at a pivot whose outcome is still unknown after insistMax tries, since neither direction is safe', async () => {
     const lost = ['lost-answer', 'lost-answer'] as const;
     expect((await new Bench({ p2: [...lost] }).run()).kind).toBe('completed');
     expect((await new Bench({ p2: ['busy', 'busy'] }).run()).kind).toBe('compensated');
@@ -129,7 +129,7 @@ describe('a saga is stuck', () => {
     expect((await bench.run()).kind).toBe('completed');
     expect(bench.effects).toBe('c0 c1 p2 r3 r4');
   });
-  test('at a compensation that goes on failing, and goes on from there when it is resumed', async () => {
+  test('at a compensation that keeps failing, and continues from there when resumed', async () => {
     const bench = new Bench({ p2: ['refused'], '-c1': ['busy', 'busy', 'busy'] });
     expect(await bench.run()).toMatchObject({ kind: 'stuck', step: 'c1', direction: 'back' });
     expect(bench.effects).toBe('c0 c1');
@@ -137,12 +137,12 @@ describe('a saga is stuck', () => {
     expect((await bench.run()).kind).toBe('compensated');
     expect(bench.effects).toBe('c0 c1 -c1 -c0');
   });
-  test('at a step after the pivot that is refused: it must not be undone, and trying again does not help', async () => {
+  test('at a refused step after the pivot, which can be neither compensated nor retried', async () => {
     const bench = new Bench({ r3: ['refused'] });
     expect(await bench.run()).toMatchObject({ kind: 'stuck', step: 'r3', direction: 'forward' });
     expect(bench.effects).toBe('c0 c1 p2');
   });
-  test('until somebody says what has become of it', async () => {
+  test('until an operator settles the step', async () => {
     const stuck = async (): Promise<Bench> => {
       const bench = new Bench({ p2: ['lost-request', 'lost-request', 'lost-request'] });
       await bench.run();
@@ -158,14 +158,14 @@ describe('a saga is stuck', () => {
     expect(await settleSaga(not.plan, not.world, 's', { kind: 'applied', result: '' })).toBe(false);
     expect(await resumeSaga(not.world, 's')).toBe(false);
   });
-  test('a verdict counts though who says it is cut off after his first record', async () => {
+  test('until it is settled, even if the operator crashes after the first record', async () => {
     const bench = new Bench({ p2: ['lost-request', 'lost-request', 'lost-request'] });
     await bench.run();
     bench.log.crashAt = bench.log.appends + 2;
     await expect(settleSaga(bench.plan, bench.world, 's', { kind: 'applied', result: '' })).rejects.toThrow('before');
     expect([(await bench.run()).kind, bench.effects]).toEqual(['completed', 'c0 c1 r3 r4']);
   });
-  test('a compensation that was done by hand', async () => {
+  test('until a compensation is performed manually', async () => {
     const bench = new Bench({ p2: ['refused'], '-c1': ['refused'] });
     await bench.run();
     await settleSaga(bench.plan, bench.world, 's', { kind: 'applied', result: '' });
@@ -175,7 +175,7 @@ describe('a saga is stuck', () => {
 });
 
 describe('cancelling', () => {
-  test('turns back at any step up to the pivot, and not after it', async () => {
+  test('starts compensation at any step up to the pivot, but not after it', async () => {
     for (const [count, effects, kind] of [
       [1, 'c0 -c0', 'compensated'],
       [2, 'c0 c1 -c1 -c0', 'compensated'],
@@ -186,20 +186,20 @@ describe('cancelling', () => {
       expect(bench.effects).toBe(effects);
     }
   });
-  test('a pivot that was started and has no known outcome is not turned back from', async () => {
+  test('does not compensate once the pivot has started with an unknown outcome', async () => {
     const bench = new Bench({ p2: ['lost-answer'] });
     expect((await bench.run(() => bench.services.calls.length >= 3)).kind).toBe('completed');
   });
 });
 
-test('of two runs of one saga, one goes on, and every effect is there once', async () => {
+test('of two concurrent runs of one saga, one continues, and each effect happens once', async () => {
   const bench = new Bench();
   const ends = await Promise.all([bench.run(), bench.run(), bench.run()]);
   expect(ends.map(({ kind }) => kind).sort()).toEqual(['completed', 'superseded', 'superseded']);
   expect(bench.effects).toBe('c0 c1 p2 r3 r4');
 });
 
-test('a plan has its steps in order, each with a name, and keeps those that logs speak of', async () => {
+test('a plan must have ordered, uniquely named steps, including all that logs refer to', async () => {
   const services = new Services();
   for (const kinds of ['pc', 'rc', 'pp', 'rp']) expect(() => new SagaPlan(stepsOf(services, kinds))).toThrow(/order/);
   const [step] = stepsOf(services, 'c');
@@ -213,7 +213,7 @@ test('a plan has its steps in order, each with a name, and keeps those that logs
   await expect(runSaga(other, bench.world, { id: 's', input: '' })).rejects.toThrow(/no step "c1"/);
 });
 
-test('whatever a step throws, also nothing, is an outcome that is not known, and no end of the run', async () => {
+test('any value that a step throws is an unknown outcome, and does not abort the run', async () => {
   for (const thrown of [undefined, null, 'text', 7]) {
     const log = new MemorySagaLog<string, string>();
     const step = { kind: 'pivot', name: 'p', run: () => Promise.reject(thrown) } as const;
@@ -226,7 +226,7 @@ test('whatever a step throws, also nothing, is an outcome that is not known, and
   }
 });
 
-test('names that could make one idempotency key of two, and bounds that are none, are refused', () => {
+test('step names that could make idempotency keys collide, and invalid limits, are rejected', () => {
   const step = (name: string, attemptsMax?: number) =>
     ({ kind: 'pivot', name, run: async () => '', ...(attemptsMax !== undefined && { attemptsMax }) }) as const;
   expect(() => new SagaPlan([step('b/c')])).toThrow('the name of a step must not contain "/", as "b/c" does');

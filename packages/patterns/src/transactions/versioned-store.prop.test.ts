@@ -11,7 +11,7 @@ interface V {
 }
 type Store = VersionedStore<string, V>;
 
-/** The dumb model: every change ever made, in order. */
+/** The model: every change ever made, in order. */
 interface Change {
   readonly key: string;
   readonly revision: number;
@@ -55,7 +55,7 @@ const inForce = (changes: Change[], key: string, revision: number): Change | und
   return last?.deleted ? undefined : last;
 };
 
-/** What must be readable: for each key the version in force at the compact revision, and all newer ones. */
+/** Returns what must be readable: each key's version at the compact revision, and all newer ones. */
 function readable(changes: Change[], compactRevision: number): Change[] {
   const kept = keys.map((key) => inForce(changes, key, compactRevision)).filter((c) => c !== undefined);
   return [...kept, ...changes.filter((c) => c.revision > compactRevision)];
@@ -63,7 +63,7 @@ function readable(changes: Change[], compactRevision: number): Change[] {
 
 function check(store: Store, changes: Change[], revision: number, compactRevision: number): void {
   expect([store.revision, store.compactRevision]).toEqual([revision, compactRevision]);
-  // One comparison for all revisions: a thousand small ones take longer than everything that they compare.
+  // Use one assertion for all revisions. A thousand small ones would dominate the run time.
   const [read, right]: [string[], string[]] = [[], []];
   for (let r = Math.max(1, compactRevision); r <= revision; r++) {
     for (const key of keys) {
@@ -101,7 +101,7 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'reload' as const }) },
 );
 
-test('a store answers like a list of all changes, whatever was compacted, pruned or reloaded', () => {
+test('a store behaves like a list of all changes, across compaction, pruning and reloading', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 25 }), (actions) => {
       const dropped = new Set<V>();
@@ -162,7 +162,7 @@ test('pruning drops each unreadable version exactly once, and nothing readable',
   );
 });
 
-test('a frozen store does not change while the other one writes, compacts and prunes', () => {
+test('a snapshot is unaffected by later writes, compaction and pruning', () => {
   const store = open(new Set());
   for (const [i, key] of ['a', 'b', 'a', 'c'].entries()) {
     write(store, key, i);
@@ -183,7 +183,7 @@ test('a frozen store does not change while the other one writes, compacts and pr
   expect(store.log.size).toBe(2);
 });
 
-test('looking for what lies behind a long history is interrupted again and again', () => {
+test('scanning the base of a long history yields regularly', () => {
   const store = open(new Set());
   const put = (key: string, times: number): void => {
     for (let i = 0; i < times; i++) {
@@ -204,7 +204,7 @@ test('looking for what lies behind a long history is interrupted again and again
   expect(found.length - 1 - before).toBe(10);
 });
 
-test('nothing lies behind a history that was never compacted, and nobody looks for it', () => {
+test('the base of a store that was never compacted is empty, and is not scanned', () => {
   const store = open(new Set());
   for (let i = 0; i < 10_000; i++) {
     write(store, 'a', i);

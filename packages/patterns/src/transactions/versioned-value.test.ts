@@ -5,7 +5,7 @@ interface Note extends Version<string, Note> {
   readonly text: string;
 }
 
-/** Writes, each as a transaction of its own; undefined deletes. */
+/** Applies each write in its own transaction. An undefined value deletes the key. */
 function written(...writes: readonly (readonly [string, string | undefined])[]): VersionedStore<string, Note> {
   const store = new VersionedStore<string, Note>(new SortedArrayMap());
   for (const [key, text] of writes) {
@@ -29,7 +29,7 @@ function put(store: VersionedStore<string, Note>, key: string, text: string | un
 }
 
 describe('a versioned value (Reed 1978)', () => {
-  test('is read as it was at any revision, and is not there before its first and after its deletion', () => {
+  test('can be read at any revision, and is absent before its creation and after its deletion', () => {
     const store = written(['a', 'one'], ['b', '-'], ['a', 'two'], ['a', undefined], ['a', 'three']);
     expect([1, 2, 3, 4, 5, 6].map((revision) => store.at('a', revision)?.text)).toEqual([
       undefined,
@@ -41,7 +41,7 @@ describe('a versioned value (Reed 1978)', () => {
     ]);
     expect(versionAt<string, Note>(new Cell('never'), 6)).toBeUndefined();
   });
-  test('a reader of an old revision is not disturbed by what is written meanwhile', () => {
+  test('a reader of an old revision is unaffected by later writes', () => {
     const store = written(['a', 'old'], ['b', 'old']);
     const { revision } = store;
     put(store, 'a', 'new');
@@ -50,14 +50,14 @@ describe('a versioned value (Reed 1978)', () => {
     store.scan('a', undefined, revision, ({ cell, text }) => seen.push(`${cell.key} ${text}`) > 0);
     expect(seen).toEqual(['a old', 'b old']);
   });
-  test('all writes of a transaction are one revision, and are seen together', () => {
+  test('all writes of a transaction share one revision, and become visible together', () => {
     const store = written(['a', '1']);
     put(store, 'a', '2');
     put(store, 'b', '2');
     expect([store.readRevision, store.at('b')?.text, store.at('a', store.revision)?.text]).toEqual([3, '2', '1']);
     expect([store.commit(), store.revision, store.commit()]).toEqual([true, 3, false]);
   });
-  test('what was replaced is the version before the revision, not one that nobody saw', () => {
+  test('the previous version is from an earlier revision, not an intermediate one', () => {
     const store = written(['a', 'before']);
     put(store, 'a', 'never seen');
     const last = put(store, 'a', 'after');
@@ -66,14 +66,14 @@ describe('a versioned value (Reed 1978)', () => {
     const first = store.at('a', 2)!;
     expect(versionBefore<string, Note>(first)).toBeUndefined();
   });
-  test('what was compacted cannot be asked for; what is in force there can', () => {
+  test('compacted revisions are unreadable, but the versions current at the compact revision remain', () => {
     const store = written(['a', 'one'], ['a', 'two'], ['b', 'three']);
     expect([store.compact(3), store.compact(3), store.compact(9)]).toEqual(['done', 'compacted', 'future']);
     while (store.prune(1)) {}
     expect([store.at('a', 3)?.text, store.at('b', 3), store.at('b')?.text]).toEqual(['two', undefined, 'three']);
     expect(store.at('a', 3)?.previous).toBeUndefined();
   });
-  test('a compacted revision is refused, whether it has been pruned yet or not, and so is one that is none', () => {
+  test('a compacted revision is rejected whether or not it was pruned, as is an invalid one', () => {
     const store = written(['a', 'one'], ['a', 'two'], ['b', 'three']);
     store.compact(3);
     for (const isPruned of [false, true]) {
@@ -85,14 +85,14 @@ describe('a versioned value (Reed 1978)', () => {
     expect(() => store.prune(Number.NaN)).toThrow('budget must be > 0, not NaN');
     expect(store.at('a')?.text).toBe('two');
   });
-  test('keys that have no order among each other are refused: they would hide others', () => {
+  test('keys without a common order are rejected', () => {
     const map = new SortedArrayMap<string | number, string>();
     map.set(10, 'ten');
     expect(() => map.set('2', 'two')).toThrow('all keys must be of one type, not string too');
     expect(() => map.set(Number.NaN, 'none')).toThrow('a key must not be NaN');
     expect(map.get(10)).toBe('ten');
   });
-  test('a version that does not follow on the newest, or carries another revision, is a defect of its writer', () => {
+  test('a version with the wrong predecessor or revision is rejected', () => {
     const store = written(['a', 'one']);
     const cell = store.cellFor('a');
     expect(() => store.write({ cell, revision: 3, deleted: false, previous: undefined, text: '' })).toThrow(

@@ -15,14 +15,14 @@ const options: FailoverOptions = {
   ...{ gatherMs: 100, retryMs: 50 },
 };
 
-test('times that are none are refused where they are given: nothing would ever be due', () => {
+test('invalid times are rejected at construction', () => {
   for (const name of ['gatherMs', 'retryMs', 'lossAfterMs'])
     expect(() => new Failover({ ...options, [name]: Number.NaN })).toThrow(`${name} must be >= 0, not NaN`);
   const read = { nodes: ['a'], read: 1, versions: recordVersions<string>(), repair: 'none', timeoutMs: 1 } as const;
   expect(() => new ReadRepair({ ...read, hedgeMs: Number.NaN })).toThrow('hedgeMs must not be negative');
 });
 
-test('a pace that is told no size and no time goes on as before', () => {
+test('a throttle rejects invalid sizes and times, and keeps working', () => {
   const pace = new HandoffThrottle();
   const none = Number.NaN;
   expect(() => pace.sent(none, Instant.of(0))).toThrow('sizeBytes must be >= 0, not NaN');
@@ -33,7 +33,7 @@ test('a pace that is told no size and no time goes on as before', () => {
   expect([pace.nextAt, pace.bytesPerSecond]).toEqual([1000, 1024 * 1024]);
 });
 
-test('a holder that does not say from where on it needs the log does not keep all of it', () => {
+test('an invalid hold is rejected, rather than retaining the whole log', () => {
   const holds = new LogHolds({ retainMax: 100 });
   holds.hold('a', 5);
   expect(() => holds.hold('b', Number.NaN)).toThrow('index must be >= 0, not NaN');
@@ -41,7 +41,7 @@ test('a holder that does not say from where on it needs the log does not keep al
   expect(holds.lowest).toBe(5);
 });
 
-test('a replica that does not say how far it is is not chosen to lead', () => {
+test('a replica that reports an invalid position is not chosen as leader', () => {
   const failover = new Failover(options);
   const out: FailoverEffect[] = [];
   const position = (from: string, end: number): void =>

@@ -13,7 +13,7 @@ import {
 const at = Instant.of;
 
 describe('a lease table', () => {
-  const keeper = (options = {}): LeaseTable => {
+  const primary = (options = {}): LeaseTable => {
     const table = new LeaseTable(options);
     table.step({ kind: 'promote', term: 1, leases: [{ id: 1, ttlMs: 100 }], extendMs: 0 }, at(0), []);
     return table;
@@ -23,12 +23,12 @@ describe('a lease table', () => {
     table.step({ kind: 'tick' }, at(now), out);
     return out.map(({ id }) => id);
   };
-  test('without a bound on the rate expires what is due, also after two ticks at one time', () => {
-    const table = keeper({ expiriesPerSecondMax: Number.POSITIVE_INFINITY });
+  test('with an infinite rate limit expires due leases, even after two ticks at the same time', () => {
+    const table = primary({ expiriesPerSecondMax: Number.POSITIVE_INFINITY });
     expect([expired(table, 50), expired(table, 50), expired(table, 100)]).toEqual([[], [], [1]]);
   });
-  test('refuses a time that is none, and goes on', () => {
-    const table = keeper();
+  test('rejects a non-finite time, and keeps working', () => {
+    const table = primary();
     expect(() => expired(table, Number.NaN)).toThrow('now must be a finite number of milliseconds, not NaN');
     expect(expired(table, 100)).toEqual([1]);
     expect(() => new TimingWheel(at(Number.NaN))).toThrow('now must be a finite number of milliseconds');
@@ -45,14 +45,14 @@ describe('a lock', () => {
     ...{ kind: 'acquire', mode: 'exclusive', waits: true },
     ...{ key: key as string, owner: owner as string },
   });
-  test('that is named by a number is the one that is named by its digits, and ends with its owner', () => {
+  test('with a numeric key is the same as with its decimal string, and ends with its owner', () => {
     const table = new LockTable();
     expect(step(table, acquire(7, 1))).toEqual(['1 granted']);
     expect(step(table, acquire('7', 2))).toEqual(['2 queued']);
     expect(step(table, { kind: 'ended', owner: '1' })).toEqual(['2 granted']);
     expect(() => step(table, acquire(undefined, 3))).toThrow('a key must be text or a number, not undefined');
   });
-  test('is not loaded with a last token below one that somebody holds', () => {
+  test('cannot be loaded with a last token below one that is held', () => {
     const table = new LockTable();
     step(table, acquire('k', 'a'));
     const { locks } = table.freeze();
@@ -60,7 +60,7 @@ describe('a lock', () => {
   });
 });
 
-test('leases are kept from a term and for an extension that are numbers, or as before', () => {
+test('a promotion with an invalid term or extension is rejected, and changes nothing', () => {
   const table = new LeaseTable();
   const promote = { kind: 'promote', term: 1, leases: [{ id: 1, ttlMs: 10 }], extendMs: 0 } as const;
   table.step(promote, Instant.of(0), []);

@@ -1,4 +1,4 @@
-/** Answers that come late or twice, names that are used again, pauses, and numbers that are none. */
+/** Late and duplicated responses, reused names, pauses, and invalid numbers. */
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -22,7 +22,7 @@ import {
 
 const at = Instant.of;
 
-/** Steps a kernel and shows its effects in short. */
+/** Steps a kernel and returns the kinds of its effects. */
 function driven<Input, Effect extends { readonly kind: string }>(node: {
   step(input: Input, now: Instant, out: Effect[]): void;
 }): (ms: number, input: Input) => string[] {
@@ -41,13 +41,13 @@ describe('election by lease', () => {
     const node = new LeaseElection({ self: 'a', ttlMs: 10_000, marginMs: 1000, renewMs: 3000, retryMs: 2000 });
     return { node, step: driven<LeaseElectionInput, LeaseElectionEffect>(node) };
   };
-  test('a lease under our own name is of a run before this one: nobody is said to lead by it', () => {
+  test('a lease under the member’s own name is from an earlier run, so no leader is reported', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     expect(step(1, { kind: 'refused', id: 1, holder: { leader: 'a', token: 7 } })).toEqual([]);
     expect([node.known, node.held(at(1))]).toEqual([undefined, undefined]);
   });
-  test('a grant that is older than its question ends earlier, and never later', () => {
+  test('a grant that predates its request expires earlier, never later', () => {
     const { node, step } = make();
     step(5000, { kind: 'stand' });
     expect(step(5100, { kind: 'granted', id: 1, token: 7, ageMs: 2100 })).toEqual(['leader']);
@@ -56,7 +56,7 @@ describe('election by lease', () => {
     step(8500, { kind: 'granted', id: 2, token: 7, ageMs: 100 });
     expect([node.held(at(16_999))?.token, node.held(at(17_000))]).toEqual([7, undefined]);
   });
-  test('a grant counts from its own question, also when others were asked since; their refusals take nothing away', () => {
+  test('a grant is measured from its own request, and refusals of later requests do not revoke it', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     expect(step(2000, { kind: 'tick' })).toEqual(['acquire']);
@@ -65,7 +65,7 @@ describe('election by lease', () => {
     expect([node.held(at(8999))?.token, node.held(at(9000))]).toEqual([4, undefined]);
     expect(step(4501, { kind: 'granted', id: 1, token: 4 })).toEqual([]);
   });
-  test('a question that failed is asked again when it is told to, and its answer still counts', () => {
+  test('a failed request is retried after retryAfterMs, and its late response still counts', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     step(10, { kind: 'failed', id: 1, retryAfterMs: 50 });
@@ -77,7 +77,7 @@ describe('election by lease', () => {
     expect(step(70, { kind: 'granted', id: 1, token: 4 })).toEqual(['leader']);
     expect([node.held(at(8999))?.token, node.held(at(9000))]).toEqual([4, undefined]);
   });
-  test('a renewal that failed is repeated, and takes nothing away before the end', () => {
+  test('a failed renewal is retried, and leadership lasts until the lease expires', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     step(1, { kind: 'granted', id: 1, token: 4 });
@@ -85,13 +85,13 @@ describe('election by lease', () => {
     expect(step(3001, { kind: 'failed', id: 2, retryAfterMs: 100 })).toEqual([]);
     expect([node.held(at(3001))?.token, node.deadline]).toEqual([4, 3101]);
     expect(step(3101, { kind: 'tick' })).toEqual(['renew']);
-    // Of before it led, and of one that was asked again since.
+    // Failures of a request from before the leadership, and of one that was already retried.
     for (const id of [1, 2]) step(3102, { kind: 'failed', id, retryAfterMs: 1 });
     expect(node.deadline).toBe(6101);
     expect(step(3103, { kind: 'granted', id: 3, token: 4 })).toEqual([]);
     expect(node.held(at(12_100))?.token).toBe(4);
   });
-  test('a hint that the lease is free is followed at once, or as soon as the question under way is answered', () => {
+  test('a free hint triggers a request immediately, or as soon as the one in flight is answered', () => {
     const { node, step } = make();
     expect(step(0, { kind: 'free' })).toEqual([]);
     step(0, { kind: 'stand' });
@@ -105,7 +105,7 @@ describe('election by lease', () => {
     step(3005, { kind: 'tick' });
     expect(() => step(3006, { kind: 'failed', id: 4, retryAfterMs: Number.NaN })).toThrow(/retryAfterMs/);
   });
-  test('answers to renewals that overtake each other never shorten it', () => {
+  test('reordered renewal responses never shorten the lease', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     step(1, { kind: 'granted', id: 1, token: 4 });
@@ -114,7 +114,7 @@ describe('election by lease', () => {
     step(6600, { kind: 'granted', id: 2, token: 4 });
     expect(node.held(at(14_999))?.token).toBe(4);
   });
-  test('a renewal of a lease that was given back does not bring it back', () => {
+  test('a late renewal does not revive a released lease', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     step(1, { kind: 'granted', id: 1, token: 4 });
@@ -124,7 +124,7 @@ describe('election by lease', () => {
     expect([step(3003, { kind: 'granted', id: 2, token: 4 }), node.held(at(3003))]).toEqual([[], undefined]);
     expect(step(3004, { kind: 'refused', id: 2 })).toEqual([]);
   });
-  test('who leads is what the latest question says, also after the store began anew', () => {
+  test('the known leader comes from the latest request, even after the store was reset', () => {
     const { node, step } = make();
     step(0, { kind: 'stand' });
     step(2000, { kind: 'tick' });
@@ -134,7 +134,7 @@ describe('election by lease', () => {
   });
 });
 
-describe('a leader held elsewhere', () => {
+describe('a leader held in an external service', () => {
   const make = () => {
     const node = new ExternalLeader({ self: 'a', sessionMs: 10_000, marginMs: 1000 });
     const step = driven<ExternalLeaderInput, ExternalLeaderEffect>(node);
@@ -145,7 +145,7 @@ describe('a leader held elsewhere', () => {
   const leader = { member: 'a', token: 5 };
   const seen = { kind: 'observed', leader } as const;
   test.each(['session-expired', 'resign'] as const)(
-    'after %s, what was asked before does not make it lead again',
+    'after %s, a response to an earlier request does not restore leadership',
     (end) => {
       const { node, step } = make();
       expect(step(10, seen)).toEqual(['leader']);
@@ -155,11 +155,11 @@ describe('a leader held elsewhere', () => {
       step(111, { ...seen, sentAt: at(99) });
       step(112, { kind: 'kept-alive', sentAt: at(102) });
       expect([node.known, node.held(at(112))]).toEqual([undefined, undefined]);
-      // A new candidacy, or an answer to a question of now.
+      // A new candidacy, or a response to a current request, does.
       expect(step(120, { kind: 'observed', leader: { member: 'a', token: 9 } })).toEqual(['leader']);
     },
   );
-  test('a service that gives the same token again is believed when it was asked since, or when no late answer can come any more', () => {
+  test('a reissued token is accepted from a newer request, or once no stale response can arrive', () => {
     for (const [ms, sentAt] of [
       [110, at(105)],
       [10_101, undefined],
@@ -171,7 +171,7 @@ describe('a leader held elsewhere', () => {
       expect(step(ms, sentAt === undefined ? seen : { ...seen, sentAt })).toEqual(['leader']);
     }
   });
-  test('who withdrew before it heard that it leads does not lead by that when it stands again', () => {
+  test('a leadership won by a withdrawn candidacy does not carry over to the next campaign', () => {
     for (const entered of [[], [{ kind: 'entered', token: 5 } as const]]) {
       const { node, step } = make();
       for (const input of entered) step(8, input);
@@ -181,7 +181,7 @@ describe('a leader held elsewhere', () => {
       expect([step(20, { kind: 'stand' }), node.held(at(20))]).toEqual([['campaign'], undefined]);
     }
   });
-  test('keep-alives of the session that is over, and instants of a clock ahead, prolong nothing', () => {
+  test('keep-alives from an expired session, and timestamps from a fast clock, do not extend the session', () => {
     const { node, step } = make();
     step(100, { kind: 'session-expired' });
     step(101, { kind: 'kept-alive', sentAt: at(99) });
@@ -189,7 +189,7 @@ describe('a leader held elsewhere', () => {
     step(103, { kind: 'kept-alive', sentAt: at(1e12) });
     expect([node.held(at(9102))?.token, node.held(at(9103))]).toEqual([9, undefined]);
   });
-  test('a candidacy of a run before this one, under the same name, is not ours', () => {
+  test('a candidacy from an earlier run under the same name is not this member’s', () => {
     const { node, step } = make();
     step(6, { kind: 'entered', token: 8 });
     expect([step(10, seen), node.held(at(10))]).toEqual([[], undefined]);
@@ -197,12 +197,12 @@ describe('a leader held elsewhere', () => {
   });
 });
 
-test('ring: a candidate that died is given up with its candidacy, and a leader that died with its announcement', () => {
+test('ring: a dead candidate’s candidacy is dropped, and so is a dead leader’s announcement', () => {
   const node = new RingElection({ self: 'c', ring: ['a', 'b', 'c', 'd'], electionMs: 1000 });
   const step = driven<RingElectionInput, RingElectionEffect>(node);
   const candidacy = { kind: 'election', candidate: 'd' } as const;
   expect(step(0, { kind: 'message', from: 'b', message: candidacy })).toEqual(['election d']);
-  // Repeated on its way.
+  // A duplicate message.
   expect(step(1, { kind: 'message', from: 'b', message: candidacy })).toEqual([]);
   const out: RingElectionEffect[] = [];
   node.step({ kind: 'unreachable', member: 'd', message: candidacy }, at(2), out);
@@ -218,7 +218,7 @@ test('ring: a candidate that died is given up with its candidacy, and a leader t
   expect(node.known).toBeUndefined();
 });
 
-test('bully: after a pause it first reads the answers; and an answer that comes when it leads makes it ask again', () => {
+test('bully: reads pending answers after a pause, and holds a new election on a late answer', () => {
   const node = new Bully({ self: 'b', members: ['a', 'b', 'c'], answerMs: 100, coordinatorMs: 200 });
   const step = driven<BullyInput, BullyEffect>(node);
   const answer = { kind: 'message', from: 'c', message: { kind: 'answer' } } as const;
@@ -231,7 +231,7 @@ test('bully: after a pause it first reads the answers; and an answer that comes 
   expect(node.held(at(5103))).toBeUndefined();
 });
 
-test('emergent leader: who wrongly suspects the leader, however long, does not disturb it', () => {
+test('emergent leader: a member that falsely suspects the leader never disrupts it', () => {
   const founders = ['a', 'b', 'c'];
   const nodes = new Map(founders.map((self) => [self, new EmergentLeader({ self, founders, retryMs: 100 })]));
   const said: string[] = [];
@@ -257,7 +257,7 @@ test('emergent leader: who wrongly suspects the leader, however long, does not d
   expect(said.sort()).toEqual(['a: leader a', 'b: leader a', 'c: leader a']);
 });
 
-test('emergent leader: a leader that asks who leads is none any more, and the oldest takes over', () => {
+test('emergent leader: the oldest member takes over from a leader that is itself looking for one', () => {
   const node = new EmergentLeader({ self: 'a', founders: ['a', 'b', 'c'], retryMs: 100 });
   const step = driven<EmergentLeaderInput, EmergentLeaderEffect>(node);
   const view = { generation: 2, version: 1, members: ['a', 'b', 'c'] };
@@ -270,7 +270,7 @@ test('emergent leader: a leader that asks who leads is none any more, and the ol
   ]);
 });
 
-test('what is no number is refused by name', () => {
+test('invalid numbers are rejected by name', () => {
   const none = at(Number.NaN);
   const lease = { self: 'a', ttlMs: 10_000, marginMs: 1000, renewMs: 3000, retryMs: 2000 };
   const external = new ExternalLeader({ self: 'a', sessionMs: 10, marginMs: 1 });
