@@ -8,8 +8,8 @@
 //     An acknowledged write survives the loss of any 1 copy.
 //     A read waits for the 2nd fastest of 3 copies, a write for the 2nd fastest; each value is stored 3 times.
 //   N = 3, R = 1, W = 1:
-//     A read can miss acknowledged writes: R + W = 2 is not more than N = 3. Expect stale answers until all copies have caught up.
-//     Two concurrent writes can both be acknowledged without meeting: 2 W = 2 is not more than N = 3. Keep siblings or use types that merge.
+//     A read can miss acknowledged writes: R + W = 2 is not more than N = 3. Expect stale reads until all copies have caught up.
+//     Two concurrent writes can both be acknowledged without meeting: 2 W = 2 is not more than N = 3. Keep siblings or use CRDTs.
 //     Reads go on with 2 copies down, writes with 2 copies down.
 //     An acknowledged write can be lost with a single copy: only one is known to have it.
 //     A read waits for the 1st fastest of 3 copies, a write for the 1st fastest; each value is stored 3 times.

@@ -1,10 +1,10 @@
 // One crash in three modes: the leader has acknowledged what it could and is gone. Who leads next, and what of that is lost?
 // `node main.mjs` prints:
 //
-//   asynchronous: A record is acknowledged as soon as one replica, as a rule the leader, has it on disk.
+//   asynchronous: A record is acknowledged as soon as one replica, normally the leader, has it on disk.
 //     acknowledged 4 of 4; ben leads next with 3
 //     1 acknowledged records lost (acknowledged records may be lost: …, 3 needed)
-//   semi-synchronous: A record is acknowledged when 2 of 3 replicas have it on disk: as a rule the leader and 1 follower.
+//   semi-synchronous: A record is acknowledged when 2 of 3 replicas have it on disk: normally the leader and 1 follower.
 //     acknowledged 3 of 4; ben leads next with 3
 //     0 acknowledged records lost (no acknowledged record is lost: 2 of 3 replicas that could have every acknowledged record have answered, 2 needed)
 //   synchronous: A record is acknowledged when every replica of the in-sync set has it on disk.

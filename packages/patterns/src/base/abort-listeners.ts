@@ -35,6 +35,7 @@ class Listeners {
   }
 }
 
+/** Calls `listener` once when `signal` aborts. Does nothing if there is no signal. */
 export function onAbort(signal: AbortSignal | null | undefined, listener: AbortListener): void {
   if (signal === undefined || signal === null) return;
   let listeners = waiting.get(signal);
@@ -45,6 +46,7 @@ export function onAbort(signal: AbortSignal | null | undefined, listener: AbortL
   listeners.add(listener);
 }
 
+/** Removes a listener that was added with `onAbort`. */
 export function offAbort(signal: AbortSignal | null | undefined, listener: AbortListener): void {
   if (signal !== undefined && signal !== null) waiting.get(signal)?.remove(listener);
 }

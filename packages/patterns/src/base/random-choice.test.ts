@@ -30,7 +30,7 @@ test('each number below the bound is as likely as any other, and none is beyond'
 
 test('randomBelow rejects a random value outside [0, 1), and names the cause', () => {
   for (const drawn of [1, 2 ** 31, -1, Number.NaN])
-    expect(() => randomBelow(() => drawn, 3)).toThrow(`random must return numbers from 0 to below 1, not ${drawn}`);
+    expect(() => randomBelow(() => drawn, 3)).toThrow(`random must return a number in [0, 1), not ${drawn}`);
 });
 
 test('each ordered choice of two of four is as likely as any other', () => {
@@ -63,5 +63,5 @@ test('randomBits accepts fractions, and signed or unsigned integers', () => {
     2 ** 32 - 1,
   ]);
   for (const none of [undefined, Number.NaN])
-    expect(() => randomBits(() => none as number)).toThrow('random must return numbers from 0 to below 1');
+    expect(() => randomBits(() => none as number)).toThrow('random must return a number in [0, 1)');
 });

@@ -31,7 +31,7 @@ export function randomBelow(random: RandomNumber, bound: number): number {
 }
 
 function refuse(drawn: number): never {
-  throw new RangeError(`random must return numbers from 0 to below 1, not ${drawn}`);
+  throw new RangeError(`random must return a number in [0, 1), not ${drawn}`);
 }
 
 /** Up to `count` distinct items, uniformly chosen, in random order. Leaves `items` as it is. O(items.length). */

@@ -46,6 +46,7 @@ export type BullyEffect =
   | { readonly kind: 'send'; readonly to: string; readonly message: BullyMessage }
   | { readonly kind: 'leader'; readonly leadership: AdvisoryLeadership };
 
+/** Advisory leader election in which the live member with the highest name wins. */
 export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffect> {
   readonly #options: BullyOptions;
   readonly #higher: readonly string[];

@@ -58,6 +58,7 @@ type Role =
   | { readonly kind: 'claiming'; readonly generation: number; readonly votes: Set<string>; outbid: boolean }
   | { readonly kind: 'leading'; readonly acks: Set<string>; committed: boolean; confirmed: boolean };
 
+/** Safe leader election in which the oldest member leads, with the votes of a majority. */
 export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderInput, EmergentLeaderEffect> {
   readonly #self: string;
   readonly #retryMs: number;

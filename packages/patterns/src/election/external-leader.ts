@@ -56,6 +56,7 @@ export type ExternalLeaderEffect =
   | { readonly kind: 'leader'; readonly leadership: SafeLeadership }
   | { readonly kind: 'lost'; readonly leadership: SafeLeadership };
 
+/** Tracks a leadership held in an external service, and decides when it is safe to act on it. */
 export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderInput, ExternalLeaderEffect> {
   readonly #options: ExternalLeaderOptions;
   #isCandidate = false;

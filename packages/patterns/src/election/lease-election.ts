@@ -78,6 +78,7 @@ interface PendingRequest {
 /** The maximum number of pending requests. Beyond it, the oldest is abandoned. */
 const MAX_OPEN = 1000;
 
+/** Safe leader election by a lease with a fencing token, held in a linearizable store. */
 export class LeaseElection implements Election<SafeLeadership, LeaseElectionInput, LeaseElectionEffect> {
   readonly #options: LeaseElectionOptions;
   #isCandidate = false;

@@ -45,6 +45,7 @@ export type RingElectionEffect =
   | { readonly kind: 'send'; readonly to: string; readonly message: RingMessage }
   | { readonly kind: 'leader'; readonly leadership: AdvisoryLeadership };
 
+/** Advisory leader election on a ring (Chang and Roberts). */
 export class RingElection implements Election<AdvisoryLeadership, RingElectionInput, RingElectionEffect> {
   readonly #options: RingElectionOptions;
   readonly #repeatMs: number;

@@ -289,7 +289,7 @@ describe('emergent leader', () => {
     expect(group.nodes.get('a2')!.view.members).toEqual(['a', 'b', 'c', 'a2']);
     expect(group.nodes.get('a2')!.known?.leader).toBe('a');
   });
-  test('without a majority of the last known membership nobody leads, and the old leader stops', () => {
+  test('without a majority of the last known membership there is no leader, and the old leader stops', () => {
     const group = new Group(['a', 'b', 'c', 'd', 'e']);
     group.settle();
     for (const one of ['a', 'b'])

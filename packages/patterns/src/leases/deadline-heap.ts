@@ -13,6 +13,7 @@ export interface Due {
 
 const SWEEP_MIN = 64;
 
+/** A min-heap of items ordered by deadline, with lazy removal. */
 export class DeadlineHeap<T extends Due> {
   #items: T[] = [];
   /** The deadline of each item, parallel to `#items`. */

@@ -62,6 +62,7 @@ type PendingRequest<C> =
   | { readonly kind: 'queue'; readonly permit: number }
   | { readonly kind: 'withdrawn' };
 
+/** One process's client for a distributed semaphore whose permits are leases. */
 export class LeaseSemaphore<C> {
   readonly #size: number;
   /** The pending requests, by id. */

@@ -84,6 +84,7 @@ const BURST_MS = 100;
 /** How long to wait before the next batch when the expiry rate limit is reached. */
 const THROTTLE_MS = 50;
 
+/** Tracks the remaining time of leases on the leader, and reports those that expire. */
 export class LeaseTable {
   readonly #ratePerMs: number;
   readonly #retryMs: number;

@@ -81,6 +81,7 @@ interface Lock {
   readonly waiters: Map<string, LockMode>;
 }
 
+/** A deterministic table of exclusive and shared locks, with FIFO queues and fencing tokens. */
 export class LockTable {
   readonly #locksMax: number;
   readonly #waitersMax: number;

@@ -15,6 +15,7 @@ export interface KeyInterval {
 
 const RECENT_MIN = 32;
 
+/** Finds the key ranges that contain a key. */
 export class RangeIndex<T extends KeyInterval> {
   #sorted: T[] = [];
   /** For the subtree rooted at each index of `#sorted`: its greatest `high`, or undefined if unbounded. */

@@ -19,6 +19,7 @@ interface Chunk<T> {
   readonly sums: Float64Array;
 }
 
+/** An append-only log of changes, searchable by revision, whose oldest items can be dropped. */
 export class RevisionLog<T extends { readonly revision: number }> {
   #chunks: Chunk<T>[] = [];
   /** The index of the first item of `#chunks[0]`. A multiple of `CHUNK`. */

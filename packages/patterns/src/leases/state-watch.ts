@@ -47,6 +47,7 @@ export interface StateWatchOptions<E> {
   readonly noticeEventsMax?: number;
 }
 
+/** Delivers the changes of a versioned store to watchers, in order and without gaps. */
 export class StateWatch<E extends { readonly revision: number }> implements WatcherHost<E> {
   readonly #keyOf: (event: E) => string;
   readonly #watchersMax: number;

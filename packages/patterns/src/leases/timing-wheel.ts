@@ -38,6 +38,7 @@ interface Slot {
   last: WheelTimer | undefined;
 }
 
+/** A hierarchical timing wheel with O(1) start and stop, and a resolution of 1 ms. */
 export class TimingWheel<T extends WheelTimer> {
   readonly #slots: Slot[] = Array.from({ length: LEVELS * SLOTS }, () => ({ first: undefined, last: undefined }));
   /** A bitmap of the non-empty slots, with two 32-bit words per level. */

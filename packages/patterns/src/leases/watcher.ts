@@ -23,6 +23,7 @@ export interface WatchGroup<E> extends WatchRange {
   batch: E[];
 }
 
+/** The handle of one watch, returned by `StateWatch.watch`. */
 export class Watcher<E> {
   readonly range: WatchRange;
   readonly #hub: WatcherHost<E>;

@@ -49,6 +49,7 @@ export function align8(bytes: number): number {
   return Math.ceil(bytes / 8) * 8;
 }
 
+/** Rounds a size up to a whole number of sectors. */
 export function alignSector(bytes: number): number {
   return Math.ceil(bytes / SECTOR_BYTES) * SECTOR_BYTES;
 }

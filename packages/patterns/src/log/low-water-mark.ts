@@ -11,6 +11,7 @@ import { assert } from '../base/index.ts';
 /** The released index of a stream that has released nothing. It is −1 because some streams start at index 0. */
 const NOTHING = -1;
 
+/** Determines which segments of a shared log no stream needs any more. */
 export class LowWaterMark {
   /** Ascending by number. Bounded by the size of the log. */
   readonly #segments: Segment[] = [];

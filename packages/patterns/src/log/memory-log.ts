@@ -27,6 +27,7 @@ export interface MemoryLogOptions {
 const DAY_MS = 24 * 60 * 60 * 1000;
 const SEGMENT_BYTES_MAX = 1024 ** 3;
 
+/** An in-memory segmented log with retention and compaction. */
 export class MemoryLog {
   readonly #options: MemoryLogOptions;
   /** Never empty. The last one is the active segment. */

@@ -23,6 +23,7 @@ export type SegmentHeaderReading =
 const FIELDS_BYTES = 52;
 const COPY_AT = SEGMENT_HEADER_BYTES / 2;
 
+/** Encodes a segment header as one sector that holds two copies of its fields. */
 export function writeSegmentHeader(header: SegmentHeader): Uint8Array {
   const w = new ByteWriter(FIELDS_BYTES + 4);
   w.u32(SEGMENT_MAGIC);

@@ -49,6 +49,7 @@ const FORMAT_VERSION = 1;
 const INTERVAL_BYTES = 4096;
 const ENTRIES_MAX = 1024 * 1024;
 
+/** The sparse offset index and time index of one segment. */
 export class SegmentIndex {
   readonly baseOffset: number;
   readonly #intervalBytes: number;

@@ -17,6 +17,7 @@ export interface FlexibleOptions<Member> {
   readonly accept: number;
 }
 
+/** A quorum system whose two Paxos phases have different sizes. */
 export class FlexibleQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly prepare: number;

@@ -8,6 +8,7 @@
  */
 import { expectDistinct, type QuorumKind, type QuorumSystem } from './quorum-system.ts';
 
+/** A quorum system that arranges its members in a grid, with quorums of about √n members. */
 export class GridQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly columns: readonly (readonly Member[])[];

@@ -23,6 +23,7 @@ export interface ReadWriteFacts {
   readonly lossesTolerated: number;
 }
 
+/** A quorum system in which any R members can read and any W can write. */
 export class ReadWriteQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly facts: ReadWriteFacts;

@@ -12,6 +12,7 @@ export interface WeightedOptions<Member> {
   readonly write: number;
 }
 
+/** A quorum system in which members have different numbers of votes. */
 export class WeightedQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly totalVotes: number;

@@ -37,6 +37,7 @@ export interface Resolved<V> {
   readonly hidden: readonly V[];
 }
 
+/** An immutable record that keeps concurrent writes as siblings until a later write supersedes them. */
 export class ReplicatedRecord<V> {
   static none<V>(): ReplicatedRecord<V> {
     return new ReplicatedRecord<V>(DottedVersionVectorSet.of<RecordVersion<V>>([]));
@@ -110,7 +111,7 @@ export function checkMerge<V>(
   const broken = (law: string, got: V, wanted: V, ...from: V[]): string | undefined =>
     equals(got, wanted)
       ? undefined
-      : `${law}: of ${from.map((one) => JSON.stringify(one)).join(', ')} came ${JSON.stringify(got)} and ${JSON.stringify(wanted)}`;
+      : `${law}: the inputs ${from.map((one) => JSON.stringify(one)).join(', ')} gave ${JSON.stringify(got)} and ${JSON.stringify(wanted)}`;
   for (const a of samples) {
     const idempotent = broken('idempotent', merge(a, a), a, a);
     if (idempotent !== undefined) return idempotent;

@@ -71,6 +71,7 @@ interface Answer {
   readonly end: number;
 }
 
+/** Fences the replicas of a log, and chooses the most up-to-date one as the next leader. */
 export class Failover {
   readonly #options: FailoverOptions;
   readonly #eligible: readonly string[];

@@ -66,6 +66,7 @@ export type FollowerReadsEffect<P> =
 
 type Read<P> = FollowerReadsInput<P> & { readonly kind: 'read' };
 
+/** Decides whether a follower serves, delays, forwards or refuses each read. */
 export class FollowerReads<P> {
   readonly #replica: ReadableReplica<P>;
   readonly #waitingMax: number;

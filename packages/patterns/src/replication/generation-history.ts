@@ -28,6 +28,7 @@ export interface GenerationEnd {
   readonly end: number;
 }
 
+/** An immutable record of where each leader generation starts in a log. */
 export class GenerationHistory {
   // Use `this`, not the class name: the compiler replaces the name with an alias that is not yet assigned here.
   static readonly empty: GenerationHistory = new this([]);

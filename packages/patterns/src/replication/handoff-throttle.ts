@@ -29,6 +29,7 @@ export interface HandoffThrottleOptions {
 
 const MIB = 1024 * 1024;
 
+/** Adapts the rate of hint replay to one target's capacity. */
 export class HandoffThrottle {
   readonly #min: number;
   readonly #max: number;

@@ -98,7 +98,7 @@ describe('hints', () => {
     expect(step(11_900, { kind: 'up', target: 'x' })[0]).toMatchObject({ kind: 'discard', id: 2, why: 'expired' });
     expect(make().store(0, 1, 'x', 10, 9900)[0]).toMatchObject({ why: 'too-old' });
     for (const [wrong, message] of [
-      [{ ttlMs: 20_000 }, /below tombstoneGraceMs.*bring back what was deleted/],
+      [{ ttlMs: 20_000 }, /below tombstoneGraceMs.*resurrect deleted data/],
       [{ windowMs: 10_001 }, /within ttlMs/],
       [{ countMax: 0 }, /countMax/],
     ] as const)
@@ -229,7 +229,7 @@ describe('under random faults', () => {
           mine.length <= limits.targetCountMax && sizeOf(mine) <= limits.targetSizeBytesMax,
           'so do those of a target',
         );
-        must(told.has(one) === missed.has(one), 'who lacks something is named');
+        must(told.has(one) === missed.has(one), 'a target that missed a write is reported');
       }
     }
     return sum;
@@ -252,7 +252,7 @@ describe('under random faults', () => {
   test.each(['discard', 'refused', 'gap'] as const)('the checks detect a suppressed %s effect', (hides) => {
     expect(() => {
       for (let seed = 1; seed < 20; seed++) live({ seed, hides });
-    }).toThrow(/goes missing|is named/);
+    }).toThrow(/goes missing|missed a write is reported/);
   });
 });
 

@@ -41,6 +41,7 @@ interface Target {
   backoffUntil: Instant;
 }
 
+/** Tracks the writes stored for unreachable replicas, and schedules their replay. */
 export class HintedHandoff {
   readonly #options: HintedHandoffOptions;
   readonly #targets = new Map<string, Target>();
@@ -73,7 +74,7 @@ export class HintedHandoff {
       if (!(value > 0)) throw new RangeError(`${name} must be above 0, not ${value}`);
     if (!(ttlMs < tombstoneGraceMs) && tombstoneGraceMs !== Number.POSITIVE_INFINITY)
       throw new RangeError(
-        `ttlMs must be below tombstoneGraceMs (${tombstoneGraceMs}), or hints bring back what was deleted; not ${ttlMs}`,
+        `ttlMs must be below tombstoneGraceMs (${tombstoneGraceMs}), or hints could resurrect deleted data; got ${ttlMs}`,
       );
     if (!(answerMs < ttlMs && windowMs <= ttlMs))
       throw new RangeError(`answerMs and windowMs must be within ttlMs (${ttlMs})`);

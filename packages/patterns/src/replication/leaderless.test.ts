@@ -228,7 +228,7 @@ describe('a hint and a tombstone', () => {
     expect(scenario(1000, 5000, 5000)).toBeUndefined();
   });
   test('it is resurrected if hints outlive tombstones, which only a wrong tombstoneGraceMs allows', () => {
-    expect(() => scenario(8000, 5000, 5000)).toThrow(/bring back what was deleted/);
+    expect(() => scenario(8000, 5000, 5000)).toThrow(/resurrect deleted data/);
     expect(scenario(8000, 9000, 5000)).toBe('deleted long ago');
   });
 });

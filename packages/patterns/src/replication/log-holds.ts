@@ -12,6 +12,7 @@
 import { assert } from '../base/index.ts';
 import { expectAtLeast } from '../base/numbers.ts';
 
+/** Computes a log's low-water mark from the positions that its holders still need. */
 export class LogHolds {
   readonly #retainMax: number;
   readonly #holdersMax: number;

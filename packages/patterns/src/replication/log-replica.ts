@@ -44,6 +44,7 @@ type Role =
 
 const FENCED: Role = { kind: 'fenced' };
 
+/** One replica of a leader-follower log with fencing by generation, as a state machine without I/O. */
 export class LogReplica {
   readonly #options: LogLeaderOptions;
   readonly #state: LogState;

@@ -322,7 +322,7 @@ describe('a record that several leaders write', () => {
   test('checkMerge detects a merge that is not a semilattice', () => {
     const equals = (a: number, b: number) => a === b;
     expect(checkMerge(Math.max, [1, 2, 3], equals)).toBeUndefined();
-    expect(checkMerge((a, b) => a + b, [0, 1, 2], equals)).toMatch(/idempotent: of 1/);
+    expect(checkMerge((a, b) => a + b, [0, 1, 2], equals)).toMatch(/idempotent: the inputs 1 gave/);
     expect(checkMerge((a) => a, [1, 2], equals)).toMatch(/commutative/);
     const mean = (a: number, b: number) => (a + b) / 2;
     expect(checkMerge(mean, [1, 2, 4], equals)).toMatch(/associative/);

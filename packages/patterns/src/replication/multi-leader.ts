@@ -85,6 +85,7 @@ interface Neighbour {
   assumed: VectorClock;
 }
 
+/** Propagates changes between leaders in any topology, applying each exactly once. */
 export class MultiLeader<T> {
   readonly #options: MultiLeaderOptions;
   readonly #neighbours = new Map<string, Neighbour>();

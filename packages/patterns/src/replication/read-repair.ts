@@ -73,6 +73,7 @@ type Phase<S> =
   | { readonly kind: 'reading' }
   | { readonly kind: 'repairing' | 'done'; readonly merged: S | undefined };
 
+/** One quorum read that repairs the stale replicas it finds. */
 export class ReadRepair<Node, S> {
   readonly #options: ReadRepairOptions<Node, S>;
   readonly #states = new Map<Node, S | undefined>();

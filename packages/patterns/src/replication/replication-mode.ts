@@ -67,17 +67,17 @@ export function describeReplication(mode: ReplicationMode, replicas: number): st
   switch (mode.kind) {
     case 'asynchronous':
       return [
-        'A record is acknowledged as soon as one replica, as a rule the leader, has it on disk.',
+        'A record is acknowledged as soon as one replica, normally the leader, has it on disk.',
         `A failover loses every acknowledged record that the new leader had not fetched yet. Only when all ${replicas} replicas answer, the old leader among them, is nothing lost.`,
         'Readers of any replica may have seen records that are lost.',
-        `Records are acknowledged while the leader is up, with ${count(facts.writesTolerate, 'follower', 'followers')} away.`,
+        `Records are acknowledged while the leader is up, with ${count(facts.writesTolerate, 'follower', 'followers')} down.`,
       ];
     case 'semi-synchronous':
       return [
-        `A record is acknowledged when ${facts.copies} of ${replicas} replicas have it on disk: as a rule the leader and ${count(mode.followers, 'follower', 'followers')}.`,
+        `A record is acknowledged when ${facts.copies} of ${replicas} replicas have it on disk: normally the leader and ${count(mode.followers, 'follower', 'followers')}.`,
         survives,
         `A failover loses nothing that was acknowledged when ${facts.answers} of ${replicas} replicas answer; with fewer it waits, or may lose.`,
-        `Records are acknowledged with ${count(facts.writesTolerate, 'replica', 'replicas')} away, as fast as the ${ordinal(mode.followers)} follower.`,
+        `Records are acknowledged with ${count(facts.writesTolerate, 'replica', 'replicas')} down, as fast as the ${ordinal(mode.followers)} follower.`,
       ];
     case 'synchronous':
       return [

@@ -48,6 +48,7 @@ export const timePositions: Positions<HybridTimestamp> = {
 export type ReadGuarantee = 'read-your-writes' | 'monotonic-reads';
 export type WriteGuarantee = 'writes-follow-reads' | 'monotonic-writes';
 
+/** An immutable record of how far a client has written and read, for session guarantees. */
 export class SessionToken<P> {
   readonly #positions: Positions<P>;
   readonly written: P;

@@ -22,6 +22,7 @@ export function dottedVersions<V>(): Versions<DottedVersionVectorSet<V>> {
   return { compare: (a, b) => a.compare(b), merge: (a, b) => a.merge(b) };
 }
 
+/** For `ReplicatedRecord` states, which are compared by their sibling sets. */
 export function recordVersions<V>(): Versions<ReplicatedRecord<V>> {
   return { compare: (a, b) => a.versions.compare(b.versions), merge: (a, b) => a.merge(b) };
 }

@@ -101,6 +101,7 @@ interface Committed {
 /** The coordinator's state for one transaction. */
 export type CoordinatedTransaction = Collecting | Recording | Committed;
 
+/** The coordinator of two-phase commit with presumed abort. */
 export class CommitCoordinator {
   readonly #options: CommitCoordinatorOptions;
   readonly #transactionsMax: number;

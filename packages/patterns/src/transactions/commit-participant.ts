@@ -48,6 +48,7 @@ import { TransactionTimers } from './transaction-timers.ts';
 
 type Out<W> = CommitParticipantEffect<W>[];
 
+/** A participant of two-phase commit. `W` is the data that its resource manager logs when it prepares. */
 export class CommitParticipant<W> {
   readonly #options: CommitParticipantOptions;
   readonly #transactionsMax: number;

@@ -22,6 +22,7 @@ export type DecisionCommand =
   /** A record from the coordinator of this generation. If the result is `superseded`, pass that to the coordinator. */
   | { readonly kind: 'record'; readonly generation: number; readonly record: CoordinatorRecord };
 
+/** The replicated state of a two-phase commit coordinator's log, fenced by generation. */
 export class DecisionRegister {
   #generation = 0;
   readonly #open = new Map<TransactionId, readonly string[]>();

@@ -73,6 +73,7 @@ export interface FrozenKeys<R> {
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
+/** Deduplicates requests by idempotency key, and replays their stored responses. */
 export class IdempotencyKeys<R> {
   readonly #keysMax: number;
   readonly #keepMs: number;

@@ -73,6 +73,7 @@ const RING_MIN = 8;
  */
 const SEQUENCE_MAX = 2 ** 52;
 
+/** Deduplicates the numbered requests of client sessions, and replays their stored responses. */
 export class IdempotentReceiver<R extends object> {
   readonly #sessionsMax: number;
   readonly #windowMax: number;

@@ -57,6 +57,7 @@ const NEARLY_FULL_RATIO = 0.875;
 
 const defaultDelayMs = (attempt: number): number => Math.min(30_000, 100 * 2 ** (attempt - 1));
 
+/** Schedules the delivery of an outbox's messages: at least once, and in order per key. */
 export class OutboxRelay<M> {
   readonly #sendMs: number;
   readonly #readMs: number;
@@ -374,7 +375,7 @@ export class OutboxRelay<M> {
 
   #delay(item: Item<M>, now: Instant, atLeastMs: number = 0): void {
     const delayMs = this.#delayMs(item.attempt);
-    assert(Number.isFinite(delayMs) && delayMs >= 0, `delayMs must give a number >= 0, not ${delayMs}`);
+    assert(Number.isFinite(delayMs) && delayMs >= 0, `delayMs must return a number >= 0, not ${delayMs}`);
     assert(Number.isFinite(atLeastMs), `retryAfterMs must be a finite number, not ${atLeastMs}`);
     item.phase = 'delayed';
     if (this.#isEach) this.#truncateKey(item.entry.key, 1);

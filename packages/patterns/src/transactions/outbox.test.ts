@@ -324,7 +324,7 @@ describe('a relay', () => {
     expect(() => new Bench().start(Number.NaN)).toThrow('now must be a finite number of milliseconds, not NaN');
     const bench = new Bench({ delayMs: () => Number.NaN });
     bench.put('a1');
-    expect(() => bench.start().failed(1, 1)).toThrow('delayMs must give a number >= 0, not NaN');
+    expect(() => bench.start().failed(1, 1)).toThrow('delayMs must return a number >= 0, not NaN');
   });
   test('is started once, and its options are checked', () => {
     const bench = new Bench();

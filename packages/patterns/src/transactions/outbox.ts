@@ -58,6 +58,7 @@ export interface FrozenOutbox<M> {
   readonly parked: readonly ParkedKey<M>[];
 }
 
+/** The stored state of a transactional outbox. */
 export class Outbox<M> {
   readonly #entriesMax: number;
   readonly #parkedMax: number;

@@ -79,6 +79,7 @@ export interface SagaPlanOptions {
   readonly insistMax?: number;
 }
 
+/** The validated, ordered steps of a saga. `I` is the saga's input, and `R` is a step's result. */
 export class SagaPlan<I, R> {
   readonly steps: readonly SagaStep<I, R>[];
   readonly #attemptsMax: number;

@@ -54,6 +54,7 @@ export interface PinnedStore<K, V> {
   release(): void;
 }
 
+/** An ordered multi-version key-value store with revisions, compaction and a change log. */
 export class VersionedStore<K, V extends Version<K, V>> {
   readonly #cells: OrderedMap<K, Cell<K, V>>;
   readonly #weigh: (version: V) => number;
@@ -153,8 +154,8 @@ export class VersionedStore<K, V extends Version<K, V>> {
   /** Adds a version to its cell. Its `previous` must be the cell's newest version, and its revision `revision + 1`. */
   write(version: V): void {
     const { cell, previous } = version;
-    assert(version.revision === this.#revision + 1, 'a version must carry the coming revision');
-    assert(previous === cell.newest, 'a version must follow on the newest of its cell');
+    assert(version.revision === this.#revision + 1, 'a version must carry the next revision');
+    assert(previous === cell.newest, 'a version must follow the newest version of its cell');
     cell.newest = version;
     this.#changes += 1;
     this.#record(version, previous);
@@ -258,7 +259,9 @@ export class VersionedStore<K, V extends Version<K, V>> {
   /** Rejects compacted revisions, whose content would depend on the progress of pruning. */
   #expectReadable(revision: number): void {
     if (!(revision >= this.#compactRevision))
-      throw new RangeError(`revision ${revision} cannot be read: the first that can is ${this.#compactRevision}`);
+      throw new RangeError(
+        `revision ${revision} cannot be read: the oldest readable revision is ${this.#compactRevision}`,
+      );
   }
 
   #record(version: V, previous: V | undefined): void {

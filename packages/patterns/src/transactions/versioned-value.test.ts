@@ -78,7 +78,7 @@ describe('a versioned value (Reed 1978)', () => {
     store.compact(3);
     for (const isPruned of [false, true]) {
       if (isPruned) while (store.prune(1));
-      expect(() => store.at('a', 2)).toThrow('revision 2 cannot be read: the first that can is 3');
+      expect(() => store.at('a', 2)).toThrow('revision 2 cannot be read: the oldest readable revision is 3');
       expect(() => store.scan('a', undefined, 2, () => true)).toThrow(RangeError);
     }
     expect(() => store.compact(Number.NaN)).toThrow('a revision must be a whole number, not NaN');
@@ -96,9 +96,11 @@ describe('a versioned value (Reed 1978)', () => {
     const store = written(['a', 'one']);
     const cell = store.cellFor('a');
     expect(() => store.write({ cell, revision: 3, deleted: false, previous: undefined, text: '' })).toThrow(
-      /follow on/,
+      /follow the newest/,
     );
-    expect(() => store.write({ cell, revision: 9, deleted: false, previous: cell.newest, text: '' })).toThrow(/coming/);
+    expect(() => store.write({ cell, revision: 9, deleted: false, previous: cell.newest, text: '' })).toThrow(
+      /next revision/,
+    );
     put(store, 'b', '');
     expect(() => store.compact(2)).toThrow(/middle of a transaction/);
   });

@@ -22,6 +22,7 @@ export function compareBallots(a: Ballot, b: Ballot): number {
   return a.round - b.round || a.node - b.node;
 }
 
+/** Whether two ballots have the same round and proposer. */
 export function sameBallot(a: Ballot, b: Ballot): boolean {
   return a.round === b.round && a.node === b.node;
 }

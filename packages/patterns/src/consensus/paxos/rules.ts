@@ -5,6 +5,7 @@
 import type { QuorumKind, QuorumSystem } from '../../quorum/index.ts';
 import { type Accepted, type Ballot, compareBallots, type NodeId } from './ballot.ts';
 
+/** The safety rules shared by all Paxos variants. Tests override them to inject bugs. */
 export class PaxosRules {
   /**
    * "Paxos Made Simple", section 2.2, P1a and phase 1 (b): promise only a higher ballot. Repeating the promise for the

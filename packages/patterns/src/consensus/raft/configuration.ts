@@ -10,6 +10,7 @@
 import { jointCommittedIndex, jointVoteResult, type VoteResult } from '../../quorum/index.ts';
 import type { Configuration, NodeId } from './types.ts';
 
+/** Whether this is a joint configuration (C_old,new). */
 export function isJoint(configuration: Configuration): boolean {
   return configuration.outgoing.length > 0;
 }

@@ -50,7 +50,7 @@ describe('a log', () => {
   test('rejects gaps and decreasing terms', () => {
     expect(() => new RaftLog(markAt(0, 0), entriesOf([1], 2))).toThrow('without a gap');
     expect(() => logOf([2]).append(entriesOf([2], 3))).toThrow('does not follow');
-    expect(() => logOf([2]).append(entriesOf([1], 2))).toThrow('entry 2@1 does not follow on 1@2');
+    expect(() => logOf([2]).append(entriesOf([1], 2))).toThrow('entry 2@1 does not follow 1@2');
   });
 
   test('accounts for its bytes', () => {

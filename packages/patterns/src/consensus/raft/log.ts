@@ -38,7 +38,7 @@ export class RaftLog {
   constructor(mark: SnapshotMark, found: readonly Entry[]) {
     const entries = followsOn(mark, found) ? found : [];
     const first = entries[0];
-    assert(first === undefined || first.index <= mark.index + 1, 'entries must follow on the snapshot without a gap');
+    assert(first === undefined || first.index <= mark.index + 1, 'entries must follow the snapshot without a gap');
     this.#mark = mark;
     this.#entries = [];
     // The term preceding the first retained entry is unknown, so that entry can only serve as the base of the log.
@@ -112,7 +112,7 @@ export class RaftLog {
 
   /** Kept out of `append` so that the hot path does not build an error message. */
   #throwNotContiguous({ index, term }: Entry): never {
-    throw new InvariantError(`entry ${index}@${term} does not follow on ${this.lastIndex}@${this.lastTerm}`);
+    throw new InvariantError(`entry ${index}@${term} does not follow ${this.lastIndex}@${this.lastTerm}`);
   }
 
   /** Removes the entries from `index` on. `index` must be at most `lastIndex + 1`. */

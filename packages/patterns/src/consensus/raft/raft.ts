@@ -20,6 +20,7 @@ import { settingsOf } from './settings.ts';
 import { type RaftStatus, statusOf } from './status.ts';
 import type { NodeId, RaftEffect, RaftInput, RaftMessage, RaftOptions, RaftRestart } from './types.ts';
 
+/** One member of a Raft group, as a state machine without I/O. Pass inputs to `step` and execute its effects. */
 export class Raft {
   readonly #raft: RaftState;
   /** The cached status. Built on demand, and cleared by each step. */

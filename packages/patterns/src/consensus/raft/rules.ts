@@ -7,6 +7,7 @@ import type { VoteResult } from '../../quorum/index.ts';
 import { quorumIndex, quorumVote } from './configuration.ts';
 import type { Configuration, NodeId, SnapshotMark } from './types.ts';
 
+/** The safety rules of Raft. Tests override them to inject bugs. */
 export class RaftRules {
   /** Section 5.4.1: a voter refuses a candidate whose log is less up-to-date than its own. */
   isUpToDate(lastTerm: number, lastIndex: number, ownLastTerm: number, ownLastIndex: number): boolean {

@@ -72,6 +72,7 @@ export function collectionOf(tombstones: readonly Tombstone[]): CollectionState 
   return { step: undefined, tombstones, sweeping: [], kept: [], ages: [], answeredBy: [], deadline: undefined };
 }
 
+/** Erases the tombstones of deleted CASPaxos registers from all acceptors. */
 export class GarbageCollection {
   readonly #options: GarbageCollectionOptions;
   readonly #steps: readonly CollectionStep[];

@@ -56,6 +56,7 @@ export type RegisterAcceptorEffect<Value> =
 
 type Message<Value, Kind> = Extract<RegisterAcceptorMessage<Value>, { readonly kind: Kind }>;
 
+/** The CASPaxos acceptor for a set of registers. `RegisterServer` drives it over a disk. */
 export class RegisterAcceptor<Value> {
   /** The maximum number of registers. */
   readonly keysMax: number;

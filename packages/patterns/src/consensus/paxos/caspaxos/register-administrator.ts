@@ -58,6 +58,7 @@ interface Task {
   timer: Disposable | undefined;
 }
 
+/** Runs garbage collections and membership changes for CASPaxos registers, one at a time. */
 export class RegisterAdministrator implements Disposable {
   readonly #options: RegisterAdministratorOptions;
   #task: Task | undefined;

@@ -21,6 +21,7 @@ const MESSAGES: Record<RegisterFailure, string> = {
   busy: 'this proposer has too many calls in flight; wait for some to finish, or raise changesMax',
 };
 
+/** A failed register operation. `outcome` tells whether it may have taken effect. */
 export class RegisterError extends Error {
   override readonly name = 'RegisterError';
   readonly code: RegisterErrorCode;

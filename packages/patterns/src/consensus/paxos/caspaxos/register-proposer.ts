@@ -41,6 +41,7 @@ export function restartedRegisterProposer(record: RegisterProposerRecord): Regis
   return { record, rounds, ticket: 0, changes: [], waiting: [], ready: [], queries: [], outdatedBy: undefined };
 }
 
+/** The CASPaxos proposer kernel. `Registers` wraps it in a promise-based API. */
 export class RegisterProposer<Value> {
   readonly #core: ProposerCore<Value>;
   readonly #ready: ReadyRegisters<Value>;

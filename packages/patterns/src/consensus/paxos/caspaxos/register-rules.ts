@@ -8,6 +8,7 @@ import { type Held, MARKS_MAX } from './held.ts';
 /** The outcome of a change's earlier proposals: part of the register's history, never to be, or undeterminable. */
 export type Settlement = 'happened' | 'never' | 'unknown';
 
+/** The safety rules of CASPaxos. Tests override them to inject bugs. */
 export class RegisterRules extends PaxosRules {
   /**
    * Determines the outcome of a change that `self` proposed under the ballots `proposals`, given the content `held`

@@ -24,6 +24,7 @@ export interface RegisterServerOptions<Value> extends RegisterAcceptorOptions {
   readonly restart?: RegisterAcceptorRestart<Value>;
 }
 
+/** Drives a `RegisterAcceptor` over an injected disk and transport. */
 export class RegisterServer<Value> {
   readonly #acceptor: RegisterAcceptor<Value>;
   readonly #outbox: DurableOutbox<RegisterWrite<Value>>;

@@ -58,6 +58,7 @@ interface Call<Value> {
 
 const NO_TURN = (): void => {};
 
+/** Linearizable, leaderless registers (CASPaxos) with a promise-based API. */
 export class Registers<Value> implements Disposable {
   readonly #options: RegistersOptions<Value>;
   readonly #proposer: RegisterProposer<Value>;

@@ -3,6 +3,7 @@ import { type Ballot, sameBallot } from '../ballot.ts';
 import { PaxosRules } from '../rules.ts';
 import type { Entry, SlotEntry } from './messages.ts';
 
+/** The safety rules of Multi-Paxos. Tests override them to inject bugs. */
 export class MultiPaxosRules extends PaxosRules {
   /**
    * What a new leader proposes in a slot: the accepted value with the highest ballot, or a no-op if there is none.

@@ -58,6 +58,7 @@ export function restartedReplica<Value>(restart: MultiPaxosRestart<Value>): Mult
   };
 }
 
+/** One replica of a Multi-Paxos log, as a state machine without I/O. */
 export class MultiPaxos<Value> {
   readonly #core: ReplicaCore<Value>;
   readonly #learning: Learning<Value>;

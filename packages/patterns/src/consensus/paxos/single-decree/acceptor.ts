@@ -41,6 +41,7 @@ export type AcceptorEffect<Value> =
   | { readonly kind: 'persist'; readonly ticket: number; readonly state: AcceptorState<Value> }
   | SendEffect<AcceptorResponse<Value>>;
 
+/** The acceptor of single-decree Paxos. */
 export class Acceptor<Value> {
   readonly #learners: readonly NodeId[];
   readonly #rules: PaxosRules;

@@ -22,6 +22,7 @@ export interface LearnerEffect<Value> {
   readonly value: Value;
 }
 
+/** The learner of single-decree Paxos. */
 export class Learner<Value> {
   readonly #quorums: QuorumSystem<NodeId>;
   readonly #rules: PaxosRules;

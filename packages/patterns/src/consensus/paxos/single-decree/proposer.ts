@@ -102,6 +102,7 @@ export function restartedProposer(reservedRound: number): ProposerState<never> {
   };
 }
 
+/** The proposer of single-decree Paxos. */
 export class Proposer<Value> {
   readonly #options: ProposerOptions;
   readonly #backoff: Backoff;
