@@ -10,27 +10,27 @@ const encoder = new TextEncoder();
 
 /** Any text is a name, but for what some engine would store as another text, or not at all. */
 export function checkName(name: string, what: string = 'name'): string {
-  if (typeof name !== 'string') throw invalid(`${what} must be text, not ${shown(name)}`);
-  if (name.includes('\0')) throw invalid(`${what} must not contain the character NUL: ${shown(name)}`);
+  if (typeof name !== 'string') throw invalid(`${what} must be a string, not ${shown(name)}`);
+  if (name.includes('\0')) throw invalid(`${what} must not contain a NUL character: ${shown(name)}`);
   const { isWellFormed } = name as string & { isWellFormed(): boolean };
-  if (!isWellFormed.call(name)) throw invalid(`${what} must not contain half of a surrogate pair: ${shown(name)}`);
+  if (!isWellFormed.call(name)) throw invalid(`${what} must not contain an unpaired surrogate: ${shown(name)}`);
   const sizeBytes = name.length * 3 <= NAME_MAX_BYTES ? 0 : encoder.encode(name).length;
   if (sizeBytes > NAME_MAX_BYTES)
-    throw invalid(`${what} must have at most ${NAME_MAX_BYTES} bytes of UTF-8, not ${sizeBytes}: use a hash of it`);
+    throw invalid(`${what} must be at most ${NAME_MAX_BYTES} bytes of UTF-8, not ${sizeBytes}: use a hash of it`);
   return name;
 }
 
-const adviceFor = (value: unknown): string => (value === Number.POSITIVE_INFINITY ? ': give a finite one' : '');
+const adviceFor = (value: unknown): string => (value === Number.POSITIVE_INFINITY ? ': use a finite number' : '');
 
 export function checkAbove(what: string, value: number, bound: number): number {
   if (typeof value !== 'number' || !(value > bound) || value === Number.POSITIVE_INFINITY)
-    throw invalid(`${what} must be a number above ${bound}, not ${shown(value)}${adviceFor(value)}`);
+    throw invalid(`${what} must be a number > ${bound}, not ${shown(value)}${adviceFor(value)}`);
   return value;
 }
 
 export function checkFrom(what: string, value: number, bound: number): number {
   if (typeof value !== 'number' || !(value >= bound) || value === Number.POSITIVE_INFINITY)
-    throw invalid(`${what} must be a number from ${bound} on, not ${shown(value)}${adviceFor(value)}`);
+    throw invalid(`${what} must be a number >= ${bound}, not ${shown(value)}${adviceFor(value)}`);
   return value;
 }
 
@@ -45,7 +45,7 @@ function checkSignal(signal: unknown): void {
   const { addEventListener, throwIfAborted } = Object(signal) as Partial<AbortSignal>;
   if (signal === undefined || signal === null) return;
   if (typeof addEventListener === 'function' && typeof throwIfAborted === 'function') return;
-  throw invalid(`signal must be that of an AbortController, not ${shown(signal)}`);
+  throw invalid(`signal must be an AbortSignal, not ${shown(signal)}`);
 }
 
 /** All options there are: the compiler says when one is missing. */
@@ -54,7 +54,7 @@ export type Names<O> = { readonly [Name in keyof Required<O>]: true };
 /** Refuses names that are no options, with the nearest that is one: a misspelt option would be left out without a word. */
 export function checkKnown(call: string, options: object | undefined, known: Readonly<Record<string, true>>): void {
   if (options !== undefined && (typeof options !== 'object' || options === null))
-    throw invalid(`${call}: the options must be an object, not ${shown(options)}`);
+    throw invalid(`${call}: options must be an object, not ${shown(options)}`);
   if (known['signal'] === true) checkSignal((options as { readonly signal?: unknown } | undefined)?.signal);
   for (const name in options) {
     // What it inherits is not meant: an `AbortController` has a signal and may be given as it is.
@@ -81,21 +81,21 @@ export function warnIfInherited<O extends object>(options: O, name: keyof O & st
   if (options[name] !== undefined && !(name in { ...options }))
     warnOfSurplus(
       { [name]: true },
-      'it is inherited: say it in a plain object (what is stored does not move with a prefix or schema)',
+      'it is inherited; set it in a plain object (changing a prefix or schema does not move existing data)',
     );
 }
 
 /** For a switch that comes as text, as from the environment, and does the opposite of what that says. */
 export function warnIfMisread(name: string, given: unknown, isOn: boolean): void {
   if (given === undefined || !(isOn ? /^(false|no|off|0)$/i : /^(true|yes|on|1)$/i).test(String(given))) return;
-  const warning = `${name} must be true or false: ${shown(given)} is taken for ${isOn}`;
+  const warning = `${name} must be true or false: ${shown(given)} is treated as ${isOn}`;
   globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_OPTIONS' });
 }
 
 /** Of options where a call takes none, though others do. */
 export function warnOfSurplus(given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;
-  globalThis.process?.emitWarning?.(`${Object.keys(given).join(', ')}: not used, since ${advice}`, {
+  globalThis.process?.emitWarning?.(`${Object.keys(given).join(', ')}: ignored, because ${advice}`, {
     code: 'QUORATE_OPTIONS',
   });
 }

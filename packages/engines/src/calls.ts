@@ -51,7 +51,7 @@ export class Calls {
     const inTurn = async (): Promise<T> => {
       const unansweredMs = clock.monotonic() - Math.max(cameAt, this.#answeredAt);
       if (this.#failures < FAILURES_MIN || unansweredMs < timeoutMs) return this.#send(call);
-      const message = `${what}: not begun, since calls before it have had no answer within ${timeoutMs} ms`;
+      const message = `${what}: not started, because earlier requests got no response within ${timeoutMs} ms`;
       throw new EngineError('timed-out', message, { outcome: 'not-applied' });
     };
     // The pace would hand a time-out to all who wait.

@@ -9,7 +9,7 @@ test('a server that does not speak TLS is told from one whose certificate is wro
   const server = createServer((_request, response) => response.end('{}'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const refusal = { code: 'refused', message: expect.stringContaining(`${address} does not speak TLS there`) };
+  const refusal = { code: 'refused', message: expect.stringContaining(`${address} does not use TLS on this port`) };
   await expect(etcd({ endpoints: [`https://${address}`] }).backend.records.get('x')).rejects.toMatchObject(refusal);
   const keeper = zookeeper({ endpoints: [address], tls: {} });
   await expect(keeper.backend.records.get('x')).rejects.toMatchObject(refusal);
@@ -20,7 +20,7 @@ test('a server that does not speak TLS is told from one whose certificate is wro
   ])
     await expect(engine.records.get('x')).rejects.toMatchObject({
       code: 'refused',
-      message: expect.stringContaining('not paths'),
+      message: expect.stringContaining('not file paths'),
     });
   await new Promise((resolve) => server.close(resolve));
 });
@@ -43,8 +43,8 @@ test('what the server can mend alone may pass, and what has nothing to do with c
 
 test.each([
   [{ code: 'ERR_OSSL_BAD_DECRYPT' }, 'tls.passphrase'],
-  [{ message: 'SSLV3_ALERT_BAD_CERTIFICATE' }, 'give tls.cert'],
-  [{ message: 'received fatal alert: CertificateRequired' }, 'give tls.cert'],
+  [{ message: 'SSLV3_ALERT_BAD_CERTIFICATE' }, 'set or renew tls.cert'],
+  [{ message: 'received fatal alert: CertificateRequired' }, 'set or renew tls.cert'],
   [{ message: 'mac verify failure' }, 'tls.passphrase'],
   [{ message: 'sslv3 alert certificate expired' }, 'renew tls.cert'],
 ])('%o is laid to %s', (error, advice) => {

@@ -44,30 +44,27 @@ export function certificateFault(
     new EngineError(kind, `${service}: ${what}`, { reason: 'tls', outcome: 'not-applied', cause: error });
   const its = `the certificate of ${server}`;
   if (FOREIGN.has(code) || FOREIGN_TEXT.test(message))
-    return fault('refused', `${its} is of no CA that this process trusts: give that CA as ${option}.ca`);
-  if (UNFIT.has(code)) return fault('refused', `${its} is not one for a server (${message}): issue another`);
+    return fault('refused', `${its} was not issued by a trusted CA: pass its CA as ${option}.ca`);
+  if (UNFIT.has(code)) return fault('refused', `${its} is not valid for a server (${message}): issue a new one`);
   if (code === 'CERT_HAS_EXPIRED') return fault('unavailable', `${its} has expired: renew it`);
-  if (code === 'CERT_NOT_YET_VALID') return fault('unavailable', `${its} is not valid yet: is a clock wrong?`);
+  if (code === 'CERT_NOT_YET_VALID') return fault('unavailable', `${its} is not valid yet: check the system clocks`);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID' || /does not match certificate's altnames/.test(message)) {
-    const names = cert?.subjectaltname ?? cert?.subject?.CN ?? 'nobody';
+    const names = cert?.subjectaltname ?? cert?.subject?.CN ?? 'no host name';
     const advice =
       service === 'MySQL'
-        ? 'use such a name, for mysql2 verifies no IP address'
-        : `use such an address, or give the name as ${option}.servername`;
+        ? 'connect by one of these host names, because mysql2 does not verify IP addresses'
+        : `connect to one of these, or set ${option}.servername`;
     return fault('refused', `${its} is for ${names}: ${advice}`);
   }
   if (code === 'ERR_OSSL_BAD_DECRYPT' || message === 'mac verify failure')
     return fault('refused', `${option}.passphrase is missing or wrong: ${message}`);
   if (code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH')
-    return fault('refused', `${option}.key is not the key of ${option}.cert: was only one of them renewed?`);
+    return fault('refused', `${option}.key does not match ${option}.cert: check that both were renewed together`);
   if (/^ERR_OSSL_(?:PEM|X509|UNSUPPORTED)/.test(String(code)))
-    return fault(
-      'refused',
-      `${option}.cert and ${option}.key must be the texts of a certificate and of its key, not paths: ${message}`,
-    );
+    return fault('refused', `${option}.cert and ${option}.key must be PEM contents, not file paths: ${message}`);
   // The server ends the connection by saying so. Bun and Deno spell that in their ways.
   if (/alert:?.(?:number 45|certificate.?expired)/i.test(message))
-    return fault('unavailable', `${server} says that this client's certificate has expired: renew ${option}.cert`);
+    return fault('unavailable', `${server} reports that the client certificate has expired: renew ${option}.cert`);
   if (
     /alert:?.(?:number 116|number 4[236]|certificate.?(?:required|unknown)|(?:bad|unsupported).?certificate|unknown.?ca)/i.test(
       message,
@@ -75,10 +72,10 @@ export function certificateFault(
   )
     return fault(
       'refused',
-      `${server} asks for a certificate of a CA that it trusts: give ${option}.cert and ${option}.key, or renew them`,
+      `${server} requires a client certificate from a CA that it trusts: set or renew ${option}.cert and ${option}.key`,
     );
   if (/wrong version number|packet length too long|not support (?:SSL|secure) connection/i.test(message))
-    return fault('refused', `${server} does not speak TLS there: connect without it`);
+    return fault('refused', `${server} does not use TLS on this port: connect without TLS`);
   return undefined;
 }
 

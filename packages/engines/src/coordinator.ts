@@ -228,7 +228,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
-    warnOfSurplus(arguments[3], 'job() takes its options with its schedule, before the work');
+    warnOfSurplus(arguments[3], 'job() takes its options together with the schedule, before the handler');
     return this.#begin('job', options, () => Job.start(this.#place, name, options, work));
   }
 
@@ -329,7 +329,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
     // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
-    warnOfSurplus(arguments[1], 'outbox() takes a name only, and relay() the options');
+    warnOfSurplus(arguments[1], 'outbox() takes only a name; pass options to relay()');
     return new Outbox(this.#place, name);
   }
 
@@ -435,7 +435,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   #stop(): void {
-    const reason = new EngineError('closed', 'everything that is shared is being closed');
+    const reason = new EngineError('closed', 'the coordinator is closing or has been closed');
     this.#lines.close(reason);
     for (const held of this.#holdings) held.interrupt(reason);
   }

@@ -14,7 +14,7 @@ async function endpointsOf(server: Server): Promise<Endpoints> {
 test('an answer that is larger than a text can be is an error of its question', async () => {
   const megabytes = Readable.from(Array(513).fill(Buffer.alloc(2 ** 20)));
   const endpoints = await endpointsOf(createServer((_request, response) => megabytes.pipe(response)));
-  await expect(endpoints.ask({ method: 'GET', path: '/' })).rejects.toThrow('larger than a text can be');
+  await expect(endpoints.ask({ method: 'GET', path: '/' })).rejects.toThrow('exceeds the maximum string length');
 });
 
 test('a proxy that refuses a body before it is written, and hangs up, does not end the process', async () => {

@@ -49,7 +49,7 @@ test.each([consul, etcd])('close() of $name leaves none of its own connections o
 test('tls with an address that does not use it is a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   for (const address of ['https://a:1', 'b:2']) new Endpoints('it', [address], 'example', {});
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('say https://b:2'), { code: 'QUORATE_WITHOUT_TLS' }]]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('use https://b:2'), { code: 'QUORATE_WITHOUT_TLS' }]]);
 });
 
 test('an address with a path is a warning, unless that is where requests go anyway', () => {
@@ -61,7 +61,7 @@ test('an address with a path is a warning, unless that is where requests go anyw
 test('an address with a query is a warning, which does not show it', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   new Endpoints('it', ['a:1?token=secret'], 'example');
-  expect(warn.mock.calls[0]?.[0]).toContain('/?… is not used');
+  expect(warn.mock.calls[0]?.[0]).toContain('/?… is ignored');
 });
 
 test('a renewal waits behind no burst of other questions', async () => {
@@ -158,6 +158,6 @@ test.each([
   const endpoints = new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], 'example');
   const ask = (patienceMs?: number) => endpoints.ask({ method: 'GET', path: '/', isRepeatable: true, patienceMs });
   await Promise.all([ask(), ask(), ask(), ask()]);
-  for (let i = 0; i < cost; i++) await expect(ask(50)).rejects.toThrow('no answer');
+  for (let i = 0; i < cost; i++) await expect(ask(50)).rejects.toThrow('no response');
   expect((await ask()).text).toBe('here');
 });

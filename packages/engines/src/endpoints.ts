@@ -73,17 +73,17 @@ export class Endpoints {
     this.#tls = tls && parsedOnce(tls);
     const isList = Array.isArray(endpoints) && endpoints.length > 0;
     if (!isList)
-      throw invalid(`endpoints must be a list of addresses such as ${example}, not ${shownAddress(endpoints)}`);
+      throw invalid(`endpoints must be an array of addresses such as ${example}, not ${shownAddress(endpoints)}`);
     this.#urls = endpoints.map((endpoint) => parsed(endpoint, example));
     for (const url of this.#urls) this.#queues.set(url, new ConnectionQueue(socketsMax));
     const plain = this.#urls.find(({ protocol }) => protocol === 'http:');
     if (tls !== undefined && plain !== undefined) {
-      const warning = `${service}: ${plain.host} is spoken to without TLS, although tls is given: say https://${plain.host}`;
+      const warning = `${service}: the connection to ${plain.host} does not use TLS, although tls is set: use https://${plain.host}`;
       process.emitWarning(warning, { code: 'QUORATE_WITHOUT_TLS' });
     }
     const nested = this.#urls.find(({ pathname, search }) => !/^\/(v\d+\/?)?$/.test(pathname + search));
     if (nested !== undefined) {
-      const warning = `${service}: the path ${nested.pathname}${nested.search && '?…'} is not used, and requests go to the root of ${nested.host}: keep applications apart with prefix`;
+      const warning = `${service}: the path ${nested.pathname}${nested.search && '?…'} is ignored, and requests go to the root of ${nested.host}: use the prefix option to separate applications`;
       process.emitWarning(warning, { code: 'QUORATE_PATH_NOT_USED' });
     }
     const options = { keepAlive: true, maxSockets: socketsMax, lookup: this.#book.lookup };
@@ -226,7 +226,7 @@ export class Endpoints {
         response.on('data', (chunk: Buffer) => {
           size += chunk.length;
           if (size <= constants.MAX_STRING_LENGTH) chunks.push(chunk);
-          else response.destroy(new Error('the answer is larger than a text can be'));
+          else response.destroy(new Error('the response exceeds the maximum string length'));
         });
         response.on('error', fail);
         response.on('end', () => {
@@ -259,7 +259,7 @@ export class Endpoints {
         request.once('close', () => clearTimeout(timer));
       });
       request.on('timeout', () => {
-        const silence = new Error(`no answer within ${Math.round(timeout)} ms`);
+        const silence = new Error(`no response within ${Math.round(timeout)} ms`);
         // Nor to any other: those behind it would each wait as long, some at a time.
         if (timeout === usual && queue.answers === answersBefore)
           queue.giveUp(this.#failure(url, silence, 'not-applied'));
@@ -284,5 +284,5 @@ function parsed(endpoint: string, example: string): URL {
   const text = typeof endpoint === 'string' && !endpoint.includes('://') ? `http://${endpoint}` : endpoint;
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined;
   if (url !== undefined && /^https?:$/.test(url.protocol) && url.hostname !== '') return url;
-  throw invalid(`endpoints must hold addresses such as ${example}, not ${shownAddress(endpoint)}`);
+  throw invalid(`endpoints must contain addresses such as ${example}, not ${shownAddress(endpoint)}`);
 }

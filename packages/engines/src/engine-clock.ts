@@ -39,7 +39,7 @@ export class EngineClock {
     const engine = this.#engine;
     const asked = clock.monotonic();
     try {
-      const wall = await limited(this.#env, ANSWER_MS, 'asking for the time', () => engine.now!());
+      const wall = await limited(this.#env, ANSWER_MS, 'reading the server time', () => engine.now!());
       // It was that late somewhere on the way, which says little when the process has stood still.
       const at = clock.monotonic();
       if (at - asked <= ANSWER_MS) this.#known = { wall: wall + (at - asked) / 2, at };

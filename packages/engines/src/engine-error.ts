@@ -139,7 +139,7 @@ export function invalid(message: string): EngineError {
 
 /** For a write of a former holder. `advice`: what it has to do. */
 export function leaseLost({ name, token }: Fence, advice: string = '', cause?: unknown): EngineError {
-  return new EngineError('lease-lost', `${name} is not held under token ${token} any more${advice}`, { cause });
+  return new EngineError('lease-lost', `${name} is no longer held with token ${token}${advice}`, { cause });
 }
 
 /** Never half a character, which a column of JSON or `encodeURIComponent` refuses. */
@@ -166,7 +166,7 @@ export function messageOf(error: unknown): string {
   if (typeof message === 'string' && message !== '') return message;
   if (Array.isArray(errors) && errors.length > 0) return errors.map(messageOf).join(', ');
   const text = String(code ?? error);
-  return text === '[object ErrorEvent]' ? 'its WebSocket has failed' : text;
+  return text === '[object ErrorEvent]' ? 'the WebSocket connection failed' : text;
 }
 
 /** For `leaseLost`, from a guard. */

@@ -10,7 +10,7 @@ test.each([
   ['what gives only rows', { query: async () => [{ name: 'a' }, { name: 'b' }] }],
 ])('%s is no outage', async (_, client) => {
   for (const shared of [postgres(client as never), mysql(client as never)]) {
-    const error = { code: 'invalid-argument', message: expect.stringContaining('With an ORM') };
+    const error = { code: 'invalid-argument', message: expect.stringContaining('with an ORM') };
     await expect(shared.prepare()).rejects.toMatchObject(error);
   }
 });

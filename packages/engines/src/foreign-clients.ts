@@ -6,12 +6,12 @@ const BY_METHODS: Readonly<Record<string, readonly string[]>> = {
   '@databases': ['addPostCommitStep', 'queryStream'],
 };
 
-export const OF_AN_ORM = ' (of an ORM, hand over the connection beneath: see "With an ORM" in the manual)';
+export const OF_AN_ORM = ' (with an ORM, pass its underlying driver connection)';
 
 /** Its query, if it is one. Not refused at once: a program that only sends within its own transactions never asks it. */
 export function refusalOf(client: unknown, what: string, wanted: string): (() => Promise<never>) | undefined {
   const [name] =
     Object.entries(BY_METHODS).find(([, methods]) => methods.every((each) => each in Object(client))) ?? [];
   if (name === undefined) return undefined;
-  return () => Promise.reject(invalid(`${what} must be one of ${wanted}, not of ${name}${OF_AN_ORM}`));
+  return () => Promise.reject(invalid(`${what} must come from ${wanted}, not from ${name}${OF_AN_ORM}`));
 }

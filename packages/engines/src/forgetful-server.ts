@@ -4,6 +4,6 @@ const warned = new Set<string>();
 export function warnOfForgetting(server: string, setting: string): void {
   if (warned.has(setting)) return;
   warned.add(setting);
-  const message = `${server}: with ${setting}, a crash may lose what the server has confirmed last: two may hold a lock then, and work may be done twice`;
+  const message = `${server}: with ${setting}, a crash can lose acknowledged writes, so two processes may hold one lock and work may run twice`;
   process.emitWarning(message, { code: 'QUORATE_DURABILITY' });
 }

@@ -23,7 +23,7 @@ export function inTime<Port extends LeaseStore | RecordStore | LogStore | Outbox
       if (OTHERS.includes(name)) return method.bind(port);
       return (subject: string | { readonly name: string }, ...more: unknown[]) => {
         const name = typeof subject === 'string' ? subject : subject.name;
-        const what = name === '' ? 'asking for all there is' : `asking for ${name}`;
+        const what = name === '' ? 'request for all entries' : `request for ${name}`;
         return limited(env, limitMs, what, () => method.call(port, subject, ...more));
       };
     },

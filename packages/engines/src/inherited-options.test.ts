@@ -21,7 +21,7 @@ test('options count that are inherited, as the getters of a class are', () =>
 test('a prefix that has never counted is a warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await etcd(Object.create({ endpoints: ['http://127.0.0.1:1'], prefix: 'shop' })).close();
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('prefix: not used'), { code: 'QUORATE_OPTIONS' });
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('prefix: ignored'), { code: 'QUORATE_OPTIONS' });
 });
 
 test('listeners among options are called as their methods', () =>

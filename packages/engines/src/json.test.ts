@@ -10,11 +10,11 @@ test('what is handed over is refused where JSON would keep nothing of a part, wh
   const settings = await shared.settings<{ shop: object; any: unknown }>('x', { shop: {}, any: null });
   const refused = (done: Promise<unknown>, message: string): Promise<void> =>
     expect(done).rejects.toMatchObject({ code: 'invalid-argument', message: expect.stringContaining(message) });
-  await refused(settings.set({ shop: prices }), 'shop is a Map, of which JSON keeps only {}: give an object');
+  await refused(settings.set({ shop: prices }), 'shop is a Map, which JSON serialises as {}: use an object');
   await refused(settings.set({ shop: { rules: [1, { on: /x/ }] } }), 'rules[1].on in shop is a RegExp');
   await refused(settings.set({ shop: { max: Number.POSITIVE_INFINITY } }), 'shop.max cannot be Infinity');
-  await refused(settings.set({ shop: { id: 1n } }), 'shop must be something that JSON can hold');
-  await refused(settings.set({ any: () => {} }), 'any must be something that JSON can hold');
+  await refused(settings.set({ shop: { id: 1n } }), 'shop must be JSON-serialisable');
+  await refused(settings.set({ any: () => {} }), 'any must be JSON-serialisable');
   expect(settings.values).toEqual({ shop: {}, any: null });
   await refused(shared.register('web', { tags: new Set(['a']) }), 'tags in value is a Set');
   for (const part of [new File(['a'], 'a.txt'), new FormData(), prices.values(), new ReadableStream()])
@@ -47,9 +47,9 @@ test('work that gives such a part has been done all the same: that is one warnin
     expect(await sagas.run(key, 1)).toMatchObject({ kind: 'completed' });
   }
   expect(warn.mock.calls.map(([message]) => String(message).split(',')[0])).toEqual([
-    '[0] in the answer to a is a Map',
-    'prices in what load gives for a is a Map',
-    'what step ask gives is a Map',
+    '[0] in the result of a is a Map',
+    'prices in the value loaded for a is a Map',
+    'the result of step ask is a Map',
   ]);
 });
 

@@ -11,8 +11,8 @@ export function jsonOf(what: string, value: unknown): string {
     cause = error;
   }
   if (text !== undefined) return text;
-  const why = cause instanceof Error ? `: ${cause.message}` : `, which ${shown(value)} is not`;
-  throw invalid(`${what} must be something that JSON can hold${why}`);
+  const why = cause instanceof Error ? `: ${cause.message}` : `, not ${shown(value)}`;
+  throw invalid(`${what} must be JSON-serialisable${why}`);
 }
 
 /** Says which part of `value` is empty in `text`, its JSON, for having no properties. Dates, and objects of the application's classes, are kept as they say. */
@@ -20,8 +20,8 @@ export function lossIn(what: string, value: unknown, text: string): string | und
   const found = text.includes('{}') ? partOf(value, isEmptied) : undefined;
   if (found === undefined) return undefined;
   const where = found.path === '' ? what : `${found.path.replace(/^\./, '')} in ${what}`;
-  const advice = found.part instanceof Promise ? 'await it' : 'give an object, a list or text';
-  return `${where} is a ${kindOf(found.part)}, of which JSON keeps only {}: ${advice}`;
+  const advice = found.part instanceof Promise ? 'await it' : 'use an object, an array or a string';
+  return `${where} is a ${kindOf(found.part)}, which JSON serialises as {}: ${advice}`;
 }
 
 /** The first part that `matches`, as JSON comes to them, and the way to it. `value` has been written as JSON, so it has no circle. */
@@ -85,6 +85,6 @@ export function warnOfResponse(owner: object, value: unknown): void {
   if (kindOf(value) !== 'Response' || warned.has(owner)) return;
   warned.add(owner);
   const message =
-    'load gives a Response, of which other instances get only {}: throw unless it is ok, and give its json()';
+    'the cache loader returned a Response, which other instances receive as {}: throw unless it is ok, and return its json()';
   globalThis.process?.emitWarning?.(message, { code: 'QUORATE_JSON' });
 }

@@ -2,9 +2,9 @@ import { EngineError, invalid } from './engine-error.ts';
 
 export type Ask = (...parameters: unknown[]) => unknown;
 
-const ENDED = 'the transaction has ended: await all queries within the function that got tx';
+const ENDED = 'the transaction has ended: await all queries inside the function that received tx';
 const NESTED =
-  'the work of once() is within a transaction already: leave out commit and rollback, begin, and transaction() of an ORM, or begin that first and hand it on as { tx }';
+  'the work of once() already runs in a transaction: remove begin, commit, rollback and ORM transaction() calls, or begin the transaction first and pass it as { tx }';
 
 /** Statements that begin or end a transaction. What hides from this is noticed when the answer is stored. */
 const CONTROLS =

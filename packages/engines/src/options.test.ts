@@ -53,14 +53,14 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
 
 test.each(Object.entries(CALLS))('%s refuses options that are no object', async (_name, call) => {
   const calling = async (): Promise<unknown> => call(memory(), 5 as never);
-  await expect(calling()).rejects.toThrow(/^\w+(\.\w+)?(: the options must be an object, not 5|\(\) takes an object)/);
+  await expect(calling()).rejects.toThrow(
+    /^\w+(\.\w+)?(: options must be an object, not 5|\(\) needs an options object)/,
+  );
 });
 
 test('a signal that is none is refused, and null is none', async () => {
   const lock = memory().lock('x');
-  await expect(lock.acquire({ signal: 5 as never })).rejects.toThrow(
-    'signal must be that of an AbortController, not 5',
-  );
+  await expect(lock.acquire({ signal: 5 as never })).rejects.toThrow('signal must be an AbortSignal, not 5');
   await expect(lock.run(() => 'done', { signal: null as never })).resolves.toBe('done');
 });
 
@@ -98,8 +98,8 @@ test('options where a call takes none are a warning that says where they belong'
   await Reflect.apply(shared.job, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
   Reflect.apply(shared.outbox, shared, ['o', { pollMs: 5 }]);
   expect(warn.mock.calls.map(([said]) => said)).toEqual([
-    expect.stringMatching(/^attemptsMax: not used.* with its schedule/),
-    expect.stringMatching(/^pollMs: not used.* relay/),
+    expect.stringMatching(/^attemptsMax: ignored.* with the schedule/),
+    expect.stringMatching(/^pollMs: ignored.* relay/),
   ]);
 });
 

@@ -17,7 +17,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 test.each([
   ['only reads', () => Promise.reject(new EngineError('unavailable', 'it only reads'))],
-  ['is silent', () => new Promise<never>(() => {})],
+  ['is not responding', () => new Promise<never>(() => {})],
 ])('a server that %s for ten seconds is one warning, and another after it has worked', (why, fail) =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -76,7 +76,7 @@ test.each([
   ['that in German', ofPostgres('ungeloggt', { code: '0A000', routine: 'get_relation_info' }), 'max_lifetime'],
   ['serializable', ofPostgres('cannot use serializable mode in a hot standby', { code: '0A000' }), 'max_lifetime'],
   ['Redis', redis({ call: failing('READONLY You cannot write', {}) }), 'reconnectOnError'],
-  ['MySQL', mysql({ query: failing('--read-only', { errno: 1290, sqlState: 'HY000' }) }), 'connect anew'],
+  ['MySQL', mysql({ query: failing('--read-only', { errno: 1290, sqlState: 'HY000' }) }), 'must reconnect'],
 ])('what a server that only reads says may pass, and the error says what to do: %s', async (_what, shared, advice) => {
   const error = { code: 'unavailable', outcome: 'not-applied', message: expect.stringContaining(advice) };
   await expect(shared.backend.leases.renew('x', 1n, 1000)).rejects.toMatchObject(error);

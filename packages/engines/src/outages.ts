@@ -114,7 +114,8 @@ class Outage {
     const now = this.#env.clock.monotonic();
     const { lastedMs = 0, last = now } = this.#silence ?? {};
     this.#silence = { lastedMs: lastedMs + Math.min(now - last, SILENCE_STEP_MS), last: now };
-    if (this.#silence.lastedMs >= LASTING_MS) this.#tell('the server is silent, or its client has no connection left');
+    if (this.#silence.lastedMs >= LASTING_MS)
+      this.#tell('the server is not responding, or the client has no free connection');
     const mayStall = TABLES.includes(port);
     if (mayStall && this.#stalls.asks(method, now)) this.#tellStall(port, method);
     const question = (): string => questionOf(method, subject);
@@ -185,7 +186,9 @@ class Outage {
   #tellStall(port: PropertyKey, method: PropertyKey): void {
     if (!this.#stalls.noteWarning(this.#env.clock.monotonic()) || this.#isTold) return;
     const what = `some ${String(port)} of ${this.#engine} have been unavailable for ${STALL_MS / 1000} seconds`;
-    const why = this.#stalls.whyOf(method) ?? 'no answer, as when a table or a row is locked, or a standby is away';
+    const why =
+      this.#stalls.whyOf(method) ??
+      'no response, possibly because a table or row is locked or a standby is unreachable';
     process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });
   }
 
@@ -195,7 +198,7 @@ class Outage {
     const isKnown = !this.#stalls.noteWarning(now) && now - this.#wroteAt < LASTING_MS;
     if (isKnown || this.#isTold) return;
     this.#isTold = true;
-    const what = `${this.#engine} has been unavailable for ${LASTING_MS / 1000} seconds, and jobs, leaders and relays wait for it`;
+    const what = `${this.#engine} has been unavailable for ${LASTING_MS / 1000} seconds; jobs, elections and relays are waiting for it`;
     process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });
   }
 }

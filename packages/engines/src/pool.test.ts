@@ -16,7 +16,7 @@ test.each([
   ['mysql2', mysql2(0, 1), mysql2(0, 0), mysql2(1, 1)],
   ['mysql2/promise', { pool: mysql2(0, 1) }, { pool: mysql2(0, 0) }, { pool: mysql2(1, 1) }],
 ])('a pool of %s is an obstacle when somebody waits for one of its connections', (_what, full, ...others) => {
-  expect(obstacleOf(full)).toContain('none of its 2 connections free');
+  expect(obstacleOf(full)).toContain('none of the 2 connections');
   for (const each of [...others, { options: { max: 1 } }]) expect(obstacleOf(each)).toBeUndefined();
 });
 

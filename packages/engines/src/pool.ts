@@ -83,7 +83,7 @@ export function obstacleOf(client: unknown): string | undefined {
   const { pool, idleCount } = client as Pool;
   const { _freeConnections: free } = pool ?? (client as Pool);
   if (waitingIn(client) === 0 || (idleCount ?? free?.length ?? 0) > 0) return undefined;
-  return `the application's own pool had none of its ${connectionsMax(client)} connections free: unless the server is silent, let it have more than there are long transactions at a time, or begin these with held.guard(tx)`;
+  return `none of the ${connectionsMax(client)} connections of the application's pool was free: unless the server is not responding, make the pool larger than the number of concurrent long transactions, or start those with held.guard(tx)`;
 }
 
 const warned = new WeakSet<object>();
@@ -93,6 +93,6 @@ export function warnOfOnly(client: object, holdings: ReadonlySet<LockHandle<neve
   if (holdings.size === 0 || !hasOnlyOne(client) || warned.has(client)) return;
   warned.add(client);
   const [{ name }] = [...holdings] as [LockHandle<never>];
-  const message = `once() has the only connection of the pool while this process holds ${name}, which cannot be renewed meanwhile, and is lost if that takes longer than its ttlMs: let the pool have two connections or more, or begin with held.guard(tx)`;
+  const message = `once() is using the pool's only connection while this process holds ${name}, which cannot be renewed meanwhile and is lost after its ttlMs: use a pool with two connections or more, or start the work with held.guard(tx)`;
   process.emitWarning(message, { code: 'QUORATE_POOL' });
 }

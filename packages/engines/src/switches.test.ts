@@ -11,7 +11,7 @@ test('a switch that does the opposite of what its text says is a warning', () =>
     postgres(client, { prepares: given });
   }
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
-    expect.stringMatching(/^required .*true.* is taken for false/),
-    expect.stringMatching(/^prepares .*false.* is taken for true/),
+    expect.stringMatching(/^required .*true.* is treated as false/),
+    expect.stringMatching(/^prepares .*false.* is treated as true/),
   ]);
 });

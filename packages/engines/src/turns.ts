@@ -102,6 +102,6 @@ export class Turns {
 }
 
 function warnOfDeafness(error: unknown): void {
-  const message = `the subscriber cannot listen, so who waits for a lock hears of it late, and may lose his place: ${reasonOf(error)}`;
+  const message = `cannot subscribe to lock notifications, so waiters will poll and may lose their queue position: ${reasonOf(error)}`;
   globalThis.process?.emitWarning?.(message, { code: 'QUORATE_POOL' });
 }

@@ -13,7 +13,7 @@ test('work that gives an Observable or a failed Response is a warning, once', as
   for (const key of 'ab') await shared.once(key, () => ({ subscribe() {}, pipe() {} }));
   await shared.sagas('orders', [{ name: 'pay', run: () => new Response('', { status: 500 }) }]).run('7', {});
   expect(warn.mock.calls.map(([text]) => text)).toEqual([
-    expect.stringMatching(/once .* lastValueFrom/),
+    expect.stringMatching(/once\(\) .* lastValueFrom/),
     expect.stringMatching(/saga .* status 500/),
   ]);
 });
@@ -21,13 +21,13 @@ test('work that gives an Observable or a failed Response is a warning, once', as
 test('so is a generator', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnOfUndone('a job', (async function* () {})());
-  expect(warn.mock.calls[0]?.[0]).toMatch(/a generator, which nobody runs/);
+  expect(warn.mock.calls[0]?.[0]).toMatch(/a generator that is never iterated/);
 });
 
 test('and a function', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnOfUndone('a delivery', () => {});
-  expect(warn.mock.calls[0]?.[0]).toMatch(/a function, which nobody calls/);
+  expect(warn.mock.calls[0]?.[0]).toMatch(/a function that is never called/);
 });
 
 test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('and an Effect, but not its Exit: %s', (mark) => {
@@ -39,7 +39,7 @@ test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('and an Effect, but n
 test('and a process that still runs', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnOfUndone('a backup', { exitCode: null, kill() {} });
-  expect(warn.mock.calls[0]?.[0]).toMatch(/await its end/);
+  expect(warn.mock.calls[0]?.[0]).toMatch(/await its exit/);
 });
 
 test('queries that are sent only when they are awaited are sent, also in a list', () =>
@@ -79,7 +79,7 @@ test('a step that gives a saga which was undone is a warning', () =>
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const payments = shared.sagas('payments', [{ name: 'charge', run: () => Promise.reject(new SagaRefusal('no')) }]);
     await shared.sagas('orders', [{ name: 'pay', run: () => payments.run('1', {}) }]).run('1', {});
-    expect(warn.mock.calls.join()).toContain('a saga that was undone');
+    expect(warn.mock.calls.join()).toContain('a saga that was compensated');
   }));
 
 test('a generator would run after its lock was given back', async () => {

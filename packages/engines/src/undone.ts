@@ -24,36 +24,36 @@ async function allEnded(list: readonly unknown[]): Promise<unknown[]> {
 
 /** What the work of a lock gives. It is not awaited: a list is also how one hands a promise out, which may need the lock. */
 export function handedOut<T>(result: T): T {
-  if (GENERATORS.has(partOf(Object(result), Symbol.toStringTag))) warnOfUndone('the work of a lock', result);
+  if (GENERATORS.has(partOf(Object(result), Symbol.toStringTag))) warnOfUndone('the callback of a lock', result);
   if (!isPending(result) || warned.has('list')) return result;
   warned.add('list');
-  const message = 'a lock is given back, but its work has given a list of promises: return Promise.all() of it';
+  const message = 'a lock was released, but its callback returned an array of promises: return Promise.all() of it';
   globalThis.process?.emitWarning?.(message, { code: 'QUORATE_UNDONE' });
   return result;
 }
 
 /** Once for each `what` and doubt, of which there are few. */
-export function warnOfUndone(what: string, result: unknown): void {
+export function warnOfUndone(what: string, result: unknown, isSagaStep: boolean = false): void {
   if (Object(result) !== result) return;
-  const doubt = doubtAbout(what, result as object);
+  const doubt = doubtAbout(result as object, isSagaStep);
   if (doubt === undefined || warned.has(what + doubt)) return;
   warned.add(what + doubt);
-  globalThis.process?.emitWarning?.(`${what} counts as done, but has given ${doubt}`, { code: 'QUORATE_UNDONE' });
+  globalThis.process?.emitWarning?.(`${what} counts as completed, but returned ${doubt}`, { code: 'QUORATE_UNDONE' });
 }
 
-function doubtAbout(what: string, result: object): string | undefined {
-  if (typeof result === 'function') return 'a function, which nobody calls: call it, or hand it over itself';
+function doubtAbout(result: object, isSagaStep: boolean): string | undefined {
+  if (typeof result === 'function') return 'a function that is never called: call it, or pass that function directly';
   const [subscribe, pipe, status] = ['subscribe', 'pipe', 'status'].map((name) => partOf(result, name));
   if (typeof subscribe === 'function' && typeof pipe === 'function')
-    return 'an Observable, to which nobody subscribes: return lastValueFrom() of it';
-  if (isEffect(result)) return 'an Effect, which nobody runs: return Effect.runPromise() of it';
+    return 'an Observable that is never subscribed to: return lastValueFrom() of it';
+  if (isEffect(result)) return 'an Effect that is never run: return Effect.runPromise() of it';
   if (GENERATORS.has(partOf(result, Symbol.toStringTag)))
-    return 'a generator, which nobody runs: write an async function';
+    return 'a generator that is never iterated: use an async function';
   if (partOf(result, 'exitCode') === null && typeof partOf(result, 'kill') === 'function')
-    return 'a process that still runs: await its end';
-  if (what.includes('saga') && ['compensated', 'stuck'].includes(partOf(result, 'kind') as string))
-    return 'a saga that was undone or is stuck: throw a SagaRefusal unless it has completed';
-  if (isFailedResponse(result)) return `a Response with the status ${status}: throw unless it is ok`;
+    return 'a child process that is still running: await its exit';
+  if (isSagaStep && ['compensated', 'stuck'].includes(partOf(result, 'kind') as string))
+    return 'a saga that was compensated or is stuck: throw a SagaRefusal unless it has completed';
+  if (isFailedResponse(result)) return `a Response with status ${status}: throw unless it is ok`;
   return undefined;
 }
 

@@ -65,8 +65,8 @@ class Ear {
     const message = messageOf(error);
     if (this.#told.includes(message) || (this.#client.listenerCount?.('error') ?? 1) > 1) return;
     this.#told = [message, ...this.#told].slice(0, TOLD_MAX);
-    const advice = 'the process goes on; listen to the error event of the client to be told of each';
-    process.emitWarning(`a connection of the application's client broke: ${message}: ${advice}`, {
+    const advice = "the process continues; listen for the client's error event to see every such error";
+    process.emitWarning(`a connection of the application's client failed: ${message}: ${advice}`, {
       code: 'QUORATE_CONNECTION',
     });
   };

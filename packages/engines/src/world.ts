@@ -25,7 +25,7 @@ export function hex(bytes: Uint8Array): string {
 
 /** What a time-out that was due at `deadline` adds to its message: the server may be innocent. */
 export function stallSince(env: EngineEnv, deadline: Instant): string {
-  return env.clock.monotonic() - deadline > STALL_MS ? '; this process stood still meanwhile' : '';
+  return env.clock.monotonic() - deadline > STALL_MS ? '; this process was paused during that time' : '';
 }
 
 /**
@@ -37,12 +37,12 @@ export function limited<T>(
   limitMs: number,
   what: string,
   call: () => Promise<T>,
-  why = 'the server is silent, or its client has no connection left',
+  why = 'the server is not responding, or the client has no free connection',
 ): Promise<T> {
   return new Promise<T>((resolve, reject) => {
     const deadline = Instant.add(env.clock.monotonic(), limitMs);
     const timer = env.timers.at(deadline, () => {
-      const message = `${what}: no answer within ${limitMs} ms: ${why}${stallSince(env, deadline)}`;
+      const message = `${what}: no response within ${limitMs} ms: ${why}${stallSince(env, deadline)}`;
       reject(new EngineError('timed-out', message));
     });
     // Also when it throws instead of rejecting.

@@ -33,7 +33,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     const { leases } = consul({ endpoints: endpoints() }).backend;
     const request = { name: 'longer', attempt: '0'.repeat(24), ttlMs: 3000, waits: false };
     await leases.acquire(request);
-    await expect(leases.acquire({ ...request, ttlMs: 9000 })).rejects.toThrow('give the same ttlMs each time');
+    await expect(leases.acquire({ ...request, ttlMs: 9000 })).rejects.toThrow('use the same ttlMs each time');
     await expect(leases.acquire({ ...request, name: 'short', ttlMs: 100 })).rejects.toThrow('session_ttl_min');
     expect(() => consul({ endpoints: endpoints() }).lock('x', { ttlMs: 9000 })).toThrow('at least 10000 on consul');
   });

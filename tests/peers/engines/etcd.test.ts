@@ -151,7 +151,7 @@ describe.skipIf(path === undefined)('etcd', () => {
     const { leases } = etcd({ endpoints: [`127.0.0.1:${server.port}`] }).backend;
     const request = { name: 'longer', attempt: '0'.repeat(24), ttlMs: 3000, waits: false };
     await leases.acquire(request);
-    await expect(leases.acquire({ ...request, ttlMs: 9000 })).rejects.toThrow('give the same ttlMs each time');
+    await expect(leases.acquire({ ...request, ttlMs: 9000 })).rejects.toThrow('use the same ttlMs each time');
   });
 
   test('the records of an instance expire, however often they were written', async () => {
@@ -200,8 +200,8 @@ describe.skipIf(path === undefined)('etcd', () => {
         .lock('closed')
         .run(() => 'taken');
     expect(await acquire({ username: 'root', password: 'secret' })).toBe('taken');
-    await expect(acquire({})).rejects.toThrow('give the username and password');
-    await expect(acquire({ username: 'root', password: 'wrong' })).rejects.toThrow('that etcd knows');
+    await expect(acquire({})).rejects.toThrow('set the username and password');
+    await expect(acquire({ username: 'root', password: 'wrong' })).rejects.toThrow('of an etcd user');
   });
 
   async function ask(path: string, request: object): Promise<void> {

@@ -39,7 +39,11 @@ describe('a request that is never answered', () => {
     });
     await expect(fetch(url, { method: 'POST', headers })).rejects.toThrow();
     const again = await fetch(url, { method: 'POST', headers });
-    expect([again.status, await again.json(), paid]).toMatchObject([500, { title: 'The first request broke off' }, 1]);
+    expect([again.status, await again.json(), paid]).toMatchObject([
+      500,
+      { title: 'The first request was interrupted' },
+      1,
+    ]);
   });
 
   test.each<[string, (response: ServerResponse) => void]>([
@@ -54,7 +58,11 @@ describe('a request that is never answered', () => {
     });
     await expect(fetch(url, { method: 'POST', headers }).then((answer) => answer.text())).rejects.toThrow();
     const again = await fetch(url, { method: 'POST', headers });
-    expect([again.status, await again.json(), count]).toMatchObject([500, { title: 'The first request broke off' }, 1]);
+    expect([again.status, await again.json(), count]).toMatchObject([
+      500,
+      { title: 'The first request was interrupted' },
+      1,
+    ]);
   });
 
   test('is not carried out again: its client had gone, and its handler gave the answer to nobody', async () => {
@@ -71,7 +79,7 @@ describe('a request that is never answered', () => {
       collect();
       answer = await fetch(url, { method: 'POST', headers });
     }
-    expect([answer.status, await answer.json()]).toMatchObject([500, { title: 'The first request broke off' }]);
+    expect([answer.status, await answer.json()]).toMatchObject([500, { title: 'The first request was interrupted' }]);
   });
 
   /** Leaves once the first part has come, and asks again when the server has seen that. */
@@ -162,7 +170,10 @@ describe('a request that is never answered', () => {
       response.write('pa');
       handle(response);
     });
-    expect([again.status, await again.text()]).toEqual([500, expect.stringContaining('The first request broke off')]);
+    expect([again.status, await again.text()]).toEqual([
+      500,
+      expect.stringContaining('The first request was interrupted'),
+    ]);
   });
 
   test('has broken off when its handler stopped before the first piece', async () => {

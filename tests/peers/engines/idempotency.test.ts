@@ -182,7 +182,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const ask = await served({ sender: () => ({ id: 1 }) as never }, async () => [201, 1]);
     await Promise.all([ask('a'), ask('b')]);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('give its id'), { code: 'QUORATE_IDEMPOTENCY' }]]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('return its id'), { code: 'QUORATE_IDEMPOTENCY' }]]);
   });
 
   test('503 when the engine does not answer: nothing was done', async () => {
@@ -275,7 +275,7 @@ test('Express without a parser before it is told so, since another body could no
   const { port } = server.address() as AddressInfo;
   const headers = { 'idempotency-key': 'a', connection: 'close' };
   const answer = await fetch(`http://127.0.0.1:${port}/`, { method: 'POST', headers, body: 'x' });
-  expect(await answer.text()).toContain('put express.json(), or another parser, before it');
+  expect(await answer.text()).toContain('add express.json() or another body parser before it');
   const upload = await fetch(`http://127.0.0.1:${port}/`, { method: 'PUT', headers, body: 'x' });
   expect(upload.status).toBe(404);
 });
@@ -297,7 +297,7 @@ test.each([
 });
 
 test('keepMs is refused at the start by an engine that removes nothing', () => {
-  expect(() => idempotency(consul({ endpoints: ['127.0.0.1:1'] }), { keepMs: 1000 })).toThrow('leave out keepMs');
+  expect(() => idempotency(consul({ endpoints: ['127.0.0.1:1'] }), { keepMs: 1000 })).toThrow('remove keepMs');
 });
 
 test("headers that Node.js's own writeHead gets belong to the answer", async () => {
@@ -401,7 +401,7 @@ describe('Fastify', () => {
     await cancelled;
     await new Promise(setImmediate);
     const again = await app.inject({ ...POST, url: '/' });
-    expect([again.statusCode, again.body]).toEqual([500, expect.stringContaining('The first request broke off')]);
+    expect([again.statusCode, again.body]).toEqual([500, expect.stringContaining('The first request was interrupted')]);
     app.server.closeAllConnections();
   });
 });
@@ -467,6 +467,10 @@ describe('Hono', () => {
       .then((answer) => answer.text())
       .catch(() => {});
     const again = await app.request('/', POST);
-    expect([again.status, await again.json(), count]).toMatchObject([500, { title: 'The first request broke off' }, 1]);
+    expect([again.status, await again.json(), count]).toMatchObject([
+      500,
+      { title: 'The first request was interrupted' },
+      1,
+    ]);
   });
 });

@@ -70,7 +70,7 @@ describe.skipIf(path === undefined)('Kafka', () => {
     const producer = new Producer(options);
     const deliver = kafkaTarget(producer as unknown as KafkaProducer, { topic: TOPIC });
     const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
-    await expect(deliver(delivery)).rejects.toThrow('must be made with { serializers: stringSerializers }');
+    await expect(deliver(delivery)).rejects.toThrow('with { serializers: stringSerializers }');
     await producer.close();
   });
 });

@@ -30,7 +30,7 @@ export function testSessions(port: () => number): void {
     expect(warn).not.toHaveBeenCalled();
     await pool.query('begin');
     for (const key of ['b', 'c']) await shared.backend.records.put(key, Uint8Array.of(1), 0n);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('within a transaction'), {
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('inside a transaction'), {
       code: 'QUORATE_POOL',
     });
   });
@@ -143,7 +143,7 @@ export function testSessions(port: () => number): void {
     async (change) => {
       const { pool, shared } = await opened(`copied_${change.slice(0, 3)}`);
       await pool.query(`alter table quorate_lease ${change}`);
-      await expect(shared.prepare()).rejects.toThrow('MySQL: quorate_lease must have the primary key and the engine');
+      await expect(shared.prepare()).rejects.toThrow('MySQL: quorate_lease must have the primary key, storage engine');
     },
   );
 
@@ -151,7 +151,7 @@ export function testSessions(port: () => number): void {
     const { pool, shared } = await opened('without_index');
     await pool.query('alter table quorate_quota drop index free');
     await expect(shared.limit('x', { max: 1, windowMs: 1000 }).tryAcquire()).rejects.toThrow(
-      /'free'.*text of migration/,
+      /'free'.*shared\.migration/,
     );
   });
 

@@ -313,7 +313,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       await expect(shared.once('x', () => 'never', { tx })).rejects.toThrow(message);
     });
     const declined = (own: MysqlClient): Promise<unknown> => (own as typeof tx).query('rollback');
-    await expect(shared.once('declined', declined)).rejects.toThrow('leave out commit and rollback');
+    await expect(shared.once('declined', declined)).rejects.toThrow('remove commit');
     expect(await shared.once('declined', () => 'paid')).toBe('paid');
     tx.release();
     await pool.end();
@@ -362,7 +362,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     for (const _ of [1, 2])
       expect(await shared.once('x', (tx) => Promise.all([1, 2].map((n) => insert(tx, n))).then(() => 7))).toBe(7);
     const ended = shared.once('y', (tx) => tx.query('/* unseen */ rollback').then(() => insert(tx, 3)));
-    await expect(ended).rejects.toThrow('the work has ended its transaction');
+    await expect(ended).rejects.toThrow('the work ended its transaction');
     const asKnex = (tx: PoolConnection) =>
       new Promise((resolve) =>
         Reflect.apply(tx.query, tx, [{ sql: 'select ? as n' }, [5], (_: unknown, rows: unknown) => resolve(rows)]),
@@ -370,7 +370,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     expect(await shared.once('knex', asKnex)).toEqual([{ n: 5 }]);
     for (const control of ['beginTransaction', 'commit', 'rollback'] as const) {
       const nested = shared.once('z', (tx) => insert(tx, 4).then(() => tx[control]()));
-      await expect(nested).rejects.toThrow('within a transaction already');
+      await expect(nested).rejects.toThrow('already runs in a transaction');
     }
     const [rows] = await pool.query('select n, @@autocommit as keeps from unseen.t');
     expect(rows).toEqual([1, 2].map((n) => ({ n, keeps: 1 })));

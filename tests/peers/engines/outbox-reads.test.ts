@@ -102,7 +102,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     ];
     await late.query('commit');
     late.release();
-    expect(meanwhile).toEqual(Array(2).fill(expect.stringContaining('waits for an earlier statement')));
+    expect(meanwhile).toEqual(Array(2).fill(expect.stringContaining('is waiting for an earlier statement')));
     expect(bodiesOf(await store.read('late', 0, 4, held, undefined))).toEqual(upTo(4));
     await held.release();
   });

@@ -61,7 +61,9 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     const shared = postgres(pool, { schema: 'restored' });
     await shared.prepare();
     await pool.query('alter table restored.quorate_lease drop constraint quorate_lease_pkey');
-    await expect(shared.prepare()).rejects.toThrow('no primary key on "restored".quorate_lease, as after');
+    await expect(shared.prepare()).rejects.toThrow(
+      'no primary key on "restored".quorate_lease, which can happen after',
+    );
     await expect(shared.lock('x').tryAcquire()).rejects.toThrow('lacks its primary key');
     for (const table of ['quorate_record', 'quorate_meter', 'quorate_quota'])
       await pool.query(`alter table restored.${table} drop constraint ${table}_pkey`);
@@ -225,7 +227,9 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await expect(shared.once('k', work, { tx })).rejects.toThrow('has ended');
     await tx.query('commit');
     const outside = { query: tx.query.bind(tx) };
-    await expect(shared.once('k', () => expect.unreachable(), { tx: outside })).rejects.toThrow('is no transaction');
+    await expect(shared.once('k', () => expect.unreachable(), { tx: outside })).rejects.toThrow(
+      'is not an open transaction',
+    );
     expect(await shared.once('k', () => 'anew')).toBe('anew');
   });
 
@@ -260,8 +264,8 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       await tx.query('insert into t values (1)');
       told = await new Promise((resolve) => tx.query({ text }, resolve));
     });
-    await expect(paid).rejects.toThrow('leave out commit and rollback');
-    expect([String(told), await kept()]).toEqual([expect.stringContaining('within a transaction already'), []]);
+    await expect(paid).rejects.toThrow('remove commit');
+    expect([String(told), await kept()]).toEqual([expect.stringContaining('already runs in a transaction'), []]);
   });
 
   test.each<[string, (tx: postgresJs.TransactionSql) => unknown]>([
@@ -332,7 +336,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
         await tx`insert into t values (2)`;
         await tx`commit`;
       });
-      await expect(paid).rejects.toThrow('within a transaction already');
+      await expect(paid).rejects.toThrow('already runs in a transaction');
       await expect(late()).rejects.toThrow('the transaction has ended');
       expect(await kept()).toEqual([]);
     });

@@ -326,7 +326,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     client.release();
     expect(await shared.once('full', () => 'first')).toBe('first');
     const inner = (): Promise<string> => shared.once('inner', () => 'never', limit);
-    await expect(shared.once('outer', inner)).rejects.toThrow('use only tx within once()');
+    await expect(shared.once('outer', inner)).rejects.toThrow('use only tx inside once()');
     expect(await shared.lock('full').tryAcquire()).toBeDefined();
   });
 
@@ -349,8 +349,8 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
       }),
     );
     expect(await taken).toBe(false);
-    expect(String(await warning)).toContain('let the pool have two connections');
-    expect(reason).toContain('own pool had none of its 1 connections free');
+    expect(String(await warning)).toContain('use a pool with two connections');
+    expect(reason).toContain("none of the 1 connections of the application's pool was free");
   });
 
   test('a server that dies in the middle of it loses no message, no run of a job and no answer', async () => {

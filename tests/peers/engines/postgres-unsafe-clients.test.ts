@@ -40,7 +40,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     expect(warn).not.toHaveBeenCalled();
     await pool.query('begin');
     await shared.locks();
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('within a transaction'), {
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('inside a transaction'), {
       code: 'QUORATE_POOL',
     });
   });

@@ -36,7 +36,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const { client, close } = driver.open(server.port);
       const shared = postgres(client, { schema });
       const begunAnew = (tx: PostgresClient): unknown => ('unsafe' in tx ? tx.unsafe(ANEW, []) : tx.query(ANEW));
-      await expect(shared.once('begun anew', begunAnew)).rejects.toThrow('leave out commit and rollback');
+      await expect(shared.once('begun anew', begunAnew)).rejects.toThrow('remove commit');
       expect(await shared.once('begun anew', () => 'paid')).toBe('paid');
       await close();
     });
@@ -141,7 +141,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await shared.prepare();
     const message = 'tx must be a client within a transaction';
     const declined = (tx: PgClient): Promise<unknown> => tx.query('rollback');
-    await expect(shared.once('declined', declined as never)).rejects.toThrow('leave out commit and rollback');
+    await expect(shared.once('declined', declined as never)).rejects.toThrow('remove commit');
     expect(await shared.once('declined', () => 'paid')).toBe('paid');
     let ended: PostgresClient | undefined;
     await transaction(async (tx) => {

@@ -64,7 +64,7 @@ describe('a node of Quorate', () => {
     const shared = quorate(client);
     await client.close();
     await expect(shared.lock('x').acquire()).rejects.toThrow('connect again');
-    expect(() => quorate({} as never)).toThrow('client must be what connect() or node.client() gives');
+    expect(() => quorate({} as never)).toThrow('client must be the result of await connect() or of node.client()');
   });
 });
 

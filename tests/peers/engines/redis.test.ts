@@ -359,7 +359,7 @@ function testServer(program: string): void {
       });
       const refusals = (await Promise.all(answers)).filter((answer) => answer !== 'given');
       expect(refusals).toHaveLength(2);
-      for (const refusal of refusals) expect(refusal).toContain('which needs a client for clusters');
+      for (const refusal of refusals) expect(refusal).toContain('so use a cluster client');
     });
   });
 }

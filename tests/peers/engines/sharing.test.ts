@@ -241,7 +241,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await logins.set('last', 1);
     await expect.poll(() => heard.filter((key) => key !== 'stays')).toEqual(['ends', 'ends', 'last']);
     expect(await logins.keys()).toEqual(['last', 'stays']);
-    expect(logins.describe()[0]).toContain('a read sees every write that was acknowledged');
+    expect(logins.describe()[0]).toContain('a read sees every acknowledged write');
     await shared.close();
     await Promise.all(following);
   });

@@ -77,7 +77,7 @@ describe('over TLS', () => {
     await expect(locked(open(own))).rejects.toMatchObject({
       code: 'refused',
       message: expect.stringMatching(
-        new RegExp(`^${name}: the certificate of 127.0.0.1:\\d+ is of no CA that .* tls.ca$`),
+        new RegExp(`^${name}: the certificate of 127.0.0.1:\\d+ was not issued by a trusted CA: .* tls.ca$`),
       ),
     });
     await expect(locked(open({ ca, ...own, servername: 'other.test' }))).rejects.toThrow(
@@ -104,10 +104,10 @@ describe('over TLS', () => {
       const open = (tls?: object): Coordinator => etcd({ endpoints: [url], ...(tls && { tls }) });
       await refusesStrangers('etcd', open);
       await expect(locked(open({ ca: authority.ca }))).rejects.toThrow(
-        /asks for a certificate .* tls\.cert and tls\.key, or renew them$/,
+        /requires a client certificate .* set or renew tls\.cert and tls\.key$/,
       );
       await expect(locked(open({ ca: authority.ca, cert: client.cert, key: server.key }))).rejects.toThrow(
-        'not the key',
+        'does not match',
       );
       await expectListed(`etcd://127.0.0.1:${port}`);
       const misnamed = ['--tls-ca', authority.caFile, '--tls-names', 'other.test'];
@@ -115,7 +115,7 @@ describe('over TLS', () => {
         'as --tls-names',
       );
       const stranger = await quorate(['locks', '--engine', `etcds://127.0.0.1:${port}`]);
-      expect(stranger).toMatchObject({ status: 1, err: expect.stringContaining('give that CA as --tls-ca') });
+      expect(stranger).toMatchObject({ status: 1, err: expect.stringContaining('pass its CA as --tls-ca') });
 
       await member.kill();
       member.set(etcdPath!, flags(authority.issue('old', 'IP:127.0.0.1', { days: -1 })));
@@ -171,7 +171,7 @@ describe('over TLS', () => {
     const shared = postgres(pool);
     await shared.prepare();
     expect(await shared.lock('x').run(() => 'done')).toBe('done');
-    const refusal = { code: 'refused', message: expect.stringContaining('give that CA as ssl.ca') };
+    const refusal = { code: 'refused', message: expect.stringContaining('pass its CA as ssl.ca') };
     await expect(postgres(stranger).backend.records.get('x')).rejects.toMatchObject(refusal);
     for (const each of [pool, stranger]) await each.end();
   });
@@ -204,7 +204,7 @@ describe('over TLS', () => {
       connecting?.catch(() => {});
       await expect(locked(redis(stranger))).rejects.toMatchObject({
         code: 'refused',
-        message: `Redis: the certificate of ${place.host}:${port} is of no CA that this process trusts: give that CA as tls.ca`,
+        message: `Redis: the certificate of ${place.host}:${port} was not issued by a trusted CA: pass its CA as tls.ca`,
       });
       if (stranger instanceof Redis) stranger.disconnect();
       else stranger.destroy();

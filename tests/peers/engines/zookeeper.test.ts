@@ -152,6 +152,6 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     const revision = (await zookeeper({ ...options, digest: 'app:secret' }).backend.records.put('x', value, 0n))
       .revision;
     expect((await zookeeper({ ...options, digest: 'app:secret' }).backend.records.get('x'))?.revision).toBe(revision);
-    await expect(zookeeper(options).backend.records.get('x')).rejects.toThrow('give the digest (name:password)');
+    await expect(zookeeper(options).backend.records.get('x')).rejects.toThrow('set digest (name:password)');
   });
 });

@@ -42,7 +42,7 @@ describe('a cache', () => {
       await pause(env, 2000);
       await lock.run(async () => {
         expect(await cache.get('a')).toBe(1);
-        await expect(cache.get('b')).rejects.toThrow('within the lock');
+        await expect(cache.get('b')).rejects.toThrow('already holds the lock');
         await pause(env, 500);
       });
       await pause(env, 800);
@@ -200,7 +200,7 @@ describe('a cache', () => {
   test('says that it is its source which takes too long, not the engine', () =>
     simulated(1, async (_env, { shared }) => {
       const cache = shared.cache('x', () => new Promise(() => {}), { freshMs: 1000, loadMs: 200 });
-      await expect(cache.get('a')).rejects.toThrow('no answer within 200 ms: its load takes longer than loadMs');
+      await expect(cache.get('a')).rejects.toThrow('no response within 200 ms: the loader exceeded loadMs');
     }));
 
   test('is as fresh where the clock is wrong', () =>
@@ -357,13 +357,13 @@ describe('a cache', () => {
   test('bad arguments are refused by their names', async () => {
     const shared = memory();
     expect(() => shared.cache('a/b', () => 1, { freshMs: 1 })).toThrow('name must not contain "/"');
-    expect(() => shared.cache('a', () => 1, {} as never)).toThrow('freshMs must be a number above 0');
+    expect(() => shared.cache('a', () => 1, {} as never)).toThrow('freshMs must be a number > 0');
     expect(() => shared.cache('a', 1 as never, { freshMs: 1 })).toThrow('load must be a function');
-    expect(() => shared.cache('a', () => 1, { freshMs: 1, staleMs: -1 })).toThrow('staleMs must be a number from 0 on');
-    expect(() => shared.cache('a', () => 1, { freshMs: 1, entriesMax: 0 })).toThrow(
-      'entriesMax must be a whole number',
+    expect(() => shared.cache('a', () => 1, { freshMs: 1, staleMs: -1 })).toThrow('staleMs must be a number >= 0');
+    expect(() => shared.cache('a', () => 1, { freshMs: 1, entriesMax: 0 })).toThrow('entriesMax must be an integer');
+    await expect(shared.cache('a', () => 1n, { freshMs: 1 }).get('x')).rejects.toThrow(
+      'the value loaded for x must be',
     );
-    await expect(shared.cache('a', () => 1n, { freshMs: 1 }).get('x')).rejects.toThrow('what load gives for x must be');
   });
 });
 

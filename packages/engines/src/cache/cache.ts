@@ -68,7 +68,7 @@ const STILL_MS = 4 * ENGINE_MS;
 /** Stands for the lease, where the age says that nobody is to fetch. */
 const NOT_YET: AcquireResult = { kind: 'busy', retryAfterMs: RETRY_MS };
 /** When a fetch fails with an `AbortError`, `StaleWhileRevalidate` lets those who still wait begin anew. */
-const GIVEN_UP = Object.assign(new Error('who was to fetch it has given up'), { name: 'AbortError' });
+const GIVEN_UP = Object.assign(new Error('the caller that started this load has aborted'), { name: 'AbortError' });
 /** Around an error that all who wait are to get: a `load` with a time limit of its own fails with an `AbortError` too. */
 class ForAll extends Error {}
 const unwrapped = (error: unknown): unknown => (error instanceof ForAll ? error.cause : error);
@@ -96,7 +96,7 @@ export class Cache<V> {
   /** @internal */
   constructor(place: Place<never>, name: string, load: CacheLoader<V>, options: CacheOptions) {
     this.name = checkName(name);
-    if (name.includes('/')) throw invalid(`name must not contain "/", as ${name} does`);
+    if (name.includes('/')) throw invalid(`name must not contain "/": ${name}`);
     checkFunction('load', load);
     const { freshMs, staleMs = 0, staleIfErrorMs = 0, loadMs = 10_000, entriesMax = 1000 } = options ?? {};
     checkAbove('freshMs', freshMs, 0);
@@ -104,7 +104,7 @@ export class Cache<V> {
     checkFrom('staleMs', staleMs, 0);
     checkFrom('staleIfErrorMs', staleIfErrorMs, 0);
     if (!Number.isInteger(entriesMax) || entriesMax < 1)
-      throw invalid(`entriesMax must be a whole number from 1 on, not ${shown(entriesMax)}`);
+      throw invalid(`entriesMax must be an integer >= 1, not ${shown(entriesMax)}`);
     this.#place = place as unknown as Place<unknown>;
     this.#records = inTime(place.env, place.engine.records, ENGINE_MS);
     this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
@@ -318,7 +318,7 @@ export class Cache<V> {
         return this.#fetchAlone(key, 0n, freshMs - taken.retryAfterMs);
       const waitMaxMs = this.#fetchers.takeoverMs + RETRY_MS;
       if (lastedMs > waitMaxMs) {
-        const message = `${name}: no instance could fetch it within ${waitMaxMs} ms`;
+        const message = `${name}: no instance loaded the value within ${waitMaxMs} ms`;
         // The engine may be at fault, as a PostgreSQL whose commits wait for a standby.
         this.#onError(key, new EngineError('timed-out', message, { outcome: 'not-applied' }));
         return ageMs < freshMs + staleIfErrorMs ? old! : this.#fetchAlone(key, 0n, 0);
@@ -371,7 +371,7 @@ export class Cache<V> {
       if (waited.ms > Math.max(this.#options.loadMs, ENGINE_MS))
         throw new EngineError(
           'unavailable',
-          `${name}: more keys are asked for at once than the engine answers in time`,
+          `${name}: too many keys are requested concurrently for the backend to respond in time`,
         );
       return Silence.of(engine.leases).ask(name, async () =>
         lines.closing.aborted ? undefined : lines.leaves(look()),
@@ -424,7 +424,7 @@ export class Cache<V> {
       if (isClosed) return { value, ageMs: 0, revision: 0n };
       warnOfResponse(this.#namesakes, value);
       // That there is nothing is an answer, too.
-      if (value !== undefined) checkResult(this.#namesakes, `what load gives for ${key}`, value);
+      if (value !== undefined) checkResult(this.#namesakes, `the value loaded for ${key}`, value);
       const kept = { value, at: this.#time.now() - lateMs, freshMs, ...by };
       const answer = await this.#writer.keep(key, filler, kept, revision);
       const ageMs = Math.max(answer === undefined ? freshMs : 0, env.clock.monotonic() - fetchedAt);

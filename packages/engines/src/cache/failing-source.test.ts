@@ -49,7 +49,7 @@ describe('a cache', () => {
 
   test.each([
     [600_000, 'old'],
-    [0, expect.stringContaining('takes longer than loadMs')],
+    [0, expect.stringContaining('exceeded loadMs')],
   ])(
     'a source that hangs is asked by one, and with staleIfErrorMs %i all get what that one gets',
     (staleIfErrorMs, expected) =>

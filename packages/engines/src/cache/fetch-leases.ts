@@ -75,7 +75,7 @@ export class FetchLeases {
     const [env, leases] = [this.#env, this.#patient];
     const taking = leases.acquire({ name, attempt, ttlMs, waits: false, mayOverlap: true });
     try {
-      const taken = await limited(env, ENGINE_MS, `asking for ${name}`, () => taking);
+      const taken = await limited(env, ENGINE_MS, `request for ${name}`, () => taking);
       releaseOwed(env, leases);
       return taken;
     } catch (error) {

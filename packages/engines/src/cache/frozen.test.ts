@@ -53,27 +53,29 @@ test.each([0, 600_000])('after a freeze nobody joins a refresh whose time is up 
   }),
 );
 
-test.each(['loading', 'reading', 'asking for the time'])('no value is fresh for longer after a freeze in %s', (when) =>
-  simulated(async (_other, env) => {
-    const { shared, freeze } = freezing(env);
-    let loads = 0;
-    const load = (): number => {
-      if (when === 'loading' && loads === 0) freeze(25_000);
-      return ++loads;
-    };
-    const open = () =>
-      shared.cache('c', load, { freshMs: 20_000, staleIfErrorMs: 600_000, loadMs: 1000, onError() {} });
-    if (when !== 'loading') await open().get('k');
-    const engine = shared.backend;
-    const [get, now] = [engine.records.get.bind(engine.records), engine.now!.bind(engine)];
-    const stall = (): void => freeze(25_000);
-    if (when === 'reading') vi.spyOn(engine.records, 'get').mockImplementationOnce((key) => get(key).finally(stall));
-    if (when === 'asking for the time')
-      Object.assign(engine, { now: vi.fn(now).mockImplementationOnce(() => now().finally(stall)) });
-    const cache = open();
-    await cache.get('k');
-    expect(await cache.get('k')).toBe(2);
-  }),
+test.each(['loading', 'reading', 'reading the server time'])(
+  'no value is fresh for longer after a freeze in %s',
+  (when) =>
+    simulated(async (_other, env) => {
+      const { shared, freeze } = freezing(env);
+      let loads = 0;
+      const load = (): number => {
+        if (when === 'loading' && loads === 0) freeze(25_000);
+        return ++loads;
+      };
+      const open = () =>
+        shared.cache('c', load, { freshMs: 20_000, staleIfErrorMs: 600_000, loadMs: 1000, onError() {} });
+      if (when !== 'loading') await open().get('k');
+      const engine = shared.backend;
+      const [get, now] = [engine.records.get.bind(engine.records), engine.now!.bind(engine)];
+      const stall = (): void => freeze(25_000);
+      if (when === 'reading') vi.spyOn(engine.records, 'get').mockImplementationOnce((key) => get(key).finally(stall));
+      if (when === 'reading the server time')
+        Object.assign(engine, { now: vi.fn(now).mockImplementationOnce(() => now().finally(stall)) });
+      const cache = open();
+      await cache.get('k');
+      expect(await cache.get('k')).toBe(2);
+    }),
 );
 
 test.each([

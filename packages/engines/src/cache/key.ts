@@ -5,11 +5,11 @@ import { invalid, shown } from '../engine-error.ts';
 export function textOfKey(cache: string, key: unknown): string {
   const text = Array.isArray(key) ? JSON.stringify(partsOf(key)) : `${key}`;
   const isVague = key instanceof Date || (typeof key === 'object' && /\[object \w+\]/.test(text));
-  if (isVague) throw invalid(`the key must be text, not ${shown(key)}: JSON.stringify makes some`);
+  if (isVague) throw invalid(`the key must be a string, not ${shown(key)}: convert it with JSON.stringify()`);
   // What bytes become that are no UTF-8.
   if (text.includes('\ufffd') && [key].flat(Number.POSITIVE_INFINITY).some(ArrayBuffer.isView))
-    throw invalid(`the key must be text, not bytes: toString('hex') makes some`);
-  checkName(`${cache}/${text}`, 'the name of the cache with the key');
+    throw invalid("the key must be a string, not bytes: convert it with toString('hex')");
+  checkName(`${cache}/${text}`, 'the cache name and key together');
   return text;
 }
 

@@ -24,7 +24,7 @@ export class Silence {
   async ask<T>(name: string, question: () => Promise<T>): Promise<T> {
     if (this.#lasts && this.#probe !== undefined) {
       await this.#probe;
-      const message = `${name}: not asked for, since the server is silent, or its client has no connection left`;
+      const message = `${name}: request not sent, because the server is not responding or the client has no free connection`;
       if (this.#lasts) throw new EngineError('timed-out', message, { outcome: 'not-applied' });
     }
     const count = (end: unknown): void => {

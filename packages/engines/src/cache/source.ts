@@ -65,9 +65,9 @@ export class Source<V> {
       return await limited(
         env,
         this.#loadMs,
-        `fetching ${key} for cache ${this.#name}`,
+        `loading ${key} for cache ${this.#name}`,
         load,
-        'its load takes longer than loadMs',
+        'the loader exceeded loadMs',
       );
     } catch (error) {
       controller.abort();

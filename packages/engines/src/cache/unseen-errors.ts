@@ -20,7 +20,7 @@ export function tellingErrors(
     // No news to who closes it.
     if (closing.aborted && [error, fieldOf(error, 'cause')].includes(closing.reason)) return;
     const tell = async (): Promise<unknown> => listener(key, error);
-    tell().catch((thrown: unknown) => warn(`onError of a cache failed: ${reasonOf(thrown)}`));
+    tell().catch((thrown: unknown) => warn(`the onError callback of a cache failed: ${reasonOf(thrown)}`));
   };
 }
 
@@ -32,6 +32,6 @@ function warningOfRefusal(name: string, owner: object): Listener {
     const names = warned.get(owner) ?? new Set();
     if (names.has(name) || !(error instanceof EngineError && REFUSALS.includes(error.code))) return;
     warned.set(owner, names.add(name));
-    warn(`the cache ${name} was refused by its engine, so each instance fetches for itself: ${error.message}`);
+    warn(`the backend refused a request of cache ${name}, so each instance loads values for itself: ${error.message}`);
   };
 }

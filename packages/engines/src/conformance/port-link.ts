@@ -62,7 +62,7 @@ export class PortLink implements Link {
     const isLost = this.#mode === 'swallow';
     if (isLost) this.set('pass');
     const answer = await call();
-    if (isLost) throw new EngineError('unavailable', 'the link broke before the answer');
+    if (isLost) throw new EngineError('unavailable', 'the link failed before the response arrived');
     await this.#open();
     return answer;
   }

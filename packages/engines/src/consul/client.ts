@@ -59,7 +59,10 @@ const OF_KEYS: Expected = ({ status, headers }) => [200, 404].includes(status) &
 function headerOf(token: string): string {
   const text = String(token).trim();
   const at = text.search(/[^\t -~\x80-\xff]/);
-  if (at >= 0) throw invalid(`token has a character that no header can carry, at ${at + 1}: was it pasted with more?`);
+  if (at >= 0)
+    throw invalid(
+      `token contains a character that is not allowed in an HTTP header, at position ${at + 1}: check that it was copied correctly`,
+    );
   return text;
 }
 
@@ -165,7 +168,7 @@ export class ConsulClient {
     }
     const { status } = answer;
     if (this.#hasAnswered && isOfProxy(status))
-      throw new EngineError('unavailable', `Consul: status ${status}, from what stands before it`);
+      throw new EngineError('unavailable', `Consul: unexpected HTTP status ${status}, probably from a proxy`);
     throw refusal(answer);
   }
 }
@@ -181,15 +184,15 @@ export function refusal({ status, text }: Answer): EngineError {
   if (/Session TTL/.test(text))
     return new EngineError(
       'refused',
-      `${said}: give a ttlMs in between, and say ttlMinMs if the server has another session_ttl_min`,
+      `${said}: choose a ttlMs in that range, and set ttlMinMs if the server's session_ttl_min is not the default`,
     );
   if (status >= 500 || LATER.includes(status)) return new EngineError('unavailable', said);
   const advice = {
-    401: 'give a token',
-    403: 'give a token that may write the keys of the prefix, and sessions; for lists, one that may read them (to a command as consul://TOKEN@host)',
-    413: 'keep less in one record, such as the answer of once, or raise that limit of the agent',
+    401: 'set the token option',
+    403: 'use a token with write access to sessions and to the keys under the prefix; listing needs only read access (on the command line: consul://TOKEN@host)',
+    413: "store less data per record, such as a smaller result of once(), or raise the agent's size limit",
   }[status];
-  return new EngineError('refused', `${said}: ${advice ?? 'is this the HTTP address of Consul?'}`, {
+  return new EngineError('refused', `${said}: ${advice ?? 'check that this is the HTTP address of Consul'}`, {
     reason: reasonOfRefusal(status, text),
   });
 }
@@ -205,7 +208,7 @@ export function lastOf(keys: readonly ConsulKey[], key: string): ConsulKey {
   if (keys.at(-1)?.Key === key) return keys.at(-1)!;
   throw new EngineError(
     'refused',
-    `Consul: it hides ${key}, permission denied: give a token that may write the keys of the prefix`,
+    `Consul: permission denied to read ${key}: use a token with write access to the keys under the prefix`,
     { reason: 'permission-pending' },
   );
 }

@@ -159,7 +159,7 @@ export class ConsulLeases implements LeaseStore {
     if (grantedMs === undefined || grantedMs >= ttlMs) return grantedMs !== undefined;
     throw new EngineError(
       'unsupported',
-      `a lease of ${grantedMs} ms cannot be made longer: give the same ttlMs each time`,
+      `the duration of a ${grantedMs} ms lease cannot be increased: use the same ttlMs each time`,
     );
   }
 }

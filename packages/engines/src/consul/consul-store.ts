@@ -53,7 +53,7 @@ export class ConsulRecords implements RecordStore {
     const outcome = await client.transact(guardOf(leases, after), { Verb: 'get', Key });
     if ('keys' in outcome) return lastOf(outcome.keys, Key);
     if (outcome.failed > 0) return undefined;
-    const message = `Consul: the server that answered does not know the lease ${after.name}: ask again`;
+    const message = `Consul: the server that responded does not know the lease ${after.name}: try again`;
     throw new EngineError('unavailable', message, { outcome: 'not-applied' });
   }
 

@@ -7,21 +7,23 @@ import { consul } from './index.ts';
 test('what cannot be used is refused with what to give instead', () => {
   expect(() => consul(undefined as never)).toThrow("consul({ endpoints: ['http://127.0.0.1:8500'] })");
   expect(() => consul({ endpoints: [] })).toThrow(
-    'endpoints must be a list of addresses such as http://127.0.0.1:8500',
+    'endpoints must be an array of addresses such as http://127.0.0.1:8500',
   );
   expect(() => consul({ endpoints: ['127.0.0.1:8500'], prefix: '' })).toThrow('prefix must not be empty');
-  expect(() => consul({ endpoints: ['127.0.0.1:8500'], token: 'ab\u200b' })).toThrow('no header can carry, at 3');
-  expect(() => consul({ endpoints: ['127.0.0.1:8500'], ttlMinMs: 0 })).toThrow('ttlMinMs must be a number above 0');
+  expect(() => consul({ endpoints: ['127.0.0.1:8500'], token: 'ab\u200b' })).toThrow(
+    'not allowed in an HTTP header, at position 3',
+  );
+  expect(() => consul({ endpoints: ['127.0.0.1:8500'], ttlMinMs: 0 })).toThrow('ttlMinMs must be a number > 0');
 });
 
 test.each([
-  [404, 'no such page', 'refused', 'is this the HTTP address of Consul?'],
-  [200, '<p>Back soon', 'refused', 'is this the HTTP address of Consul?'],
-  [403, 'Permission denied', 'refused', 'give a token that may write the keys of the prefix, and sessions'],
-  [409, '{"Errors":[{"OpIndex":0,"What":"Permission denied"}]}', 'refused', 'give a token that may write'],
-  [200, '{"Results":[]}', 'refused', 'hides quorate/record/x'],
-  [409, '<p>Conflict', 'refused', 'is this the HTTP address of Consul?'],
-  [413, 'Request body too large', 'refused', 'Request body too large: keep less in one record'],
+  [404, 'no such page', 'refused', 'check that this is the HTTP address of Consul'],
+  [200, '<p>Back soon', 'refused', 'check that this is the HTTP address of Consul'],
+  [403, 'Permission denied', 'refused', 'use a token with write access to sessions and to the keys under the prefix'],
+  [409, '{"Errors":[{"OpIndex":0,"What":"Permission denied"}]}', 'refused', 'use a token with write access'],
+  [200, '{"Results":[]}', 'refused', 'permission denied to read quorate/record/x'],
+  [409, '<p>Conflict', 'refused', 'check that this is the HTTP address of Consul'],
+  [413, 'Request body too large', 'refused', 'Request body too large: store less data per record'],
   [500, 'No cluster leader', 'unavailable', 'No cluster leader'],
 ])('an answer of %i is %s', async (status, text, code, message) => {
   const server = createServer((_request, response) => response.writeHead(status).end(text));

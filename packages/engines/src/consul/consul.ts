@@ -48,7 +48,8 @@ export class ConsulBackend implements Backend {
   constructor(options: ConsulOptions) {
     checkKnown('consul', options, OPTIONS);
     const { endpoints, token, tls, prefix = 'quorate', ttlMinMs = 10_000 } = options;
-    if (checkName(prefix, 'prefix') === '') throw invalid('prefix must not be empty: other programs have keys as well');
+    if (checkName(prefix, 'prefix') === '')
+      throw invalid('prefix must not be empty, or keys could collide with those of other programs');
     checkAbove('ttlMinMs', ttlMinMs, 0);
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'unfair', watch: 'hint', ttlMinMs };
     const client = new ConsulClient({ endpoints, token, tls });
@@ -73,6 +74,6 @@ export class ConsulBackend implements Backend {
  */
 export function consul(options: ConsulOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
-    throw invalid("consul() takes an object: consul({ endpoints: ['http://127.0.0.1:8500'] })");
+    throw invalid("consul() needs an options object: consul({ endpoints: ['http://127.0.0.1:8500'] })");
   return new Coordinator(new ConsulBackend(options), options.env ?? ownEnv());
 }

@@ -24,12 +24,12 @@ test('what cannot be used is refused with what to give instead', () => {
     () => etcd({ endpoints: ['127.0.0.1:2379'] }).lock('x', { ttlMs: 1000 }),
   ].map(messageOf);
   expect(said).toEqual([
-    "etcd() takes an object: etcd({ endpoints: ['http://127.0.0.1:2379'] })",
-    "endpoints must be a list of addresses such as http://127.0.0.1:2379, not 'http://127.0.0.1:2379'",
-    'endpoints must be a list of addresses such as http://127.0.0.1:2379, not Array',
-    "endpoints must hold addresses such as http://127.0.0.1:2379, not 'unix:///run/etcd'",
-    'username and password: give both or none',
-    'prefix must not be empty: other programs have keys as well',
+    "etcd() needs an options object: etcd({ endpoints: ['http://127.0.0.1:2379'] })",
+    "endpoints must be an array of addresses such as http://127.0.0.1:2379, not 'http://127.0.0.1:2379'",
+    'endpoints must be an array of addresses such as http://127.0.0.1:2379, not Array',
+    "endpoints must contain addresses such as http://127.0.0.1:2379, not 'unix:///run/etcd'",
+    'username and password must be set together',
+    'prefix must not be empty, or keys could collide with those of other programs',
     'ttlMs must be at least 2000 on etcd, not 1000',
   ]);
 });
@@ -76,7 +76,7 @@ test.each(['grpc: received message larger than max (15000008 vs. 2097152)', 'etc
     const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).backend;
     await expect(leases.held!('')).rejects.toMatchObject({
       code: 'refused',
-      message: expect.stringContaining('keep less'),
+      message: expect.stringContaining('store less data'),
     });
     server.close();
   },
@@ -89,7 +89,7 @@ test('an etcd that takes no JSON from a certificate with a name is told from ano
   const taken = etcd({ endpoints: [`127.0.0.1:${port}`] })
     .lock('x')
     .acquire();
-  const message = expect.stringMatching(/only with a certificate that has no common name/);
+  const message = expect.stringMatching(/only client certificates with no common name/);
   await expect(taken).rejects.toMatchObject({ code: 'refused', message });
   server.close();
 });

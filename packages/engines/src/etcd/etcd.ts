@@ -41,7 +41,7 @@ export class EtcdBackend extends KeyspaceEngine {
     warnIfInherited(options, 'prefix');
     const { endpoints, username, password, tls, env = ownEnv(), ...keyspace } = options;
     if ((username === undefined) !== (password === undefined))
-      throw invalid('username and password: give both or none');
+      throw invalid('username and password must be set together');
     const credentials = username === undefined ? undefined : { username, password: password! };
     const json = new JsonKeyspace(endpoints, credentials, tls);
     super('etcd', json, { ...keyspace, env }, TTL_MIN_MS);
@@ -62,6 +62,6 @@ export class EtcdBackend extends KeyspaceEngine {
  */
 export function etcd(options: EtcdOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
-    throw invalid("etcd() takes an object: etcd({ endpoints: ['http://127.0.0.1:2379'] })");
+    throw invalid("etcd() needs an options object: etcd({ endpoints: ['http://127.0.0.1:2379'] })");
   return new Coordinator(new EtcdBackend(options), options.env ?? ownEnv());
 }

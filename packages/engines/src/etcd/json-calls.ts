@@ -169,16 +169,16 @@ function answerIn({ status, text }: Answer, hasAnswered: boolean): unknown {
   const { message = String(answer.error), code = 0, grpc_code = code } = told;
   // Gateways put their status there.
   if (grpc_code >= 1 && grpc_code <= Code.unauthenticated) throw new Refusal(grpc_code, message);
-  const said = `etcd: status ${status} and '${cutTo(text.trim(), 80)}'`;
+  const said = `etcd: HTTP status ${status} with body '${cutTo(text.trim(), 80)}'`;
   if (isOfProxy(status, hasAnswered)) throw new EngineError('unavailable', said);
   if (status === 413)
-    throw new EngineError('refused', `${said}: keep less in one record, or raise the limit of the proxy`, {
+    throw new EngineError('refused', `${said}: store less data per record, or raise the proxy's size limit`, {
       reason: 'too-large',
     });
   // What etcd says of it sounds as if all was well.
   const advice = /^CommonName of client/.test(text)
-    ? 'with users, etcd takes JSON calls only with a certificate that has no common name: make one (openssl req -subj /O=copy)'
-    : 'expected the JSON of etcd 3.4 or later: give the address for clients; a --config-file must say enable-grpc-gateway: true';
+    ? "with authentication enabled, etcd's JSON gateway accepts only client certificates with no common name: create one (openssl req -subj /O=copy)"
+    : 'expected the JSON API of etcd 3.4 or later: use the client URL, and set enable-grpc-gateway: true if etcd uses --config-file';
   throw new EngineError('refused', `${said}: ${advice}`, { reason: reasonOfHttpRefusal(status, text) });
 }
 
@@ -212,17 +212,21 @@ export function translated(error: Refusal): EngineError {
   if (/lease not found|revision of auth store is old/.test(message) || LEARNER.test(message))
     return new EngineError('unavailable', `etcd: ${message}`, { ...details, outcome: 'not-applied' });
   if (/space exceeded/.test(message)) {
-    const advice = 'compact and defragment it, then take its alarm away with etcdctl alarm disarm';
+    const advice = 'compact and defragment etcd, then run etcdctl alarm disarm';
     // The write that meets the quota is applied all the same.
     return new EngineError('unavailable', `etcd: ${message}: ${advice}`, details);
   }
-  if (/lease TTL/.test(message)) return new EngineError('refused', `etcd: ${message}: give a shorter ttlMs`, details);
+  if (/lease TTL/.test(message)) return new EngineError('refused', `etcd: ${message}: use a shorter ttlMs`, details);
   // gRPC refuses what is very large with the code of a server that has too much to do.
   if (/too large|larger than max/.test(message))
-    return new EngineError('refused', `etcd: ${message}: keep less in one record, or raise its --max-request-bytes`, {
-      ...details,
-      reason: 'too-large',
-    });
+    return new EngineError(
+      'refused',
+      `etcd: ${message}: store less data per record, or raise etcd's --max-request-bytes`,
+      {
+        ...details,
+        reason: 'too-large',
+      },
+    );
   if (PASSING.includes(grpcCode) || STOPPING.test(message))
     return new EngineError('unavailable', `etcd: ${message}`, details);
   const isLogin = /user name is empty|invalid user ID or password|auth/.test(message);
@@ -231,11 +235,11 @@ export function translated(error: Refusal): EngineError {
     return new EngineError('unavailable', `etcd: ${message}`, details);
   const advice =
     grpcCode === Code.permissionDenied
-      ? ': this user must read and write all keys that begin with the prefix'
+      ? ': grant this user read and write access to all keys under the prefix'
       : NO_USERS.test(message)
-        ? ': leave out username and password'
+        ? ': remove the username and password options'
         : isLogin
-          ? ': give the username and password of a user that etcd knows'
+          ? ': set the username and password of an etcd user'
           : '';
   const reason = /invalid user ID or password|invalid auth token/.test(message)
     ? 'login-rejected'

@@ -65,7 +65,7 @@ function decoded(body: Uint8Array, coding: string): Promise<Uint8Array> {
   const zlib = globalThis.process?.getBuiltinModule?.('node:zlib') as unknown as Record<string, Decoder> | undefined;
   const decode = zlib?.[DECODERS.get(coding) ?? ''];
   return new Promise((resolve, reject) => {
-    if (decode === undefined) reject(new Error(`${coding} cannot be decoded here`));
+    if (decode === undefined) reject(new Error(`unsupported content encoding ${coding}`));
     else decode(body, (error, bytes) => (error === null ? resolve(bytes) : reject(error)));
   });
 }

@@ -56,7 +56,7 @@ export async function answerExpress<Tx>(
 }
 
 const READ_ASIDE =
-  'a body was read before idempotency, but is not in req.body, so another one with the same key gets the first answer: put it there';
+  'the request body was read before the idempotency middleware but is not in req.body, so a different body with the same key gets the first response: assign it to req.body';
 
 /** JSON and forms may well be empty. */
 const wasReadAside = (request: IncomingMessage): boolean =>
@@ -64,8 +64,8 @@ const wasReadAside = (request: IncomingMessage): boolean =>
 
 /** Most often the sender's mistake, so Express is to answer 415. */
 function unparsed(type = 'none'): Error {
-  const advice = 'put express.json(), or another parser, before it';
-  const message = `idempotency must see what is asked for, and nothing has read a body of the type ${type}: ${advice}`;
+  const advice = 'add express.json() or another body parser before it';
+  const message = `the idempotency middleware needs the request body, but no parser has read content type ${type}: ${advice}`;
   return Object.assign(invalid(message), { status: 415, statusCode: 415 });
 }
 

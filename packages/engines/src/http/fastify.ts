@@ -42,9 +42,9 @@ export interface FastifyLike {
 }
 
 const LEFT_OPEN =
-  'no onSend hook runs for a repetition, so each leaves the connection of pg: { transact } open: call app.pg.transact() within the handler instead';
+  'onSend hooks do not run for a replayed response, so each replay leaks the connection of pg: { transact }: call app.pg.transact() in the handler instead';
 const PASSED_BY =
-  'a request with a key was answered before a route of Fastify was reached, and is carried out each time: routes of Express need an idempotency in their own router';
+  'a request with an Idempotency-Key was answered before it reached a Fastify route, so its retries run again: add idempotency() to the Express router that handles it';
 
 /** A schema for headers may remove those that it does not name, and change the types of others. */
 const unvalidated = new WeakMap<Request, Request['headers']>();
@@ -140,7 +140,7 @@ export function hookInto<Tx>(shared: Coordinator<Tx>, options: IdempotencyOption
 function preHandlersOf(request: Request): unknown[] {
   const route = routeOf(request);
   if (Array.isArray(route?.preHandler)) return route.preHandler;
-  throw invalid('idempotency(shared) does not know this version of Fastify: it works with 3 to 5');
+  throw invalid('idempotency(shared) does not support this version of Fastify: use version 3, 4 or 5');
 }
 
 interface Route {

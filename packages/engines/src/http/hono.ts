@@ -106,7 +106,8 @@ async function bodyOf({ req, env }: HonoContext): Promise<Uint8Array | string> {
 /** Who has read it from the context has left it there. */
 function readAgain(req: HonoContext['req']): Promise<ArrayBuffer> {
   const isLeft = Object.keys(req.bodyCache ?? {}).length > 0;
-  const message = 'idempotency must see the body, and c.req.raw was read before it: read c.req, or c.req.raw.clone()';
+  const message =
+    'the idempotency middleware needs the request body, but c.req.raw was already consumed: read from c.req or c.req.raw.clone() instead';
   return req.arrayBuffer().catch((error: unknown) => Promise.reject(isLeft ? error : invalid(message)));
 }
 
@@ -114,7 +115,7 @@ function readAgain(req: HonoContext['req']): Promise<ArrayBuffer> {
 function checkWhole(env: unknown, bytes: number | undefined): void {
   const { stream, headers } = Object(Object(env).incoming);
   if (stream?.destroyed !== true || !announcesBody(headers) || bytes === Number(headers['content-length'])) return;
-  throw Object.assign(new Error('the client has left before its request was read'), { code: 'ECONNRESET' });
+  throw Object.assign(new Error('the client disconnected before its request was read'), { code: 'ECONNRESET' });
 }
 
 async function fingerprintOfForm(form: FormData): Promise<string> {

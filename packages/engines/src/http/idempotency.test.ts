@@ -6,7 +6,7 @@ import { idempotency } from './idempotency.ts';
 
 test('what is not shared is refused at the start, not at each request', () => {
   expect(() => idempotency({ query() {} } as never)).toThrow(
-    'idempotency must get what postgres(), redis() or another engine gives',
+    'idempotency() needs a coordinator from postgres(), redis() or another backend',
   );
   expect(() => idempotency(undefined as never)).toThrow('not undefined');
 });
@@ -69,7 +69,7 @@ test('Hono is told what to do about a raw request that was read before', async (
 });
 
 test('a framework that takes the middleware for its plugin is stopped at once', () => {
-  expect(() => idempotency(memory())({ use() {} })).toThrow('is for use() of Express');
+  expect(() => idempotency(memory())({ use() {} })).toThrow('must be passed to use() of Express');
 });
 
 test('a body that nothing has read is 415 also to restify', async () => {

@@ -21,7 +21,7 @@ const OPTIONS: Names<IdempotencyOptions> = {
 // biome-ignore lint/suspicious/noExplicitAny: the types of three frameworks, of which none is imported
 export type IdempotencyMiddleware = (...parameters: any[]) => any;
 
-const ELSEWHERE = 'idempotency(shared) is for use() of Express and Hono, and for register() of Fastify';
+const ELSEWHERE = 'idempotency(shared) must be passed to use() of Express or Hono, or to register() of Fastify';
 
 /**
  * Creates middleware that makes POST and PATCH requests with an `Idempotency-Key` header safe to retry. A retry
@@ -40,7 +40,9 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
   checkKnown('idempotency', options, OPTIONS);
   checkIdempotency(options);
   if (typeof (shared as Partial<Coordinator<Tx>> | undefined)?.claim !== 'function')
-    throw invalid(`idempotency must get what postgres(), redis() or another engine gives, not ${shown(shared)}`);
+    throw invalid(
+      `idempotency() needs a coordinator from postgres(), redis() or another backend, not ${shown(shared)}`,
+    );
   checkKeep(shared.backend, options.keepMs);
   const answer = async (first: unknown, second: unknown, third: unknown): Promise<unknown> => {
     if (typeof (first as Partial<FastifyLike> | undefined)?.addHook === 'function')
@@ -48,7 +50,7 @@ export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOpt
     // A hook of Fastify gets a reply, which is no response: it could not keep the answer.
     if (typeof (second as { hijack?: unknown } | undefined)?.hijack === 'function')
       throw invalid(
-        'idempotency(shared) is no hook of Fastify: await app.register(idempotency(shared)) where its routes are',
+        'idempotency(shared) is a Fastify plugin, not a hook: call await app.register(idempotency(shared)) in the scope of the routes',
       );
     if (typeof third === 'function')
       return answerExpress(shared, options, first as ExpressRequest, second as ServerResponse, third as Next);

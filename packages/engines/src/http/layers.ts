@@ -27,21 +27,22 @@ export const isSame = (outer: Layer, inner: Layer): boolean =>
 
 export function warnOfNesting(outer: Layer, inner: Layer): void {
   const { options } = inner;
-  const advice = 'leave this route out of the first';
+  const advice = 'exclude this route from the outer middleware';
   if (isSame(outer, inner)) {
     const said = OF_A_CLAIM.filter((name) => options[name] !== undefined);
     const unused = said.filter((name) => options[name] !== (outer.options[name] ?? false)).join(', ');
-    if (unused !== '') warnOnce(options, `${unused}: not used, since another idempotency stands before: ${advice}`);
+    if (unused !== '')
+      warnOnce(options, `${unused}: ignored, because another idempotency middleware runs first: ${advice}`);
   } else if (options.sender !== undefined && inner.hasSender && !outer.hasSender)
     warnOnce(
       options.sender,
-      `an idempotency without sender stands before one with it, and gives one sender the answers of another: ${advice}`,
+      `an idempotency middleware without sender runs before one with sender, so keys are not scoped per sender: ${advice}`,
     );
 }
 
 export function warnOfOwnClaim({ shared }: Layer): void {
   warnOnce(
     shared,
-    'the second idempotency of a request finds its key in progress: where both use one server, give them one object of the engine, or each request gets 409',
+    'two idempotency middlewares claim the same key on one server, so every request gets 409: pass the same coordinator to both',
   );
 }

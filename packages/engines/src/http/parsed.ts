@@ -45,7 +45,7 @@ function textOf(body: unknown, replaced: (value: unknown) => unknown): string {
   } catch (error) {
     // A stack that is used up does not always show as a `RangeError`.
     if (!(error instanceof RangeError) && !isDeep(body)) throw error;
-    const refusal = invalid('the body is nested too deeply, or is too large, to be compared');
+    const refusal = invalid('the request body is nested too deeply, or is too large, to be compared');
     throw Object.assign(refusal, { status: 400, statusCode: 400 });
   }
 }

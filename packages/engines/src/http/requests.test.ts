@@ -98,7 +98,9 @@ test('one without sender before one with it is a warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const [shared, asked] = [memory(), payment()];
   for (const options of [{}, { sender: () => 'ann' }]) await judge(shared, asked, options);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('answers of another'), { code: 'QUORATE_IDEMPOTENCY' }]]);
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('keys are not scoped per sender'), { code: 'QUORATE_IDEMPOTENCY' }],
+  ]);
   await shared.close({ timeoutMs: 0 });
 });
 
@@ -145,8 +147,8 @@ test('a Retry-After that earlier middleware gives to all answers does not say th
 
 test.each<[IdempotencyOptions, IdempotencyOptions, string[]]>([
   [{ sender: () => 'ann' }, { required: true }, []],
-  [{ keepMs: 500 }, { keepMs: 9000, keepsAll: true }, ['keepMs, keepsAll: not used']],
-  [{ keepsAll: true }, { keepsAll: false }, ['keepsAll: not used']],
+  [{ keepMs: 500 }, { keepMs: 9000, keepsAll: true }, ['keepMs, keepsAll: ignored']],
+  [{ keepsAll: true }, { keepsAll: false }, ['keepsAll: ignored']],
   [{ keepMs: 500 }, { keepMs: 500, required: true }, []],
 ])('%o before %o warns of %j', async (outer, inner, expected) => {
   await using shared = memory();
@@ -173,7 +175,7 @@ test('a request that meets its own claim, by another object of one engine, is a 
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const asked = payment();
     for (const each of [shared, new Coordinator(engine, env)]) await judge(each, asked, {});
-    expect(warn.mock.lastCall?.[0]).toContain('one object of the engine');
+    expect(warn.mock.lastCall?.[0]).toContain('the same coordinator');
   }));
 
 test('a sender that is a method has its object', async () => {

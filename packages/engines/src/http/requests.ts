@@ -136,8 +136,8 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
   const key = asked.key === undefined ? undefined : keyIn(asked.key);
   if (key === undefined && options.required !== true) return undefined;
   if (key === undefined || key === '' || key.length > KEY_MAX_CHARS) {
-    const detail = `Send an Idempotency-Key of 1 to ${KEY_MAX_CHARS} characters, new for each request and the same when it is repeated.`;
-    return { answer: problem(400, 'Idempotency-Key is missing or cannot be used', detail) };
+    const detail = `Send an Idempotency-Key of 1 to ${KEY_MAX_CHARS} characters. Use a new key for each request, and the same key for its retries.`;
+    return { answer: problem(400, 'Idempotency-Key is missing or invalid', detail) };
   }
   const before = layersOf(exchange);
   // Senders that an earlier one has told apart stay apart.
@@ -162,7 +162,7 @@ async function verdictOn<Tx>(shared: Coordinator<Tx>, asked: Asked, options: Ide
     const { code } = error;
     if (code === 'in-progress' && before.some((outer) => outer.name === name)) warnOfOwnClaim(layer);
     if (code === 'in-progress')
-      return { answer: problem(409, 'The first request is in progress', 'Ask again in a moment for its answer.') };
+      return { answer: problem(409, 'The first request is in progress', 'Retry shortly to receive its response.') };
     if (code === 'mismatch') return { answer: ANOTHER };
     throw error.retryable || code === 'closed' ? comeAgain(error) : error;
   }
@@ -190,12 +190,12 @@ async function senderOf({ request }: Asked, options: IdempotencyOptions): Promis
   if (typeof name === 'bigint') return String(name);
   if ([undefined, 'null', '{}', '[]'].includes(JSON.stringify(name)))
     throw invalid(
-      `sender must give text, such as the number of a customer, not ${shown(name)}: put idempotency after what finds out who asks, and give '' for nobody`,
+      `sender must return a string, such as a user id, not ${shown(name)}: add the idempotency middleware after authentication, and return '' for anonymous requests`,
     );
   if (JSON.stringify(name).startsWith('{'))
     warnOnce(
       sender,
-      'sender gives an object, and a request is carried out again when a field of that has changed: give its id',
+      'sender returned an object, so a retry runs again if any of its fields has changed: return its id instead',
     );
   return name;
 }
@@ -249,13 +249,17 @@ export function headerLists({ headers }: Answer): Map<string, string | string[]>
 }
 
 /** For who asks again after an answer that never came to its end. */
-export const BROKEN_OFF: Answer = problem(500, 'The first request broke off', 'Some of it may have been done.');
+export const BROKEN_OFF: Answer = problem(
+  500,
+  'The first request was interrupted',
+  'It may have been partly processed.',
+);
 
 /** For who asks again after one that the engine has refused to keep. */
 const TOO_LARGE: Answer = problem(
   500,
-  'The first answer was not kept',
-  'The request was carried out, but its answer was too large.',
+  'The first response was not stored',
+  'The request was processed, but its response was too large to store.',
 );
 
 const ANOTHER = problem(422, 'Idempotency-Key was used for another request', 'Use a new key for each request.');

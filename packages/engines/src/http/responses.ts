@@ -67,7 +67,7 @@ const goesOn = (request: IncomingMessage & { timedout?: unknown }): boolean =>
   timedOut.has(request) || request.timedout === true;
 
 const HEADER_AT_END =
-  'an answer was cut off: middleware that changes headers within res.end must come after idempotency';
+  'a response was truncated: middleware that changes headers inside res.end() must come after the idempotency middleware';
 
 /** Told of responses that nobody has any more, so that nobody can end them. */
 const lost = new FinalizationRegistry<Claimed>(giveUp);

@@ -44,7 +44,7 @@ test('close() gives back the number of a start that it ends', () =>
     await pause(env, 50);
     await shared.close();
     expect(await shared.locks()).toEqual([]);
-    expect(await starting).toMatchObject({ code: 'closed', message: 'everything that is shared is being closed' });
+    expect(await starting).toMatchObject({ code: 'closed', message: 'the coordinator is closing or has been closed' });
   }));
 
 test('a start that is refused half way keeps no number', () =>

@@ -92,7 +92,7 @@ describe('ids', () => {
       expect(codeOf(() => ids.next())).toBe('none');
       await pause(env, 500);
       expect(codeOf(() => ids.next())).toBe('unavailable');
-      expect(() => ids.next()).toThrow(/has no other yet: ./);
+      expect(() => ids.next()).toThrow(/has no new one yet: ./);
       link.set('pass');
       await pause(env, 3000);
       expect(BigInt(ids.next())).toBeGreaterThan(before);

@@ -86,7 +86,7 @@ export class Ids implements AsyncDisposable {
     { processesMax = PROCESSES_MAX, ttlMs: askedMs }: IdsOptions,
   ) {
     if (!Number.isInteger(processesMax) || processesMax < 1 || processesMax > PROCESSES_MAX)
-      throw invalid(`processesMax must be a whole number from 1 to ${PROCESSES_MAX}, not ${shown(processesMax)}`);
+      throw invalid(`processesMax must be an integer from 1 to ${PROCESSES_MAX}, not ${shown(processesMax)}`);
     const { env, engine, lines } = place;
     const ttlMs = ttlOn(engine, askedMs, 30_000);
     this.name = checkName(name);
@@ -113,20 +113,20 @@ export class Ids implements AsyncDisposable {
    * id, usually because the backend has been unreachable for more than half of `ttlMs`.
    */
   next(): string {
-    if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
+    if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
     const { clock } = this.#env;
     const generator = this.#generator;
     const grant = this.#lease.grant(clock.monotonic());
     if (generator === undefined || grant === undefined || !this.#hasNumber) {
       const cause = this.#problem;
-      const why = cause === undefined ? 'it was not renewed in time, or the engine has forgotten it' : messageOf(cause);
-      const message = `${this.name}: this process has lost its number, and has no other yet: ${why}`;
+      const why = cause === undefined ? 'its lease was not renewed in time, or the backend lost it' : messageOf(cause);
+      const message = `${this.name}: this process has lost its worker id and has no new one yet: ${why}`;
       throw new EngineError('unavailable', message, { outcome: 'not-applied', cause });
     }
     // A clock that was put right has passed what was set aside: until the engine is asked again, ids are behind it, and leave room for more.
     const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, grant.notAfter - AHEAD_MS / 2)));
     if (id.kind === 'id') return id.toString();
-    const message = `${this.name}: all ids are used up that were set aside until the engine is asked again: more than four million a second`;
+    const message = `${this.name}: the ids reserved until the next renewal are used up, at more than four million per second: try again shortly`;
     throw new EngineError('unavailable', message, { outcome: 'not-applied', retryAfterMs: id.ms });
   }
 
@@ -137,7 +137,7 @@ export class Ids implements AsyncDisposable {
   async ready(options: AcquireOptions = {}): Promise<void> {
     checkKnown('ids.ready', options, READY);
     for (let before = this.#problem; this.#hasEnded || !this.#hasNumber; ) {
-      if (this.#hasEnded) throw new EngineError('closed', `${this.name}: no ids are made after end()`);
+      if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
       for (const signal of [options.signal, this.#lines.closing]) signal?.throwIfAborted();
       const problem = this.#problem;
       // What was lost while this process stood still is asked for again.
@@ -271,9 +271,9 @@ export class Ids implements AsyncDisposable {
       case 'lose':
         return this.#numbers.forget(effect.worker);
       case 'exhausted':
-        this.#problem = new EngineError('unavailable', `${this.name}: all ${this.#processesMax} numbers are taken`);
+        this.#problem = new EngineError('unavailable', `${this.name}: all ${this.#processesMax} worker ids are in use`);
         if (!this.#hasWarned)
-          globalThis.process?.emitWarning?.(`${messageOf(this.#problem)}, and this process waits for one`, {
+          globalThis.process?.emitWarning?.(`${messageOf(this.#problem)}; this process is waiting for one`, {
             code: 'QUORATE_IDS',
           });
         this.#hasWarned = true;

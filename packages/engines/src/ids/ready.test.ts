@@ -9,7 +9,7 @@ test('who is ready has a number again, and nobody is after the end', () =>
     const before = BigInt(ids.next());
     const away = vi.spyOn(records, 'get').mockRejectedValue(new EngineError('unavailable', 'away'));
     await pause(env, 3000);
-    expect(() => ids.next()).toThrow('has lost its number');
+    expect(() => ids.next()).toThrow('has lost its worker id');
     await expect(ids.ready({ signal: AbortSignal.abort('enough') })).rejects.toBe('enough');
     void pause(env, 2000).then(() => away.mockRestore());
     await Promise.all([ids.ready(), ids.ready()]);

@@ -109,14 +109,17 @@ describe('a calendar', () => {
   test.each<[ScheduleOptions, string]>([
     [{}, 'a job needs either cron or everyMs'],
     [{ cron: '0 3 * * *', everyMs: 1 }, 'a job needs either cron or everyMs'],
-    [{ everyMs: 0 }, 'everyMs must be a number above 0, not 0'],
-    [{ everyMs: 1000, timeZone: 'UTC' }, 'timeZone belongs to cron'],
-    [{ cron: '61 * * * *' }, "cron must be as '0 3 * * *', not '61 * * * *'"],
-    [{ cron: 'nightly' }, "cron must be as '0 3 * * *', not 'nightly'"],
-    [{ cron: '0 6:30 * * *' }, "cron must be as '30 6 * * *'"],
-    [{ cron: '? 3 * * *' }, 'cron must not contain ?'],
-    [{ cron: '0 0 30 2 *' }, "cron '0 0 30 2 *' names a day that never comes"],
-    [{ cron: '0 3 * * *', timeZone: 'Mars/Base' }, "timeZone must be a name as 'Europe/Berlin', not 'Mars/Base'"],
+    [{ everyMs: 0 }, 'everyMs must be a number > 0, not 0'],
+    [{ everyMs: 1000, timeZone: 'UTC' }, 'timeZone applies only to cron'],
+    [{ cron: '61 * * * *' }, "cron must be an expression such as '0 3 * * *', not '61 * * * *'"],
+    [{ cron: 'nightly' }, "cron must be an expression such as '0 3 * * *', not 'nightly'"],
+    [{ cron: '0 6:30 * * *' }, "cron must be an expression such as '30 6 * * *'"],
+    [{ cron: '? 3 * * *' }, 'cron must not contain "?"'],
+    [{ cron: '0 0 30 2 *' }, "cron '0 0 30 2 *' never matches any date"],
+    [
+      { cron: '0 3 * * *', timeZone: 'Mars/Base' },
+      "timeZone must be an IANA name such as 'Europe/Berlin', not 'Mars/Base'",
+    ],
   ])('of %o is refused with the reason', async (options, message) => {
     await expect(calendarOf(options)).rejects.toMatchObject({
       code: 'invalid-argument',

@@ -40,7 +40,7 @@ export interface Calendar extends Times {
 export async function calendarOf({ cron, timeZone, everyMs }: ScheduleOptions): Promise<Calendar> {
   if ((cron === undefined) === (everyMs === undefined)) throw invalid('a job needs either cron or everyMs');
   if (cron !== undefined) return cronCalendar(cron, timeZone ?? 'UTC');
-  if (timeZone !== undefined) throw invalid('timeZone belongs to cron: everyMs is the same everywhere');
+  if (timeZone !== undefined) throw invalid('timeZone applies only to cron, not to everyMs');
   return everyCalendar(checkAbove('everyMs', everyMs!, 0));
 }
 
@@ -64,15 +64,15 @@ const lately = new LruMap<Cron>(128);
 
 /** Nobody else loads the library. */
 async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
-  if (typeof cron !== 'string') throw invalid(`cron must be text as '0 3 * * *', not ${shown(cron)}`);
+  if (typeof cron !== 'string') throw invalid(`cron must be a string such as '0 3 * * *', not ${shown(cron)}`);
   // Of Quartz, which counts the days of the week from 1: its numbers would mean other days here.
   if (cron.includes('?'))
     throw invalid(
-      `cron must not contain ?: write *, and days of the week by name, or Sunday as 0; of six fields the first is the second, so leave out the year of AWS: ${cron}`,
+      `cron must not contain "?": use "*" instead, write weekdays by name or with Sunday as 0, and omit the year of AWS expressions, because the first of six fields is the second: ${cron}`,
     );
   // The library would take it for a date.
   if (cron.includes(':') && cron.includes('*'))
-    throw invalid(`cron must be as '30 6 * * *' for 6:30, not ${shown(cron)}`);
+    throw invalid(`cron must be an expression such as '30 6 * * *' for 6:30, not ${shown(cron)}`);
   checkZone(timeZone);
   const library = await import('croner');
   const zone = new Zone(timeZone);
@@ -92,10 +92,10 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
   try {
     read(cron, timeZone).nextRun(new Date(0));
   } catch (error) {
-    throw invalid(`cron must be as '0 3 * * *', not ${shown(cron)}: ${(error as Error).message}`);
+    throw invalid(`cron must be an expression such as '0 3 * * *', not ${shown(cron)}: ${(error as Error).message}`);
   }
   if (cron.includes(':') && !ISO_DATE.test(cron.trim()))
-    process.emitWarning(`the date '${cron}' may be misread: write it as 2027-05-01T03:00`, { code: 'QUORATE_JOB' });
+    process.emitWarning(`the date '${cron}' is ambiguous: use the form 2027-05-01T03:00`, { code: 'QUORATE_JOB' });
   const patterns = patternsOf(cron);
   const all = patterns.map(timesOf);
   const hasFixedTimes = patterns.every(({ isWrittenOut }) => isWrittenOut) || /:|@(?!hourly)/i.test(cron);
@@ -107,14 +107,16 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
       last: (until) => greatest(all.map((times) => times.last(until))),
     }),
   };
-  if (calendar.next(0) === undefined) throw invalid(`cron '${cron}' names a day that never comes`);
+  if (calendar.next(0) === undefined) throw invalid(`cron '${cron}' never matches any date`);
   return calendar;
 }
 
 /** No refusal: a program whose date has passed must still start. */
 export function warnIfOver(job: string, calendar: Calendar, now: number): void {
   if (calendar.next(now) !== undefined) return;
-  globalThis.process?.emitWarning?.(`job ${job}: all times of ${calendar.text} are over`, { code: 'QUORATE_JOB' });
+  globalThis.process?.emitWarning?.(`job ${job} will not run: all times of ${calendar.text} are in the past`, {
+    code: 'QUORATE_JOB',
+  });
 }
 
 /** A job asks for the same few times again and again, most often when it is due, and the library takes long for each. */

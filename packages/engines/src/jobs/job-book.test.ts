@@ -9,5 +9,5 @@ test('a record that the engine has lost is one warning', () =>
     await pause(env, 25_000);
     await records.put('job/night', undefined, (await records.get('job/night'))!.revision);
     await pause(env, 100_000);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('the job night is gone'), { code: 'QUORATE_JOB' }]]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('job night has disappeared'), { code: 'QUORATE_JOB' }]]);
   }));

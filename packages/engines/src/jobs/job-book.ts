@@ -31,7 +31,7 @@ export class JobBook<Tx> {
   now(): Promise<number> {
     const { engine, env, running } = this.#place;
     if (engine.now === undefined) return Promise.resolve(env.clock.wall());
-    return this.#ask('asking for the time', () => running.time.ask(env, () => engine.now!()));
+    return this.#ask('reading the server time', () => running.time.ask(env, () => engine.now!()));
   }
 
   async read(): Promise<Page> {
@@ -40,7 +40,7 @@ export class JobBook<Tx> {
     const stored = await this.#ask('reading', () => records.get(JOBS + this.#name));
     this.#wasThere = stored !== undefined;
     if (isExpected && stored === undefined) {
-      const message = `the record of the job ${this.#name} is gone: it counts as new, is not paused, and makes up for nothing that was due; runNow() does`;
+      const message = `the record of job ${this.#name} has disappeared, so the job restarts as new and unpaused, and missed runs are skipped: call runNow() if one is needed`;
       globalThis.process?.emitWarning?.(message, { code: 'QUORATE_JOB' });
     }
     return { record: stored && decodeRecord(stored.value), revision: stored?.revision ?? 0n };
@@ -74,10 +74,10 @@ export class JobBook<Tx> {
 
   /** For what the application asks, perhaps of thousands of jobs. */
   inTurn<T>(call: () => Promise<T>): Promise<T> {
-    return Calls.at(this.#place, 'job').run(`the job ${this.#name}`, this.#timeoutMs, call);
+    return Calls.at(this.#place, 'job').run(`job ${this.#name}`, this.#timeoutMs, call);
   }
 
   #ask<T>(what: string, call: () => Promise<T>): Promise<T> {
-    return limited(this.#place.env, this.#timeoutMs, `${what} for the job ${this.#name}`, call);
+    return limited(this.#place.env, this.#timeoutMs, `${what} for job ${this.#name}`, call);
   }
 }

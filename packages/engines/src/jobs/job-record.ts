@@ -63,7 +63,7 @@ export const LATE_MS = 60_000;
 /** An error may be long, and is kept with each run. */
 const ERROR_MAX = 500;
 
-const GONE = 'the process that ran it is gone, or was cut off or blocked for longer than ttlMs';
+const GONE = 'the process running it exited, or was disconnected or blocked for longer than ttlMs';
 
 /** A job that is new, or has another schedule, does not make up for times of before. */
 export function register(record: JobRecord | undefined, rules: JobRules, now: number): JobRecord {
@@ -103,7 +103,7 @@ export function claim(record: JobRecord, rules: JobRules, now: number, token: st
   if (open !== undefined) {
     if (isUsedUp(open, rules)) {
       // Who ran it last has the lease no more, and may not have said how it went.
-      const why = open.outcome === 'running' ? GONE : (open.error ?? 'it was interrupted');
+      const why = open.outcome === 'running' ? GONE : (open.error ?? 'the run was interrupted');
       const givenUp = failed(open, now, why);
       return { record: replace(record, open, givenUp), givenUp };
     }

@@ -116,7 +116,7 @@ describe('a job', () => {
       await pause(env, 61 * MINUTE_MS);
       expect(startedAt.map((at) => Math.round((at - startedAt[0]!) / 1000))).toEqual([0, 2, 4]);
       await expect(shared.job('y', { everyMs: 1000, baseMs: -1 }, () => {})).rejects.toMatchObject({
-        message: 'baseMs must be a number from 0 on, not -1',
+        message: 'baseMs must be a number >= 0, not -1',
       });
     }));
 
@@ -189,7 +189,7 @@ describe('a job', () => {
         });
       await pause(env, 1.9 * MINUTE_MS);
       expect(stoppedAfterMs).toBe(20_000);
-      const late = { code: 'timed-out', message: 'x has run for longer than its runMaxMs of 20000' };
+      const late = { code: 'timed-out', message: 'job x exceeded its runMaxMs of 20000' };
       expect(told).toEqual([[expect.objectContaining(late), 'retrying']]);
       expect(ran.map((each) => each.slice(1))).toEqual(['1', '2', ...ran.slice(2).map(() => '1')]);
       expect(ran.length).toBeGreaterThan(1);
@@ -229,7 +229,7 @@ describe('a job', () => {
         'undefined',
         'an object that cannot be shown',
       ]);
-      expect(warnings).toEqual(Array(3).fill('the job x failed: Error: no chat'));
+      expect(warnings).toEqual(Array(3).fill('job x failed: Error: no chat'));
     }));
 
   test('can be stopped by its own work, which then goes on to its end', () =>
@@ -295,7 +295,7 @@ describe('a job', () => {
       await shared.close();
       await pause(env, 10 * MINUTE_MS);
       expect(begun).toHaveLength(1);
-      expect(told).toEqual([['everything that is shared is being closed', 'failed']]);
+      expect(told).toEqual([['the coordinator is closing or has been closed', 'failed']]);
       expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts: 1 }]);
       await pause(env, 50 * MINUTE_MS);
       expect(begun).toEqual([begun[0], (begun[0] as number) + 60 * MINUTE_MS]);
@@ -365,7 +365,9 @@ describe('a job', () => {
       using _ = observe((kind) => (outcome) => void counted.push(`${kind} ${outcome}`));
       await engine.records.put('job/x', changed, kept!.revision);
       await pause(env, 2 * MINUTE_MS);
-      expect(told).toEqual(['Error: the process that ran it is gone, or was cut off or blocked for longer than ttlMs']);
+      expect(told).toEqual([
+        'Error: the process running it exited, or was disconnected or blocked for longer than ttlMs',
+      ]);
       expect(counted).toContain('job.run failed');
       expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts: 1 }]);
     }));
@@ -380,7 +382,7 @@ describe('a job', () => {
       await shared.job('x', { everyMs: MINUTE_MS, onError: (error) => told.push(String(error)) }, () => {});
       await pause(env, 5 * MINUTE_MS);
       expect(told).toEqual([
-        expect.stringContaining('a clock was wrong. It runs again after that, or once the record job/x is removed'),
+        expect.stringContaining('a clock was wrong. It resumes at that time, or when you delete the record job/x'),
       ]);
     }));
 
@@ -458,9 +460,9 @@ describe('a job', () => {
 
   test.each<[Partial<JobOptions>, string]>([
     [{ missed: 'some' as never }, "missed must be 'last', 'all' or 'none', not 'some'"],
-    [{ attemptsMax: 0 }, 'attemptsMax must be a whole number from 1 to 1000, not 0'],
-    [{ runningMax: 0 }, 'runningMax must be a whole number from 1 on, not 0'],
-    [{ historyMax: 1.5 }, 'historyMax must be a whole number from 1 to 1000, not 1.5'],
+    [{ attemptsMax: 0 }, 'attemptsMax must be an integer from 1 to 1000, not 0'],
+    [{ runningMax: 0 }, 'runningMax must be an integer >= 1, not 0'],
+    [{ historyMax: 1.5 }, 'historyMax must be an integer from 1 to 1000, not 1.5'],
   ])('with %o is refused with the reason', (options, message) =>
     simulated(async (shared) => {
       await expect(shared.job('x', { everyMs: 1, ...options }, () => {})).rejects.toThrow(message);

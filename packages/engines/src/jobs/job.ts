@@ -186,7 +186,7 @@ export class Job<Tx = never> implements AsyncDisposable {
    * wait when called from that run, which then continues, or from a job that the run is itself stopping.
    */
   async stop(): Promise<void> {
-    this.#stop.abort(new EngineError('closed', `${this.name} was stopped on this instance`));
+    this.#stop.abort(new EngineError('closed', `job ${this.name} was stopped on this instance`));
     await (this.#running === undefined ? this.#ended : awaitRun(this.#running, this.#ended));
   }
 
@@ -308,7 +308,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     if (doneUntil < now + LATE_MS || this.#hasWarned) return;
     this.#hasWarned = true;
     const until = new Date(doneUntil).toISOString();
-    const message = `${this.name} was run up to ${until}, which is still to come: a clock was wrong. It runs again after that, or once the record ${JOBS}${this.name} is removed`;
+    const message = `job ${this.name} is recorded as run until ${until}, which is in the future: a clock was wrong. It resumes at that time, or when you delete the record ${JOBS}${this.name}`;
     this.#report(new EngineError('refused', message));
   }
 
@@ -366,7 +366,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       pauseMs: (failures) => this.#pauseAfter(failures),
       isLate: () => this.#isOver && env.clock.monotonic() > until,
       givenUp: (cause) => {
-        const message = `${this.name} was done, but may run again, since that could not be written down: ${cause.message}`;
+        const message = `job ${this.name} completed, but may run again because its result could not be recorded: ${cause.message}`;
         if (end.kind === 'done') this.#report(new EngineError(cause.code, message, { reason: cause.reason, cause }));
       },
     });
@@ -391,7 +391,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const isLost = reason instanceof EngineError && reason.code === 'lease-lost';
     if (!isLost || engine.leases.unavailableReason === undefined || running.hasWarned) return;
     running.hasWarned = true;
-    const message = `the job ${this.name} has lost its lease, which could not be renewed while the pool had no connection free, and may be begun again: give jobs a runningMax below the size of the pool, or postgres() and mysql() a pool of their own`;
+    const message = `job ${this.name} lost its lease because the pool had no free connection to renew it, and may run again: set runningMax below the pool size, or use a separate pool for postgres() or mysql()`;
     process.emitWarning(message, { code: 'QUORATE_POOL' });
   }
 
@@ -431,7 +431,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const maxMs = this.#runMaxMs;
     const work = (): Promise<unknown> => {
       if (maxMs === undefined) return run();
-      const late = new EngineError('timed-out', `${this.name} has run for longer than its runMaxMs of ${maxMs}`);
+      const late = new EngineError('timed-out', `job ${this.name} exceeded its runMaxMs of ${maxMs}`);
       return atMost(env, turn.held, { maxMs, graceMs: this.#ttlMs, late }, run);
     };
     const { scheduledAt, attempt } = turn;
@@ -485,5 +485,5 @@ const isStopped = ({ aborted, reason }: AbortSignal): boolean =>
   aborted && (reason as Partial<EngineError>).code !== 'timed-out';
 
 function warn(name: string, error: unknown): void {
-  process.emitWarning(`the job ${name} failed: ${textOf(error)}`, { code: 'QUORATE_JOB' });
+  process.emitWarning(`job ${name} failed: ${textOf(error)}`, { code: 'QUORATE_JOB' });
 }

@@ -65,12 +65,12 @@ export function checked(options: JobOptions): Checked {
     throw invalid(`missed must be 'last', 'all' or 'none', not ${shown(missed)}`);
   for (const [what, value] of Object.entries({ attemptsMax, historyMax }))
     if (!Number.isInteger(value) || value < 1 || value > 1000)
-      throw invalid(`${what} must be a whole number from 1 to 1000, not ${shown(value)}`);
+      throw invalid(`${what} must be an integer from 1 to 1000, not ${shown(value)}`);
   for (const [what, value] of Object.entries({ baseMs, capMs }))
     if (!(value >= 0) || (what === 'baseMs' && value === Number.POSITIVE_INFINITY))
-      throw invalid(`${what} must be a number from 0 on, not ${shown(value)}`);
+      throw invalid(`${what} must be a number >= 0, not ${shown(value)}`);
   const { runningMax = Number.POSITIVE_INFINITY } = options;
   if (Math.floor(runningMax) !== runningMax || runningMax < 1)
-    throw invalid(`runningMax must be a whole number from 1 on, not ${shown(runningMax)}`);
+    throw invalid(`runningMax must be an integer >= 1, not ${shown(runningMax)}`);
   return { missed, attemptsMax, historyMax, baseMs, capMs, runningMax };
 }

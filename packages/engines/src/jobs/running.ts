@@ -68,7 +68,7 @@ export class Running {
   /** Until `stopped`. A second schedule is taken for that of another deployment, whose times are not made up for. */
   noteSchedule(name: string, text: string, stopped: AbortSignal): void {
     if ((this.#schedules.get(name)?.text ?? text) !== text) {
-      const message = `the job ${name} has two schedules in this process, and may skip times: stop the first, or give each a name of its own`;
+      const message = `job ${name} has two schedules in this process and may skip runs: stop the first, or use different names`;
       globalThis.process?.emitWarning?.(message, { code: 'QUORATE_JOB' });
     }
     const schedule = { text };

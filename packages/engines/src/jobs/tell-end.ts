@@ -27,7 +27,8 @@ export async function tellEnd<Tx>(place: Place<Tx>, telling: Telling): Promise<v
   let denials = 0;
   const giveUp = {
     handleEvent(): void {
-      if (!hasTold) telling.givenUp(last ?? new EngineError('timed-out', 'no answer before close() ended'));
+      if (!hasTold)
+        telling.givenUp(last ?? new EngineError('timed-out', 'the backend did not respond before close() ended'));
       hasTold = true;
     },
   };

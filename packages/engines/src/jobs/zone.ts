@@ -10,10 +10,10 @@ export function checkZone(timeZone: string): void {
   try {
     meant = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   } catch {
-    throw invalid(`timeZone must be a name as 'Europe/Berlin', not ${shown(timeZone)}`);
+    throw invalid(`timeZone must be an IANA name such as 'Europe/Berlin', not ${shown(timeZone)}`);
   }
   if (!AMBIGUOUS.test(timeZone)) return;
-  const message = `the timeZone ${timeZone} is taken for ${meant}: give the name of your place, as 'Europe/London'`;
+  const message = `timeZone ${timeZone} is interpreted as ${meant}: use the name of a region, such as 'Europe/London'`;
   process.emitWarning(message, { code: 'QUORATE_JOB' });
 }
 

@@ -55,7 +55,7 @@ describe('a target in Kafka', () => {
     await kafkaTarget({ send }, { topic: 'orders' })(delivery);
     expect(seen).toMatchObject([{ idempotent: false }]);
     const numbering = { send, sendBatch: send, isIdempotent: () => true };
-    expect(() => kafkaTarget(numbering, { topic: 'orders' })).toThrow('give one without that option');
+    expect(() => kafkaTarget(numbering, { topic: 'orders' })).toThrow('create the producer without that option');
   });
 
   test.each([
@@ -65,11 +65,11 @@ describe('a target in Kafka', () => {
     const told = (code: number, message: string): unknown =>
       kafkaTarget({ send: () => Promise.reject(errorOf(code, message)) }, { topic: 'orders' })(delivery);
     await expect(told(10, 'it is too large')).rejects.toMatchObject({
-      message: 'topic orders cannot take this message: it is too large',
+      message: 'topic orders can never accept this message: it is too large',
       retryable: false,
     });
     await expect(told(19, 'too few replicas')).rejects.toMatchObject({
-      message: 'topic orders did not take the message: too few replicas',
+      message: 'delivery to topic orders failed: too few replicas',
       retryable: true,
     });
     await expect(told(29, 'not for you')).rejects.toMatchObject({ retryable: true });
@@ -111,7 +111,7 @@ describe('a target in Kafka', () => {
     expect(() => kafkaTarget({} as never, { topic: 'a' })).toThrow(
       'producer must be a Producer of @platformatic/kafka',
     );
-    expect(() => kafkaTarget(producer, {} as never)).toThrow('topic must be the name of one, not undefined');
+    expect(() => kafkaTarget(producer, {} as never)).toThrow('topic must be a non-empty string, not undefined');
     expect(() => kafkaTarget(producer, { topics: 'a' } as never)).toThrow('topic');
   });
 });
@@ -124,5 +124,5 @@ test('an error within the client is not blamed on its serializers', async () => 
 
 test("Confluent's producer is refused at the start", () => {
   const producer = { async send() {}, sendBatch() {}, dependentAdmin() {} };
-  expect(() => kafkaTarget(producer, { topic: 'orders' })).toThrow('a function of your own');
+  expect(() => kafkaTarget(producer, { topic: 'orders' })).toThrow('your own delivery function');
 });

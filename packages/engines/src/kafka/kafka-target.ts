@@ -60,14 +60,16 @@ export function kafkaTarget<M = unknown>(
     throw invalid(`producer must be a Producer of @platformatic/kafka or of KafkaJS, not ${shown(producer)}`);
   // It has the shape of KafkaJS, and rejects each `send` that says `acks`.
   if ('dependentAdmin' in producer)
-    throw invalid('producer is one of @confluentinc/kafka-javascript: give relay() a function of your own that sends');
+    throw invalid(
+      'producers of @confluentinc/kafka-javascript are not supported: pass your own delivery function to relay()',
+    );
   checkKnown('kafkaTarget', options, OPTIONS);
   const { topic } = options ?? {};
-  if (typeof topic !== 'string' || topic === '') throw invalid(`topic must be the name of one, not ${shown(topic)}`);
+  if (typeof topic !== 'string' || topic === '') throw invalid(`topic must be a non-empty string, not ${shown(topic)}`);
   // Both clients then give one number to different messages, which a broker confirms as repetitions.
   if ((producer as { isIdempotent?(): boolean }).isIdempotent?.() === true)
     throw invalid(
-      'an idempotent producer of KafkaJS loses messages when an answer is lost: give one without that option',
+      'an idempotent KafkaJS producer loses messages when a response is lost: create the producer without that option',
     );
   return async ({ id, key, body, position }) => {
     const message = { key, value: JSON.stringify(body), headers: { id, position: String(position) } };
@@ -88,7 +90,7 @@ export function kafkaTarget<M = unknown>(
 function expectSent(answer: unknown): void {
   if (typeof Object(answer).subscribe === 'function')
     throw new Error(
-      'send() gave an Observable, and has sent nothing: give a Producer of @platformatic/kafka or of KafkaJS',
+      'send() returned an Observable and sent nothing: use a Producer of @platformatic/kafka or of KafkaJS',
     );
 }
 
@@ -96,7 +98,7 @@ function expectSent(answer: unknown): void {
 function expectWritten(partitions: unknown): void {
   if (Array.isArray(partitions) && partitions.length === 0)
     throw new Error(
-      'no partition has confirmed it: KafkaJS has mixed up its brokers, so disconnect() and connect() the producer, and let each broker have an address of its own',
+      'no partition acknowledged the message, because KafkaJS has confused its brokers: disconnect() and connect() the producer, and use a distinct address for each broker',
     );
 }
 
@@ -105,14 +107,14 @@ function refusal(topic: string, error: unknown): EngineError {
   const causes = innermost(error);
   const poison = causes.find(({ apiCode, code }) => POISON.has(apiCode ?? code));
   if (poison !== undefined)
-    return new EngineError('refused', `topic ${topic} cannot take this message: ${messageOf(poison)}`, {
+    return new EngineError('refused', `topic ${topic} can never accept this message: ${messageOf(poison)}`, {
       cause: error,
     });
   const advice = causes.some(({ code }) => code === 'ERR_INVALID_ARG_TYPE')
-    ? '; a Producer of @platformatic/kafka must be made with { serializers: stringSerializers }'
+    ? '; create the Producer of @platformatic/kafka with { serializers: stringSerializers }'
     : '';
   const reasons = [...new Set(causes.map(messageOf))].join(', ');
-  return new EngineError('unavailable', `topic ${topic} did not take the message: ${reasons}${advice}`, {
+  return new EngineError('unavailable', `delivery to topic ${topic} failed: ${reasons}${advice}`, {
     cause: error,
   });
 }

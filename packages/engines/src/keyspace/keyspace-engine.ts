@@ -32,7 +32,8 @@ export class KeyspaceEngine implements Backend {
     { prefix = 'quorate', env }: KeyspaceOptions & { readonly env: EngineEnv },
     ttlMinMs: number,
   ) {
-    if (checkName(prefix, 'prefix') === '') throw invalid('prefix must not be empty: other programs have keys as well');
+    if (checkName(prefix, 'prefix') === '')
+      throw invalid('prefix must not be empty, or keys could collide with those of other programs');
     this.name = name;
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'ordered', ttlMinMs };
     this.leases = new KeyspaceLeases(keyspace, prefix);

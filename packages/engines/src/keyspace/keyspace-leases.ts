@@ -149,7 +149,7 @@ export class KeyspaceLeases implements LeaseStore {
     if (seconds === 0 || seconds * 1000 >= ttlMs) return seconds > 0;
     throw new EngineError(
       'unsupported',
-      `a lease of ${seconds} s cannot be made longer: give the same ttlMs each time`,
+      `the duration of a ${seconds} s lease cannot be increased: use the same ttlMs each time`,
     );
   }
 

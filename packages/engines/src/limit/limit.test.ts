@@ -354,9 +354,12 @@ describe('a limit', () => {
     [{}, 'a limit needs either perSecond, or both max and windowMs'],
     [{ perSecond: 1, max: 1, windowMs: 1 }, 'a limit needs either perSecond, or both max and windowMs'],
     [{ max: 100 }, 'a limit needs either perSecond, or both max and windowMs'],
-    [{ perSecond: 0 }, 'perSecond must be a number above 0, not 0'],
-    [{ max: 1.5, windowMs: 1 }, 'max must be a whole number from 1 to 10000, not 1.5: for more, give perSecond'],
-    [{ max: 1, windowMs: 1, burst: 1 }, 'burst belongs to perSecond: with max, all may come at once'],
+    [{ perSecond: 0 }, 'perSecond must be a number > 0, not 0'],
+    [{ max: 1.5, windowMs: 1 }, 'max must be an integer from 1 to 10000, not 1.5: use perSecond for higher limits'],
+    [
+      { max: 1, windowMs: 1, burst: 1 },
+      'burst applies only to perSecond: with max, the whole quota can be used at once',
+    ],
     [{ perSecond: 1, onFailure: 'open' as never }, "onFailure must be 'reject' or 'allow', not 'open'"],
   ])('of %o is refused with the reason', (options, message) =>
     simulated(async (shared) => expect(() => shared.limit('x', options)).toThrow(message)),

@@ -148,13 +148,13 @@ export class RateLimiter {
     if (typeof priority !== 'number' || Number.isNaN(priority))
       throw invalid(`priority must be a number, not ${shown(priority)}`);
     if (typeof waitMaxMs !== 'number' || !(waitMaxMs >= 0))
-      throw invalid(`waitMaxMs must be a number from 0 on, not ${shown(waitMaxMs)}`);
+      throw invalid(`waitMaxMs must be a number >= 0, not ${shown(waitMaxMs)}`);
     signal?.throwIfAborted();
     if (this.#limits.end.closing.aborted) await this.#limits.end.refuse();
     const waitMs = await this.#ask({ amount, priority, waits: true, waitMaxMs, signal, timeoutMs: this.#timeoutMs });
     if (waitMs === 0) return;
     const retryAfterMs = Math.ceil(waitMs);
-    const message = `${this.name}: the limit is reached, ask again in ${retryAfterMs} ms`;
+    const message = `${this.name}: rate limit reached, retry in ${retryAfterMs} ms`;
     throw new EngineError('rate-limited', message, { outcome: 'not-applied', retryAfterMs });
   }
 
@@ -192,9 +192,9 @@ export class RateLimiter {
   #checked(amount: number): number {
     const { most, perSecond } = this.#meter;
     if (checkAbove('amount', amount, 0) > most)
-      throw invalid(`amount must be at most ${most}, or it would never be there at once, not ${amount}`);
+      throw invalid(`amount must be at most ${most}, the capacity of the limit, not ${amount}`);
     if (perSecond === undefined && !Number.isInteger(amount))
-      throw invalid(`amount must be a whole number with max, not ${amount}`);
+      throw invalid(`amount must be an integer for a limit with max, not ${amount}`);
     return amount;
   }
 
@@ -214,5 +214,5 @@ export function checkLimit(limit: unknown): void {
   // By its shape: it may be of another copy of this package.
   const { acquire, remaining } = Object(limit) as Partial<RateLimiter>;
   if (typeof acquire !== 'function' || typeof remaining !== 'function')
-    throw invalid(`limit must be what shared.limit() gives, not ${shown(limit)}`);
+    throw invalid(`limit must be a rate limiter from shared.limit(), not ${shown(limit)}`);
 }

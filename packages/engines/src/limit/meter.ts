@@ -58,11 +58,11 @@ export class Meter {
 
   /** What `question` gives, or `timed-out`. */
   within<T>(timeoutMs: number, question: () => Promise<T>): Promise<T> {
-    return limited(this.#env, timeoutMs, `asking for ${this.name}`, question);
+    return limited(this.#env, timeoutMs, `request for ${this.name}`, question);
   }
 
   #ask<T>(timeoutMs: number, question: () => Promise<T>): Promise<T> {
-    return this.#pace.questions.ask(`asking for ${this.name}`, timeoutMs, question);
+    return this.#pace.questions.ask(`request for ${this.name}`, timeoutMs, question);
   }
 
   /** `ahead`: see `RateLimitStore`. */
@@ -74,12 +74,13 @@ export class Meter {
   }
 
   async left(timeoutMs: number): Promise<number> {
-    if (this.#meters.left === undefined) throw unsupported(`${this.#engine} does not tell what is left`);
+    if (this.#meters.left === undefined)
+      throw unsupported(`${this.#engine} cannot report the remaining capacity of a rate limit`);
     return this.#ask(timeoutMs, () => this.#meters.left!(this.name, this.#rule));
   }
 
   async reset(timeoutMs: number): Promise<void> {
-    if (this.#meters.reset === undefined) throw unsupported(`${this.#engine} resets no limits`);
+    if (this.#meters.reset === undefined) throw unsupported(`${this.#engine} cannot reset rate limits`);
     await this.#pace.questions.ask(`resetting ${this.name}`, timeoutMs, () => this.#meters.reset!(this.name));
   }
 
@@ -133,16 +134,20 @@ function ruleOf(engine: Backend<never>, options: MeterOptions): TokenBucket | Qu
   const { perSecond, burst, max, windowMs } = options ?? {};
   if ((perSecond === undefined) === (max === undefined) || (max === undefined) !== (windowMs === undefined))
     throw invalid('a limit needs either perSecond, or both max and windowMs');
-  if (meters === undefined) throw unsupported(`${engine.name} is too slow for a write per call`);
+  if (meters === undefined)
+    throw unsupported(`${engine.name} does not support rate limits, which need one write per call`);
   if (perSecond !== undefined) {
     checkAbove('perSecond', perSecond, 0);
     return { perSecond, burst: checkAbove('burst', burst ?? Math.max(1, Math.floor(perSecond)), 0) };
   }
-  if (burst !== undefined) throw invalid('burst belongs to perSecond: with max, all may come at once');
+  if (burst !== undefined)
+    throw invalid('burst applies only to perSecond: with max, the whole quota can be used at once');
   if (!Number.isInteger(max) || max! < 1 || max! > MAX)
-    throw invalid(`max must be a whole number from 1 to ${MAX}, not ${shown(max)}: for more, give perSecond`);
-  if (meters.consumeWithin === undefined) throw unsupported(`${engine.name} has no quotas, only limits with perSecond`);
+    throw invalid(`max must be an integer from 1 to ${MAX}, not ${shown(max)}: use perSecond for higher limits`);
+  if (meters.consumeWithin === undefined)
+    throw unsupported(`${engine.name} supports only limits with perSecond, not with max`);
   return { max: max!, windowMs: withinReach(checkAbove('windowMs', windowMs!, 0)) };
 }
 
-const unsupported = (why: string): EngineError => new EngineError('unsupported', `${why}: keep this in another engine`);
+const unsupported = (why: string): EngineError =>
+  new EngineError('unsupported', `${why}: use another backend for this limit`);

@@ -9,7 +9,7 @@ test('a permit that could not be asked for in an outage is asked for again, whil
     await new Coordinator(engine, env).semaphore('x', { size: 2 }).acquire();
     const semaphore = shared.semaphore('x', { size: 2 });
     const own = await semaphore.acquire();
-    await expect(semaphore.acquire({ waitMaxMs: 100 })).rejects.toThrow('somebody else has it');
+    await expect(semaphore.acquire({ waitMaxMs: 100 })).rejects.toThrow('another process holds it');
     const waiting = semaphore.run(() => 'admitted', { waitMaxMs: 30_000 });
     await pause(env, 1000);
     const acquire = engine.leases.acquire.bind(engine.leases);

@@ -68,7 +68,7 @@ export class Questions {
       const timer = this.#env.timers.at(end, () => {
         this.#overloadedUntil = Math.max(this.#overloadedUntil, end + timeoutMs);
         const isUnsent = this.#waiting.get(place) === waiter && this.#waiting.delete(place);
-        const message = `${what}: no answer within ${timeoutMs} ms: the server is silent, or more limits are asked than its client can carry${stallSince(this.#env, end)}`;
+        const message = `${what}: no response within ${timeoutMs} ms: the server is not responding, or the client is overloaded with rate limit requests${stallSince(this.#env, end)}`;
         reject(new EngineError('timed-out', message, { outcome: isUnsent ? 'not-applied' : 'unknown' }));
       });
       const answer = turn.then(send);

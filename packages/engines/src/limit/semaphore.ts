@@ -24,7 +24,7 @@ const SIZE_MAX = 100;
 
 export function checkSize(what: string, size: number): void {
   if (!Number.isInteger(size) || size < 1 || size > SIZE_MAX)
-    throw invalid(`${what} must be a whole number from 1 to ${SIZE_MAX}, not ${shown(size)}`);
+    throw invalid(`${what} must be an integer from 1 to ${SIZE_MAX}, not ${shown(size)}`);
 }
 
 /**
@@ -118,6 +118,8 @@ export class Semaphore<Tx = never> {
   #refuseWithinAll(): void {
     if (heldAround(this.#place.lines, (name) => this.names.includes(name)).length < this.size) return;
     const what = this.size === 1 ? `the only permit of ${this.name}` : `all ${this.size} permits of ${this.name}`;
-    throw invalid(`this code runs within ${what} already: hand its held on instead of taking another`);
+    throw invalid(
+      `this code already holds ${what} and would deadlock: pass the handle along instead of acquiring another`,
+    );
   }
 }

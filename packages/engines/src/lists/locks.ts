@@ -27,7 +27,7 @@ export async function heldLocks(
   prefix: string,
   timeoutMs?: number,
 ): Promise<readonly HeldLock[]> {
-  if (leases.held === undefined) throw new EngineError('unsupported', `${name} does not tell which locks are held`);
+  if (leases.held === undefined) throw new EngineError('unsupported', `${name} cannot list held locks`);
   const timed = inTime(env, leases, timeoutMs);
   const held = await (leases.heldPart === undefined ? timed.held!(prefix) : allHeld(timed, prefix));
   return held

@@ -12,6 +12,6 @@ export async function listOutboxes(
   timeoutMs: number = ANSWER_MS,
 ): Promise<readonly OutboxStatus[]> {
   const { outboxes } = engine as OutboxEngine<never>;
-  if (outboxes?.list === undefined) throw new EngineError('unsupported', `${engine.name} has no outboxes`);
+  if (outboxes?.list === undefined) throw new EngineError('unsupported', `${engine.name} does not support outboxes`);
   return limited(env, timeoutMs, 'listing outboxes', () => outboxes.list!());
 }

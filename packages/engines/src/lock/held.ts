@@ -67,7 +67,7 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   async guard(tx: Tx): Promise<void> {
     const { joined, name } = this.#parts.engine;
     if (joined === undefined) {
-      const message = `${name} cannot guard a transaction of another store: write through records with { under: held }, or compare held.token there`;
+      const message = `${name} cannot guard a database transaction: check the fencing token held.token in that database, or write through the backend's records with the handle as fence`;
       throw new EngineError('unsupported', message);
     }
     // An engine may know only that nobody has had it since.

@@ -40,7 +40,9 @@ describe('several names as one lock', () => {
     simulated(async ([first]) => {
       const both = first!.lockAll(['ann', 'bob']);
       const taking = both.acquire();
-      await expect(both.acquire({ waitMaxMs: 1000 })).rejects.toThrow('others of this process were before it');
+      await expect(both.acquire({ waitMaxMs: 1000 })).rejects.toThrow(
+        'other callers in this process were ahead in the queue',
+      );
       await (await taking).release();
     }));
 
@@ -48,7 +50,7 @@ describe('several names as one lock', () => {
     simulated(async ([first, second]) => {
       const held = await second!.lock('bob').acquire();
       const both = first!.lockAll(['bob', 'ann']);
-      const refusal = { code: 'timed-out', message: expect.stringContaining('somebody else has it') };
+      const refusal = { code: 'timed-out', message: expect.stringContaining('another process holds it') };
       await expect(both.acquire({ waitMaxMs: 1000 })).rejects.toMatchObject(refusal);
       expect(await second!.lock('ann').run(() => 'free')).toBe('free');
       await held.release();
@@ -90,7 +92,7 @@ describe('several names as one lock', () => {
         await pause(env, 100);
         return first!.lockAll(['ann', 'bob']).acquire({ waitMaxMs: 60_000 });
       });
-      await expect(within).rejects.toThrow('this code runs within the lock bob already');
+      await expect(within).rejects.toThrow('this code already holds the lock bob');
       expect(await other).toBe('done');
     }));
 
@@ -98,9 +100,9 @@ describe('several names as one lock', () => {
     simulated(async ([shared]) => {
       const both = shared!.lockAll(['ann', 'bob']);
       const within = both.run(() => shared!.lock('bob').acquire());
-      await expect(within).rejects.toThrow('this code runs within the lock bob already');
-      expect(() => shared!.lockAll([])).toThrow('names must be a list of at least one, not an empty one');
-      expect(() => shared!.lockAll('ann' as never)).toThrow("names must be a list of at least one, not 'ann'");
-      expect(() => shared!.lockAll(new Array<string>(1))).toThrow('name must be text, not undefined');
+      await expect(within).rejects.toThrow('this code already holds the lock bob');
+      expect(() => shared!.lockAll([])).toThrow('names must be a non-empty array, not an empty one');
+      expect(() => shared!.lockAll('ann' as never)).toThrow("names must be a non-empty array, not 'ann'");
+      expect(() => shared!.lockAll(new Array<string>(1))).toThrow('name must be a string, not undefined');
     }));
 });

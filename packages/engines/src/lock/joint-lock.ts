@@ -72,9 +72,7 @@ export class MultiLock<Tx = never> {
   /** @internal */
   constructor(place: Place<Tx>, names: readonly string[], options?: LockOptions) {
     if (!Array.isArray(names) || names.length === 0)
-      throw invalid(
-        `names must be a list of at least one, not ${Array.isArray(names) ? 'an empty one' : shown(names)}`,
-      );
+      throw invalid(`names must be a non-empty array, not ${Array.isArray(names) ? 'an empty one' : shown(names)}`);
     this.names = [...new Set(Array.from(names, (name) => checkName(name)))].sort();
     this.#place = place;
     this.#locks = this.names.map((name) => new Lock(place, name, options));

@@ -46,7 +46,7 @@ describe('a lock', () => {
     simulated(async (shared, env) => {
       const lock = shared.lock('x');
       const inner = (): Promise<string> => shared.lock('y').run(() => shared.lock('x').run(() => 'never'));
-      await expect(lock.run(inner)).rejects.toThrow('this code runs within the lock x already');
+      await expect(lock.run(inner)).rejects.toThrow('this code already holds the lock x');
       // Another name, another engine, and what runs on after the end are something else.
       expect(await lock.run(() => shared.lock('z').run(() => 'z'))).toBe('z');
       expect(
@@ -79,12 +79,12 @@ describe('a lock', () => {
       const refused = { code: 'timed-out', outcome: 'not-applied' };
       await expect(lock.acquire({ waitMaxMs: 100 })).rejects.toMatchObject({
         ...refused,
-        message: 'x was not free within 100 ms: this process has it itself: release it there, or hand its held on',
+        message: 'x was not free within 100 ms: this process already holds it; release it, or pass its handle along',
       });
       const other = new Coordinator(shared.backend, env).lock('x');
       await expect(other.run(() => 'never', { waitMaxMs: 100 })).rejects.toMatchObject({
         ...refused,
-        message: 'x was not free within 100 ms: somebody else has it',
+        message: 'x was not free within 100 ms: another process holds it',
       });
       const enough = new Error('enough');
       await expect(lock.acquire({ waitMaxMs: 100, signal: AbortSignal.abort(enough) })).rejects.toBe(enough);
@@ -104,8 +104,8 @@ describe('a lock', () => {
       // Whoever reads lets others read, but nobody write.
       const wanted = (from: Coordinator): Access =>
         what === 'x' ? from.readWriteLock('x', { readersMax: 2 }).write : accessOf(from);
-      const ours = `${what} was not free within 100 ms: this process has it itself`;
-      const theirs = `${what} was not free within 100 ms: somebody else has it`;
+      const ours = `${what} was not free within 100 ms: this process already holds it`;
+      const theirs = `${what} was not free within 100 ms: another process holds it`;
       const before = env.clock.monotonic();
       await expect(wanted(shared).acquire({ waitMaxMs: 100 })).rejects.toThrow(ours);
       await expect(wanted(other).run(() => 'never', { waitMaxMs: 100 })).rejects.toThrow(theirs);
@@ -126,7 +126,7 @@ describe('a lock', () => {
       link.set('hold');
       await expect(
         wanted(new Coordinator(link.before(shared.backend), env)).acquire({ waitMaxMs: 100 }),
-      ).rejects.toThrow('was not taken within 100 ms, and may be free: the engine has not answered in time');
+      ).rejects.toThrow('was not acquired within 100 ms, and may be free: the backend did not respond in time');
       shared.backend.leases.acquire = () => Promise.reject(new EngineError('unavailable', 'it is full'));
       await expect(wanted(shared).acquire({ waitMaxMs: 100 })).rejects.toThrow(/may be free.*it is full/);
     }),
@@ -137,7 +137,7 @@ describe('a lock', () => {
       const { signal } = await shared.lock('x').acquire();
       shared.backend.leases.renew = async () => false;
       await pause(env, 5000);
-      expect(signal.reason.message).toContain('has ended or forgotten it');
+      expect(signal.reason.message).toContain('revoked or lost it');
     }));
 
   test('is not taken by who gives up in the same moment, first in line or not', () =>
@@ -211,8 +211,8 @@ describe('a lock', () => {
     }));
 
   test.each([
-    ['a name that is none', (shared: Coordinator) => shared.lock(7 as never), 'name must be text, not 7'],
-    ['no time', (shared: Coordinator) => shared.lock('x', { ttlMs: Number.NaN }), 'ttlMs must be a number above 0'],
+    ['a name that is none', (shared: Coordinator) => shared.lock(7 as never), 'name must be a string, not 7'],
+    ['no time', (shared: Coordinator) => shared.lock('x', { ttlMs: Number.NaN }), 'ttlMs must be a number > 0'],
     ['a lease that is too short', (shared: Coordinator) => shared.lock('x', { ttlMs: 1 }), 'at least 10 on memory'],
     ['no work', (shared: Coordinator) => shared.lock('x').run('work' as never), "fn must be a function, not 'work'"],
     ['a guard elsewhere', (shared: Coordinator) => shared.lock('x').run((held) => held.guard({} as never)), 'records'],
@@ -240,7 +240,7 @@ describe('a lock that is entered by a token', () => {
       expect([outer, near, far].map(({ signal }) => signal.aborted)).toEqual([false, false, false]);
       const released = outer.release();
       expect(near.signal.reason).toMatchObject({ code: 'lease-lost' });
-      await expect(shared.lock('x').acquire({ token })).rejects.toThrow('leave token out to wait for the lock');
+      await expect(shared.lock('x').acquire({ token })).rejects.toThrow('omit token to wait for the lock');
       await released;
       await pause(env, 1001);
       expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
@@ -260,7 +260,7 @@ describe('a lock that is entered by a token', () => {
     simulated(async (shared) => {
       const { token } = await shared.lock('xy').acquire();
       await expect(shared.lock('x').acquire({ token })).rejects.toMatchObject({ code: 'lease-lost' });
-      await expect(shared.lock('xy').acquire({ token: `${token}` as never })).rejects.toThrow('BigInt(text)');
+      await expect(shared.lock('xy').acquire({ token: `${token}` as never })).rejects.toThrow('BigInt()');
     }));
 });
 

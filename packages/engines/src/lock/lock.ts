@@ -174,7 +174,7 @@ export class Lock<Tx = never> {
               leave();
               ended?.(
                 isOverdue || tenure.wasGone
-                  ? new EngineError('lease-lost', `${this.name}: the lease had ended when it was released`)
+                  ? new EngineError('lease-lost', `${this.name}: the lease had already expired when it was released`)
                   : loss,
               );
             };
@@ -215,7 +215,7 @@ export class Lock<Tx = never> {
         };
         const giveUp = (tells: boolean = false): void => {
           leaving ??= lines.leaves(tenure.end().finally(() => outOfQueue?.()));
-          if (tells) sendAway(new EngineError('closed', `${this.name}: the process is ending`));
+          if (tells) sendAway(new EngineError('closed', `${this.name}: the process is shutting down`));
         };
         abort = {
           handleEvent() {
@@ -242,6 +242,6 @@ export class Lock<Tx = never> {
 export function refuseWithin(lines: Lines, name: string): void {
   if (heldAround(lines, (each) => each === name).length === 0) return;
   throw invalid(
-    `this code runs within the lock ${name} already: hand its held on, or enter again with lock.run(fn, { token: held.token })`,
+    `this code already holds the lock ${name} and would deadlock: pass the handle along, or re-enter with lock.run(fn, { token: held.token })`,
   );
 }

@@ -39,7 +39,7 @@ test('in an outage nobody is told of others before him, though another hold ends
     const waits = [1, 2, 3].map(() => shared.lock('free').acquire({ waitMaxMs: 1000 }).catch(String));
     await pause(env, 300);
     await other.release();
-    expect(await Promise.all(waits)).toEqual(Array(3).fill(expect.stringContaining('the engine has not answered')));
+    expect(await Promise.all(waits)).toEqual(Array(3).fill(expect.stringContaining('the backend did not respond')));
   }));
 
 test.each(['lock', 'write'])('a %s that more want than it can serve goes on serving, and blames no engine', (kind) =>
@@ -52,7 +52,7 @@ test.each(['lock', 'write'])('a %s that more want than it can serve goes on serv
       calls.push(lock.run(() => pause(env, 10), { waitMaxMs: 500 }).catch(String));
     const ends = (await Promise.all(calls)).slice(200, 500);
     expect(ends.filter((end) => end === undefined).length).toBeGreaterThan(30);
-    expect(ends.join()).not.toContain('engine has');
+    expect(ends.join()).not.toContain('backend did not');
   }),
 );
 
@@ -80,7 +80,7 @@ test('who was told to wait and gives up in an outage hears of the outage', () =>
     const waiting = shared.lock('x').acquire({ waitMaxMs: 9000 });
     await pause(env, 100);
     leases.acquire = () => Promise.reject(new EngineError('unavailable', 'it is down'));
-    await expect(waiting).rejects.toThrow('somebody else had it, and then the engine failed: it is down');
+    await expect(waiting).rejects.toThrow('another process held it, and then the backend failed: it is down');
   }));
 
 test('a lock of several parts says so when its lease is too short to get them all', () =>
@@ -89,7 +89,7 @@ test('a lock of several parts says so when its lease is too short to get them al
     leases.acquire = (request) => acquire(request).finally(() => pause(env, 300));
     leases.renew = (...all) => renew(...all).finally(() => pause(env, 300));
     for (const lock of [shared.lockAll(['a', 'b'], { ttlMs: 500 }), shared.readWriteLock('x', { ttlMs: 500 }).read])
-      await expect(lock.acquire()).rejects.toThrow('give a longer ttlMs');
+      await expect(lock.acquire()).rejects.toThrow('use a longer ttlMs');
   }));
 
 test.each(['lockAll', 'write'])('%s waits on through outages, however many', (kind) =>

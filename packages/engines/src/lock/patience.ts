@@ -41,7 +41,7 @@ export async function patiently<Tx, T>(
   if (waitMaxMs === undefined) return work(signal);
   if (waitMaxMs === 0)
     throw invalid(
-      'waitMaxMs must be above 0, since the engine has to be asked; tryTake() of locks and semaphores waits for nobody',
+      'waitMaxMs must be > 0, because acquiring needs a request to the backend: use tryAcquire() of a lock or semaphore to avoid waiting',
     );
   checkAbove('waitMaxMs', waitMaxMs, 0);
   signal?.throwIfAborted();
@@ -70,21 +70,22 @@ function whyNot<Tx>(
   const { name, locks } = wanted;
   const notFree = (why: string): EngineError =>
     new EngineError('timed-out', `${name} was not free within ${waitMaxMs} ms: ${why}`, { outcome: 'not-applied' });
-  if (wanted.isOurs()) return notFree('this process has it itself: release it there, or hand its held on');
+  if (wanted.isOurs()) return notFree('this process already holds it; release it, or pass its handle along');
   const isBehindHolder = holdings.named(locks).some((held) => lines.hasWaiters(held.name));
   const failure = locks.map((lock) => lines.failureOf(lock)).find(Boolean);
   if (locks.some((lock) => lines.isRefused(lock)))
     return notFree(
-      failure ? `somebody else had it, and then the engine failed: ${failure.message}` : 'somebody else has it',
+      failure ? `another process held it, and then the backend failed: ${failure.message}` : 'another process holds it',
     );
   // Holds end in an outage, too.
   const hasMoved = lines.moves > began.moves && Object(failure).code !== 'unavailable';
-  if (isBehindHolder || (hasMoved && began.isBehind)) return notFree('others of this process were before it');
-  const why = engine.leases.unavailableReason ?? failure?.message ?? 'it is slow or away';
-  const message = `${name} was not taken within ${waitMaxMs} ms, and may be free: the engine has not answered in time: ${why}`;
+  if (isBehindHolder || (hasMoved && began.isBehind))
+    return notFree('other callers in this process were ahead in the queue');
+  const why = engine.leases.unavailableReason ?? failure?.message ?? 'it is slow or unreachable';
+  const message = `${name} was not acquired within ${waitMaxMs} ms, and may be free: the backend did not respond in time: ${why}`;
   return new EngineError('timed-out', message, {
     outcome: 'not-applied',
-    cause: hasMoved ? undefined : new EngineError('unavailable', 'no answer', { cause: failure }),
+    cause: hasMoved ? undefined : new EngineError('unavailable', 'no response', { cause: failure }),
   });
 }
 
@@ -94,7 +95,7 @@ function whyNot<Tx>(
  */
 export function checkLosses(name: string, losses: number): void {
   if (losses < LOSSES_MAX) return;
-  const message = `${name}: a part of it was lost ${losses} times in a row before it could be renewed: the engine is too slow, or away most of the time: give a longer ttlMs`;
+  const message = `${name}: one of its leases expired before its first renewal, ${losses} times in a row: the backend is too slow or often unreachable; use a longer ttlMs`;
   throw new EngineError('unavailable', message, { outcome: 'not-applied' });
 }
 

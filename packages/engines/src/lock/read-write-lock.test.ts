@@ -73,9 +73,9 @@ describe('a read-write lock', () => {
     }));
 
   test.each<['read' | 'write', 'read' | 'write', string]>([
-    ['read', 'write', 'this code reads under the lock x already'],
-    ['write', 'read', 'this code writes under the lock x already'],
-    ['write', 'write', 'this code writes under the lock x already'],
+    ['read', 'write', 'this code already holds the read lock x'],
+    ['write', 'read', 'this code already holds the write lock x'],
+    ['write', 'write', 'this code already holds the write lock x'],
   ])('within %s refuses %s, which would wait for itself', (outer, inner, message) =>
     simulated(async (_env, { shared }) => {
       const accessTo = (kind: 'read' | 'write'): Access => shared.readWriteLock('x')[kind];
@@ -107,8 +107,8 @@ describe('a read-write lock', () => {
 });
 
 test.each([
-  [1, 'this code runs within the only permit of x already'],
-  [2, 'this code runs within all 2 permits of x already'],
+  [1, 'this code already holds the only permit of x'],
+  [2, 'this code already holds all 2 permits of x'],
 ])('a semaphore of %i refuses who has all of its permits and wants another', (size, message) =>
   simulated(async (_env, { shared }) => {
     const semaphore = shared.semaphore('x', { size });
@@ -144,14 +144,14 @@ test('a leader who was asked to stop does not wait for himself', () =>
       stop.abort();
       return shared.lock('x').acquire();
     };
-    await expect(shared.election('x').run(lead, { signal: stop.signal })).rejects.toThrow('within the lock x already');
+    await expect(shared.election('x').run(lead, { signal: stop.signal })).rejects.toThrow('already holds the lock x');
   }));
 
 test('nor does one who is stopped by the end of another hold, and his result counts', () =>
   simulated(async (_env, { shared }) => {
     const other = await shared.lock('other').acquire();
     const lead = () => other.release().then(() => shared.lock('x').acquire().catch(String));
-    expect(await shared.election('x').run(lead, { signal: other.signal })).toContain('within the lock x already');
+    expect(await shared.election('x').run(lead, { signal: other.signal })).toContain('already holds the lock x');
   }));
 
 test('reads that a reader has planned pass no writer once he has ended', () =>

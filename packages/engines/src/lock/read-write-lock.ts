@@ -169,9 +169,9 @@ export class ReadWriteLock<Tx = never> {
   #refuseWithin(names: readonly string[]): void {
     const [outer] = heldAround(this.#place.lines, (name) => names.includes(name));
     if (outer === undefined) return;
-    const what = outer.name === this.#gate.name ? 'writes under' : 'reads under';
+    const what = outer.name === this.#gate.name ? 'write' : 'read';
     throw invalid(
-      `this code ${what} the lock ${this.name} already, and would wait for itself: end that first, or hand its held on`,
+      `this code already holds the ${what} lock ${this.name} and would deadlock: release it first, or pass the handle along`,
     );
   }
 }

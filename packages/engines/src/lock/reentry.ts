@@ -13,13 +13,13 @@ export interface Reentry extends Fence {
 
 /** How often the engine is asked whether a holder in another process still has the lock, unless a third of the lease is less. */
 const LOOK_MS = 1000;
-const ADVICE = ', or never was: pass the token of who holds it now, or leave token out to wait for the lock';
+const ADVICE = ', or never was: pass the token of the current holder, or omit token to wait for the lock';
 
 /** Rejects with `lease-lost` unless the token is that of the present holder. */
 export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: AbortSignal): Promise<LockHandle<Tx>> {
   const { name, token } = asked;
   if (typeof token !== 'bigint')
-    throw invalid(`token must be a bigint, as held.token is, not ${shown(token)}: BigInt(text) makes one of text`);
+    throw invalid(`token must be a bigint, like held.token, not ${shown(token)}: convert a string with BigInt()`);
   signal?.throwIfAborted();
   const outer = place.holdings.named([name]).find((held) => held.token === token && !held.isGuest);
   if (outer === undefined) return underOther(place, asked, signal);
@@ -64,14 +64,17 @@ async function follow<Tx>(place: Place<Tx>, asked: Reentry, inner: LockHandle<Tx
     if (isPresent === true) seenAt = askedAt;
     else if (isPresent === false) return inner.lose(leaseLost(asked));
     else if (env.clock.monotonic() - seenAt >= ttlMs)
-      return inner.lose(leaseLost(asked, ', as far as is known: the engine does not answer'));
+      return inner.lose(leaseLost(asked, ', as far as is known: the backend is not responding'));
   }
 }
 
 /** By looking, not by renewing: that would keep the lease of a holder that has died, or cut one short. */
 async function isHolder<Tx>({ engine, env }: Place<Tx>, { name, token, timeoutMs }: Reentry): Promise<boolean> {
-  const holder = await limited(env, timeoutMs, `looking who has ${name}`, () => holderOf(engine.leases, name));
+  const holder = await limited(env, timeoutMs, `looking up the holder of ${name}`, () => holderOf(engine.leases, name));
   if (holder === 'unknown')
-    throw new EngineError('unsupported', `${engine.name} cannot say who has ${name}: enter it in its holder's process`);
+    throw new EngineError(
+      'unsupported',
+      `${engine.name} cannot look up the holder of ${name}: re-enter the lock in the process that holds it`,
+    );
   return holder === token;
 }

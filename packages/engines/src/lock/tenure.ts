@@ -125,8 +125,8 @@ export class Tenure {
     // With hardly any time left it would only stand in the way of those who come later.
     if (silentMs < timeoutMs * (1 - MARGIN)) return this.#step({ kind: 'stand' });
     this.#finish();
-    const why = this.#leases.unavailableReason ?? 'the server is silent';
-    const message = `taking ${name}: none of those before it has had an answer for ${silentMs} ms: ${why}`;
+    const why = this.#leases.unavailableReason ?? 'the server is not responding';
+    const message = `acquiring ${name}: earlier requests have had no response for ${silentMs} ms: ${why}`;
     this.#events.failed(new EngineError('timed-out', message, { outcome: 'not-applied' }));
   }
 
@@ -251,10 +251,10 @@ export class Tenure {
         // Releasing would have to wait for an engine that does not answer, or come too late.
         this.#finish();
         const { name, ttlMs } = this.#options;
-        const others = 'the engine was silent, its client had no connection free, or this process stood still';
-        const revoked = 'the engine has ended or forgotten it, as in a failover';
+        const others = 'the backend did not respond, the client had no free connection, or this process was paused';
+        const revoked = 'the backend revoked or lost it, for example in a failover';
         const why = this.#isRevoked ? revoked : (this.#leases.unavailableReason ?? others);
-        const message = `${name}: the lease has ended before it could be renewed within its ttlMs of ${ttlMs}: ${why}`;
+        const message = `${name}: the lease expired before it could be renewed within its ttlMs of ${ttlMs}: ${why}`;
         return this.#events.lost(new EngineError('lease-lost', message));
       }
       // Only after `resign`, which is not used: `end` also gives back what the kernel has not heard of.
@@ -290,8 +290,8 @@ export class Tenure {
         if (isGivenUp && (waits || taken?.kind !== 'busy')) void releaseOrOwe(this.#leases, { ...this.#owed, attempt });
       }
     };
-    const behind = this.#silentMs > 0 ? `, after ${this.#silentMs} ms behind others` : '';
-    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `taking ${name}${behind}`, acquire).then(
+    const behind = this.#silentMs > 0 ? `, after ${this.#silentMs} ms in the queue` : '';
+    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `acquiring ${name}${behind}`, acquire).then(
       (taken) => this.#answered(id, sentAt, taken),
       (error: unknown) => this.#failed(id, sentAt, error),
     );
@@ -305,7 +305,7 @@ export class Tenure {
     const { name, ttlMs } = this.#options;
     const tookMs = this.#env.clock.monotonic() - sentAt;
     if (tookMs >= ttlMs * (1 - MARGIN)) {
-      const message = `${name}: the answer took ${Math.ceil(tookMs)} ms, longer than a lease of ${ttlMs} ms lasts: give a longer ttlMs, unless this process stood still`;
+      const message = `${name}: the response took ${Math.ceil(tookMs)} ms, too long for a lease of ${ttlMs} ms: use a longer ttlMs, unless this process was paused`;
       return this.#failed(id, sentAt, new EngineError('unavailable', message));
     }
     this.#hasAnswered = true;

@@ -41,7 +41,7 @@ export class MemoryLeases implements LeaseStore {
     this.#locks.step({ kind: 'acquire', key: name, owner: attempt, mode: 'exclusive', waits: false }, out);
     const [answer] = out;
     if (answer?.kind !== 'granted')
-      throw new EngineError('unavailable', `${this.#leases.size} names are held, which is as many as there may be`);
+      throw new EngineError('unavailable', `memory() has reached its maximum of ${this.#leases.size} held leases`);
     const token = BigInt(answer.token);
     this.#leases.set(name, { attempt, token, since: this.#clock.wall(), until: now + ttlMs });
     return { kind: 'taken', token };

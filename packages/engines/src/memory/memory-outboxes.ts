@@ -26,7 +26,10 @@ export class MemoryOutboxes implements OutboxStore<never> {
     const stored = this.#outbox(outbox);
     for (const message of messages)
       if (stored.append(message.key, message) === undefined)
-        throw new EngineError('unavailable', `outbox ${outbox} is full: nobody takes its messages`);
+        throw new EngineError(
+          'unavailable',
+          `outbox ${outbox} is full: check that its relay is running and delivering`,
+        );
   }
 
   async read(

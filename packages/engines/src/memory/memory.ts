@@ -14,6 +14,8 @@ import { MemoryBackend } from './memory-engine.ts';
  */
 export function memory(env: EngineEnv = ownEnv()): Coordinator {
   if (env?.clock === undefined || env.timers === undefined || env.random === undefined)
-    throw invalid('memory() takes no options, only an env with clock, timers and random, as createNodeEnv() gives it');
+    throw invalid(
+      'memory() takes no options, only an env with clock, timers and random, such as the result of createNodeEnv()',
+    );
   return new Coordinator(new MemoryBackend(env), env);
 }

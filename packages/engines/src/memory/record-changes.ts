@@ -39,7 +39,7 @@ export class RecordChanges {
         offAbort(signal, end);
         watcher.cancel();
       },
-      tooSlow: (heldMax) => new Error(`whoever follows ${prefix} is ${heldMax} changes behind`),
+      tooSlow: (heldMax) => new Error(`a watcher of ${prefix} is ${heldMax} changes behind`),
     });
     const watcher = this.#watch.watch(rangeOf(prefix), 0, (notice) => {
       if (notice.kind === 'events') for (const { change } of notice.events) feed.push(change);

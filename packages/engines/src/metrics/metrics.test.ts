@@ -167,5 +167,5 @@ test('no less than nothing runs after a reset', async () => {
 });
 
 test('what is no registry is refused', () => {
-  expect(() => measureOperations(undefined as never)).toThrow('a registry of prom-client');
+  expect(() => measureOperations(undefined as never)).toThrow('a prom-client registry');
 });

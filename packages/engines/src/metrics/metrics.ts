@@ -30,13 +30,15 @@ const BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 100
  */
 export function measureOperations(registry: Registry): Disposable {
   if (typeof registry?.getSingleMetric !== 'function')
-    throw invalid(`measureOperations must get a registry of prom-client, such as its register, not ${shown(registry)}`);
+    throw invalid(
+      `measureOperations() needs a prom-client registry, such as its default register, not ${shown(registry)}`,
+    );
   const about = ['engine', 'operation', 'name'] as const;
   const seconds =
     (registry.getSingleMetric('quorate_engine_operation_seconds') as Histogram | undefined) ??
     new Histogram({
       name: 'quorate_engine_operation_seconds',
-      help: 'What was done through engines, and how long it took. outcome: done, refused or failed.',
+      help: 'Duration of coordinator operations, by outcome: done, refused or failed.',
       labelNames: [...about, 'outcome'],
       buckets: BUCKETS,
       registers: [registry],
@@ -45,7 +47,7 @@ export function measureOperations(registry: Registry): Disposable {
     (registry.getSingleMetric('quorate_engine_operations_running') as Gauge | undefined) ??
     new Gauge({
       name: 'quorate_engine_operations_running',
-      help: 'What is being done through engines now: with lock.take, who waits; with lock.hold, what is held.',
+      help: 'Coordinator operations in progress. For lock.take these are waiters, and for lock.hold held locks.',
       labelNames: about,
       registers: [registry],
     });

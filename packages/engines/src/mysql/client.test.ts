@@ -5,10 +5,10 @@ import { type MysqlClient, mysql } from './index.ts';
 
 test.each([
   ['nothing', undefined, 'client must be a pool of mysql2'],
-  ['a client of PostgreSQL', { query: () => {}, totalCount: 0 }, 'hand it to postgres()'],
-  ['a pool of mysql', { query: () => {}, _allConnections: [] }, 'take mysql2'],
-  ['a cluster of pools with callbacks', { query: () => {}, _cluster: {} }, 'take that of mysql2/promise'],
-  ['a pool of mariadb', { query: () => {}, importFile: () => {} }, 'take mysql2'],
+  ['a client of PostgreSQL', { query: () => {}, totalCount: 0 }, 'pass it to postgres()'],
+  ['a pool of mysql', { query: () => {}, _allConnections: [] }, 'use mysql2'],
+  ['a cluster of pools with callbacks', { query: () => {}, _cluster: {} }, 'use the one from mysql2/promise'],
+  ['a pool of mariadb', { query: () => {}, importFile: () => {} }, 'use mysql2'],
 ])('%s is no client, and the error says what is', (_what, client, message) => {
   expect(() => mysql(client as never)).toThrow(message);
 });
@@ -95,8 +95,8 @@ test('rows have the form that is expected here, whatever the application has cho
 });
 
 test.each([
-  ['unable to verify the first certificate', 'HANDSHAKE_SSL_ERROR', 'give that CA as ssl.ca'],
-  ['Server does not support secure connection', 'HANDSHAKE_NO_SSL_SUPPORT', 'connect without it'],
+  ['unable to verify the first certificate', 'HANDSHAKE_SSL_ERROR', 'pass its CA as ssl.ca'],
+  ['Server does not support secure connection', 'HANDSHAKE_NO_SSL_SUPPORT', 'connect without TLS'],
   ['Server requested authentication', 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED', 'Server requested'],
 ])('what will not pass by itself is refused: %s', async (message, code, advice) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { code })) };
@@ -110,7 +110,7 @@ test.each([
 
 test('connections without autocommit are refused: nothing would be kept', async () => {
   const client = { query: async () => [[{ keeps: 0 }], []] } as unknown as MysqlClient;
-  await expect(mysql(client).prepare()).rejects.toThrow('client must leave autocommit on');
+  await expect(mysql(client).prepare()).rejects.toThrow('client must have autocommit enabled');
 });
 
 test('a message that a proxy has let through outside a transaction is not called undone', async () => {

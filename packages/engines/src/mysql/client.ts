@@ -60,14 +60,14 @@ export function queryOf(client: MysqlClient, what: string): Query {
     );
   // It has a `query` too, and would answer each statement with a syntax error.
   if ('escapeIdentifier' in client || 'totalCount' in client)
-    throw invalid(`${what} is one of PostgreSQL: hand it to postgres() of quorate/engines/postgres`);
+    throw invalid(`${what} is a PostgreSQL client: pass it to postgres() from quorate/engines/postgres`);
   // It has a `query` too, which answers in another shape.
   if ('importFile' in client)
-    throw invalid(`${what} is one of the package mariadb: take mysql2, which works with MariaDB too`);
+    throw invalid(`${what} comes from the mariadb package: use mysql2, which also works with MariaDB`);
   if (asking === client && ('_allConnections' in client || '_protocol' in client))
-    throw invalid(`${what} is one of the package mysql, which answers by callbacks only: take mysql2`);
+    throw invalid(`${what} comes from the mysql package, which supports only callbacks: use mysql2`);
   if (asking === client && '_cluster' in client)
-    throw invalid(`${what} is a cluster of pools that answers by callbacks only: take that of mysql2/promise`);
+    throw invalid(`${what} is a pool cluster that supports only callbacks: use the one from mysql2/promise`);
   const refusal = refusalOf(client, what, 'mysql2');
   if (refusal !== undefined) return refusal;
   const ask = (sql: string, values?: readonly unknown[]): Promise<[unknown, unknown]> =>
@@ -80,7 +80,7 @@ export function queryOf(client: MysqlClient, what: string): Query {
     if (!Array.isArray(answer) || (sql.startsWith('select') && !isResult(answer[0])))
       throw new EngineError(
         'invalid-argument',
-        `${what} must be of mysql2, whose query() gives [rows, fields]${OF_AN_ORM}`,
+        `${what} must come from mysql2, whose query() returns [rows, fields]${OF_AN_ORM}`,
         { outcome: 'unknown' },
       );
     const [result] = answer;
@@ -96,7 +96,7 @@ const isResult = (first: unknown): boolean => Array.isArray(first) || 'affectedR
 /** What a change gave to `last_insert_id(…)`, which was not 0: but so the server says after a trigger. */
 export function broughtBack(id: bigint, table: string): bigint {
   if (id !== 0n) return id;
-  const message = `MySQL does not say what it has written to ${table}, as after a trigger: drop the triggers there`;
+  const message = `MySQL did not report the value written to ${table}, probably because of a trigger: drop the triggers on that table`;
   throw new EngineError('refused', message, { outcome: 'unknown' });
 }
 
@@ -114,7 +114,7 @@ export async function untilDone<T>(ask: () => Promise<T>, attemptsMax: number = 
 
 export function undoneBy(error: unknown): EngineError | undefined {
   if (!UNDONE.has((error as { errno?: unknown } | undefined)?.errno)) return undefined;
-  const message = `MySQL has undone the whole transaction, which is to be begun anew: ${messageOf(error)}`;
+  const message = `MySQL rolled back the whole transaction, so start it again: ${messageOf(error)}`;
   return new EngineError('unavailable', message, { outcome: 'not-applied', cause: error });
 }
 
@@ -146,7 +146,7 @@ const PASSING = new Set<unknown>([
 /** The server, as after a failover; or its tables, or the database. */
 const ONLY_READS = new Set<unknown>([1036, 1290, 1792, 1836, 3989]);
 const READ_ONLY =
-  'unless the transaction was begun read only, the primary may be elsewhere, and the client must connect anew: end its connections on this server, or make a new pool';
+  'unless the transaction is read-only, the primary may have moved and the client must reconnect: close its connections to this server, or create a new pool';
 /** A network that fails, as the server sees it; a commit that was cut off; a shutdown or a `kill`, which may come after one; and a server that went away from a proxy in the middle of a statement. */
 const CUT_OFF = new Set<unknown>([
   ...[1043, 1053, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 1927, 2006, 2013],
@@ -195,7 +195,7 @@ async function blameSize(
 /** Where that cannot be asked. */
 function adviceOnSize(values: readonly unknown[]): string {
   const size = sizeOf(values);
-  return size < LARGE_BYTES ? '' : `: should that come again, see that max_allowed_packet is above ${2 * size}`;
+  return size < LARGE_BYTES ? '' : `: if this recurs, check that max_allowed_packet is above ${2 * size}`;
 }
 
 /** Not 1820, an expired password: a connection that reports it stays in the pool and keeps reporting it. */
@@ -230,21 +230,21 @@ export function translated(error: unknown, values: readonly unknown[]): EngineEr
   if (errno === 1049)
     return new EngineError(
       'not-prepared',
-      `${message}: create it, if the client's address names it; for one given as { database }, call prepare() once`,
+      `${message}: create the database named in the connection settings, or call prepare() if it is set with { database }`,
       details,
     );
   if (errno === 1146)
     return new EngineError(
       'not-prepared',
-      `${message}: call prepare() once, or run the text of migration; where connections change their database, say { database }`,
+      `${message}: call prepare() once, or run the SQL in shared.migration; if connections switch databases, set { database }`,
       { ...details, reason: message.includes('quorate_expiry') ? 'expiry-table-missing' : undefined },
     );
   if (errno === 1176)
-    return new EngineError('refused', `MySQL: ${message}: add it as the text of migration has it`, refusal);
+    return new EngineError('refused', `MySQL: ${message}: add the index as defined in shared.migration`, refusal);
   if (errno === 1046)
     return new EngineError(
       'refused',
-      `MySQL: ${message} (1046): name one in the address, or say { database }`,
+      `MySQL: ${message} (1046): name a database in the connection settings, or set { database }`,
       details,
     );
   if (ONLY_READS.has(errno))
@@ -254,9 +254,9 @@ export function translated(error: unknown, values: readonly unknown[]): EngineEr
   if (CUT_OFF.has(errno) || TEMPORARY_FILE.test(message))
     return new EngineError('unavailable', `MySQL: ${message}`, details);
   const advice = DENIED.has(errno as number)
-    ? ': let somebody who may run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*'
+    ? ': run the SQL in shared.migration as a privileged user, and grant this user select, insert, update and delete on the tables quorate_*'
     : errno === SYNTAX
-      ? ': a pool with a queryFormat must leave ? to mysql2'
+      ? ': if the pool has a queryFormat, it must leave ? placeholders to mysql2'
       : '';
   return new EngineError('refused', `MySQL: ${message} (${errno})${advice}`, refusal);
 }

@@ -381,7 +381,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
   async prepare(): Promise<void> {
     const [session] = (await this.#query(`select @@autocommit as keeps, ${DURABILITY}`)).rows;
     if (Number(session?.['keeps'] ?? 1) === 0)
-      throw invalid('client must leave autocommit on: nothing that is done here would be kept, or seen by others');
+      throw invalid("client must have autocommit enabled, or Quorate's writes would never be committed");
     warnIfForgetful(session);
     await warnOfSeveralWriters(this.#query);
     const missing = await missingOf(this.#query, this.#database, Object.values(this.#tables));

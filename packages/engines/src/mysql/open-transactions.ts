@@ -12,7 +12,7 @@ export function warningOfOpenTransactions(client: MysqlClient, query: Query): Qu
     if (((result.serverStatus ?? 0) & IN_TRANSACTION) === 0 || warned.has(client)) return result;
     warned.add(client);
     process.emitWarning(
-      'a connection has come back to the pool within a transaction, or with autocommit off: locks and all else that is written on it may be rolled back later, and what it had written may be committed. Roll back before release()',
+      'a connection was returned to the pool inside a transaction, or with autocommit off: locks and other writes on it may be rolled back later, and its earlier writes may be committed. Roll back before release()',
       { code: 'QUORATE_POOL' },
     );
     return result;

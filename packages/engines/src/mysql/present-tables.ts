@@ -29,7 +29,7 @@ group by table_name having max(column_key in ('PRI', 'UNI') and column_name in (
     const names = unfit.map(({ name }) => name).join(', ');
     throw new EngineError(
       'not-prepared',
-      `MySQL: ${names} must have the primary key and the engine of migration, with its auto_increment: create the tables by that text, and copy the rows in`,
+      `MySQL: ${names} must have the primary key, storage engine and auto_increment defined in shared.migration: recreate the tables from that SQL and copy the rows`,
     );
   }
   const names = new Set(found.map(({ name }) => String(name)));

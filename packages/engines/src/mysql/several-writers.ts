@@ -9,6 +9,6 @@ export async function warnOfSeveralWriters(query: Query): Promise<void> {
   const { rows } = await query(ASK).catch(() => ({ rows: [] }));
   if (!rows.some((row) => SEVERAL.includes(Object.values(row).join()))) return;
   const warning =
-    'MySQL: every member of this cluster takes writes: let all instances use the same one, or guard() stops nobody and the work of once() may be begun twice';
+    'MySQL: every member of this cluster accepts writes: connect all instances to the same member, or guard() will not fence and the work of once() may start twice';
   process.emitWarning(warning, { code: 'QUORATE_SEVERAL_WRITERS' });
 }

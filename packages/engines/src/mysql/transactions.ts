@@ -45,7 +45,7 @@ const TRIED = 'where name = ? and rev = 0 and value = ?';
 function endedEarly(error: unknown): unknown {
   if (!lacksSavepoint(error)) return error;
   const message =
-    'the work has ended its transaction, so its answer is not kept: leave out commit and rollback, and statements that commit by themselves, and let errors through';
+    'the work ended its transaction, so its result was not stored: remove commit, rollback and statements that commit implicitly, and do not swallow errors';
   return new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
 }
 
@@ -53,7 +53,8 @@ function endedEarly(error: unknown): unknown {
 export function poolOf(client: MysqlClient): Pool {
   const pool = ((client as Partial<MysqlCallbackClient>).promise?.() ?? client) as Partial<Pool>;
   if (pool.getConnection !== undefined) return pool as Pool;
-  const message = 'a single connection has one transaction at a time: give mysql() a pool, or hand on yours as tx';
+  const message =
+    'a single connection supports only one transaction at a time: pass a pool to mysql(), or pass your transaction as tx';
   throw new EngineError('unsupported', message);
 }
 
@@ -125,7 +126,8 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     if (await undoing(this.#env, () => givenBack)) return;
     const { _paused, _closing, stream } = connection.connection ?? {};
     // As a network would. Its own `destroy` closes only one direction: the server would send on, and queries stay pending.
-    if (_paused) stream?.destroy(new Error('the connection was ended: failed work of once had left a stream unread'));
+    if (_paused)
+      stream?.destroy(new Error('the connection was closed because the failed work of once() left a stream unread'));
     else if (!_closing) void this.#waitFor(givenBack, connection);
   }
 
@@ -134,7 +136,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     const query = queryWithin(tx);
     if ((await query(this.#claim, [bytes(name)])).count > 0) return true;
     if ((await query(this.#anyClaim)).count > 0) return false;
-    throw new EngineError('not-prepared', 'the table quorate_claim has been emptied: call prepare() again');
+    throw new EngineError('not-prepared', 'the table quorate_claim is empty: call prepare() again');
   }
 
   /**

@@ -24,7 +24,7 @@ interface Connection {
 }
 
 const outside = (): EngineError =>
-  invalid('tx must be a connection within a transaction: what getConnection() gives, after beginTransaction()');
+  invalid('tx must be a connection within a transaction: call getConnection() and then beginTransaction()');
 
 function queryOn(tx: MysqlClient): Query {
   if (typeof tx === 'object' && tx !== null && has(tx, 'getConnection')) throw outside();

@@ -33,11 +33,11 @@ export function answerTo(key: string, fingerprint: string, stored: StoredRecord 
   }
   const verdict = keys.receive(key, fingerprint, NOW);
   if (verdict.kind === 'mismatch')
-    throw new EngineError('mismatch', `${key} was used for another request: use a new key for each`);
+    throw new EngineError('mismatch', `${key} was used for another request: use a new key for each request`);
   return verdict.kind === 'replay' ? verdict.reply : undefined;
 }
 
 export function inProgress(key: string): EngineError {
-  const message = `${key} is in progress: ask again in a moment for its answer`;
+  const message = `${key} is in progress: retry shortly to get its result`;
   return new EngineError('in-progress', message, { outcome: 'not-applied' });
 }

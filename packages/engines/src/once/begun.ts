@@ -49,13 +49,13 @@ export class Begun<Tx> {
     };
     const writing = write();
     try {
-      await limited(this.#place.env, TIMEOUT_MS, `noting that ${name} is to begin`, () => writing);
+      await limited(this.#place.env, TIMEOUT_MS, `recording the start of ${name}`, () => writing);
     } catch (error) {
       const isLate = error instanceof EngineError && error.code === 'lease-lost';
       const mayBeThere = mayPass(error) || Object(error).outcome === 'unknown' || this.#revision !== 0n;
       if (!isLate && !mayBeThere) throw error;
       this.#takeBack(writing, error as EngineError);
-      const message = `${name}: the engine has taken longer than ttlMs to begin it`;
+      const message = `${name}: the backend took longer than ttlMs to record its start`;
       throw isLate ? new EngineError('unavailable', message, { outcome: 'not-applied', cause: error }) : error;
     }
   }

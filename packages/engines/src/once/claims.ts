@@ -52,7 +52,7 @@ export function checkKeep<Tx>({ name, records }: Backend<Tx>, keepMs: number | u
   if (keepMs === undefined) return;
   checkAbove('keepMs', keepMs, 0);
   if (records.expire === undefined)
-    throw new EngineError('unsupported', `${name} does not remove answers by itself: leave out keepMs`);
+    throw new EngineError('unsupported', `${name} does not support expiry of stored results: remove keepMs`);
 }
 
 /**
@@ -107,7 +107,7 @@ async function claimInTurn<Tx>(
   // Who waits gets the time-out of another, which names the key of that one.
   const claimed = await pace.run(begin).catch((error: unknown) => (hasBegun ? Promise.reject(error) : undefined));
   if (claimed !== undefined) return claimed;
-  const message = `${request.key} has waited in vain behind other keys: the server is silent, or the pool too small for so many`;
+  const message = `${request.key} timed out in the queue behind other keys: the server is not responding, or the pool is too small`;
   throw new EngineError('timed-out', message, { outcome: 'not-applied' });
 }
 
@@ -120,7 +120,7 @@ async function claimNow<Tx>(place: Place<Tx>, request: Request, options?: LockOp
   const limitMs = options?.timeoutMs ?? TIMEOUT_MS;
   /** `held`: with it, nobody can be at work any more. */
   const known = async (held?: Fence): Promise<string | undefined> => {
-    const stored = await limited(place.env, limitMs, `looking for the answer of ${key}`, () =>
+    const stored = await limited(place.env, limitMs, `reading the result of ${key}`, () =>
       inTime(records, name, keepMs, 'removeIfOver', held),
     );
     const reply = answerTo(key, fingerprint, stored);
@@ -163,9 +163,9 @@ function impatient<Tx>({ env }: Place<Tx>, key: string, claimed: Claim, limitMs:
     limited(
       env,
       limitMs,
-      `keeping the answer of ${key}`,
+      `storing the result of ${key}`,
       end,
-      'the engine is full or away, or this process stood still; it is asked on',
+      'the backend is full or unreachable, or this process was paused; retrying in the background',
     );
   return {
     keep: (reply, instead) => waited(() => claimed.keep(reply, instead)),
@@ -216,7 +216,10 @@ async function keep<Tx>(
     // Its `keepMs` has ended meanwhile.
     if (found === undefined && keepMs !== undefined) return;
     if (found === undefined || !sameBytes(found, answer))
-      throw new EngineError('lease-lost', `${held.name} was done by another as well, whose answer counts: ask again`);
+      throw new EngineError(
+        'lease-lost',
+        `${held.name} was also run by another caller, whose result was stored: call again to get it`,
+      );
     // An attempt that was given up may come here when the key has a later answer, with another time.
     if (keepMs !== undefined && !ttlApplied && !isKept) await engine.records.expire!(held.name, keepMs);
     isKept = true;

@@ -28,7 +28,7 @@ export function attemptsAt<Tx, T>(place: Place<Tx>, name: string, write: () => P
     return success;
   };
   const attempt = (): Promise<T> =>
-    isDone ? success : limited(place.env, ANSWER_MS, `keeping the answer of ${name}`, send);
+    isDone ? success : limited(place.env, ANSWER_MS, `storing the result of ${name}`, send);
   return () => {
     if (!isFirst) return Promise.race([success, repeat(place, attempt)]);
     isFirst = false;

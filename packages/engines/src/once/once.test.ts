@@ -11,7 +11,7 @@ test('work whose answer is no JSON is not done again: who asks later is told tha
   await expect(charge()).rejects.toMatchObject({
     code: 'refused',
     outcome: 'applied',
-    message: expect.stringContaining('charge 7 was done'),
+    message: expect.stringContaining('charge 7 completed'),
   });
   expect(charged).toBe(1);
 });

@@ -131,7 +131,7 @@ async function answered<Tx, T>(
     return answerIn<T>(key, await Promise.race([run(), limit.reached]));
   }
   if (tx !== undefined)
-    throw new EngineError('unsupported', `${engine.name} has no transactions that could be joined: leave out tx`);
+    throw new EngineError('unsupported', `${engine.name} does not support transactions: remove the tx option`);
   const lockOptions = { ...(ttlMs !== undefined && { ttlMs }), ...(timeoutMs !== undefined && { timeoutMs }) };
   const claimed = await claim(place, { key, fingerprint, keepMs }, lockOptions);
   if (typeof claimed === 'string') return answerIn<T>(key, claimed);
@@ -219,7 +219,7 @@ async function onceWithin<Tx>(
     );
     if (!isStored)
       throw invalid(
-        `${key} was done within its own work: use another key there; where the work changes search_path, say { schema }`,
+        `${key} was completed from inside its own work: use a different key there; if the work changes search_path, set { schema }`,
       );
   } catch (error) {
     if (pinned?.drop !== undefined) await undoing(env, () => pinned.drop!());
@@ -234,24 +234,24 @@ const endedItself =
   (key: string) =>
   (error: unknown): never => {
     if (!(error instanceof EngineError) || error.code !== 'invalid-argument' || isRefusedControl(error)) throw error;
-    const message = `the work for ${key} has ended its transaction, so its answer is not kept: leave out commit and rollback, and throw to undo it; let errors through, such as a deadlock`;
+    const message = `the work for ${key} ended its transaction, so its result was not stored: remove commit and rollback, throw to roll back, and do not swallow errors such as a deadlock`;
     throw new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
   };
 
 function checkBody(body: unknown): unknown {
-  if (typeof body !== 'string' && !isBytes(body)) throw invalid(`body must be text or bytes, not ${shown(body)}`);
+  if (typeof body !== 'string' && !isBytes(body)) throw invalid(`body must be a string or bytes, not ${shown(body)}`);
   return body;
 }
 
 function textOf(engine: object, key: string, answer: unknown): string {
-  warnOfUndone('the work of once', answer);
+  warnOfUndone('the work of once()', answer);
   try {
     // Of undefined it makes nothing.
     const text = JSON.stringify(answer) ?? '';
-    warnOfLoss(engine, `the answer to ${key}`, answer, text);
+    warnOfLoss(engine, `the result of ${key}`, answer, text);
     return text;
   } catch (cause) {
-    const message = `the answer to ${key} cannot be kept, give something that JSON can hold: ${(cause as Error).message}`;
+    const message = `the result of ${key} cannot be stored, because it is not JSON-serialisable: ${(cause as Error).message}`;
     throw new EngineError('invalid-argument', message, { cause });
   }
 }
@@ -261,7 +261,7 @@ const UNKEPT = 'unkept';
 
 function answerIn<T>(key: string, reply: string): T {
   if (reply === UNKEPT) {
-    const message = `${key} was done, but its answer could not be kept: it was too large, or nothing that JSON can hold`;
+    const message = `${key} completed, but its result could not be stored: it was too large or not JSON-serialisable`;
     throw new EngineError('refused', message, { outcome: 'applied' });
   }
   return (reply === '' ? undefined : JSON.parse(reply)) as T;

@@ -28,7 +28,7 @@ test('who waits for a connection for too long is told so, and nothing is done wh
     await expect(done).rejects.toMatchObject({ code: 'timed-out', outcome: 'not-applied' });
     expect(late).toEqual([]);
     await pause(env, 20_000);
-    expect(late).toEqual([expect.stringContaining('no connection of the pool was free')]);
+    expect(late).toEqual([expect.stringContaining('the pool had no free connection')]);
   };
   await world.settle(node.call(run), 600_000);
 });
@@ -43,5 +43,5 @@ test('a process that stood still is told that, and not to enlarge its pool', asy
     1000,
   );
   node.pause(4000);
-  expect(await world.settle(told, 10_000)).toMatch(/by this call; this process stood still meanwhile$/);
+  expect(await world.settle(told, 10_000)).toMatch(/had no effect; this process was paused during that time$/);
 });

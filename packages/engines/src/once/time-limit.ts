@@ -21,8 +21,8 @@ export function timeLimit(env: EngineEnv, limitMs: number, key: string): TimeLim
   let timer: Disposable;
   const reached = new Promise<never>((_, reject) => {
     timer = env.timers.at(deadline, () => {
-      const advice = stallSince(env, deadline) || '. Give the pool more connections, and use only tx within once()';
-      const message = `${key}: no connection of the pool was free, or the server was silent, for ${limitMs} ms: nothing was done by this call${advice}`;
+      const advice = stallSince(env, deadline) || '. Increase the pool size, and use only tx inside once()';
+      const message = `${key}: the pool had no free connection, or the server did not respond, for ${limitMs} ms: this call had no effect${advice}`;
       error = new EngineError('timed-out', message, { outcome: 'not-applied' });
       reject(error);
     });

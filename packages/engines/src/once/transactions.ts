@@ -20,7 +20,7 @@ export interface Pinned {
 }
 
 export const anotherTransaction = (): EngineError =>
-  invalid('tx is no transaction, or that has ended: await once before commit and rollback');
+  invalid('tx is not an open transaction: await once() before you commit or roll back');
 
 /** What an engine with `joined` has besides, so that work and the record of its answer are one transaction. */
 export interface Transactions<Tx> {

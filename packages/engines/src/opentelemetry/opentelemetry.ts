@@ -55,7 +55,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
   checkKnown('traceOperations', options, OPTIONS);
   const { tracer = trace.getTracer('quorate') } = options;
   if (typeof tracer?.startSpan !== 'function')
-    throw invalid(`tracer must be what getTracer() gives, not ${shown(tracer)}`);
+    throw invalid(`tracer must be a tracer from getTracer(), not ${shown(tracer)}`);
   return observeOnce(options.tracer ?? GLOBAL, (kind, call) => {
     const span = tracer.startSpan(`quorate ${kind}`, {
       attributes: attributesOf(call),

@@ -133,7 +133,7 @@ function afterNote(note: string, count: number, takesMs: (body: number) => numbe
     await pause(env, 61_000);
     expect(await engine.records.list('outbox/')).toEqual([]);
     await shared.close();
-    return { begunMs, isTold: warned.mock.calls.some(([text]) => `${text}`.includes('take turns')) };
+    return { begunMs, isTold: warned.mock.calls.some(([text]) => `${text}`.includes('one at a time')) };
   });
 }
 

@@ -120,7 +120,7 @@ export class EarlyDeaths<Tx> {
     const { signal } = this.#over;
     const turnMs = Math.min(this.#rules.sendMs, TURN_MS * 2 ** (note.relays - DEATHS_SUSPECT - 1));
     if (deaths >= this.#rules.deathsMax) {
-      park(`${deaths} relays have ended, or lost their lease, while it was the turn of this message`);
+      park(`${deaths} relays crashed or lost their lease while delivering this message`);
       begun();
       // For that to be written, before the next may end the process.
       return rest(this.#env, LINGERING_PART * turnMs, signal);

@@ -39,12 +39,12 @@ export class FailureWarnings {
     const now = this.#env.clock.monotonic();
     if (this.#toldParkedAt !== undefined && now - this.#toldParkedAt < PARKED_AGAIN_MS) return;
     this.#toldParkedAt = now;
-    warn(`outbox ${this.#outbox} has parked a message, which parked() lists with any that follow: ${why}`);
+    warn(`outbox ${this.#outbox} dead-lettered a message (deadLetters() lists it and any later ones): ${why}`);
   }
 
   suspects(deaths: number): void {
     warn(
-      `the last ${deaths} relays of outbox ${this.#outbox} have ended, or lost their lease, soon after they began: to see whether a message does that, the oldest take turns, for a minute at most`,
+      `the last ${deaths} relays of outbox ${this.#outbox} crashed or lost their lease soon after starting: to find a poison message, the oldest are delivered one at a time, for up to a minute`,
     );
   }
 
@@ -53,7 +53,7 @@ export class FailureWarnings {
     if (this.#hasToldLine) return;
     this.#hasToldLine = true;
     warn(
-      `a delivery of outbox ${this.#outbox} was given up after ${sendMs} ms, and comes again. If deliveries wait for a limit or a pool, that counts: lower sendingMax (${underWay} are under way), or raise sendMs`,
+      `a delivery of outbox ${this.#outbox} timed out after ${sendMs} ms and will be retried. Time spent waiting for a rate limit or a pool counts: lower sendingMax (${underWay} are in flight), or raise sendMs`,
     );
   }
 }

@@ -158,19 +158,21 @@ describe('an outbox', () => {
   test('bad arguments are refused by their names, and engines that have no transactions with the reason', async () => {
     const shared = memory();
     const outbox = shared.outbox();
-    await expect(outbox.send(undefined, { key: 'a', body: () => {} })).rejects.toThrow('body must be something that');
-    await expect(outbox.send(undefined, { key: 'a', body: 1n })).rejects.toThrow('body must be something that');
+    await expect(outbox.send(undefined, { key: 'a', body: () => {} })).rejects.toThrow(
+      'body must be JSON-serialisable',
+    );
+    await expect(outbox.send(undefined, { key: 'a', body: 1n })).rejects.toThrow('body must be JSON-serialisable');
     await expect(outbox.send(undefined, { key: 'a\0', body: 1 })).rejects.toThrow('key must not contain');
     await expect(outbox.relay('http://x' as never)).rejects.toThrow('deliver must be a function');
-    await expect(outbox.relay(() => {}, { sendMs: 0 })).rejects.toThrow('sendMs must be a number above 0');
+    await expect(outbox.relay(() => {}, { sendMs: 0 })).rejects.toThrow('sendMs must be a number > 0');
     await expect(outbox.relay(() => {}, { delayMs: 5 as never })).rejects.toThrow('delayMs must be a function, not 5');
     const whenPoisoned = 'skipp' as never;
     await expect(outbox.relay(() => {}, { whenPoisoned })).rejects.toThrow("whenPoisoned must be 'hold-key' or 'skip'");
-    await expect(outbox.send({ key: 'a', body: 1 } as never)).rejects.toThrow('send must get the transaction first');
+    await expect(outbox.send({ key: 'a', body: 1 } as never)).rejects.toThrow('send() needs the transaction first');
     await expect(outbox.send(undefined, [] as never)).rejects.toThrow('send(tx, ...messages)');
     const { name, guarantees, leases, records, logs } = shared.backend;
     const engine: Backend = { name, guarantees, leases, records, logs };
-    expect(() => new Coordinator(engine, {} as never).outbox()).toThrow('memory has no transactions in which messages');
+    expect(() => new Coordinator(engine, {} as never).outbox()).toThrow('memory does not support outboxes');
   });
 });
 

@@ -106,7 +106,7 @@ export class Outbox<Tx = never, M = unknown> {
     const { engine } = place;
     const { outboxes } = engine as OutboxEngine<Tx>;
     if (outboxes === undefined) {
-      const message = `${engine.name} has no transactions in which messages could be written: use the database that has what they speak of`;
+      const message = `${engine.name} does not support outboxes, which need transactions: use the PostgreSQL or MySQL database that holds your data`;
       throw new EngineError('unsupported', message);
     }
     this.#store = outboxes;
@@ -121,7 +121,7 @@ export class Outbox<Tx = never, M = unknown> {
    */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = messages.map((message) => {
-      if (Array.isArray(message)) throw invalid('send takes no list: say send(tx, ...messages)');
+      if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
       const { key, body, ...surplus } = message ?? {};
       if (body !== undefined && Object.keys(surplus).length > 0 && !warned.has(this.#bells)) {
         warned.add(this.#bells);
@@ -130,7 +130,7 @@ export class Outbox<Tx = never, M = unknown> {
       return { id: drawId(this.#place.env), key: checkName(key, 'key'), body: checkJson('body', body) };
     });
     if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);
-    else if (isMessage(tx)) throw invalid('send must get the transaction first, then the message');
+    else if (isMessage(tx)) throw invalid('send() needs the transaction first, then the message');
     // A relay in this process looks again soon, which is when the transaction has committed.
     this.#bells.ring(this.name);
   }
@@ -172,8 +172,7 @@ export class Outbox<Tx = never, M = unknown> {
     checkKnown('outbox.deadLetters', options, PARKED);
     const { limit = 100, timeoutMs } = options;
     if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
-    if (!Number.isSafeInteger(checkAbove('limit', limit, 0)))
-      throw invalid(`limit must be a whole number, not ${limit}`);
+    if (!Number.isSafeInteger(checkAbove('limit', limit, 0))) throw invalid(`limit must be an integer, not ${limit}`);
     const found = await this.#inTime(timeoutMs).parked(this.name, limit);
     return found.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
   }

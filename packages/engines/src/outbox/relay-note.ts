@@ -66,7 +66,7 @@ export class RelayNote<Tx> {
   }
 
   #ask<T>(call: () => Promise<T>): Promise<T | undefined> {
-    return limited(this.#place.env, ANSWER_MS, 'the note of a relay', call).catch(() => undefined);
+    return limited(this.#place.env, ANSWER_MS, "request for the relay's crash record", call).catch(() => undefined);
   }
 }
 

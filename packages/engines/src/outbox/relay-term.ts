@@ -61,14 +61,14 @@ type Delay = (attempt: number) => number;
 /** That of the application may give no time, or fail, which must not keep its messages from going out. A time that is over means at once. */
 function pauseOf(outbox: string, delayMs: Delay, defaultDelayMs: Delay): Delay {
   return (attempt) => {
-    let why = 'it must give a number';
+    let why = 'it must return a number';
     try {
       const ms = delayMs(attempt);
       if (ms >= Number.NEGATIVE_INFINITY) return Math.min(Math.max(ms, 0), Number.MAX_SAFE_INTEGER);
     } catch (error) {
       why = reasonOf(error);
     }
-    const message = `delayMs of outbox ${outbox} gives no time, so the usual one is taken: ${why}`;
+    const message = `delayMs of outbox ${outbox} failed, so the default delay is used: ${why}`;
     globalThis.process?.emitWarning?.(message, { code: 'QUORATE_OUTBOX' });
     return defaultDelayMs(attempt);
   };
@@ -79,7 +79,7 @@ function bodyOf(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw invalid('the body in the table is no JSON: mend it there, and say retry');
+    throw invalid('the message body is not valid JSON: fix the row, then call retry()');
   }
 }
 
@@ -269,7 +269,7 @@ export class RelayTerm<Tx, M> {
   async #park({ position, holdsKey, why }: Effect<'park'>, key: string | undefined): Promise<void> {
     const { env, store, outbox, pollMs } = this.#parts;
     const park = (): Promise<boolean | undefined> =>
-      this.#ask('parking', async () => {
+      this.#ask('dead-lettering in', async () => {
         // All that is left of a held key is numbered anew when that goes on, and a receiver would take these for new ones.
         const before = holdsKey ? this.#delivered.filter((each) => key === undefined || each.key === key) : [];
         if (before.length > 0) await this.#delete(before);
@@ -353,11 +353,11 @@ export class RelayTerm<Tx, M> {
     this.#sending.add(controller);
     const deliveries = this.#deliveries;
     const timer = env.timers.at(Instant.add(env.clock.monotonic(), this.#sendMs), () => {
-      controller.abort(new EngineError('timed-out', `message ${id} was not taken within ${this.#sendMs} ms`));
+      controller.abort(new EngineError('timed-out', `message ${id} was not delivered within ${this.#sendMs} ms`));
       if (this.#deliveries > deliveries && this.#sending.size > 1)
         this.#warnings.overtaken(this.#sendMs, this.#sending.size);
       // Whether it ends or not.
-      this.#step({ kind: 'failed', position, isPoison: false, why: 'no answer came in time', attempt }, message);
+      this.#step({ kind: 'failed', position, isPoison: false, why: 'the delivery timed out', attempt }, message);
       this.#leave(controller);
     });
     let answer: OutboxRelayInput<NumberedMessage> = { kind: 'delivered', position };
@@ -406,7 +406,7 @@ export class RelayTerm<Tx, M> {
     while (this.#delivered.length > 0) {
       const messages = [...this.#delivered];
       try {
-        await this.#questions.ask('emptying', () => this.#delete(messages));
+        await this.#questions.ask('deleting from', () => this.#delete(messages));
         this.#delivered.splice(0, messages.length);
       } catch (error) {
         // Else all would be delivered again by whoever takes over, and nobody would know why.

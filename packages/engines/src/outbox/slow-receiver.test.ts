@@ -66,7 +66,7 @@ test('messages that are parked are one warning an hour, with the reason', () =>
     }
     await shared.close();
     expect(counts).toEqual([1, 1, 2]);
-    expect(warned).toHaveBeenLastCalledWith(expect.stringMatching(/has parked .*: no such customer$/), {
+    expect(warned).toHaveBeenLastCalledWith(expect.stringMatching(/dead-lettered a message .*: no such customer$/), {
       code: 'QUORATE_OUTBOX',
     });
   }));

@@ -38,8 +38,9 @@ export class StoreQuestions {
     this.#failingSince.set(what, since);
     if (this.#isTold || this.#ending.aborted || this.#env.clock.monotonic() - since < LASTING_MS) return;
     this.#isTold = true;
-    const advice = 'The table or a row may be locked, or a message too large for the link; the relay goes on trying';
-    globalThis.process?.emitWarning?.(`outbox ${this.#outbox} stands still: ${message}. ${advice}`, {
+    const advice =
+      'The table or a row may be locked, or a message may be too large for the connection; the relay keeps retrying';
+    globalThis.process?.emitWarning?.(`outbox ${this.#outbox} is stalled: ${message}. ${advice}`, {
       code: 'QUORATE_OUTBOX',
     });
   }

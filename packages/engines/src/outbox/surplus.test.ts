@@ -6,5 +6,5 @@ test('what a message has besides key and body is one warning', async () => {
   await using shared = memory();
   const message = { key: '7', body: 1, delayMs: 1000 };
   await shared.outbox().send(undefined as never, { key: '7', body: 0 }, message, message);
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('delayMs: not used')]);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('delayMs: ignored')]);
 });

@@ -6,7 +6,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import { EngineError } from '../engine-error.ts';
 
 const MESSAGE =
-  'PostgreSQL: a wait for the synchronous standby was cancelled, so a failover may lose what was written: give postgres.js no query_timeout';
+  'PostgreSQL: a wait for the synchronous standby was cancelled, so a failover may lose the write: do not set query_timeout in postgres.js';
 
 interface Address {
   readonly host: readonly string[];

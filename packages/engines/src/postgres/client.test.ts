@@ -5,9 +5,9 @@ test.each([
   ['nothing', undefined, 'client must be a pg.Pool'],
   ['an address', 'postgres://localhost', 'client must be a pg.Pool'],
   ['a class', class Pool {}, 'not the function Pool'],
-  ['a client of MySQL', { query: () => {}, escapeId: () => {} }, 'hand it to mysql()'],
-  ['a pool of Slonik', { query() {}, oneFirst() {}, maybeOneFirst() {} }, 'is one of Slonik'],
-  ['what neon() gives', Object.assign(() => {}, { query() {}, unsafe() {}, transaction() {} }), 'hand over the Pool'],
+  ['a client of MySQL', { query: () => {}, escapeId: () => {} }, 'pass it to mysql()'],
+  ['a pool of Slonik', { query() {}, oneFirst() {}, maybeOneFirst() {} }, 'comes from Slonik'],
+  ['what neon() gives', Object.assign(() => {}, { query() {}, unsafe() {}, transaction() {} }), 'use the Pool'],
 ])('%s is no client, and the error says what is', (_what, client, message) => {
   expect(() => postgres(client as never)).toThrow(message);
 });
@@ -17,13 +17,15 @@ test.each([
   ['an address', 'postgres://localhost'],
 ])('%s is no subscriber, and the error says what is', (_what, subscriber) => {
   const client = { query: async () => ({ rows: [], rowCount: 0 }) } as PostgresClient;
-  const message = 'subscriber must be a connected pg.Client, a function that makes one';
+  const message = 'subscriber must be a connected pg.Client, a function that creates one';
   expect(() => postgres(client, { subscriber: subscriber as never })).toThrow(message);
 });
 
 test('a client of another database is found out by its answers', async () => {
   const mysql = { query: async () => [[{ token: 1 }], []] };
-  await expect(postgres(mysql as unknown as PostgresClient).prepare()).rejects.toThrow('is it one of PostgreSQL?');
+  await expect(postgres(mysql as unknown as PostgresClient).prepare()).rejects.toThrow(
+    'check that it is a PostgreSQL client',
+  );
 });
 
 test('booleans that the application leaves as text are understood', async () => {
@@ -136,9 +138,9 @@ test.each([
 });
 
 test.each([
-  ['self-signed certificate', 'SELF_SIGNED_CERT_IN_CHAIN', 'give that CA as ssl.ca'],
-  ['The server does not support SSL connections', undefined, 'connect without it'],
-  ['SASL: SCRAM-SERVER-FIRST-MESSAGE: client password must be a string', undefined, 'give the client its password'],
+  ['self-signed certificate', 'SELF_SIGNED_CERT_IN_CHAIN', 'pass its CA as ssl.ca'],
+  ['The server does not support SSL connections', undefined, 'connect without TLS'],
+  ['SASL: SCRAM-SERVER-FIRST-MESSAGE: client password must be a string', undefined, 'set the client'],
 ])('what will not pass by itself is refused: %s', async (message, code, advice) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { code })) };
   const refusal = { code: 'refused', retryable: false, message: expect.stringContaining(advice) };
@@ -174,7 +176,7 @@ test.each([
 test('a client that gives bytes in a way in which some are lost is refused', async () => {
   const query = async (): Promise<object> => ({ rows: [{ value: 'ann', rev: '7' }], rowCount: 1 });
   const { records } = postgres({ query } as PostgresClient).backend;
-  await expect(records.get('x')).rejects.toThrow('leave out its option binary');
+  await expect(records.get('x')).rejects.toThrow('remove its binary option');
 });
 
 test('the client of Bun has the state of the server in errno', async () => {
@@ -261,7 +263,7 @@ test.each([
 
 test('the event of a WebSocket, which has no words, is given some', async () => {
   const client = { query: () => Promise.reject({ [Symbol.toStringTag]: 'ErrorEvent' }) };
-  await expect(postgres(client).locks()).rejects.toThrow('its WebSocket has failed');
+  await expect(postgres(client).locks()).rejects.toThrow('the WebSocket connection failed');
 });
 
 test('a statement that has met the copy of an index is repeated, also on a pool that is opened at first use', async () => {

@@ -44,12 +44,14 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
   const { unsafe, query } = (client ?? {}) as Partial<PostgresJsClient & PgClient>;
   // It has a `query` too, and would answer each statement with a syntax error.
   if (typeof query === 'function' && 'escapeId' in client)
-    throw invalid(`${what} is one of MySQL: hand it to mysql() of quorate/engines/mysql`);
+    throw invalid(`${what} is a MySQL client: pass it to mysql() from quorate/engines/mysql`);
   if (typeof query === 'function' && 'oneFirst' in client && 'maybeOneFirst' in client)
-    throw invalid(`${what} is one of Slonik, which takes no statement as text: hand over one of pg or postgres.js`);
+    throw invalid(`${what} comes from Slonik, which does not accept SQL strings: use pg or postgres.js`);
   // Neon's: its `unsafe` sends nothing.
   if (typeof client === 'function' && typeof query === 'function' && 'transaction' in client && !('begin' in client))
-    throw invalid(`${what} asks over HTTP, where no transaction stays open: hand over the Pool of its package`);
+    throw invalid(
+      `${what} sends queries over HTTP, which cannot keep a transaction open: use the Pool of the same package`,
+    );
   if (typeof unsafe === 'function') {
     const options = prepares ? [{ prepare: true }] : [];
     const ask: Query = async (text, params) => {
@@ -71,8 +73,8 @@ export function queryOf(client: PostgresClient, what: string, prepares: boolean 
   }
   const wanted =
     what === 'tx'
-      ? 'a client of pg after begin, or what sql.begin() of postgres.js hands on'
-      : 'a pg.Pool, a pg.Client or what postgres() of postgres.js gives';
+      ? 'a pg client after begin, or the transaction from sql.begin() of postgres.js'
+      : 'a pg.Pool, a pg.Client or a postgres.js client';
   throw invalid(`${what} must be ${wanted}, not ${shown(client)}${OF_AN_ORM}`);
 }
 
@@ -146,7 +148,7 @@ function nameOf(text: string): string {
 }
 
 const outside = (): EngineError =>
-  invalid('tx must be a client within a transaction: after begin on one client of the pool, or what sql.begin gives');
+  invalid('tx must be a client within a transaction: a pg client after begin, or the transaction from sql.begin()');
 
 /** Whether a transaction was open before this. Only as a simple query, which is one message. */
 export const IS_WITHIN = 'select now() <> statement_timestamp() as within';
@@ -198,7 +200,7 @@ export function bytesOf(value: unknown): Uint8Array {
   if (typeof value === 'string' && /^\\x(?:[0-9a-f]{2})*$/.test(value))
     return new Uint8Array(Buffer.from(value.slice(2), 'hex'));
   throw invalid(
-    `client must give bytea as bytes, not ${shown(value)}: leave out its option binary, and parsers of your own for that type`,
+    `client must return bytea as bytes, not ${shown(value)}: remove its binary option and any custom parser for that type`,
   );
 }
 
@@ -220,7 +222,9 @@ function rowsOf(result: unknown): readonly Row[] {
         for (const row of rows) if (typeof row[name] === 'string') row[name] = row[name] === 't';
     return namedAsAsked(rows);
   }
-  throw invalid(`the client answers in another way than pg and postgres.js: is it one of PostgreSQL?${OF_AN_ORM}`);
+  throw invalid(
+    `the client's results do not have the format of pg or postgres.js: check that it is a PostgreSQL client${OF_AN_ORM}`,
+  );
 }
 
 /** To commit a transaction that has failed is no error: only the tag of the answer tells. */
@@ -283,15 +287,15 @@ function isReadOnly(state: string | undefined, error: unknown): boolean {
 }
 
 const READ_ONLY =
-  'unless the transaction was begun read only, the server only reads; if the primary is elsewhere, the client must connect anew: a pg.Pool does by itself; give postgres.js { max_lifetime: 60 }';
+  'the transaction or the server is read-only; if the primary has moved, the client must reconnect: a pg.Pool does so automatically, and postgres.js needs { max_lifetime: 60 }';
 
 const LOCK_TABLE =
-  ': each once() holds a lock until its transaction ends, so commit after some thousands, or raise max_locks_per_transaction';
+  ': each once() holds a lock until its transaction ends, so commit every few thousand calls, or raise max_locks_per_transaction';
 
 function adviceAtEnd(message: string): string {
   if (message.includes('CONNECTION_DESTROYED'))
-    return ': the client was ended, or its target_session_attrs has turned the server down, as a standby';
-  return /after calling end|CONNECTION_ENDED/.test(message) ? ': await shared.close() before you end its client' : '';
+    return ': the client was ended, or its target_session_attrs rejected the server, for example a standby';
+  return /after calling end|CONNECTION_ENDED/.test(message) ? ': await shared.close() before you end the client' : '';
 }
 
 /** Bun's client and Prisma put codes of their own before the server's. */
@@ -330,13 +334,13 @@ export function translated(error: unknown): EngineError {
   if (state === '42P01' || (state === '3F000' && Object(error).routine === 'get_namespace_oid'))
     return new EngineError(
       'not-prepared',
-      `${message}: call prepare() once, or run the text of migration; where connections change their search_path, say { schema }`,
+      `${message}: call prepare() once, or run the SQL in shared.migration; if connections change their search_path, set { schema }`,
       { ...details, reason: message.includes('quorate_expiry') ? 'expiry-table-missing' : undefined },
     );
   const fault = state === undefined ? certificateFault('PostgreSQL', 'the server', error, 'ssl') : undefined;
   if (fault !== undefined) return fault;
   if (state === undefined && /password must be a/.test(message))
-    return new EngineError('refused', `PostgreSQL: ${message}: give the client its password`, {
+    return new EngineError('refused', `PostgreSQL: ${message}: set the client's password`, {
       ...details,
       reason: 'login-rejected',
     });
@@ -360,14 +364,14 @@ export function translated(error: unknown): EngineError {
 }
 
 export const KEYS_ADVICE =
-  'as after pg_restore -t: restore all of the dump, or create the tables by the text of migration and copy the rows in';
+  'which can happen after pg_restore -t: restore the whole dump, or recreate the tables from shared.migration and copy the rows';
 
 const ADVICE: Readonly<Record<string, string>> = {
   '23502':
-    ": if the sequence was dropped, alter table quorate_outbox alter seq set default nextval('quorate_outbox_number'), and set it above each seq and pos",
-  '25P02': ': a statement before this one has failed, so the transaction can only be rolled back',
-  '42P05': ': leave out { prepares: true } behind a pooler that does not know of prepared statements',
-  '42P10': `: a table quorate_* lacks its primary key, ${KEYS_ADVICE}`,
+    ": if the sequence was dropped, run alter table quorate_outbox alter seq set default nextval('quorate_outbox_number'), and set the sequence above every seq and pos",
+  '25P02': ': an earlier statement failed, so the transaction can only be rolled back',
+  '42P05': ': remove { prepares: true } if your pooler does not support prepared statements',
+  '42P10': `: a quorate_* table lacks its primary key, ${KEYS_ADVICE}`,
   '42501':
-    ': let their owner run the text of migration, and grant this user select, insert, update and delete on the tables quorate_*, and usage on their schema and on the sequence quorate_outbox_number; work that sets a role must set it back',
+    ': run the SQL in shared.migration as the owner of the tables, and grant this user select, insert, update and delete on the tables quorate_*, and usage on their schema and on the sequence quorate_outbox_number; work that sets a role must reset it',
 };

@@ -29,7 +29,7 @@ test.each([
   await withPostgresJs(sql, async (lent) => {
     const tx = lent as PostgresJs;
     await tx.unsafe('insert into charges values (1)');
-    await expect(tx.unsafe('commit')).rejects.toThrow('within a transaction already');
+    await expect(tx.unsafe('commit')).rejects.toThrow('already runs in a transaction');
   });
   const { tx } = await withPostgresJs(sql, async (lent) => ({ tx: lent as PostgresJs }));
   await expect(tx.unsafe('insert into charges values (2)')).rejects.toThrow('the transaction has ended');

@@ -32,7 +32,7 @@ const isVersion3 = ({ options }: PostgresJs): boolean =>
 export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
   if (isVersion3(sql) && sql.options!.max_pipeline! < PIPELINE) {
     const message =
-      'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool, and loses what is written afterwards: take its version 4, or pg';
+      'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool and loses later writes: use postgres.js 4 or pg';
     throw new EngineError('unsupported', message);
   }
   const loan = new Loan();
@@ -84,7 +84,7 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClie
  */
 async function endStray(sql: PostgresJs): Promise<never> {
   const message =
-    'postgres.js 3 has begun a transaction on a connection that others use, as it does when its pipelines are full; what they write there is safe only once that is committed: take its version 4, or pg';
+    'postgres.js 3 began a transaction on a shared connection because its pipelines are full, so other writes on it are not durable until that transaction commits: use postgres.js 4 or pg';
   process.emitWarning(message, { code: 'QUORATE_POOL' });
   // Once a statement has failed there, it takes nothing but its end.
   let hasFailed = false;

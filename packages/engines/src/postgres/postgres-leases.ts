@@ -132,7 +132,7 @@ select max(name) as last from looked having count(*) = $2::int`;
   #warnWithinTransaction(name: string): void {
     if (this.#hasWarned || this.#client === undefined || !isInTransaction(this.#client)) return;
     this.#hasWarned = true;
-    const message = `${name} was taken within a transaction of the application, on the only connection that postgres() has: a rollback frees it, and its holder is not told. Give postgres() a pool, or a connection of its own`;
+    const message = `${name} was acquired inside an application transaction, on the only connection of postgres(): a rollback releases it without notifying the holder. Pass a pool or a dedicated connection to postgres()`;
     process.emitWarning(message, { code: 'QUORATE_POOL' });
   }
 
@@ -170,7 +170,7 @@ select max(name) as last from looked having count(*) = $2::int`;
     const lost = (cause?: unknown): EngineError =>
       leaseLost(
         fence,
-        `${ROLL_BACK} (one that is repeatable read or serializable must begin after the lock is taken)`,
+        `${ROLL_BACK} (a repeatable read or serializable transaction must begin after the lock is acquired)`,
         cause,
       );
     let rows: readonly unknown[];

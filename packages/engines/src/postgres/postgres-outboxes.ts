@@ -27,7 +27,7 @@ const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position
 function expectTurn(row: Row | undefined, outbox: string, under: Fence): asserts row is Row {
   if (row?.['may'] !== true) throw leaseLost(under);
   if (row['turn'] !== false) return;
-  const message = `outbox ${outbox} waits for an earlier statement of its relay, which has not ended: see pg_stat_activity`;
+  const message = `outbox ${outbox} is waiting for an earlier statement of its relay, which is still running: see pg_stat_activity`;
   throw new EngineError('timed-out', message, { outcome: 'not-applied' });
 }
 
@@ -135,7 +135,11 @@ select count(*)::int as count from aside`;
     const fence = [under.name, String(under.token)];
     const [row] = await this.#query(this.#number, [outbox, String(position), limit, ...fence, String(readTo)]);
     expectTurn(row, outbox, under);
-    if (row['behind'] === true) throw new EngineError('mismatch', `the positions of outbox ${outbox} have gone back`);
+    if (row['behind'] === true)
+      throw new EngineError(
+        'mismatch',
+        `the positions of outbox ${outbox} have moved backwards, for example after a failover`,
+      );
     return row['waits'] === true
       ? this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax)
       : [];

@@ -47,7 +47,7 @@ export function subscribeBy(subscriber: PostgresSubscriber, channel: string): Su
   const heard = new WeakMap<PgSubscriber, () => void>();
   return async (hear, ended) => {
     const client = typeof subscriber === 'function' ? await (subscriber as () => PgSubscriber)() : subscriber;
-    checkClient(client, 'what subscriber gives');
+    checkClient(client, 'the result of subscriber()');
     if (!heard.has(client)) {
       client.on('notification', ({ channel: from, payload }) => from === channel && hear(payload ?? ''));
       const events = client as unknown as { on(event: 'end' | 'error', listener: () => void): unknown };
@@ -78,7 +78,7 @@ export function owning(subscriber: PostgresSubscriber | undefined): (Disposable 
       replaceBy(client);
       if (!isClosed) return client;
       replaceBy(undefined);
-      throw new EngineError('closed', 'everything that is shared is being closed');
+      throw new EngineError('closed', 'the coordinator is closing or has been closed');
     },
     [Symbol.dispose]() {
       isClosed = true;
@@ -101,6 +101,6 @@ function checkClient(client: unknown, what: string): asserts client is PgSubscri
   const { query, on } = (client ?? {}) as Partial<PgSubscriber>;
   // A pool would listen on any of its connections, and forget it.
   if (typeof query === 'function' && typeof on === 'function' && !('totalCount' in (client as object))) return;
-  const known = 'a connected pg.Client, a function that makes one, or what postgres() of postgres.js gives';
+  const known = 'a connected pg.Client, a function that creates one, or a postgres.js client';
   throw invalid(`${what} must be ${known}, not ${shown(client)}`);
 }

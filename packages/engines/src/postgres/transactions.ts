@@ -73,7 +73,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work);
     if (has(client, 'totalCount')) return withPool(this.#env, client as unknown as PgPool, work);
     const message =
-      'a single connection has one transaction at a time: give postgres() a pool itself, not a wrapper of one, or hand on yours as tx';
+      'a single connection supports only one transaction at a time: pass the pool itself to postgres(), not a wrapper, or pass your transaction as tx';
     throw new EngineError('unsupported', message);
   }
 

@@ -24,7 +24,7 @@ export function warnOfOpenTransactions(client: object): void {
     if (hasWarned || connection?.readyForQuery !== true || connection.getTransactionStatus?.() !== 'T') return;
     hasWarned = true;
     warn(
-      "a connection has come back to the pool within a transaction: locks and all else that is written on it may be rolled back later. Roll back before release(): the manual's page on servers has a listener that does",
+      'a connection was returned to the pool inside a transaction: locks and other writes on it may be rolled back later. Roll back before release()',
     );
   });
 }
@@ -34,7 +34,7 @@ export function warnOfBinary(client: object): void {
   const { options, binary = options?.binary } = client as { options?: { binary?: unknown }; binary?: unknown };
   if (binary === true)
     warn(
-      'with its option binary, pg garbles times and values: give postgres() a client without it, or waits are wrong',
+      'the binary option of pg corrupts timestamps and values, which makes waits wrong: pass postgres() a client without it',
     );
 }
 
@@ -48,6 +48,6 @@ export function warnOfVersion3(tx: object): void {
   if (!isVersion3 || hasWarnedOfVersion3 || ownTransactions.has(tx)) return;
   hasWarnedOfVersion3 = true;
   warn(
-    'after a lost connection, what sql.begin() or sql.reserve() gives in postgres.js 3 goes on outside of its transaction, where guard, once and send protect nothing: take its version 4, or pg',
+    'after a lost connection, postgres.js 3 runs the queries of sql.begin() and sql.reserve() outside their transaction, so guard(), once() and send() protect nothing: use postgres.js 4 or pg',
   );
 }

@@ -87,7 +87,7 @@ export class ClientKeyspace implements Keyspace {
   constructor(client: QuorateClient) {
     const { txn, lease, cluster } = (client ?? {}) as Partial<QuorateClient>;
     if (typeof txn !== 'function' || typeof lease !== 'function' || typeof cluster?.keepLeaseAlive !== 'function')
-      throw invalid(`client must be what connect() or node.client() gives, awaited, not ${shown(client)}`);
+      throw invalid(`client must be the result of await connect() or of node.client(), not ${shown(client)}`);
     this.#client = client;
   }
 
@@ -123,7 +123,7 @@ export class ClientKeyspace implements Keyspace {
     try {
       const lease = await asked(() => this.#client.lease(ttlSeconds, { id: Number(id) }));
       // The client would renew it for ever. Whoever holds something says himself how long.
-      lease.abandon('it is renewed by who holds it');
+      lease.abandon('the lock holder renews this lease');
       return true;
     } catch (error) {
       if (codeOf(error) !== 'lease-exists') throw error;
@@ -187,7 +187,7 @@ function translated(error: unknown): EngineError {
   const { code, message = String(error), retryable, outcome } = (error ?? {}) as Partial<EngineError>;
   const details = { reason: REASONS.get(code), cause: error, ...(outcome && { outcome }) };
   if ((code as string) === 'stopped')
-    return new EngineError('refused', `Quorate: ${message}: connect again, and make a new engine`, details);
+    return new EngineError('refused', `Quorate: ${message}: connect again and create a new coordinator`, details);
   // Somebody renews it, or sets a clock, without this process.
   const isOutOfDate = (code as string) === 'not-trusted' && /has expired|is not valid (?:yet|before)/.test(message);
   if (isOutOfDate) return new EngineError('unavailable', `Quorate: ${message}`, details);

@@ -35,11 +35,11 @@ test.each([
 
 test('a subscriber that cannot subscribe is none, and the error says what is', () => {
   const subscriber = clientOf(MEMORY) as never;
-  expect(() => redis(clientOf(MEMORY), { subscriber })).toThrow('subscriber must be what duplicate() of the client');
+  expect(() => redis(clientOf(MEMORY), { subscriber })).toThrow('subscriber must be a client from duplicate()');
 });
 
 test.each(['', 'a}', '{a'])('the prefix %j is refused: a cluster could not keep its keys together', (prefix) => {
-  expect(() => redis(clientOf(MEMORY), { prefix })).toThrow('prefix must be text without braces');
+  expect(() => redis(clientOf(MEMORY), { prefix })).toThrow('prefix must be a non-empty string without braces');
 });
 
 test.each([
@@ -118,7 +118,7 @@ test('a server that deletes any key when it is full is refused, until that is ch
 test('a server that deletes locks when it is full is used with a warning', async () => {
   const warned = new Promise<Error>((resolve) => process.once('warning', resolve));
   await redis(clientOf('maxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n')).prepare();
-  expect((await warned).message).toContain('deletes a lock while it is held');
+  expect((await warned).message).toContain('evicts held locks');
 });
 
 test('a cluster of ioredis that gathers commands by itself gets each script in a pipeline of its own', async () => {
@@ -142,7 +142,7 @@ test('a cluster of ioredis that gathers commands by itself gets each script in a
 test.each([new (class RedisLegacyClient {})(), { options: { legacyMode: true } }])(
   'a client with callbacks is refused',
   (marks) => {
-    expect(() => redis(Object.assign(marks, clientOf(MEMORY)))).toThrow('client answers by callbacks');
+    expect(() => redis(Object.assign(marks, clientOf(MEMORY)))).toThrow('client is in legacy callback mode');
   },
 );
 
@@ -163,7 +163,9 @@ test('a user who may not ask what the server deletes is warned, and served', asy
   const client = clientOf(MEMORY);
   vi.spyOn(client, 'evalSha').mockRejectedValue(new Error("NOPERM this user has no permissions to run 'info'"));
   await redis(client).prepare();
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('may not ask INFO'), { code: 'QUORATE_REDIS_EVICTION' }]]);
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('cannot check the eviction policy'), { code: 'QUORATE_REDIS_EVICTION' }],
+  ]);
 });
 
 test('a cluster of redis 4 is told the key by which it finds the node', async () => {
@@ -235,7 +237,7 @@ test('a subscriber with callbacks is refused to who listens', async () => {
   const subscriber = { async subscribe() {}, options: { legacyMode: true } };
   await using shared = redis(clientOf(MEMORY), { subscriber });
   await expect(shared.channel('news')[Symbol.asyncIterator]().next()).rejects.toThrow(
-    'subscriber answers by callbacks',
+    'subscriber is in legacy callback mode',
   );
 });
 

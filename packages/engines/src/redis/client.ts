@@ -95,8 +95,8 @@ function followingDatabase(client: object): () => void {
     first ??= present;
     hasWarned = present !== first;
     if (!hasWarned) return;
-    const what = `the client of Redis has gone from database ${first} to ${present}, where locks and keys count anew`;
-    process.emitWarning(`${what}: give the engine a client of its own`, { code: 'QUORATE_POOL' });
+    const what = `the Redis client switched from database ${first} to ${present}, which has separate locks and keys`;
+    process.emitWarning(`${what}: pass a dedicated client to redis()`, { code: 'QUORATE_POOL' });
   };
 }
 
@@ -105,7 +105,7 @@ function answerOf(said: unknown): unknown {
   if (said !== 'QUEUED') return said;
   throw new EngineError(
     'unavailable',
-    'Redis: the client is within a MULTI of yours: give the engine a client of its own',
+    'Redis: the client is inside a MULTI of the application: pass a dedicated client to redis()',
   );
 }
 
@@ -145,7 +145,9 @@ function senderOf(client: RedisClient): Send {
   const shape = (typeof client === 'object' ? (client ?? {}) : {}) as Partial<IoredisClient & NodeRedisClient>;
   const { constructor, options } = shape as { constructor?: { name: string }; options?: { legacyMode?: unknown } };
   if (constructor?.name === 'RedisLegacyClient' || options?.legacyMode === true)
-    throw invalid('client answers by callbacks: give the one whose legacy() it is, or one without legacyMode');
+    throw invalid(
+      'client is in legacy callback mode: pass the client that legacy() was called on, or one without legacyMode',
+    );
   // Both have `eval`, with different arguments.
   if (typeof shape.call === 'function') {
     const ioredis = besideAutoPipelines(client as IoredisClient);
@@ -160,7 +162,7 @@ function senderOf(client: RedisClient): Send {
   if (typeof shape.eval === 'function' && typeof shape.evalSha === 'function')
     return (command, script, keys, args) =>
       (client as NodeRedisClient)[command === 'eval' ? 'eval' : 'evalSha'](script, { keys, arguments: args });
-  const known = 'a Redis or Cluster of ioredis, or what createClient() or createCluster() of redis gives';
+  const known = 'a Redis or Cluster of ioredis, or a client from createClient() or createCluster() of redis';
   throw invalid(`client must be ${known}, not ${shown(client)}`);
 }
 
@@ -209,7 +211,7 @@ const LOST_BY_PROXY =
   /^ERR (?:(?:Connection|Operation) (?:refused|reset|timed out)|Broken pipe|Host is down|No route|Network is unreachable)/;
 
 const READ_ONLY =
-  "if the master is elsewhere, the client must connect anew: give ioredis { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
+  "if the master has moved, the client must reconnect: with ioredis, set { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
 /** `followsSlots`: the client is one for clusters. It passes a redirection on after too many, or from a pipeline when it has not met that node yet. */
 export function translated(error: unknown, followsSlots: boolean = false): EngineError {
@@ -234,17 +236,17 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
   if (/unknown command .eval/i.test(message))
     return new EngineError(
       'refused',
-      'Redis: this server runs no scripts: if it is a Sentinel, give the address of its master',
+      'Redis: this server does not run scripts: if it is a Sentinel, use the address of its master',
       { ...details, reason: 'scripts-unsupported' },
     );
   // Redis 7.0 does not say which.
   if (message.includes("can't run this command"))
-    return new EngineError('refused', `Redis: ${message}: give the user +@read +@write +@pubsub +time`, {
+    return new EngineError('refused', `Redis: ${message}: grant the user +@read +@write +@pubsub +time`, {
       ...details,
       reason: 'permission-denied',
     });
   // Clients of a cluster follow it by themselves.
-  const advice = code === 'MOVED' ? ': this server belongs to a cluster, which needs a client for clusters' : '';
+  const advice = code === 'MOVED' ? ': this server is part of a Redis Cluster, so use a cluster client' : '';
   return new EngineError('refused', `Redis: ${message}${advice}`, { ...details, reason: reasonOfRefusal(message) });
 }
 

@@ -30,7 +30,8 @@ async function askEviction(
   return { loses: policy.startsWith('volatile-') ? 'leases' : 'nothing', policy };
 }
 
-const UNCHECKED = `Redis: this user may not ask INFO whether the server deletes keys when it is full, is not told, or has no right to our keys: see that its maxmemory-policy is noeviction, and give { eviction: 'accept' }`;
+const UNCHECKED =
+  "Redis: cannot check the eviction policy, because INFO is denied or incomplete, or this user cannot access Quorate's keys: make sure that maxmemory-policy is noeviction, and set { eviction: 'accept' }";
 
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 
@@ -47,11 +48,11 @@ export async function checkEviction(
   if (loses === 'nothing') return;
   const what =
     loses === 'leases'
-      ? 'a lock while it is held, so that another gets it too, and values that expire, whose names stay until their end'
+      ? 'held locks, which others can then acquire, and expiring values, whose keys stay listed until they expire'
       : 'locks, records and logs';
-  const message = `Redis: when its memory is full, this server deletes ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
+  const message = `Redis: when its memory is full, this server evicts ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
   // Who writes under a lease is safe still.
   if ((reaction ?? (loses === 'leases' ? 'warn' : 'refuse')) === 'warn')
     return process.emitWarning(message, { code: 'QUORATE_REDIS_EVICTION' });
-  throw new EngineError('refused', `${message}, or give { eviction: 'warn' }`);
+  throw new EngineError('refused', `${message}, or set { eviction: 'warn' }`);
 }

@@ -8,7 +8,7 @@ test('a client that goes on without its database is warned of', () => {
   Faults.of(client);
   for (const said of ['NOAUTH not at all', 'ERR max number of clients reached', 'NOPERM not this'])
     client.emit('error', Object.assign(new Error(said), { command: { name: 'select' } }));
-  expect(warn.mock.calls).toEqual([[expect.stringMatching(/goes on in 0.*NOPERM/), { code: 'QUORATE_POOL' }]]);
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/is using database 0.*NOPERM/), { code: 'QUORATE_POOL' }]]);
 });
 
 const expired = Object.assign(new Error('expired'), { code: 'CERT_HAS_EXPIRED' });

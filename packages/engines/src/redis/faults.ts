@@ -30,7 +30,7 @@ interface Place {
 const known = new WeakMap<object, Faults>();
 
 function warnOfDatabase(error: unknown): void {
-  const message = `ioredis could not select its database, and goes on in 0, where locks and keys count anew: ${messageOf(error)}`;
+  const message = `ioredis could not select its database and is using database 0, which has separate locks and keys: ${messageOf(error)}`;
   process.emitWarning(message, { code: 'QUORATE_POOL' });
 }
 
@@ -95,7 +95,7 @@ export class Faults {
       this.breaks += 1;
       if (!this.#dropsCalls) return;
       for (const fail of this.#waiting)
-        fail(new EngineError('unavailable', 'Redis: the connection broke before the answer'));
+        fail(new EngineError('unavailable', 'Redis: the connection was lost before the response arrived'));
     });
   }
 

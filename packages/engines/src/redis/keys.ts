@@ -26,7 +26,7 @@ export interface Keys {
  */
 export function keysIn(prefix: string): Keys {
   if (checkName(prefix, 'prefix') === '' || /[{}]/.test(prefix))
-    throw invalid(`prefix must be text without braces, not ${shown(prefix)}`);
+    throw invalid(`prefix must be a non-empty string without braces, not ${shown(prefix)}`);
   const tag = `{${prefix}}`;
   return {
     last: `${tag}:last`,

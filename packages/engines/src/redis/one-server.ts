@@ -11,7 +11,7 @@ const WHO = scriptOf(`return string.match(redis.call('info', 'server'), 'run_id:
 const PROBES = 16;
 
 const SPREAD =
-  'Redis: keys with the same {…} lead to different servers, so that what was done is not found again: let the proxy go by the braces (twemproxy: hash_tag: "{}", and no distribution: random)';
+  'Redis: keys with the same hash tag {…} are routed to different servers, so stored data would not be found again: configure the proxy to use hash tags (twemproxy: hash_tag: "{}", and not distribution: random)';
 
 /** Resolves also when the servers do not say who they are. */
 export async function checkOneServer(run: Run, keys: Keys): Promise<void> {

@@ -31,12 +31,17 @@ export function listenBy(
 ): Promise<unknown> {
   // Only here: a program that never listens runs with it.
   if (Object(subscriber).options?.legacyMode === true)
-    return Promise.reject(invalid('subscriber answers by callbacks: give its v4, or one without legacyMode'));
+    return Promise.reject(
+      invalid('subscriber is in legacy callback mode: pass its v4 property, or a client without legacyMode'),
+    );
   if ((subscriber as { isOpen?: unknown }).isOpen === false && !warnedOf.has(subscriber)) {
     warnedOf.add(subscriber);
-    process.emitWarning('the subscriber hears nothing until it is connected: give await client.duplicate().connect()', {
-      code: 'QUORATE_SUBSCRIBER',
-    });
+    process.emitWarning(
+      'the Redis subscriber receives no messages until it is connected: pass await client.duplicate().connect()',
+      {
+        code: 'QUORATE_SUBSCRIBER',
+      },
+    );
   }
   const client = subscriber as Partial<Connecting>;
   const isAway = client.isOpen === true && client.isReady === false && client.isPubSubActive === false;
@@ -64,7 +69,7 @@ function whenBack(client: Connecting): Promise<void> {
         for (const event of events) client.off(event, look);
         awaited.delete(client);
         if (client.isReady) resolve();
-        else reject(new EngineError('unavailable', 'Redis: the subscriber was closed before it was connected again'));
+        else reject(new EngineError('unavailable', 'Redis: the subscriber was closed before it reconnected'));
       };
       for (const event of events) client.on(event, look);
     });
@@ -111,7 +116,7 @@ export function turnsOn(subscriber: RedisSubscriber, channel: string): Turns {
 function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
-    throw invalid(`subscriber must be what duplicate() of the client gives, not ${shown(subscriber)}`);
+    throw invalid(`subscriber must be a client from duplicate(), not ${shown(subscriber)}`);
   if (typeof call !== 'function') return (hear) => listenBy(subscriber as NodeRedisSubscriber, channel, hear);
   const client = subscriber as IoredisSubscriber;
   return (hear) => {

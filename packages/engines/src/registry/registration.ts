@@ -41,11 +41,11 @@ const REFUSED_MS = 1000;
 const SIGNS_KEPT = 200;
 
 const TAKEN =
-  'another one has this id, unless the engine is slow and has an earlier attempt of this one. End the other first, or give each an id of its own';
+  'another instance has this id, or a slow backend still holds an earlier attempt of this one. Stop the other instance, or use a unique id for each';
 
 export function checkService(service: string): string {
   checkName(service, 'service');
-  if (service.includes('/')) throw invalid(`service must not contain "/", as ${service} does`);
+  if (service.includes('/')) throw invalid(`service must not contain "/": ${service}`);
   return service;
 }
 
@@ -127,7 +127,7 @@ export class Registration<V> implements AsyncDisposable {
     this.service = checkService(service);
     this.id = id === undefined ? drawId(place.env) : checkName(id, 'id');
     this.#isIdGiven = id !== undefined;
-    checkName(`${service}/${this.id}`, 'the service with the id');
+    checkName(`${service}/${this.id}`, 'the service name and id together');
     this.#value = checkJson('value', value);
     this.#place = place;
     this.#ttlMs = ttlOn(place.engine, ttlMs);
@@ -176,7 +176,7 @@ export class Registration<V> implements AsyncDisposable {
         if (signal.aborted || (error instanceof EngineError && error.code === 'closed')) return;
         // From then on no caller waits who could be told, and the instance lives.
         if (!isSeen) throw error;
-        this.#warn('cannot show itself, and goes on trying', error);
+        this.#warn('could not register and keeps retrying', error);
         await rest(env, REFUSED_MS, signal, this.#place.lines.closing);
       }
     }
@@ -196,7 +196,8 @@ export class Registration<V> implements AsyncDisposable {
   #warnIfTaken(): Disposable {
     const { env, lines } = this.#place;
     return env.timers.at(Instant.add(env.clock.monotonic(), 1.5 * this.#ttlMs), () => {
-      if (this.#isIdGiven && (lines.isRefused(this.#name) || lines.hasWaiters(this.#name))) this.#warn('waits', TAKEN);
+      if (this.#isIdGiven && (lines.isRefused(this.#name) || lines.hasWaiters(this.#name)))
+        this.#warn('is waiting to register', TAKEN);
     });
   }
 
@@ -216,7 +217,7 @@ export class Registration<V> implements AsyncDisposable {
     } catch (error) {
       const taken = this.#taken ?? present;
       if (taken === present || !(error instanceof EngineError && error.code === 'refused')) throw error;
-      this.#warn('is still shown with its value of before', error);
+      this.#warn('is still listed with its previous value', error);
       if (written !== taken) await write(taken);
       return taken;
     }
@@ -224,7 +225,9 @@ export class Registration<V> implements AsyncDisposable {
 
   async #isOver({ name, token }: LockHandle<unknown>): Promise<boolean> {
     const { env, engine } = this.#place;
-    const holder = await limited(env, this.#ttlMs, `asking who has ${name}`, () => holderOf(engine.leases, name));
+    const holder = await limited(env, this.#ttlMs, `looking up the holder of ${name}`, () =>
+      holderOf(engine.leases, name),
+    );
     return holder !== 'unknown' && holder !== token;
   }
 

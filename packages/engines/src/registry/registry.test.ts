@@ -56,7 +56,7 @@ test('who waits for an id that a living instance has says so, and goes on when t
     const later = second.shared.register('web', 2, { id: 'a' });
     await pause(env, 60_000);
     expect(warn.mock.calls).toEqual([
-      [expect.stringContaining('another one has this id'), { code: 'QUORATE_REGISTRY' }],
+      [expect.stringContaining('another instance has this id'), { code: 'QUORATE_REGISTRY' }],
     ]);
     await earlier.deregister();
     await later;
@@ -184,8 +184,10 @@ describe('settings', () => {
     const shop = await shared.settings('shop', { color: 'green', discount: 0, since: null });
     const set = (changes: object): Promise<void> => shop.set(changes);
     await expect(set({ colour: 'blue' })).rejects.toThrow('no setting "colour" in shop (did you mean "color"?)');
-    await expect(set({ color: 7 })).rejects.toThrow('color must be a string, as its default is, not 7');
-    await expect(set({ discount: Number.NaN })).rejects.toThrow('discount cannot be NaN: others would read null');
+    await expect(set({ color: 7 })).rejects.toThrow('color must be a string, like its default, not 7');
+    await expect(set({ discount: Number.NaN })).rejects.toThrow(
+      'discount cannot be NaN: other instances would read null',
+    );
     await expect(set([])).rejects.toThrow('the changes must be an object');
     await expect(shared.settings('shop', null as never)).rejects.toThrow('the defaults must be an object');
     await shared.close();
@@ -313,9 +315,9 @@ describe('the registry', () => {
   test('bad arguments are refused by their names', async () => {
     const shared = memory();
     await expect(shared.register('a/b', 1)).rejects.toThrow('service must not contain "/"');
-    await expect(shared.register('a', 1n)).rejects.toThrow('value must be something that JSON can hold');
-    await expect(shared.register('a', 1, { ttlMs: 0 })).rejects.toThrow('ttlMs must be a number above 0');
-    await expect(shared.instances('a', { pollMs: -1 })).rejects.toThrow('pollMs must be a number above 0');
-    await expect(shared.register('a', 1, { id: 7 as never })).rejects.toThrow('id must be text, not 7');
+    await expect(shared.register('a', 1n)).rejects.toThrow('value must be JSON-serialisable');
+    await expect(shared.register('a', 1, { ttlMs: 0 })).rejects.toThrow('ttlMs must be a number > 0');
+    await expect(shared.instances('a', { pollMs: -1 })).rejects.toThrow('pollMs must be a number > 0');
+    await expect(shared.register('a', 1, { id: 7 as never })).rejects.toThrow('id must be a string, not 7');
   });
 });

@@ -109,9 +109,13 @@ export class Settings<T extends object> implements AsyncDisposable {
       if (attempt >= ATTEMPTS_AT_ONCE)
         await pause(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
     }
-    throw new EngineError('unavailable', `settings ${this.name} are changed by others all the time`, {
-      outcome: 'not-applied',
-    });
+    throw new EngineError(
+      'unavailable',
+      `settings ${this.name} could not be updated because of continuous concurrent changes: try again`,
+      {
+        outcome: 'not-applied',
+      },
+    );
   }
 
   /** Stops watching for changes. Idempotent. */
@@ -163,12 +167,13 @@ export class Settings<T extends object> implements AsyncDisposable {
     const preset = this.#defaults[setting as keyof T];
     if (value === undefined) return undefined;
     if (!isAlike(value, preset))
-      throw invalid(`${setting} must be ${kindOf(preset)}, as its default is, not ${shown(value)}`);
+      throw invalid(`${setting} must be ${kindOf(preset)}, like its default, not ${shown(value)}`);
     const read: unknown = JSON.parse(checkJson(setting, value));
-    if (!isAlike(read, preset)) throw invalid(`${setting} cannot be ${shown(value)}: others would read ${shown(read)}`);
+    if (!isAlike(read, preset))
+      throw invalid(`${setting} cannot be ${shown(value)}: other instances would read ${shown(read)}`);
     const endless = partOf(value, (part) => typeof part === 'number' && !Number.isFinite(part));
     if (endless !== undefined)
-      throw invalid(`${setting}${endless.path} cannot be ${endless.part}: others would read null`);
+      throw invalid(`${setting}${endless.path} cannot be ${endless.part}: other instances would read null`);
     return read;
   }
 }
@@ -179,7 +184,7 @@ function changedIn(name: string, text: string): Changed {
     return typeof found === 'object' && found !== null ? (found as Changed) : {};
   } catch {
     // Somebody has written it by hand.
-    const warning = `the record of settings ${name} is no JSON: all have their defaults, and the next set() replaces it`;
+    const warning = `the record of settings ${name} is not valid JSON: the defaults apply until the next set() replaces it`;
     globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_SETTINGS' });
     return {};
   }
@@ -188,23 +193,25 @@ function changedIn(name: string, text: string): Changed {
 /** Of lists and plain objects: who changes one in `values` changes neither a default nor what is written next. */
 function copyOf<V>(value: V): V {
   if (Array.isArray(value)) return value.map(copyOf) as V;
-  if (kindOf(value) !== 'an object' || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return value;
   return Object.fromEntries(Object.entries(value as object).map(([name, part]) => [name, copyOf(part)])) as V;
 }
 
 function checkObject(what: string, value: unknown): void {
-  if (kindOf(value) !== 'an object')
-    throw invalid(`${what} must be an object with a value for each setting, not ${shown(value)}`);
-  const loss = Object.keys(value as object).length === 0 ? lossIn(`what is given as ${what}`, value, '{}') : undefined;
+  if (!isObject(value)) throw invalid(`${what} must be an object with a value for each setting, not ${shown(value)}`);
+  const loss =
+    Object.keys(value as object).length === 0 ? lossIn(`the value passed as ${what}`, value, '{}') : undefined;
   if (loss !== undefined) throw invalid(loss);
 }
 
 /** A default of null says nothing of what may take its place. */
+const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value);
+
 const isAlike = (value: unknown, preset: unknown): boolean => preset === null || kindOf(value) === kindOf(preset);
 
 function kindOf(value: unknown): string {
   if (value === null) return 'null';
   if (value === undefined) return 'undefined (a default of null allows any value)';
-  if (Array.isArray(value)) return 'a list';
+  if (Array.isArray(value)) return 'an array';
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }

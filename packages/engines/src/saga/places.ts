@@ -118,7 +118,7 @@ export class SagaPlaces<Tx, I, R> {
       return worker;
     }
     const { name } = this.#parts;
-    throw new EngineError('unavailable', `${NUMBERS_MAX} instances run sagas ${name}, which is as many as may`);
+    throw new EngineError('unavailable', `the maximum of ${NUMBERS_MAX} instances is already running sagas ${name}`);
   }
 
   async #acquire(number: number): Promise<SagaWorker<Tx, I, R> | undefined> {
@@ -163,7 +163,7 @@ export class SagaPlaces<Tx, I, R> {
     const reason = isStrange ? error.edition : reasonOf(error);
     if (this.#warned.has(reason)) return;
     this.#warned.add(reason);
-    const message = isStrange ? error.message : `saga ${id} of ${this.#parts.name} cannot go on: ${reason}`;
-    process.emitWarning(`${message}; openSagas() shows whether there are more`, { code: 'QUORATE_SAGA' });
+    const message = isStrange ? error.message : `saga ${id} of ${this.#parts.name} cannot continue: ${reason}`;
+    process.emitWarning(`${message}; openSagas() lists any others`, { code: 'QUORATE_SAGA' });
   }
 }

@@ -72,7 +72,9 @@ test('an instance warns once for each version that it lacks, with the id of a sa
     const other = new Coordinator(engine, env);
     void other.sagas('s', steps).recover();
     await pause(env, 30_000);
-    const told = warn.mock.calls.map(([text]) => /^saga [xyz](\d) of s was begun with version \1/.exec(`${text}`)?.[1]);
+    const told = warn.mock.calls.map(
+      ([text]) => /^saga [xyz](\d) of s was started with version \1/.exec(`${text}`)?.[1],
+    );
     expect(told.sort()).toEqual(['2', '3']);
     expect((await other.openSagas()).map(({ version }) => version).sort()).toEqual([2, 2, 2, 3, 3, 3]);
     await other.close();

@@ -240,7 +240,7 @@ describe('sagas', () => {
           : append(log, position, entry, fence);
       const done: string[] = [];
       const run = (): string => 'x'.repeat(1000 * done.push('run'));
-      const why = expect.stringContaining('what step print gives cannot be kept: too large');
+      const why = expect.stringContaining('the result of step print cannot be stored: too large');
       const drafts = shared.sagas('drafts', [{ name: 'print', run, compensate: () => done.push('undo') }]);
       expect(await drafts.run('1', 'x')).toEqual({ kind: 'compensated', why });
       const books = shared.sagas('books', [{ name: 'print', run }]);
@@ -253,7 +253,9 @@ describe('sagas', () => {
     simulated(async (shared, _env, { logs }) => {
       logs.append = () => Promise.reject(new EngineError('refused', 'at most 1572864 bytes are allowed'));
       const orders = shared.sagas('orders', [{ name: 'pay', run: () => 'paid' }]);
-      await expect(orders.run('7', 'x'.repeat(2e6))).rejects.toThrow(/allowed: saga 7 may go on if it has begun$/);
+      await expect(orders.run('7', 'x'.repeat(2e6))).rejects.toThrow(
+        /allowed: saga 7 may still continue if it has started$/,
+      );
     }));
 
   test('results that are too large for one record only together are given to all who ask', () =>
@@ -279,22 +281,22 @@ describe('sagas', () => {
       const sagas = shared.sagas('mail', [{ name: 'pay', attemptsMax: 1, run: () => Promise.reject(new Error('x')) }]);
       const stuck = await sagas.run('1', 'x');
       for (const [verdict, message] of [
-        [{ kind: 'not applied', why: 'no card' }, "kind of the verdict must be 'applied' or 'not-applied'"],
-        [{ kind: 'not-applied' }, 'why must be text, not undefined'],
-        [{ kind: 'applied', result: 1n }, 'result must be something that JSON can hold'],
+        [{ kind: 'not applied', why: 'no card' }, "verdict.kind must be 'applied' or 'not-applied'"],
+        [{ kind: 'not-applied' }, 'why must be a string, not undefined'],
+        [{ kind: 'applied', result: 1n }, 'result must be JSON-serialisable'],
       ] as const)
         await expect(sagas.retry('1', verdict as never)).rejects.toThrow(message);
       expect([stuck.kind, await sagas.run('1', 'x')]).toEqual(['stuck', stuck]);
     }));
 
   test.each<[string, unknown]>([
-    ['steps must be a list, not Object', {}],
+    ['steps must be an array, not Object', {}],
     ['a step must be an object, not undefined', [undefined]],
-    ['the name of a step must be text, not undefined', [{ run() {} }]],
+    ['the name of a step must be a string, not undefined', [{ run() {} }]],
     ['run of step a must be a function, not undefined', [{ name: 'a' }]],
     ['unknown "compansate" (did you mean "compensate"?)', [{ name: 'a', run() {}, compansate() {} }]],
     ['compensate of step a must be a function, not true', [{ name: 'a', run() {}, compensate: true }]],
-    ['attemptsMax of step a must be a number above 0, not 0', [{ name: 'a', run() {}, attemptsMax: 0 }]],
+    ['attemptsMax of step a must be a number > 0, not 0', [{ name: 'a', run() {}, attemptsMax: 0 }]],
     ["kind of step a must be 'pivot' or 'retriable', not 'last'", [{ name: 'a', run() {}, kind: 'last' }]],
     ['a step has a name of its own', [1, 2].map(() => ({ name: 'a', run() {} }))],
   ])('steps are refused at once: %s', (message, steps) => {
@@ -356,7 +358,7 @@ describe('sagas', () => {
       await new Promise((resolve) => process.nextTick(resolve));
       process.off('warning', warn);
       expect(warnings).toEqual([
-        expect.stringContaining('begun with version 1, steps wait, b, which this program does'),
+        expect.stringContaining('started with version 1 and steps wait, b, which this program does'),
       ]);
       const sagas = shared.sagas('s', now, { version: 2, before: { 1: old } });
       void sagas.recover({ pollMs: 100 });
@@ -410,16 +412,19 @@ describe('sagas', () => {
     const end = await simulated((shared) =>
       shared.sagas('big', [{ name: 'count', run: () => 1n, compensate: () => {} }]).run('1', 0),
     );
-    expect(end).toMatchObject({ kind: 'compensated', why: expect.stringContaining('what step count gives must be') });
+    expect(end).toMatchObject({
+      kind: 'compensated',
+      why: expect.stringContaining('the result of step count must be'),
+    });
     const shared = memory();
     expect(() => shared.sagas('a/b', [])).toThrow('name must not contain "/"');
-    expect(() => shared.sagas('a', [], { version: 0 })).toThrow('version must be a number above 0');
+    expect(() => shared.sagas('a', [], { version: 0 })).toThrow('version must be a number > 0');
     const twice = [1, 2].map(() => ({ name: 'x', run: () => 1 }));
     expect(() => shared.sagas('a', twice)).toThrow('a step has a name of its own');
     const unnamed = shared.sagas('a', []);
     for (const call of [unnamed.run(undefined as never, 1), unnamed.retry(undefined as never)])
-      await expect(call).rejects.toThrow('id must be text, not undefined');
-    await expect(shared.sagas('a', []).run('1', 1n)).rejects.toThrow('input must be something that JSON can hold');
+      await expect(call).rejects.toThrow('id must be a string, not undefined');
+    await expect(shared.sagas('a', []).run('1', 1n)).rejects.toThrow('input must be JSON-serialisable');
   });
 });
 

@@ -114,7 +114,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     { version = 1, before = {}, ttlMs, keepMs = MONTH }: SagaOptions<Tx, I, R>,
   ) {
     this.name = checkName(name);
-    if (name.includes('/')) throw invalid(`name must not contain "/", as ${name} does`);
+    if (name.includes('/')) throw invalid(`name must not contain "/": ${name}`);
     checkAbove('version', version, 0);
     checkAbove('keepMs', keepMs, 0);
     this.#place = place;
@@ -124,7 +124,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     versions.set(version, steps);
     // What is wrong with them is said now.
     for (const [key, each] of versions) {
-      checkAbove('a version of before', key, 0);
+      checkAbove('a version number in before', key, 0);
       checkSteps(each);
       versions.set(key, [...each]);
       planOf<Tx, I, R>(each, () => ({}) as never, { engine: '', name });
@@ -299,7 +299,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 
   #checkId(id: string): void {
     checkName(id, 'id');
-    checkName(`${this.name}/${id}`, 'the name of the sagas with the id');
+    checkName(`${this.name}/${id}`, 'the saga name and id together');
   }
 
   async #endOf(id: string): Promise<SagaResult<R> | undefined> {
@@ -368,7 +368,7 @@ function mayGoOn(id: string, error: unknown, inputBytes: number = 0): unknown {
   if (!(error instanceof EngineError) || error.outcome !== 'not-applied') return error;
   const { code, reason, message, retryable } = error;
   const isHopeless = isTooLarge(error, inputBytes);
-  const advice = `saga ${id} may go on${isHopeless ? ' if it has begun' : ', ask for it again under the same id'}`;
+  const advice = `saga ${id} may still continue${isHopeless ? ' if it has started' : '; call run() again with the same id'}`;
   return new EngineError(code, `${message}: ${advice}`, { reason, retryable, outcome: 'unknown', cause: error });
 }
 
@@ -389,8 +389,8 @@ function checkVerdict(verdict: StepVerdict<unknown>): void {
     throw invalid(`verdict must be { kind: 'applied', result } or { kind: 'not-applied', why }, not ${shown(verdict)}`);
   const { kind, ...rest } = verdict;
   if (kind !== 'applied' && kind !== 'not-applied')
-    throw invalid(`kind of the verdict must be 'applied' or 'not-applied', not ${shown(kind)}`);
+    throw invalid(`verdict.kind must be 'applied' or 'not-applied', not ${shown(kind)}`);
   const { result, why } = rest as { readonly result?: unknown; readonly why?: unknown };
-  if (kind === 'not-applied' && typeof why !== 'string') throw invalid(`why must be text, not ${shown(why)}`);
+  if (kind === 'not-applied' && typeof why !== 'string') throw invalid(`why must be a string, not ${shown(why)}`);
   if (result !== undefined) checkJson('result', result);
 }

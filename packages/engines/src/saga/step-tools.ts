@@ -135,11 +135,12 @@ export function stepTools<Tx>(place: Place<Tx>, held: LockHandle<Tx>, key: strin
       notes.error = error;
     },
     async once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T> {
-      if (hasEnded) throw invalid(`${key} calls once after the step has ended, which does nothing: await it there`);
+      if (hasEnded)
+        throw invalid(`${key} called once() after the step had ended, so it did not run: await it inside the step`);
       const isFirst = first === undefined;
       if (isFirst) first = fn;
       else {
-        const message = `${key} calls once a second time, which does nothing: put all into one, or into several steps`;
+        const message = `${key} called once() a second time, so it did not run: use one call, or split the step`;
         // What the first has written is to be undone.
         if (String(fn) !== String(first)) throw new EngineError('invalid-argument', message, { outcome: 'unknown' });
         globalThis.process?.emitWarning?.(message, { code: 'QUORATE_SAGA' });
@@ -147,7 +148,7 @@ export function stepTools<Tx>(place: Place<Tx>, held: LockHandle<Tx>, key: strin
       notes.keys.add(key);
       const guarded = async (tx: Tx): Promise<T> => {
         if (place.engine.joined !== undefined) await held.guard(tx);
-        else if (held.isOver) throw new EngineError('lease-lost', `${key} is left to another instance`);
+        else if (held.isOver) throw new EngineError('lease-lost', `${key} was handed over to another instance`);
         return fn(tx);
       };
       try {

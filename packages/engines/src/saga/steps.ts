@@ -53,7 +53,7 @@ const STEP_KNOWN: Names<Step> = { name: true, run: true, compensate: true, kind:
 
 /** A `compensate` that is misspelt would make a step of it that is never undone. */
 export function checkSteps<Tx, I, R>(steps: readonly Step<Tx, I, R>[]): void {
-  if (!Array.isArray(steps)) throw invalid(`steps must be a list, not ${shown(steps)}`);
+  if (!Array.isArray(steps)) throw invalid(`steps must be an array, not ${shown(steps)}`);
   for (const step of steps) {
     if (typeof step !== 'object' || step === null) throw invalid(`a step must be an object, not ${shown(step)}`);
     const { name, run, compensate, kind, attemptsMax } = step as Step;
@@ -120,15 +120,17 @@ async function outcome<Tx, R>(
   } catch (error) {
     failed(error);
     if (tools.signal.aborted)
-      throw Object.assign(new Error('this instance had to stop', { cause: tools.signal.reason }), {
+      throw Object.assign(new Error('the step was interrupted on this instance', { cause: tools.signal.reason }), {
         name: 'AbortError',
       });
     throw isOfOurCall(error) || mayHaveWritten() ? ofWholeStep(error) : error;
   }
   try {
-    warnOfUndone('a step of a saga', result);
+    warnOfUndone('a saga step', result, true);
     // Later steps get it as they would after a crash, and all who ask for the end as those who come later.
-    return result === undefined ? result : (JSON.parse(checkResult(step, `what step ${step.name} gives`, result)) as R);
+    return result === undefined
+      ? result
+      : (JSON.parse(checkResult(step, `the result of step ${step.name}`, result)) as R);
   } catch (cause) {
     // It has been done, and will not be better the next time.
     throw new EngineError('invalid-argument', (cause as Error).message, { cause, outcome: 'unknown' });
@@ -165,7 +167,7 @@ export function planOf<Tx, I, R>(
       return { ...shared, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
     const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
       const undo = async (tools: StepTools<Tx>): Promise<void> =>
-        warnOfUndone('a step of a saga', await whole(await step.compensate!(ownCopy(scope), { ...call, ...tools })));
+        warnOfUndone('a saga step', await whole(await step.compensate!(ownCopy(scope), { ...call, ...tools })), true);
       await observed(name, 'back', call, () => outcome(step, toolsOf(call.key), undo));
     };
     return { ...shared, kind: 'compensatable', compensate };
@@ -189,7 +191,7 @@ export class StrangeEdition extends EngineError {
   readonly edition: string;
 
   constructor(name: string, id: string, { version, steps }: Edition) {
-    const message = `saga ${id} of ${name} was begun with version ${version}, steps ${steps.join(', ')}, which this program does not have: give those steps as before: { ${version}: [ … ] } until such sagas have ended, and the present ones another version than ${version}`;
+    const message = `saga ${id} of ${name} was started with version ${version} and steps ${steps.join(', ')}, which this program does not define: pass those steps as before: { ${version}: [ … ] } until such sagas have finished, and use a version other than ${version} for the current steps`;
     super('mismatch', message);
     this.edition = JSON.stringify([version, steps]);
   }

@@ -339,6 +339,6 @@ function insteadOf<I, R>(record: SagaRecord<I, R>, error: unknown): SagaRecord<I
   const isResult = record.kind === 'done' && record.direction === 'forward';
   if (!(isResult && isTooLarge(error, encode(record).length))) throw error;
   const { step, direction } = record;
-  const why = `what step ${step} gives cannot be kept: ${error.message}`;
+  const why = `the result of step ${step} cannot be stored: ${error.message}`;
   return { kind: 'unknown', step, direction, isFinal: true, why };
 }

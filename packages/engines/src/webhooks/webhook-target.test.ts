@@ -45,9 +45,18 @@ test('is delivered with 2xx alone; who wants nothing more is not asked again', a
   const { fetch } = receiver(200, 500, 302, 410);
   const deliver = webhookTarget({ url: 'https://a.example/?token=x', secret, fetch });
   await deliver(message);
-  await expect(deliver(message)).rejects.toMatchObject({ message: 'a.example answers 500', retryable: true });
-  await expect(deliver(message)).rejects.toMatchObject({ message: 'a.example answers 302', retryable: true });
-  await expect(deliver(message)).rejects.toMatchObject({ message: 'a.example answers 410', retryable: false });
+  await expect(deliver(message)).rejects.toMatchObject({
+    message: 'a.example responded with HTTP status 500',
+    retryable: true,
+  });
+  await expect(deliver(message)).rejects.toMatchObject({
+    message: 'a.example responded with HTTP status 302',
+    retryable: true,
+  });
+  await expect(deliver(message)).rejects.toMatchObject({
+    message: 'a.example responded with HTTP status 410',
+    retryable: false,
+  });
 });
 
 test('a user and a password in the address go into a header, since fetch refuses them there', async () => {
@@ -63,7 +72,7 @@ test('a user and a password in the address go into a header, since fetch refuses
 test('a receiver that cannot be reached is told with the reason, which fetch keeps in a cause', async () => {
   const fetch = () => Promise.reject(new TypeError('fetch failed', { cause: new Error('no route') }));
   const delivered = webhookTarget({ url: 'https://a.example', secret, fetch })(message);
-  await expect(delivered).rejects.toThrow('a.example did not take the message: fetch failed: no route');
+  await expect(delivered).rejects.toThrow('delivery to a.example failed: fetch failed: no route');
 });
 
 test('2xx counts also when its body has been read or cloned, or is a stream of Node.js', async () => {
@@ -78,11 +87,13 @@ test('2xx counts also when its body has been read or cloned, or is a stream of N
 
 test('what cannot be used is refused at once, and no secret is told', () => {
   const told = (receiver: unknown) => () => webhookTarget(receiver as never);
-  expect(told({ url: 'a.example', secret })).toThrow("url must be an address of http or https, not 'a.example'");
+  expect(told({ url: 'a.example', secret })).toThrow("url must be an http or https URL, not 'a.example'");
   expect(told({ url: 'https://ann:p@ssword@a.example:x', secret })).toThrow("not 'https://…@a.example:x'");
   expect(told({ url: 'ann:password@a.example', secret })).toThrow("not '…@a.example'");
-  expect(told({ url: 'https://a.example', secret: 'secret' })).toThrow(/^secret must be whsec_ and 24 to 64 bytes/);
-  expect(told({ url: 'https://a.example', secret: secret.replace('whsec', 'whsk') })).toThrow('a pair of keys');
+  expect(told({ url: 'https://a.example', secret: 'secret' })).toThrow(
+    /^secret must be whsec_ followed by 24 to 64 bytes/,
+  );
+  expect(told({ url: 'https://a.example', secret: secret.replace('whsec', 'whsk') })).toThrow('an asymmetric key');
   expect(told({ url: 'https://a.example' })).toThrow(/^secret must be/);
   expect(told({ url: 'https://a.example', secret, key: 1 })).toThrow('key');
 });
@@ -116,7 +127,7 @@ test('the message of an error names the host, and not the path', async () => {
 test('options beside the receiver are warned of', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   Reflect.apply(webhookTarget, undefined, [() => ({}), { attemptsMax: 3 }]);
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('attemptsMax: not used'), {
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('attemptsMax: ignored'), {
     code: 'QUORATE_OPTIONS',
   });
 });

@@ -34,8 +34,8 @@ export type WebhookFetch = (
 const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true };
 
 const HINTS = new Map([
-  ['fetch failed: Error', ', which is all that fetch says of the status 407'],
-  ['fetch failed: bad response', ', as fetch calls a 100 Continue that it has not asked for: give another { fetch }'],
+  ['fetch failed: Error', ' (fetch reports HTTP status 407 this way)'],
+  ['fetch failed: bad response', ' (fetch reports an unexpected 100 Continue this way: pass another { fetch })'],
 ]);
 
 /**
@@ -53,7 +53,7 @@ export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
 ): Deliver<M> {
   // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
-  warnOfSurplus(arguments[1], 'webhookTarget() takes a receiver only, and relay() the options');
+  warnOfSurplus(arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
   // What is wrong with the only receiver is said now.
   if (typeof to !== 'function') checked(to);
   return async (delivery) => {
@@ -83,11 +83,15 @@ export function webhookTarget<M = unknown>(
       // node-fetch repeats the address, whose path may be a secret.
       const why = reasonOf(cause).replaceAll(href, host);
       const hint = HINTS.get(why) ?? '';
-      throw new EngineError('unavailable', `${host} did not take the message: ${why}${hint}`, { cause });
+      throw new EngineError('unavailable', `delivery to ${host} failed: ${why}${hint}`, { cause });
     }
     if (status >= 200 && status < 300) return;
     const details = pauseMs === undefined ? {} : { retryAfterMs: pauseMs };
-    throw new EngineError(status === 410 ? 'refused' : 'unavailable', `${host} answers ${status}`, details);
+    throw new EngineError(
+      status === 410 ? 'refused' : 'unavailable',
+      `${host} responded with HTTP status ${status}`,
+      details,
+    );
   };
 }
 
@@ -98,10 +102,10 @@ function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetc
   checkKnown('webhookTarget', receiver, RECEIVER);
   const { url, secret, fetch = globalThis.fetch as WebhookFetch } = receiver ?? {};
   if (!URL.canParse(url) || !/^https?:/i.test(url))
-    throw invalid(`url must be an address of http or https, not ${shownAddress(url)}`);
+    throw invalid(`url must be an http or https URL, not ${shownAddress(url)}`);
   checkFunction('fetch', fetch);
   const keys = [secret].flat().map((each) => keyOf(each, url));
-  if (keys.length === 0) throw invalid('secret must be one at least');
+  if (keys.length === 0) throw invalid('secret must contain at least one secret');
   return { url, keys, fetch };
 }
 
@@ -120,10 +124,12 @@ function withoutLogin(given: string): { url: string; login?: { authorization: st
 /** It is not repeated in the message, which may be logged. */
 function keyOf(secret: unknown, url: string): Buffer {
   if (typeof secret === 'string' && /^wh[sp]k_/.test(secret))
-    throw invalid('secret must be one that the receiver has too (whsec_), not one of a pair of keys');
+    throw invalid('secret must be a symmetric secret (whsec_), not an asymmetric key');
   const key = typeof secret === 'string' ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64') : Buffer.alloc(0);
   if (key.length < 24 || key.length > 64)
-    throw invalid('secret must be whsec_ and 24 to 64 bytes in base64: openssl rand -base64 32 makes the second part');
+    throw invalid(
+      'secret must be whsec_ followed by 24 to 64 bytes in base64: generate them with openssl rand -base64 32',
+    );
   if (!/^(whsec_)?[A-Za-z\d+/]+=*\s*$/.test(secret as string)) warnOfSecret(new URL(url).host);
   return key;
 }
@@ -131,7 +137,7 @@ function keyOf(secret: unknown, url: string): Buffer {
 const warnedOf = new Set<string>();
 
 function warnOfSecret(host: string): void {
-  const message = `the secret of a webhook to ${host} is no base64, so receivers may make another key of it, or none`;
+  const message = `the webhook secret for ${host} is not valid base64, so the receiver may reject it or derive a different key`;
   if (!warnedOf.has(host)) process.emitWarning(message, { code: 'QUORATE_WEBHOOK' });
   warnedOf.add(host);
 }

@@ -100,13 +100,13 @@ export class Connection {
       const reason = CLOSED_BY_PEER.test(messageOf(error)) ? 'connection-closed' : undefined;
       fail(messageOf(error), tls && certificateFault('ZooKeeper', where, error), reason);
     });
-    this.#socket.on('close', () => fail('the connection has ended', undefined, 'connection-closed'));
+    this.#socket.on('close', () => fail('the connection was closed', undefined, 'connection-closed'));
     this.#fail = fail;
     this.#socket.on('data', (chunk) => {
       try {
         this.#hear(chunk);
       } catch (error) {
-        fail(`an answer cannot be read: ${messageOf(error)}`);
+        fail(`malformed response: ${messageOf(error)}`);
       }
     });
   }
@@ -174,7 +174,8 @@ export class Connection {
     // What came while this process stood still is read first.
     const look = (): void =>
       void setImmediate(
-        () => this.#silence === timer && this.#waiting.length > 0 && this.#fail('no answer', undefined, 'no-response'),
+        () =>
+          this.#silence === timer && this.#waiting.length > 0 && this.#fail('no response', undefined, 'no-response'),
       );
     const timer = setTimeout(look, this.#silentMs).unref();
     this.#silence = timer;
@@ -208,12 +209,12 @@ export class Connection {
       return;
     }
     if (xid === AUTH && code !== 0) {
-      const why = 'ZooKeeper: the server takes no login by digest';
+      const why = 'ZooKeeper: the server does not accept digest authentication';
       return this.#fail(why, new EngineError('refused', why, { outcome: 'not-applied' }));
     }
     if (xid < 0) return;
     const [waiting] = this.#waiting;
-    if (waiting?.xid !== xid) return this.#fail('an answer has come out of turn');
+    if (waiting?.xid !== xid) return this.#fail('a response arrived out of order');
     if (code === 0) waiting.resolve(reader, zxid);
     else waiting.reject(new ZooKeeperRefusal(code));
     // Only now: if it cannot be read, its caller fails with the others.
@@ -229,8 +230,8 @@ export class Connection {
 
 function tooLarge(message: string, maxBytes: number): EngineError {
   const advice =
-    'keep less in one record or log, or raise the jute.maxbuffer of the servers and say it as requestMaxBytes';
-  return new EngineError('refused', `${message} at a request of more than ${maxBytes} bytes: ${advice}`, {
+    'store less data per record or log, or raise jute.maxbuffer on the servers and set requestMaxBytes to match';
+  return new EngineError('refused', `${message} during a request of more than ${maxBytes} bytes: ${advice}`, {
     reason: 'too-large',
     outcome: 'unknown',
   });

@@ -248,20 +248,24 @@ export class Session {
     if (code === Refused.sessionExpired || code === Refused.sessionMoved)
       return new EngineError('unavailable', 'ZooKeeper: the session has ended', details);
     if (code === Refused.throttled)
-      return new EngineError('unavailable', 'ZooKeeper: the server has too much to do', details);
+      return new EngineError('unavailable', 'ZooKeeper: the server is overloaded and throttled the request', details);
     if (code === Refused.quotaExceeded)
-      return new EngineError('unavailable', 'ZooKeeper: the hard quota of the prefix is used up: raise it', details);
+      return new EngineError('unavailable', 'ZooKeeper: the hard quota of the prefix is exceeded: raise it', details);
     if (code === Refused.requestTimeout)
-      return new EngineError('unavailable', 'ZooKeeper: not done in time', { cause: error, outcome: 'unknown' });
+      return new EngineError('unavailable', 'ZooKeeper: the request timed out on the server', {
+        cause: error,
+        outcome: 'unknown',
+      });
     if (code === Refused.localSession)
       return new EngineError(
         'refused',
-        'ZooKeeper: a local session can hold nothing: set localSessionsUpgradingEnabled',
+        'ZooKeeper: a local session cannot hold locks: set localSessionsUpgradingEnabled',
         details,
       );
     if (code === Refused.noAuth || code === Refused.loginRequired) {
-      const advice = 'give the digest (name:password) of who may create and write below the prefix; SASL is not spoken';
-      return new EngineError('refused', `ZooKeeper: not allowed: ${advice}`, {
+      const advice =
+        'set digest (name:password) to a user with create and write access under the prefix; SASL is not supported';
+      return new EngineError('refused', `ZooKeeper: permission denied: ${advice}`, {
         ...details,
         reason: 'permission-denied',
       });
@@ -311,10 +315,10 @@ export class Session {
     if (this.id !== 0n && this.#unanswered * CONNECT_MS >= this.#timeoutMs) this.#isOver = true;
     if (2 * refusals.length > addresses.length) throw refusals[0];
     const { message, reason } = failure as EngineError;
-    const tls = this.#access.tls === undefined ? 'wants TLS (give tls)' : 'speaks no TLS there';
+    const tls = this.#access.tls === undefined ? 'requires TLS (set tls)' : 'does not use TLS on this port';
     const hint =
       reason === 'connection-closed'
-        ? `, as when it has no quorum, or its maxClientCnxns from this address, or ${tls}`
+        ? `; the server may have no quorum, may have reached maxClientCnxns for this address, or possibly ${tls}`
         : '';
     throw new EngineError('unavailable', message + hint, { reason, outcome: 'not-applied', cause: failure });
   }
@@ -330,7 +334,7 @@ export class Session {
       const most = `its sessions last at most ${ticket.timeoutMs} ms`;
       throw new EngineError(
         'refused',
-        `ZooKeeper: ${most}, not ${this.#timeoutMs}: say { ttlMs: ${ticket.timeoutMs} } or less, or raise its maxSessionTimeout; records and lists need 10000`,
+        `ZooKeeper: ${most}, not ${this.#timeoutMs}: set { ttlMs: ${ticket.timeoutMs} } or less, or raise maxSessionTimeout; records and lists need 10000`,
       );
     }
     // This server may lack what the session has done, and answers in order. To say `lastZxidSeen` instead would be refused for good after a restore.

@@ -141,7 +141,7 @@ export class ZooKeeperLeases implements LeaseStore {
     let all = this.#comingBytes + bytes;
     for (const place of this.#places.values()) if (place.session === session) all += place.path.length + LENGTH_BYTES;
     if (all > this.#pathsMaxBytes) {
-      const message = `ZooKeeper: the names that this process holds or waits for with one ttlMs have ${this.#pathsMaxBytes} bytes, beyond which its servers may start no more: hold fewer at a time, or give shorter names`;
+      const message = `ZooKeeper: the lock names that this process holds or awaits with one ttlMs total ${this.#pathsMaxBytes} bytes, and more could prevent the servers from restarting: hold fewer locks at a time, or use shorter names`;
       throw new EngineError('refused', message);
     }
     this.#comingBytes += bytes;
@@ -179,7 +179,7 @@ export class ZooKeeperLeases implements LeaseStore {
     const known = this.#places.get(stat.createdBy);
     // The nodes of a session that has ended may be listed for a moment more.
     if (known?.path === path && !known.session.isOver)
-      throw new EngineError('unsupported', 'a lease cannot be made longer or shorter: give the same ttlMs each time');
+      throw new EngineError('unsupported', 'the duration of a lease cannot be changed: use the same ttlMs each time');
     await session.remove(path);
     return undefined;
   }

@@ -10,9 +10,9 @@ test.each([
   [undefined, "zookeeper({ endpoints: ['127.0.0.1:2181'] })"],
   [
     { endpoints: '127.0.0.1:2181' },
-    "endpoints must be a list of addresses such as 127.0.0.1:2181, not '127.0.0.1:2181'",
+    "endpoints must be an array of addresses such as 127.0.0.1:2181, not '127.0.0.1:2181'",
   ],
-  [{ endpoints: ['http://127.0.0.1:2181'] }, 'endpoints must hold addresses such as 127.0.0.1:2181'],
+  [{ endpoints: ['http://127.0.0.1:2181'] }, 'endpoints must contain addresses such as 127.0.0.1:2181'],
   [
     { endpoints, prefix: 'quorate' },
     "prefix must be a path such as /quorate, of letters, digits, _ and -, not 'quorate'",
@@ -98,7 +98,7 @@ test('a write that is not allowed is no race that was lost', async () => {
     answer.writeInt32BE(-102, 29);
     socket.write(answer);
   });
-  await expect(shared.backend.records.put('x', Buffer.of(1), 0n)).rejects.toThrow('not allowed');
+  await expect(shared.backend.records.put('x', Buffer.of(1), 0n)).rejects.toThrow('permission denied');
   await end();
 });
 
@@ -109,7 +109,7 @@ test('a value that is too large, at which servers cut the connection, is refused
   });
   await expect(shared.backend.records.put('x', new Uint8Array(2_000_000), 0n)).rejects.toMatchObject({
     code: 'refused',
-    message: expect.stringContaining('keep less in one record'),
+    message: expect.stringContaining('store less data per record'),
   });
   await end();
 });
@@ -146,8 +146,8 @@ test('a server that is silent is left, however often it is asked meanwhile', asy
 });
 
 test.each([
-  ['out of turn', 1],
-  ['cannot be read', 0],
+  ['out of order', 1],
+  ['malformed response', 0],
 ])('an answer that is not that of its request fails the call: %s', async (why, ahead) => {
   const { shared, end } = await serve((socket, request) => {
     const header = Buffer.alloc(20);
@@ -178,6 +178,6 @@ test('a process that is busy before it has connected does not take the server fo
   const asked = shared.backend.records.get('k');
   await new Promise(process.nextTick);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1600);
-  await expect(asked).rejects.toThrow('the connection has ended');
+  await expect(asked).rejects.toThrow('the connection was closed');
   await end();
 });

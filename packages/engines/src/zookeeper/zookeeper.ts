@@ -108,18 +108,18 @@ export class ZooKeeperBackend implements Backend {
  */
 export function zookeeper(options: ZooKeeperOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
-    throw invalid("zookeeper() takes an object: zookeeper({ endpoints: ['127.0.0.1:2181'] })");
+    throw invalid("zookeeper() needs an options object: zookeeper({ endpoints: ['127.0.0.1:2181'] })");
   return new Coordinator(new ZooKeeperBackend(options), options.env ?? ownEnv());
 }
 
 function addressesIn(endpoints: readonly string[]): readonly Address[] {
   if (!Array.isArray(endpoints) || endpoints.length === 0)
-    throw invalid(`endpoints must be a list of addresses such as 127.0.0.1:2181, not ${shownAddress(endpoints)}`);
+    throw invalid(`endpoints must be an array of addresses such as 127.0.0.1:2181, not ${shownAddress(endpoints)}`);
   return endpoints.map((endpoint) => {
     const [, host, port] = /^(\[[0-9a-f:.]+\]|[^:/\s]+):(\d{1,5})$/i.exec(String(endpoint)) ?? [];
-    const advice = /:\d+\//.test(String(endpoint)) ? ': give the path as prefix' : '';
+    const advice = /:\d+\//.test(String(endpoint)) ? ': pass the path as prefix' : '';
     if (host === undefined)
-      throw invalid(`endpoints must hold addresses such as 127.0.0.1:2181, not ${shownAddress(endpoint)}${advice}`);
+      throw invalid(`endpoints must contain addresses such as 127.0.0.1:2181, not ${shownAddress(endpoint)}${advice}`);
     return { host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
   });
 }

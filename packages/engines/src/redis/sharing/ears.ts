@@ -22,7 +22,7 @@ export class Ears {
   listen(channel: string, hear: Hear, failed: (error: Error) => void, begun?: () => void): Disposable {
     if (this.#subscriber === undefined) {
       const advice = 'redis(client, { subscriber: client.duplicate() })';
-      throw new EngineError('unsupported', `Redis tells of this only over a connection of its own: say ${advice}`);
+      throw new EngineError('unsupported', `listening on Redis needs a dedicated connection: use ${advice}`);
     }
     this.#subscriptions ??= Subscriptions.of(this.#subscriber);
     return this.#subscriptions.listen(channel, hear, failed, begun);
@@ -30,14 +30,14 @@ export class Ears {
 
   /** `begin` says how it hears of items, and what ends that. */
   feed<T>(what: string, begin: (feed: Feed<T>) => Disposable): Feed<T> {
-    if (this.#isClosed) throw new EngineError('closed', `${what}: this was closed`);
+    if (this.#isClosed) throw new EngineError('closed', `${what}: the coordinator is closed`);
     const feed: Feed<T> = new Feed<T>({
       ended: () => {
         this.#feeds.delete(feed);
         listening[Symbol.dispose]();
       },
       tooSlow: (heldMax) =>
-        new EngineError('unavailable', `${what}: ${heldMax} items wait to be read: read faster, or begin anew`),
+        new EngineError('unavailable', `${what}: ${heldMax} items are unread: read faster, or start a new iterator`),
     });
     const listening = begin(feed);
     this.#feeds.add(feed);

@@ -26,7 +26,7 @@ test('a room that cannot be read for ten seconds is one warning, and another onl
     }
     following[Symbol.dispose]();
     expect(warnings).toEqual([0, 0, 1, 2]);
-    expect(warn.mock.calls[0]![0]).toMatch(/"lobby" has not been read .*: NOPERM$/);
+    expect(warn.mock.calls[0]![0]).toMatch(/"lobby" could not be read .*: NOPERM$/);
   }));
 
 test.each(['silent', 'refusing'])('after a %s server, only who does not come back has left', (how) =>

@@ -111,7 +111,7 @@ class FollowedRoom {
     const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
     const leftMs = (this.#failingSince ?? began) + FAILING_MS - began;
     // In two steps: a process that wakes hears its timers before its answers.
-    const warnSoon = (): void => this.#after(HEARING_MS, () => this.#warn('the server is silent or away'));
+    const warnSoon = (): void => this.#after(HEARING_MS, () => this.#warn('the server is not responding'));
     if (Number.isFinite(leftMs)) this.#after(Math.max(leftMs - HEARING_MS, 0), warnSoon);
     // One that fails is made again a moment later.
     const view = await this.#read().then(
@@ -139,7 +139,7 @@ class FollowedRoom {
 
   #warn(why: string): void {
     this.#failingSince = Number.POSITIVE_INFINITY;
-    const what = `the room "${this.#name}" has not been read for ${FAILING_MS / 1000} seconds, and its loops wait`;
+    const what = `room "${this.#name}" could not be read for ${FAILING_MS / 1000} seconds, so its iterators are waiting`;
     process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });
   }
 

@@ -121,7 +121,7 @@ export class RedisPresences {
   }
 
   async join(room: string, id: string, data: string): Promise<void> {
-    if (this.#isClosed) throw new EngineError('closed', 'everything that is shared is being closed');
+    if (this.#isClosed) throw new EngineError('closed', 'the coordinator is closing or has been closed');
     const own = this.#own.get(room) ?? new Map<string, Said>();
     const said: Said = { data, before: own.get(id) };
     this.#own.set(room, own.set(id, said));

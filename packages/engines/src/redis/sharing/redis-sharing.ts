@@ -58,12 +58,12 @@ export class RedisSharing implements Sharing {
     const { type = 'register', ...others } = options;
     const Made = STORES[type as keyof SharedTypes];
     if (Made === undefined)
-      throw invalid(`store "${name}": type must be ${Object.keys(STORES).join(', ')}, not ${shown(type)}`);
+      throw invalid(`store "${name}": type must be one of ${Object.keys(STORES).join(', ')}, not ${shown(type)}`);
     for (const [option, value] of Object.entries(others))
       if (value !== undefined)
         throw new EngineError(
           'unsupported',
-          `store "${name}": ${option} is no option on Redis, where a store has only a type: how many copies there are is set in Redis`,
+          `store "${name}": ${option} is not supported on Redis, where type is the only option: configure replication in Redis`,
         );
     const checked = wellFormedKey(name, 'the name of a store');
     const places = new Places(this.#prefix, type, checked);

@@ -169,8 +169,8 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
   /** What it promises, a sentence each. */
   describe(): string[] {
     return [
-      'Redis has all, and each read asks it: a read sees every write that was acknowledged before, unless a replica has taken over.',
-      'A write is acknowledged when the server has it: what it survives is set in Redis (appendfsync, replicas).',
+      'Redis holds all data and serves every read: a read sees every acknowledged write, except after a failover to a replica.',
+      'A write is acknowledged when the server has applied it: its durability depends on the Redis configuration (appendfsync, replicas).',
     ];
   }
 
@@ -254,7 +254,7 @@ export class RedisCounter extends RedisStore<number> implements SharedCounter {
   }
 
   async add(key: string, by: number = 1, options?: SessionOption): Promise<void> {
-    if (!Number.isSafeInteger(by)) throw invalid(`what is added to "${key}" must be a whole number, not ${shown(by)}`);
+    if (!Number.isSafeInteger(by)) throw invalid(`the amount added to "${key}" must be an integer, not ${shown(by)}`);
     if (by !== 0) await this.change(ADD, key, options, String(by));
   }
 }

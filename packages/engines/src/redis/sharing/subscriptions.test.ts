@@ -114,7 +114,9 @@ test('ioredis is not asked during its handshake, and is one warning when it has 
   subscriber.status = 'end';
   await vi.advanceTimersByTimeAsync(60_000);
   expect(subscribe).toHaveBeenCalledWith('a');
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('has given up'), { code: 'QUORATE_SUBSCRIBER' }]]);
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('has stopped reconnecting'), { code: 'QUORATE_SUBSCRIBER' }],
+  ]);
 });
 
 test.each([

@@ -96,9 +96,12 @@ export class Subscriptions {
     if (channel === undefined) return;
     const hasEnded = (this.#subscriber as { status?: unknown }).status === 'end';
     if (hasEnded && !this.#hadEnded)
-      process.emitWarning('the subscriber has given up its connection, and nothing is heard: call its connect()', {
-        code: 'QUORATE_SUBSCRIBER',
-      });
+      process.emitWarning(
+        'the Redis subscriber has stopped reconnecting and receives no messages: call its connect()',
+        {
+          code: 'QUORATE_SUBSCRIBER',
+        },
+      );
     this.#hadEnded = hasEnded;
     const failed = (error: Error): void => {
       // The driver's own error, for example from the `commandTimeout` of ioredis.
@@ -116,10 +119,13 @@ export class Subscriptions {
     this.#unanswered = status === 'ready' || isReady === true ? this.#unanswered + 1 : 0;
     if (this.#unanswered !== UNANSWERED_PROBES) return;
     const remedy =
-      stream === undefined ? 'give it a socketTimeout of 30000, and a reconnectStrategy' : 'it connects anew';
-    process.emitWarning(`the subscriber has had no answer for half a minute, and may hear nothing: ${remedy}`, {
-      code: 'QUORATE_SUBSCRIBER',
-    });
+      stream === undefined ? 'set its socketTimeout to 30000, and set a reconnectStrategy' : 'reconnecting';
+    process.emitWarning(
+      `the Redis subscriber has had no response for 30 seconds and may be missing messages: ${remedy}`,
+      {
+        code: 'QUORATE_SUBSCRIBER',
+      },
+    );
     if (stream === undefined) return;
     stream.destroy();
     this.#unanswered = 0;

@@ -97,7 +97,7 @@ function readReceived(received: Uint8Array): TextState {
   try {
     return decodeCrdt(text, received);
   } catch (error) {
-    throw Object.assign(invalid('these bytes are not what the `changes` or `save` of a sharedText gave'), {
+    throw Object.assign(invalid('the bytes are not the output of changes() or save() of a sharedText'), {
       cause: error,
     });
   }
