@@ -10,14 +10,14 @@ const { ItemWriter, readItems } = await built('cluster/dist/protocol/envelope.js
 const failures = await built('cluster/dist/protocol/failures.js');
 const { coreError } = await built('cluster/dist/protocol/messages.js');
 const commands = await built('cluster/dist/commands/encoding.js');
-const answers = await built('cluster/dist/commands/answers.js');
+const answers = await built('cluster/dist/commands/responses.js');
 const keys = await built('cluster/dist/protocol/codec/key-requests.js');
 const txns = await built('cluster/dist/protocol/codec/txn-requests.js');
 const watches = await built('cluster/dist/protocol/codec/watches.js');
 const statuses = await built('cluster/dist/protocol/codec/statuses.js');
 const users = await built('cluster/dist/protocol/codec/users.js');
 const { CoreMachine } = await built('cluster/dist/core/machine/index.js');
-const { decodeRevision } = await built('cluster/dist/client/history.js');
+const { decodeRevision } = await built('cluster/dist/client/data-loss-detector.js');
 const { decodeMembers } = await built('cluster/dist/client/requester.js');
 const header = await built('cluster/dist/storage/snapshot-format.js');
 
@@ -305,7 +305,7 @@ export const NATIVE = {
     { action: 'permit', user: '', role: 'r', permission },
     { action: 'add-user', user: 'u', password: 'p' },
   ),
-  'shown users': body(users.readShownUsers, users.writeShownUsers, {
+  'shown users': body(users.readAuthInfo, users.writeAuthInfo, {
     enabled: true,
     authRevision: 3,
     revision: 2,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SimCluster } from '../node/cluster.fixture.ts';
 import { absent, type Client, put, type Transaction } from './index.ts';
 
-/** What programs without types pass on, by the name that the error must say. */
+/** Invalid arguments that untyped callers may pass, keyed by the text that the error must contain. */
 const odd = undefined as never;
 const noSignal = {} as AbortSignal;
 const calls: readonly [name: string, call: (client: Client) => unknown][] = [
@@ -24,7 +24,7 @@ const calls: readonly [name: string, call: (client: Client) => unknown][] = [
   ['if, then, else', (client) => client.txn(odd)],
   ['then', (client) => client.txn({ then: [odd] })],
   ['else', (client) => client.txn({ else: [null as never] })],
-  // A call of the client among the operations has been carried out already, whatever the conditions say.
+  // A client call used as an operation has already run, regardless of the conditions.
   ['then must be a list of operations.* a promise', (client) => client.txn({ then: [client.get('a') as never] })],
   ['then', (client) => client.txn({ then: [absent('a') as never] })],
   ['if', (client) => client.txn({ if: [put('a', '') as never] })],
@@ -42,7 +42,7 @@ const calls: readonly [name: string, call: (client: Client) => unknown][] = [
   ['clientUrls', (client) => client.cluster.addMember({ name: 'd', peerAddress: 'd:1' } as never)],
 ];
 
-test('what cannot be used is refused by its name, and hinders nothing that comes later', async () => {
+test('rejects an invalid argument by name, without affecting later calls', async () => {
   await new SimCluster().run(async (app) => {
     const client = await app.connect();
     for (const [name, call] of calls) {
@@ -57,7 +57,7 @@ test('what cannot be used is refused by its name, and hinders nothing that comes
   });
 });
 
-test('options that are null are none', async () => {
+test('treats null options as absent', async () => {
   await new SimCluster().run(async (app) => {
     const client = await app.connect();
     const none = null as never;
@@ -75,7 +75,7 @@ test('options that are null are none', async () => {
   });
 });
 
-test('an error names the call as its caller wrote it', async () => {
+test('names the method that the caller used in errors', async () => {
   await new SimCluster().run(async (app) => {
     const client = await app.connect();
     expect(() => client.watch('')).toThrow(/^watch: key is not provided$/);

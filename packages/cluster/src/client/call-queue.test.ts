@@ -9,7 +9,7 @@ const stillTime = {
   timers: { at: () => ({ [Symbol.dispose]: () => {} }) },
 };
 
-test('held calls come out in order, and those that have ended are passed over', () => {
+test('dequeues calls in order and skips settled ones', () => {
   const list = new WaitingList(stillTime, 10_000);
   const held = new CallQueue();
   const calls: Call<unknown>[] = [];
@@ -20,7 +20,7 @@ test('held calls come out in order, and those that have ended are passed over', 
     calls.push(call);
     held.add(call);
     if (i % 7 === 3) call.resolve(undefined);
-    // A thousand always wait, so that it is never empty.
+    // Keep a thousand calls queued, so that the queue is never empty.
     if (i >= 1000 && held.first !== undefined) out.push(held.take());
   }
   const left = held.takeAll().filter(({ settled }) => !settled);

@@ -4,11 +4,11 @@ import { CoreError } from '../protocol/errors.ts';
 import { ClientLeases } from './client-leases.ts';
 import type { Requester } from './requester.ts';
 
-test('what a recipe gives back is kept alive no longer, though its revocation fails', async () => {
+test('stops renewing a released recipe lease even if revoking it fails', async () => {
   const world = new World({ seed: '1' });
   let renewals = 0;
   const requester = {
-    // Renewals are answered by the leader alone; writes need a majority, which is away.
+    // The leader answers renewals alone. Writes need a majority, which is unreachable.
     ask: async () => {
       renewals++;
       return 10;

@@ -11,7 +11,7 @@ import { Requester } from './requester.ts';
 import type { Dial } from './server-link.ts';
 import { SESSION_WINDOW } from './session.ts';
 
-/** Makes the cluster forget all sessions but that of whoever asks, as it does when there are too many. */
+/** Makes the cluster evict every session except the caller's, as it does when there are too many. */
 async function forgetSessions(app: App): Promise<void> {
   const endpoints = app.cluster.names.map((name) => `${name}:7410`);
   const requester = new Requester(resolveClientOptions({ env: app.env, endpoints }));
@@ -28,22 +28,19 @@ const scenario = (name: string, run: (app: App, client: Client) => Promise<void>
   });
 };
 
-scenario(
-  'a client whose session has been forgotten opens another, and its writes do not notice',
-  async (app, client) => {
-    await client.put('a', '1');
-    await forgetSessions(app);
-    await Promise.all(Array.from({ length: 10 }, (_, i) => client.put(`k${i}`, '')));
-    expect((await client.range({ prefix: 'k' })).count).toBe(10);
-  },
-);
+scenario('opens a new session after eviction, transparently to writes', async (app, client) => {
+  await client.put('a', '1');
+  await forgetSessions(app);
+  await Promise.all(Array.from({ length: 10 }, (_, i) => client.put(`k${i}`, '')));
+  expect((await client.range({ prefix: 'k' })).count).toBe(10);
+});
 
 scenario(
-  'a write that may have been applied before its session was forgotten has an unknown outcome',
+  'reports an unknown outcome for a write that may have been applied before its session was evicted',
   async (app, client) => {
     await client.put('a', '1');
     const { world, names } = app.cluster;
-    // The request arrives, the answer does not.
+    // The request arrives, but the response is lost.
     const cut = world.net.cut(names.map((from) => ({ from, to: 'app' })));
     const outcome = client.put('a', '2').catch((error: unknown) => error);
     await app.sleep(100);
@@ -57,7 +54,7 @@ scenario(
   },
 );
 
-scenario('what is outstanding when a client is closed is rejected with what is known of it', async (app, client) => {
+scenario('rejects pending calls with their known outcome on close', async (app, client) => {
   await client.put('a', '1');
   app.cluster.world.net.partition(['app'], app.cluster.names);
   const write = client.put('a', '2').catch((error: unknown) => error);
@@ -69,13 +66,13 @@ scenario('what is outstanding when a client is closed is rejected with what is k
   await client.close();
 });
 
-scenario('more reads at once than a connection may owe are all answered', async (_app, client) => {
+scenario('answers all reads when more are issued than a connection may have in flight', async (_app, client) => {
   await client.put('a', '1');
   const reads = await Promise.all(Array.from({ length: 40_000 }, () => client.get('a', { serializable: true })));
   expect(reads.every((kv) => kv?.version === 1)).toBe(true);
 });
 
-scenario('more calls than a client may have waiting are refused at once', async (app) => {
+scenario('rejects calls immediately beyond the pending-call limit', async (app) => {
   const client = await app.connect({ inFlightMax: 10 });
   const calls = await Promise.allSettled(Array.from({ length: 15 }, () => client.get('a')));
   expect(calls.filter(({ status }) => status === 'fulfilled').length).toBe(10);
@@ -83,7 +80,7 @@ scenario('more calls than a client may have waiting are refused at once', async 
   expect(refused.reason).toMatchObject({ code: 'too-many-requests', retryable: true, outcome: 'not-applied' });
 });
 
-scenario('a request that cannot be written is refused, and those around it are not harmed', async (_app, client) => {
+scenario('rejects a request that cannot be encoded, without affecting others', async (_app, client) => {
   const around = [client.put('before', '1'), client.compact(-1.5), client.put('after', '1')];
   const [before, wrong, after] = await Promise.allSettled(around);
   expect(wrong).toMatchObject({ status: 'rejected', reason: { code: 'invalid-request', outcome: 'not-applied' } });
@@ -92,7 +89,7 @@ scenario('a request that cannot be written is refused, and those around it are n
   await expect(client.put('', 'x')).rejects.toMatchObject({ code: 'key-empty' });
 });
 
-scenario('writes that wait for a session go by their own deadline and signal', async (app) => {
+scenario('honours the deadline and signal of each write that waits for a session', async (app) => {
   const { world, names } = app.cluster;
   const cut = world.net.partition(['app'], names);
   const endpoints = names.map((name) => `${name}:7410`);
@@ -114,7 +111,7 @@ scenario('writes that wait for a session go by their own deadline and signal', a
   expect((await client.get('a'))?.version).toBe(1);
 });
 
-scenario('writes that were held back when their session was forgotten go out in the next one', async (app, client) => {
+scenario('sends queued writes in the new session after an eviction', async (app, client) => {
   await client.put('a', '1');
   const { world, names } = app.cluster;
   const cut = world.net.cut(names.map((from) => ({ from, to: 'app' })));
@@ -130,7 +127,7 @@ scenario('writes that were held back when their session was forgotten go out in 
   expect(ended[0]).toMatchObject({ reason: { code: 'session-expired', outcome: 'unknown' } });
 });
 
-scenario('a client that is being closed takes nothing more, and keeps no lease alive', async (app, client) => {
+scenario('accepts no calls and renews no leases while closing', async (app, client) => {
   const granted = client.lease(60);
   const closing = client.close();
   await expect(client.put('a', '1')).rejects.toMatchObject({ code: 'stopped', outcome: 'not-applied' });
@@ -143,7 +140,7 @@ scenario('a client that is being closed takes nothing more, and keeps no lease a
   expect(await other.get('a')).toBeUndefined();
 });
 
-scenario('a client with as many calls as it may have still keeps its leases alive', async (app) => {
+scenario('renews leases even at the pending-call limit', async (app) => {
   const client = await app.connect({ inFlightMax: 4 });
   const lease = await client.lease(2);
   let busy = true;
@@ -157,17 +154,14 @@ scenario('a client with as many calls as it may have still keeps its leases aliv
   expect(lease.alive).toBe(true);
 });
 
-scenario(
-  'a write that every server has refused for want of a leader was certainly not applied',
-  async (app, client) => {
-    await client.put('a', '1');
-    const { world, names } = app.cluster;
-    for (const name of names.slice(1)) world.node(name).kill();
-    await app.sleep(3000);
-    const refused = client.put('a', '2', { timeoutMs: 3000 });
-    await expect(refused).rejects.toMatchObject({ code: 'no-leader', outcome: 'not-applied' });
-  },
-);
+scenario('reports not-applied when every server rejected the write for lack of a leader', async (app, client) => {
+  await client.put('a', '1');
+  const { world, names } = app.cluster;
+  for (const name of names.slice(1)) world.node(name).kill();
+  await app.sleep(3000);
+  const refused = client.put('a', '2', { timeoutMs: 3000 });
+  await expect(refused).rejects.toMatchObject({ code: 'no-leader', outcome: 'not-applied' });
+});
 
 async function sizeOf(snapshot: AsyncIterable<Uint8Array>): Promise<number> {
   let sizeBytes = 0;
@@ -175,7 +169,7 @@ async function sizeOf(snapshot: AsyncIterable<Uint8Array>): Promise<number> {
   return sizeBytes;
 }
 
-scenario('a snapshot goes on with the server that it began on, and ends with the connection', async (app, client) => {
+scenario('keeps a snapshot download on one server, and fails it when the connection closes', async (app, client) => {
   for (let i = 0; i < 20; i++) await client.put(`k${i}`, 'x'.repeat(100_000));
   const [first, lost] = [client.cluster.snapshot(), client.cluster.snapshot()];
   await Promise.all([first.next(), lost.next()]);
@@ -183,7 +177,7 @@ scenario('a snapshot goes on with the server that it began on, and ends with the
   const heir = (await client.cluster.members()).find(({ name }) => name !== before)!;
   await client.cluster.moveLeader(heir.id);
   await client.put('k0', '');
-  // Long enough for connections without use to be closed.
+  // Long enough for idle connections to close.
   await app.sleep(2000);
   expect(client.server?.host).not.toBe(before);
   expect(await sizeOf(client.cluster.snapshot())).toBeGreaterThan(1_900_000);
@@ -193,7 +187,7 @@ scenario('a snapshot goes on with the server that it began on, and ends with the
   await expect(lost.next()).rejects.toMatchObject({ code: 'unavailable', retryable: true });
 });
 
-scenario('snapshots that are given up, at whatever moment, make room for the next', async (app, client) => {
+scenario('frees the snapshot slot whenever a download is abandoned', async (app, client) => {
   for (let i = 0; i < 20; i++) await client.put(`k${i}`, 'x'.repeat(100_000));
   for (let i = 0; i < 40; i++) {
     const controller = new AbortController();
@@ -208,7 +202,7 @@ scenario('snapshots that are given up, at whatever moment, make room for the nex
   expect(three.find(({ status }) => status === 'rejected')).toMatchObject({ reason: { code: 'too-many-requests' } });
 });
 
-scenario('an answer that is too large says so, and nothing is deleted for it', async (_app, client) => {
+scenario('reports a response that is too large, and deletes nothing', async (_app, client) => {
   const fill = (): Promise<unknown> =>
     Promise.all(Array.from({ length: 18 }, (_, i) => client.put(`old/${i}`, new Uint8Array(1_000_000))));
   await fill();
@@ -218,14 +212,14 @@ scenario('an answer that is too large says so, and nothing is deleted for it', a
   expect((await client.range({ prefix: 'old/' }, { countOnly: true })).count).toBe(18);
   const { prevKvs } = await client.delete({ from: 'old/1', to: 'old/2' }, { previous: true });
   expect(prevKvs.length).toBe(9);
-  // In a transaction it is known too late.
+  // A transaction finds out only after it has been applied.
   await fill();
   const removed = client.txn({ then: [remove({ prefix: 'old/' }, { previous: true })] });
   await expect(removed).rejects.toMatchObject({ code: 'request-too-large', outcome: 'applied' });
   expect((await client.range({ prefix: 'old/' }, { countOnly: true })).count).toBe(0);
 });
 
-scenario('calls that found no leader in their time say so, whatever they were for', async (app, client) => {
+scenario('reports that no leader was found in time, for every kind of call', async (app, client) => {
   const lease = await client.lease(60);
   const { world, names } = app.cluster;
   for (const name of names.slice(1)) world.node(name).kill();
@@ -247,14 +241,14 @@ scenario('calls that found no leader in their time say so, whatever they were fo
     );
     expect([what, code]).toEqual([what, 'no-leader']);
   }
-  // Who comes now can read what there is.
+  // A new client can still read the local state.
   const late = await app.connect({ endpoints: [`${names[0]}:7410`], timeoutMs: 2000 });
   expect(await late.get('a', { serializable: true })).toBeUndefined();
 });
 
-scenario('a server is dialled again while the connection to it that was of no use is still ending', async (app) => {
+scenario('redials a server while the previous connection is still closing', async (app) => {
   const { names } = app.cluster;
-  // Like a connection whose other side does not answer: it is closed, and does not end.
+  // Like a connection to an unresponsive peer: the close never completes.
   const dial: Dial = (to, handler) => {
     const connection = app.env.net.connect(to, handler);
     let closing = false;
@@ -288,7 +282,7 @@ scenario('a server is dialled again while the connection to it that was of no us
   expect(client.server?.host).toBe(before);
 });
 
-scenario('a range without a key reads, deletes and scans none, alone and in a transaction', async (_app, client) => {
+scenario('matches no keys for an empty range in reads, deletes, scans and transactions', async (_app, client) => {
   for (const key of ['\0', 'a', 'b']) await client.put(key, '1');
   const ranges = [
     { from: '', to: '\0' },
@@ -308,7 +302,7 @@ scenario('a range without a key reads, deletes and scans none, alone and in a tr
   expect((await client.range({ prefix: '' })).count).toBe(3);
 });
 
-scenario('a scan brings values that do not fit into one answer together', async (_app, client) => {
+scenario('scans values that together exceed one response', async (_app, client) => {
   const value = new Uint8Array(1_000_000);
   for (let i = 10; i < 30; i++) await client.put(`large/${i}`, value);
   const keys: string[] = [];
@@ -316,6 +310,6 @@ scenario('a scan brings values that do not fit into one answer together', async 
   expect(keys).toEqual(Array.from({ length: 20 }, (_, i) => `large/${i + 10}`));
 });
 
-scenario('a call whose time is no number is refused, and does not wait for ever', async (_app, client) => {
+scenario('rejects a call whose timeout is not a number', async (_app, client) => {
   await expect(client.get('a', { timeoutMs: Number.NaN })).rejects.toThrow(/^timeoutMs must be a number, not NaN/);
 });

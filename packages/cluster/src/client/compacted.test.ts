@@ -3,7 +3,7 @@ import { SimCluster } from '../node/cluster.fixture.ts';
 import { CompactedError } from './index.ts';
 import { get, put } from './operations.ts';
 
-test('whatever needs a compacted revision says which is the first one left', async () => {
+test('reports the first available revision when a compacted one is requested', async () => {
   await new SimCluster().run(async (app) => {
     const client = await app.connect();
     for (let i = 0; i < 6; i++) await client.put('a', String(i));

@@ -4,14 +4,14 @@ import type { CompactedError } from '../protocol/errors.ts';
 import { type Client, connect } from './client.ts';
 import { toText } from './keys.ts';
 
-/** All nodes end, and start as on their first day, with an empty disk. */
+/** Restarts all nodes with empty disks. */
 async function beginAnew(app: App, clients: readonly Client[]): Promise<void> {
   const { cluster } = app;
   for (const name of cluster.names) cluster.world.node(name).kill();
   const config = { initialCluster: cluster.founders, dataDirectory: '/empty' };
   for (const name of cluster.names) cluster.start(name, config);
   await app.until(() => cluster.leader !== undefined);
-  // Not the write that finds its connection gone: nobody can say what has become of that.
+  // Skip the write that finds its connection closed: its outcome is unknown.
   await Promise.all(clients.map((client) => client.get('a')));
 }
 
@@ -22,7 +22,7 @@ const scenario = (name: string, run: (app: App, client: Client) => Promise<void>
   });
 };
 
-scenario('a watch ends when its cluster has come back empty, and says where to go on', async (app, client) => {
+scenario('ends a watch with a resume revision when the cluster restarts empty', async (app, client) => {
   for (let i = 0; i < 100; i++) await client.put('config', String(i));
   const watcher = client.watch('config');
   await watcher.started;
@@ -35,7 +35,7 @@ scenario('a watch ends when its cluster has come back empty, and says where to g
   expect(toText((await again.next()).value!.events[0]!.kv.value)).toBe('new');
 });
 
-scenario('a lease ends when its cluster has come back empty', async (app, client) => {
+scenario('ends a lease when the cluster restarts empty', async (app, client) => {
   await client.put('a', '1');
   const lease = await client.lease(600);
   await beginAnew(app, [client]);
@@ -44,7 +44,7 @@ scenario('a lease ends when its cluster has come back empty', async (app, client
   expect(lease.alive).toBe(false);
 });
 
-scenario('settings are followed on when their cluster has come back empty', async (app, client) => {
+scenario('keeps following settings when the cluster restarts empty', async (app, client) => {
   const shop = await client.settings('shop', { color: 'green', discount: 0 });
   for (let i = 1; i <= 50; i++) await shop.set({ discount: i });
   await shop.set({ color: 'blue' });
@@ -56,28 +56,31 @@ scenario('settings are followed on when their cluster has come back empty', asyn
   expect(shop.values).toEqual({ color: 'red', discount: 7 });
 });
 
-scenario('no write is taken for one of another client, when their cluster has come back empty', async (app, client) => {
-  const write = async (by: Client, times: number): Promise<void> => {
-    for (let i = 0; i < times; i++) await by.put('a', String(i));
-  };
-  await write(client, 30);
-  const { world, names } = app.cluster;
-  const cut = world.net.partition(['app'], names);
-  for (const name of names) world.net.resetConnections('app', name);
-  await app.sleep(100);
-  await beginAnew(app, []);
-  const other = world.node('other');
-  other.start(() => {});
-  // It gets the session that the first one had, and has come as far in it.
-  await other.call(async (env) => write(await connect({ env, endpoints: names.map(addressOf) }), 31));
-  cut[Symbol.dispose]();
-  for (let i = 0; i < 40; i++) {
-    await client.put('b', `new ${i}`);
-    expect(toText((await client.get('b'))!.value)).toBe(`new ${i}`);
-  }
-});
+scenario(
+  'does not deduplicate a write against that of another client when the cluster restarts empty',
+  async (app, client) => {
+    const write = async (by: Client, times: number): Promise<void> => {
+      for (let i = 0; i < times; i++) await by.put('a', String(i));
+    };
+    await write(client, 30);
+    const { world, names } = app.cluster;
+    const cut = world.net.partition(['app'], names);
+    for (const name of names) world.net.resetConnections('app', name);
+    await app.sleep(100);
+    await beginAnew(app, []);
+    const other = world.node('other');
+    other.start(() => {});
+    // The second client gets the session id of the first and reaches the same sequence number.
+    await other.call(async (env) => write(await connect({ env, endpoints: names.map(addressOf) }), 31));
+    cut[Symbol.dispose]();
+    for (let i = 0; i < 40; i++) {
+      await client.put('b', `new ${i}`);
+      expect(toText((await client.get('b'))!.value)).toBe(`new ${i}`);
+    }
+  },
+);
 
-scenario('a watch goes on when its cluster has only been away', async (app, client) => {
+scenario('resumes a watch when the cluster was only unreachable', async (app, client) => {
   await client.put('a', '1');
   const watcher = client.watch('a');
   await watcher.started;

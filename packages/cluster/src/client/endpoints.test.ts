@@ -2,16 +2,13 @@ import { describe, expect, test } from 'vitest';
 import { formatAddress, parseAddress } from '../protocol/addresses.ts';
 import { Endpoints } from './endpoints.ts';
 
-describe('an address', () => {
-  test.each(['127.0.0.1:7410', 'node-1.example:1', '[::1]:65535', '[fe80::1%eth0]:1'])(
-    '%s is read and written alike',
-    (text) => {
-      expect(formatAddress(parseAddress(text))).toBe(text);
-    },
-  );
+describe('addresses', () => {
+  test.each(['127.0.0.1:7410', 'node-1.example:1', '[::1]:65535', '[fe80::1%eth0]:1'])('round-trips %s', (text) => {
+    expect(formatAddress(parseAddress(text))).toBe(text);
+  });
 
   test.each(['', 'host', 'host:', ':1', 'host:65536', 'host:1:2', '::1:7410', 'a b:1', '/a:1', '[host]:1'])(
-    '"%s" is refused, and named',
+    'rejects "%s" and quotes it',
     (text) => {
       expect(() => parseAddress(text)).toThrow(`"${text}" is not an address`);
     },
@@ -25,7 +22,7 @@ describe('endpoints', () => {
   const hosts = (endpoints: Endpoints, times: number) =>
     Array.from({ length: times }, () => endpoints.next(none)?.host);
 
-  test('are taken in turn, and those that failed only when there is no other', () => {
+  test('rotates, and uses failed endpoints only as a last resort', () => {
     const endpoints = new Endpoints([address('a'), address('b'), address('c')], 0);
     expect(hosts(endpoints, 4)).toEqual(['a', 'b', 'c', 'a']);
     endpoints.failed('b:1');
@@ -39,7 +36,7 @@ describe('endpoints', () => {
     expect(hosts(endpoints, 2)).toEqual(['b', 'b']);
   });
 
-  test('that were given stay, those that were learnt follow the membership', () => {
+  test('keeps configured endpoints and updates discovered ones from the membership', () => {
     const endpoints = new Endpoints([address('a')], 0);
     endpoints.learn([address('a'), address('b'), address('c')]);
     expect(endpoints.count).toBe(3);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { compareBytes } from '../protocol/compare-bytes.ts';
 import { prefixEnd, toBytes, toRange, toText } from './keys.ts';
 
-/** Few byte values, so that prefixes and neighbours happen. */
+/** Few distinct bytes, so that prefixes and adjacent keys are likely. */
 const key = fc.uint8Array({ maxLength: 4 }).map((bytes) => bytes.map((byte) => [0, 1, 254, 255][byte % 4]!));
 
 const within = (k: Uint8Array, { key: from, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): boolean => {
@@ -12,7 +12,7 @@ const within = (k: Uint8Array, { key: from, rangeEnd }: { key: Uint8Array; range
   return compareBytes(k, from) >= 0 && (toEnd || compareBytes(k, rangeEnd) < 0);
 };
 
-test('the range of a prefix holds exactly the keys that start with it', () => {
+test('a prefix range contains exactly the keys with that prefix', () => {
   fc.assert(
     fc.property(key, key, (prefix, k) => {
       if (k.length === 0) return;
@@ -23,20 +23,20 @@ test('the range of a prefix holds exactly the keys that start with it', () => {
   );
 });
 
-test('the prefix stays as it was given, also in a Buffer', () => {
+test('does not modify the prefix, even in a Buffer', () => {
   const prefix = Buffer.from('jobs/');
   expect(toRange({ prefix })).toEqual({ key: Buffer.from('jobs/'), rangeEnd: toBytes('jobs0') });
   expect(toText(prefix)).toBe('jobs/');
 });
 
-test('a range from a key to another holds the first and not the last', () => {
+test('a range includes its start and excludes its end', () => {
   const range = toRange({ from: 'b', to: 'd' });
   expect(['a', 'b', 'c', 'cc', 'd'].filter((k) => within(toBytes(k), range))).toEqual(['b', 'c', 'cc']);
   expect(within(toBytes('zzz'), toRange({ from: 'b' }))).toBe(true);
   expect(within(toBytes('a'), toRange({ from: '' }))).toBe(true);
 });
 
-test('a range holds the keys from its first up to but not including its last, and none when there is none between', () => {
+test('a range contains the keys in [start, end), and may be empty', () => {
   fc.assert(
     fc.property(key, key, key, (from, to, k) => {
       if (k.length === 0) return;
@@ -47,7 +47,7 @@ test('a range holds the keys from its first up to but not including its last, an
   );
 });
 
-test('text is its UTF-8, and bytes compare as unsigned', () => {
+test('encodes text as UTF-8 and compares bytes as unsigned', () => {
   expect(toText(toBytes('grüße ✓'))).toBe('grüße ✓');
   expect(compareBytes(Uint8Array.of(127), Uint8Array.of(128))).toBeLessThan(0);
   expect([...prefixEnd(Uint8Array.of(255, 255))]).toEqual([0]);

@@ -11,8 +11,8 @@ const scenario = (name: string, run: (app: App, client: Client) => Promise<void>
 
 const frames = (error: unknown): number => ((error as Error).stack ?? '').split('\n    at ').length - 1;
 
-/** Walking the stack for each of them was a twentieth of a lock's whole cycle. */
-scenario('what ends as its holder wants it, or with others, is told without a stack', async (app, client) => {
+/** Capturing these stack traces cost 5% of a lock's acquire and release cycle. */
+scenario('omits the stack trace from the abort reason of an orderly release', async (app, client) => {
   const [own, shared] = [await client.lock('own'), await client.lock('shared', { lease: await client.lease(10) })];
   for (const lock of [own, shared]) await lock.release();
   expect([own, shared].map(({ signal }) => [signal.reason.code, frames(signal.reason)])).toEqual([
@@ -32,22 +32,19 @@ scenario('what ends as its holder wants it, or with others, is told without a st
 });
 
 describe('a lease', () => {
-  scenario(
-    'keeps its keys as long as it is kept alive, and takes them with it when it is revoked',
-    async (app, client) => {
-      const lease = await client.lease(2);
-      await client.put('mine', '1', { lease });
-      await app.sleep(7000);
-      expect(lease.alive).toBe(true);
-      expect(await client.get('mine')).toMatchObject({ lease: lease.id });
-      await lease.revoke();
-      expect(await client.get('mine')).toBeUndefined();
-      expect(lease.signal.aborted).toBe(true);
-      await lease.revoke();
-    },
-  );
+  scenario('keeps its keys while it is renewed, and deletes them when it is revoked', async (app, client) => {
+    const lease = await client.lease(2);
+    await client.put('mine', '1', { lease });
+    await app.sleep(7000);
+    expect(lease.alive).toBe(true);
+    expect(await client.get('mine')).toMatchObject({ lease: lease.id });
+    await lease.revoke();
+    expect(await client.get('mine')).toBeUndefined();
+    expect(lease.signal.aborted).toBe(true);
+    await lease.revoke();
+  });
 
-  scenario('of a client that is gone ends when its time is over, and not before', async (app, client) => {
+  scenario('expires after its TTL, and no earlier, when its client is gone', async (app, client) => {
     const other = await app.connect();
     const lease = await other.lease(3);
     await other.put('theirs', '1', { lease });
@@ -59,7 +56,7 @@ describe('a lease', () => {
     expect(await client.get('theirs')).toBeUndefined();
   });
 
-  scenario('whose revocation has failed can be revoked again', async (app, client) => {
+  scenario('can be revoked again after a failed revocation', async (app, client) => {
     const lease = await client.lease(30);
     await client.put('mine', '1', { lease });
     const cut = app.cluster.world.net.partition(['app'], app.cluster.names);
@@ -70,7 +67,7 @@ describe('a lease', () => {
     expect(await client.get('mine')).toBeUndefined();
   });
 
-  scenario('that somebody else revoked is noticed with the next renewal', async (app, client) => {
+  scenario('detects revocation by another client at the next renewal', async (app, client) => {
     const lease = await client.lease(6);
     const other = await app.connect();
     await other.cluster.revokeLease(lease.id);
@@ -79,7 +76,7 @@ describe('a lease', () => {
     expect(lease.signal.reason).toMatchObject({ code: 'lease-lost' });
   });
 
-  scenario('that its holder has abandoned lives on while somebody else keeps it alive', async (app, client) => {
+  scenario('survives being abandoned while another client renews it', async (app, client) => {
     const { id } = await client.lease(3);
     await client.put('ours', '1', { lease: id });
     await client.close();
@@ -93,7 +90,7 @@ describe('a lease', () => {
     expect(await other.cluster.keepLeaseAlive(id)).toBe(0);
   });
 
-  scenario('survives the death of the leader that timed it', async (app, client) => {
+  scenario('survives the failure of the leader', async (app, client) => {
     const lease = await client.lease(2);
     await client.put('mine', '1', { lease });
     for (let i = 0; i < 3; i++) {
@@ -108,40 +105,37 @@ describe('a lease', () => {
     expect(await client.get('mine')).toBeDefined();
   });
 
-  scenario(
-    'is lost for its holder before it is gone for the others, when they are cut off from each other',
-    async (app, client) => {
-      const { world, names } = app.cluster;
-      const watching = world.node('watcher');
-      watching.start(() => {});
-      const lease = await client.lease(3);
-      await client.put('mine', '1', { lease });
-      let lostAt = 0;
-      lease.signal.addEventListener('abort', () => {
-        lostAt = world.nowMs;
-      });
-      let goneAt = 0;
-      world.net.partition(['app'], [...names, 'watcher']);
-      void watching.call(async (env) => {
-        const other = await connect({ env, endpoints: names.map((name) => `${name}:7410`) });
-        while ((await other.get('mine')) !== undefined) {
-          await new Promise<void>((resolve) => env.timers.at(env.clock.monotonic(), resolve));
-        }
-        goneAt = world.nowMs;
-      });
-      await app.until(() => goneAt > 0, 10_000);
-      expect(lostAt).toBeGreaterThan(0);
-      expect(lostAt).toBeLessThan(goneAt);
-    },
-  );
+  scenario('is lost for a partitioned holder before it expires in the cluster', async (app, client) => {
+    const { world, names } = app.cluster;
+    const watching = world.node('watcher');
+    watching.start(() => {});
+    const lease = await client.lease(3);
+    await client.put('mine', '1', { lease });
+    let lostAt = 0;
+    lease.signal.addEventListener('abort', () => {
+      lostAt = world.nowMs;
+    });
+    let goneAt = 0;
+    world.net.partition(['app'], [...names, 'watcher']);
+    void watching.call(async (env) => {
+      const other = await connect({ env, endpoints: names.map((name) => `${name}:7410`) });
+      while ((await other.get('mine')) !== undefined) {
+        await new Promise<void>((resolve) => env.timers.at(env.clock.monotonic(), resolve));
+      }
+      goneAt = world.nowMs;
+    });
+    await app.until(() => goneAt > 0, 10_000);
+    expect(lostAt).toBeGreaterThan(0);
+    expect(lostAt).toBeLessThan(goneAt);
+  });
 
   scenario(
-    'does not seem alive to a process that was paused beyond its time, even before any timer has fired',
+    'is not reported alive after a process pause longer than its TTL, even before timers fire',
     async (app, client) => {
       const lease = await client.lease(2);
       const { world } = app.cluster;
       let seen: boolean | undefined;
-      // Set before the pause, so that it fires first after it, before the lease's own timer.
+      // Set before the pause, so that it fires before the lease's own timer.
       app.env.timers.at(app.env.clock.monotonic(), () => {
         world.node('app').pause(5000);
         app.env.tasks.defer(() => {
@@ -155,7 +149,7 @@ describe('a lease', () => {
   );
 });
 
-test('a leader that is cut off does not extend a lease', async () => {
+test('a partitioned leader does not renew a lease', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -172,7 +166,7 @@ test('a leader that is cut off does not extend a lease', async () => {
   });
 });
 
-test('what a lease has left is rounded down: it lasts at least as long as is said', async () => {
+test('rounds the remaining TTL down', async () => {
   const cluster = new SimCluster({ nodes: 1 });
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -185,7 +179,7 @@ test('what a lease has left is rounded down: it lasts at least as long as is sai
   });
 });
 
-test('a keep-alive, and the question how long a lease has left, are answered by any member', async () => {
+test('any member answers keep-alive and time-to-live requests', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();

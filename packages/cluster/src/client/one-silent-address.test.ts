@@ -12,7 +12,7 @@ const scenario = (name: string, run: (app: App, cluster: SimCluster) => Promise<
   });
 };
 
-/** How long the slowest of so many writes took. */
+/** Returns the latency of the slowest write. */
 async function slowestPut(app: App, client: Client, times: number): Promise<number> {
   let slowest = 0;
   for (let i = 0; i < times; i++) {
@@ -24,7 +24,7 @@ async function slowestPut(app: App, client: Client, times: number): Promise<numb
   return slowest;
 }
 
-scenario('a client connects soon, whichever of its addresses are silent', async (app, cluster) => {
+scenario('connects quickly, whichever addresses are unresponsive', async (app, cluster) => {
   for (const reachable of cluster.names) {
     const cut = app.cluster.world.net.partition(['app'], cluster.others(reachable));
     for (let i = 0; i < 10; i++) {
@@ -38,14 +38,14 @@ scenario('a client connects soon, whichever of its addresses are silent', async 
   }
 });
 
-scenario('a client that reaches one node of three writes through it, and hardly waits', async (app, cluster) => {
+scenario('writes with little delay through the only reachable node of three', async (app, cluster) => {
   const reachable = cluster.others(cluster.leader)[0]!;
   app.cluster.world.net.partition(['app'], cluster.others(reachable));
   const client = await app.connect({ endpoints: [`${reachable}:7410`] });
   expect(await slowestPut(app, client, 400)).toBeLessThan(300);
 });
 
-scenario('a client goes straight to the leader again when it can', async (app, cluster) => {
+scenario('reconnects directly to the leader when it becomes reachable', async (app, cluster) => {
   const leader = cluster.leader!;
   const client = await app.connect();
   const cut = app.cluster.world.net.partition(['app'], [leader]);

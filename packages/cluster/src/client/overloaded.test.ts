@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { SimCluster } from '../node/cluster.fixture.ts';
 
-/** From here on every entry is one too many. */
+/** Makes the leader reject every further entry as overloaded. */
 const BUSY = { applyBacklogBytesMax: -1 };
 
-test('a leader that has too much to do at present is waited for, by clients and on the nodes themselves', async () => {
+test('clients and nodes retry while the leader is overloaded', async () => {
   const cluster = new SimCluster({ config: { raft: BUSY } });
   await cluster.run(async (app) => {
     await app.until(() => cluster.leader !== undefined);

@@ -21,7 +21,7 @@ function calls(count: number): Call<unknown>[] {
   });
 }
 
-test('numbers count up from one, and what is acknowledged is below the first call that has not ended', () => {
+test('numbers calls from 1 and acknowledges those below the first unfinished call', () => {
   const session = new Session();
   session.opened(9);
   const [a, b, c, d] = calls(4);
@@ -37,7 +37,7 @@ test('numbers count up from one, and what is acknowledged is below the first cal
   expect(number(d!)).toEqual([9, 4, 3]);
 });
 
-test('the window is full when the first unanswered call is as far behind as the state machine allows', () => {
+test('the window is full when the oldest unanswered call reaches the state machine’s limit', () => {
   expect(SESSION_WINDOW).toBeLessThanOrEqual(SESSION_WINDOW_MAX);
   const session = new Session();
   session.opened(1);
@@ -55,7 +55,7 @@ test('the window is full when the first unanswered call is as far behind as the 
   expect(session.full).toBe(true);
 });
 
-test('a call that has ended is let go, and so are its bytes', async () => {
+test('releases a finished call and its bytes', async () => {
   const session = new Session();
   session.opened(1);
   const [first] = calls(3).map((call) => {

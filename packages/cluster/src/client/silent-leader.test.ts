@@ -14,7 +14,7 @@ const scenario = (name: string, run: (app: App, cluster: SimCluster, leader: str
   });
 };
 
-/** The longest time between two writes of a client that always has several under way, while something happens. */
+/** Measures the longest gap between completed writes during an event, with several writes always in flight. */
 async function longestGap(app: App, client: Client, happen: () => Promise<void>): Promise<number> {
   const { clock } = app.env;
   let last = clock.monotonic();
@@ -34,10 +34,10 @@ async function longestGap(app: App, client: Client, happen: () => Promise<void>)
   return longest;
 }
 
-/** What an election takes that begins with silence, and the way to the new leader. */
+/** The time to detect a silent leader, elect another and reconnect. */
 const GAP_MAX_MS = 1000;
 
-scenario('a leader that is cut off costs its clients an election, and not much more', async (app, cluster, leader) => {
+scenario('a partitioned leader delays clients by little more than an election', async (app, cluster, leader) => {
   const client = await app.connect();
   const gap = await longestGap(app, client, async () => {
     await app.sleep(300);
@@ -47,7 +47,7 @@ scenario('a leader that is cut off costs its clients an election, and not much m
   expect(gap).toBeLessThan(GAP_MAX_MS);
 });
 
-scenario('a leader that is stopped costs no more, whoever waits for a lock', async (app, cluster, leader) => {
+scenario('a stopped leader causes no longer a delay, even with lock waiters', async (app, cluster, leader) => {
   const [one, two] = [await app.connect(), await app.connect()];
   const lock = await one.lock('job');
   const waiting = two.lock('job');
@@ -59,34 +59,31 @@ scenario('a leader that is stopped costs no more, whoever waits for a lock', asy
   expect(app.env.clock.monotonic() - stoppedAt).toBeLessThan(GAP_MAX_MS);
 });
 
-scenario(
-  'a leader that has much to do is not left: nobody else is even asked for its place',
-  async (app, cluster, leader) => {
-    let dialled = 0;
-    const client = await app.connect({
-      endpoints: [`${leader}:7410`],
-      dial: (to, handler) => {
-        dialled += 1;
-        return app.env.net.connect(to, handler);
-      },
-    });
-    await longestGap(app, client, async () => {
-      for (let times = 0; times < 20; times++) {
-        cluster.world.node(leader).pause(200);
-        await app.sleep(400);
-      }
-    });
-    expect(dialled).toBe(1);
-    expect(cluster.leader).toBe(leader);
-  },
-);
+scenario('stays with a busy leader without querying other servers', async (app, cluster, leader) => {
+  let dialled = 0;
+  const client = await app.connect({
+    endpoints: [`${leader}:7410`],
+    dial: (to, handler) => {
+      dialled += 1;
+      return app.env.net.connect(to, handler);
+    },
+  });
+  await longestGap(app, client, async () => {
+    for (let times = 0; times < 20; times++) {
+      cluster.world.node(leader).pause(200);
+      await app.sleep(400);
+    }
+  });
+  expect(dialled).toBe(1);
+  expect(cluster.leader).toBe(leader);
+});
 
 for (const [whose, writes] of [
   ['only watches', false],
   ['has found the next leader', true],
 ] as const)
   scenario(
-    `a watch that a cut-off server has ended stays away, of a client that ${whose}`,
+    `a watch does not return to the partitioned server that ended it, for a client that ${whose}`,
     async (app, cluster, leader) => {
       const clients = await Promise.all(Array.from({ length: 8 }, () => app.connect()));
       for (const client of clients) await client.put('other', '');

@@ -3,14 +3,14 @@ import { SimCluster } from '../node/cluster.fixture.ts';
 
 const HANDSHAKE_MS = 3000;
 
-test('a client gets through to servers that have so much to do that a handshake takes them seconds', async () => {
+test('connects to servers whose handshake takes several seconds', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     await app.until(() => cluster.leader !== undefined);
     const client = await app.connect({
       timeoutMs: 30_000,
       dial: (to, handler) => {
-        // The welcome is late; what follows comes at once.
+        // Only the welcome message is delayed.
         let heard = app.sleep(HANDSHAKE_MS);
         return app.env.net.connect(to, {
           connected: () => handler.connected?.(),

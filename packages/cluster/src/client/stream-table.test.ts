@@ -23,7 +23,7 @@ function connection(): { readonly link: ServerLink; readonly posted: [id: number
   return { posted, link: { post: (id: number, operation: number) => posted.push([id, operation]) } as never };
 }
 
-test('a stream that comes back to a connection hears nothing that was meant for its first stay there', () => {
+test('a stream that returns to a connection ignores messages from its earlier registration', () => {
   const streams = new StreamTable();
   const [stream, a, b] = [watcher(), connection(), connection()];
   streams.add(stream, a.link);
@@ -36,7 +36,7 @@ test('a stream that comes back to a connection hears nothing that was meant for 
   expect(stream.heard).toEqual([2]);
 });
 
-test('a stream that was ended by its server begins anew under another id, where the others are left alone', () => {
+test('a stream ended by the server restarts with a new id, without affecting others', () => {
   const streams = new StreamTable();
   const [ended, other, { link, posted }] = [watcher(), watcher(), connection()];
   for (const stream of [ended, other]) streams.add(stream, link);
@@ -46,7 +46,7 @@ test('a stream that was ended by its server begins anew under another id, where 
   expect(posted.every(([, operation]) => operation === Operation.watch)).toBe(true);
 });
 
-test('a stream is on no connection after that was lost, and what is posted for it then goes nowhere', () => {
+test('detaches a stream when its connection is lost, and drops messages posted for it', () => {
   const streams = new StreamTable();
   const [stream, { link, posted }] = [watcher(), connection()];
   streams.add(stream, link);

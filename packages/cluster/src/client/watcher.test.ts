@@ -21,7 +21,7 @@ async function take(watcher: Watcher, count: number): Promise<string[]> {
 }
 
 describe('a watch', () => {
-  scenario('sees what happens after it has started, and nothing from before', async (_app, client) => {
+  scenario('delivers only changes made after it started', async (_app, client) => {
     await client.put('a', 'before');
     const watcher = client.watch({ prefix: '' });
     await watcher.started;
@@ -31,7 +31,7 @@ describe('a watch', () => {
     expect(await take(watcher, 3)).toEqual(['put a 1', 'put b 2', 'delete a']);
   });
 
-  scenario('sees history from a revision on, with the versions before when asked for', async (_app, client) => {
+  scenario('replays history from a revision, with previous values on request', async (_app, client) => {
     const first = await client.put('a', '1');
     await client.put('a', '2');
     const watcher = client.watch('a', { fromRevision: first.revision, previous: true });
@@ -43,7 +43,7 @@ describe('a watch', () => {
     expect(previous).toEqual([undefined, '1']);
   });
 
-  scenario('gets all changes of a transaction together', async (_app, client) => {
+  scenario('delivers all changes of a transaction together', async (_app, client) => {
     const watcher = client.watch({ prefix: 'k' });
     await watcher.started;
     await client.txn({ then: [put('k1', ''), put('k2', ''), put('k3', '')] });
@@ -52,7 +52,7 @@ describe('a watch', () => {
     watcher.close();
   });
 
-  scenario('can leave out puts or deletes', async (_app, client) => {
+  scenario('can filter out puts or deletes', async (_app, client) => {
     const deletes = client.watch({ prefix: '' }, { without: 'puts' });
     const puts = client.watch({ prefix: '' }, { without: 'deletes' });
     await Promise.all([deletes.started, puts.started]);
@@ -64,7 +64,7 @@ describe('a watch', () => {
     expect(await take(puts, 2)).toEqual(['put a 1', 'put b 2']);
   });
 
-  scenario('goes on elsewhere when a connection ends that requests no longer use', async (app, client) => {
+  scenario('moves to another server when a connection that only it uses closes', async (app, client) => {
     const { cluster } = app;
     await client.put('a', '0');
     const watcher = client.watch('a');
@@ -72,7 +72,7 @@ describe('a watch', () => {
     const before = cluster.leader!;
     const heir = (await client.cluster.members()).find(({ name }) => name !== before)!;
     await client.cluster.moveLeader(heir.id);
-    // It goes to the new leader; the watch stays where it is.
+    // Requests move to the new leader. The watch stays on its connection.
     await client.put('a', '1');
     cluster.world.net.resetConnections('app', before);
     await app.sleep(1000);
@@ -80,36 +80,33 @@ describe('a watch', () => {
     expect(await take(watcher, 2)).toEqual(['put a 1', 'put a 2']);
   });
 
-  scenario(
-    'goes on by itself after resets and leader changes, without a gap and without a repetition',
-    async (app, client) => {
-      const { world } = app.cluster;
-      const watcher = client.watch({ prefix: 'n/' });
-      await watcher.started;
-      const writer = await app.connect({ timeoutMs: 30_000 });
-      const writing = (async () => {
-        for (let i = 0; i < 120; i++) {
-          await writer.put(`n/${i % 7}`, String(i));
-          if (i % 20 === 10) for (const name of app.cluster.names) world.net.resetConnections('app', name);
-          if (i === 35 || i === 85) {
-            const name = app.cluster.leader ?? 'a';
-            world.node(name).kill();
-            await app.sleep(500);
-            world.node(name).start();
-          }
+  scenario('resumes after connection resets and leader changes, without gaps or duplicates', async (app, client) => {
+    const { world } = app.cluster;
+    const watcher = client.watch({ prefix: 'n/' });
+    await watcher.started;
+    const writer = await app.connect({ timeoutMs: 30_000 });
+    const writing = (async () => {
+      for (let i = 0; i < 120; i++) {
+        await writer.put(`n/${i % 7}`, String(i));
+        if (i % 20 === 10) for (const name of app.cluster.names) world.net.resetConnections('app', name);
+        if (i === 35 || i === 85) {
+          const name = app.cluster.leader ?? 'a';
+          world.node(name).kill();
+          await app.sleep(500);
+          world.node(name).start();
         }
-      })();
-      const values: string[] = [];
-      for await (const { events } of watcher) {
-        values.push(...events.map(({ kv }) => toText(kv.value)));
-        if (values.length >= 120) break;
       }
-      await writing;
-      expect(values).toEqual(Array.from({ length: 120 }, (_, i) => String(i)));
-    },
-  );
+    })();
+    const values: string[] = [];
+    for await (const { events } of watcher) {
+      values.push(...events.map(({ kv }) => toText(kv.value)));
+      if (values.length >= 120) break;
+    }
+    await writing;
+    expect(values).toEqual(Array.from({ length: 120 }, (_, i) => String(i)));
+  });
 
-  scenario('that needs compacted history fails with the revision from which one can go on', async (_app, client) => {
+  scenario('fails with the first available revision when its history is compacted', async (_app, client) => {
     for (let i = 0; i < 10; i++) await client.put('a', String(i));
     const { revision } = await client.put('a', 'last');
     await client.compact(revision - 2);
@@ -121,7 +118,7 @@ describe('a watch', () => {
     expect(await take(again, 3)).toEqual(['put a 8', 'put a 9', 'put a last']);
   });
 
-  scenario('of a slow reader loses nothing and does not fill memory', async (app, client) => {
+  scenario('loses no events and uses bounded memory with a slow reader', async (app, client) => {
     const watcher = client.watch({ prefix: '' }, { bufferedMax: 8 });
     await watcher.started;
     for (let i = 0; i < 200; i++) await client.put('a', String(i));
@@ -136,7 +133,7 @@ describe('a watch', () => {
     watcher.close();
   });
 
-  scenario('that no server could serve is refused at once, and disturbs nothing', async (app, client) => {
+  scenario('is rejected immediately if invalid, without affecting other calls', async (app, client) => {
     await client.put('a', '1');
     const invalidArgument = [
       () => client.watch('a', { fromRevision: 1.5 }),
@@ -152,13 +149,13 @@ describe('a watch', () => {
     for (const name of app.cluster.names) app.cluster.world.net.resetConnections('app', name);
     await app.sleep(1000);
     await client.put('a', '3');
-    // Nothing that is refused again and again drives the client from server to server.
+    // Repeated rejections must not make the client cycle through the servers.
     await app.sleep(1000);
     expect(client.server).toEqual(server);
     expect(await take(client.watch({ from: 'a' }, { fromRevision: 1 }), 3)).toEqual(['put a 1', 'put a 2', 'put a 3']);
   });
 
-  scenario('ends with its signal, with `break`, and with its client', async (app, client) => {
+  scenario('ends on abort, on `break`, and when the client closes', async (app, client) => {
     const controller = new AbortController();
     const aborted = client.watch('a', { signal: controller.signal });
     await aborted.started;
@@ -174,30 +171,27 @@ describe('a watch', () => {
     expect(() => other.watch('a')).toThrow(/closed/);
   });
 
-  scenario(
-    'tells how far everything has been seen, also when asked before it began or while it was nowhere',
-    async (app, client) => {
-      const watcher = client.watch('quiet', { progress: true });
-      watcher.requestProgress();
-      expect((await watcher.next()).value).toMatchObject({ events: [] });
-      const { world, names } = app.cluster;
-      const cut = world.net.partition(['app'], names);
-      for (const name of names) world.net.resetConnections('app', name);
-      await app.sleep(100);
-      watcher.requestProgress();
-      cut[Symbol.dispose]();
-      expect((await watcher.next()).value).toMatchObject({ events: [] });
-      watcher.close();
-    },
-  );
+  scenario('reports progress that was requested before it started or while disconnected', async (app, client) => {
+    const watcher = client.watch('quiet', { progress: true });
+    watcher.requestProgress();
+    expect((await watcher.next()).value).toMatchObject({ events: [] });
+    const { world, names } = app.cluster;
+    const cut = world.net.partition(['app'], names);
+    for (const name of names) world.net.resetConnections('app', name);
+    await app.sleep(100);
+    watcher.requestProgress();
+    cut[Symbol.dispose]();
+    expect((await watcher.next()).value).toMatchObject({ events: [] });
+    watcher.close();
+  });
 
-  scenario('fails when no server will have its client', async (app) => {
+  scenario('fails when every server rejects the client', async (app) => {
     const endpoints = app.cluster.names.map((name) => `${name}:7410`);
     await using stranger = new Client({ env: app.env, endpoints, clusterId: 4711 });
     await expect(stranger.watch('a').next()).rejects.toMatchObject({ code: 'wrong-cluster' });
   });
 
-  scenario('tells how far everything has been seen, when asked for', async (_app, client) => {
+  scenario('reports progress on request', async (_app, client) => {
     const watcher = client.watch('quiet', { progress: true });
     await watcher.started;
     const { revision } = await client.put('loud', '1');
@@ -209,7 +203,7 @@ describe('a watch', () => {
   });
 });
 
-scenario('reading in pages sees one revision, whatever is written meanwhile', async (_app, client) => {
+scenario('a paged read sees one revision despite concurrent writes', async (_app, client) => {
   await client.txn({ then: Array.from({ length: 25 }, (_, i) => put(`p/${String(i).padStart(2, '0')}`, 'old')) });
   const keys: string[] = [];
   for await (const { key, value } of client.scan({ prefix: 'p/' }, { pageSize: 4 })) {
@@ -221,7 +215,7 @@ scenario('reading in pages sees one revision, whatever is written meanwhile', as
 });
 
 scenario(
-  'a change made after `watch` was called arrives, whoever leads and whatever connections do',
+  'delivers a change made after `watch` was called, across leader changes and reconnects',
   async (app, client) => {
     const { world, names } = app.cluster;
     for (let i = 0; i < 300; i++) {
@@ -238,7 +232,7 @@ scenario(
   },
 );
 
-scenario('what others had changed before `watch` was called does not arrive', async (app, client) => {
+scenario('does not deliver changes that others made before `watch` was called', async (app, client) => {
   const others = await Promise.all(app.cluster.names.map((name) => app.connect({ endpoints: [`${name}:7410`] })));
   for (let i = 0; i < 100; i++) {
     const { revision } = await client.put('a', String(i));
@@ -248,7 +242,7 @@ scenario('what others had changed before `watch` was called does not arrive', as
   }
 });
 
-scenario('a revision that is too large for one message arrives whole, and once', async (app, client) => {
+scenario('delivers a revision that exceeds one message completely and once', async (app, client) => {
   const keys = Array.from({ length: 24 }, (_, i) => `old/${i}`);
   for (const key of keys) await client.put(key, new Uint8Array(1_000_000));
   const watcher = client.watch({ prefix: 'old/' }, { previous: true });
@@ -263,7 +257,7 @@ scenario('a revision that is too large for one message arrives whole, and once',
   expect((await watcher.next()).value!.events.length).toBe(1);
 });
 
-scenario('reading in pages gets through, however large the values are', async (_app, client) => {
+scenario('a paged read succeeds with values of any size', async (_app, client) => {
   for (let i = 10; i < 50; i++) await client.put(`p/${i}`, new Uint8Array(1_000_000));
   let last = '';
   let count = 0;

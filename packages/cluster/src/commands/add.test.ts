@@ -4,7 +4,7 @@ import { CoreError } from '../protocol/errors.ts';
 import type { AddRequest } from '../protocol/requests.ts';
 
 const add = (key: string, by: number): AddRequest => ({ kind: 'add', key: bytes(key), by });
-/** What all members answer as long as one of them does not know the command. */
+/** The response of every member while any member does not support the command. */
 const UNKNOWN = /malformed command, 14 is not a kind of command/;
 
 function bench(): Bench {
@@ -19,23 +19,23 @@ function refusalOf(bench: Bench, request: AddRequest): string {
 }
 
 describe('adding to a number', () => {
-  test('begins at 0, answers with the sum, and leaves it as text that everybody can read', () => {
+  test('starts at 0, returns the sum, and stores it as decimal text', () => {
     const counters = bench();
     expect(counters.do(add('visits', 5))).toEqual({ kind: 'add', revision: 2, value: 5 });
     expect(counters.do(add('visits', -7))).toEqual({ kind: 'add', revision: 3, value: -2 });
     expect(counters.content()).toEqual(['visits=-2@3']);
   });
 
-  test('goes on from a number that was put, and a watch hears of each sum', () => {
+  test('continues from a stored number, and emits a watch event for each sum', () => {
     const counters = bench();
-    const ear = counters.watch('visits');
+    const watcher = counters.watch('visits');
     counters.put('visits', '41');
     counters.do(add('visits', 1));
     counters.flush();
-    expect(ear.events).toEqual(['put visits=41@2', 'put visits=42@3']);
+    expect(watcher.events).toEqual(['put visits=41@2', 'put visits=42@3']);
   });
 
-  test('leaves the key its lease', () => {
+  test('keeps the key’s lease', () => {
     const counters = bench();
     counters.do({ kind: 'lease-grant', id: 7, ttlSeconds: 60 });
     counters.put('visits', '1', { lease: 7 });
@@ -46,7 +46,7 @@ describe('adding to a number', () => {
   });
 
   test.each(['', 'many', '1.5', '007', '-0', '1e3', ' 1', '9007199254740993'])(
-    'refuses the value %j, and leaves it as it is',
+    'rejects the value %j and leaves it unchanged',
     (value) => {
       const counters = bench();
       counters.put('visits', value);
@@ -55,7 +55,7 @@ describe('adding to a number', () => {
     },
   );
 
-  test('refuses a sum that is too large to be exact, and a key without a name', () => {
+  test('rejects an unsafe-integer sum and an empty key', () => {
     const counters = bench();
     counters.put('visits', String(Number.MAX_SAFE_INTEGER));
     expect(refusalOf(counters, add('visits', 1))).toMatch(
@@ -64,17 +64,17 @@ describe('adding to a number', () => {
     expect(refusalOf(counters, add('', 1))).toMatch(/^key-empty/);
   });
 
-  test('is refused while there is no space', () => {
+  test('is rejected during a no-space alarm', () => {
     const counters = bench();
     counters.do({ kind: 'alarm', action: 'activate', alarm: 'no-space', memberId: 1 });
     expect(counters.code(add('visits', 1))).toBe('no-space');
   });
 });
 
-describe('a command that some members may not know', () => {
+describe('a command that older members do not support', () => {
   const member = { id: 3, name: 'c', peerAddress: 'c:1', clientUrls: [] };
 
-  test('is answered as those answer it, until all are known to know it', () => {
+  test('is rejected as unknown until all members are known to support it', () => {
     const counters = new Bench();
     expect(refusalOf(counters, add('visits', 1))).toMatch(UNKNOWN);
     expect(counters.content()).toEqual([]);
@@ -82,7 +82,7 @@ describe('a command that some members may not know', () => {
     expect(counters.code(add('visits', 1))).toBe('ok');
   });
 
-  test('stays refused when a member was added that nobody has asked', () => {
+  test('stays rejected after adding a member whose version was not checked', () => {
     const counters = new Bench();
     counters.do({ kind: 'member-put', member });
     expect(counters.code({ kind: 'common-version', version: 2, members: [1, 2] })).toBe('configuration-in-progress');
@@ -91,7 +91,7 @@ describe('a command that some members may not know', () => {
     expect(counters.code(add('visits', 1))).toBe('ok');
   });
 
-  test('is known after a snapshot too, which members of the first release can read until then', async () => {
+  test('stays enabled after a snapshot, and snapshots keep format 1 until it is enabled', async () => {
     const [early, late] = [new Bench(), bench()];
     const formatOf = async (from: Bench): Promise<number> => (await from.snapshot())[0]![9]!;
     expect([await formatOf(early), await formatOf(late)]).toEqual([1, 2]);

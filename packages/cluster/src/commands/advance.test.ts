@@ -24,7 +24,7 @@ async function* copied(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   for await (const chunk of chunks) yield chunk.slice();
 }
 
-test('of two that go on from the same epoch the first does, and the second is told', () => {
+test('accepts the first of two advances from the same epoch and rejects the second', () => {
   const core = bench();
   expect(counting(core, ['p', 5, 'first'])).toEqual([['p', 5, 'first']]);
   expect(counting(core, ['p', 5, 'second'], ['q', 1, 'other'], ['p', 4, 'old'])).toEqual([
@@ -35,7 +35,7 @@ test('of two that go on from the same epoch the first does, and the second is to
   expect(counting(core, ['p', 6, 'next'])).toEqual([['p', 6, 'next']]);
 });
 
-test('clients of the key space see nothing of it', () => {
+test('records are invisible in the key space', () => {
   const core = bench();
   const seen = () => [core.machine.revision, core.machine.sizeBytes, core.hash()];
   const before = seen();
@@ -43,7 +43,7 @@ test('clients of the key space see nothing of it', () => {
   expect(seen()).toEqual(before);
 });
 
-test('records are in snapshots, and a cluster that is founded with one begins without', async () => {
+test('records are in snapshots, but not in a cluster restored from one', async () => {
   const [core, follower, founded] = [bench(), new Bench(), new Bench()];
   counting(core, ['p', 5, 'first']);
   await follower.machine.restore(copied(core.machine.snapshot()));
@@ -52,7 +52,7 @@ test('records are in snapshots, and a cluster that is founded with one begins wi
   expect(counting(founded, ['p', 1, 'anew'])).toEqual([['p', 1, 'anew']]);
 });
 
-test('it is refused until all members know it, and with a record that is too large', () => {
+test('is rejected until all members support it, and if the record is too large', () => {
   expect(new Bench().code(advance(['p', 1, '']))).toBe('invalid-request');
   expect(bench().code(advance(['p', 1, 'x'.repeat(EPOCH_RECORD_BYTES_MAX)]))).toBe('request-too-large');
 });

@@ -1,4 +1,4 @@
-/** Random requests and answers, from domains so small that keys collide. */
+/** Generators of requests and responses. The domains are small, so that keys collide. */
 import fc from 'fast-check';
 import {
   alarmActions,

@@ -14,7 +14,7 @@ import * as any from './arbitraries.fixture.ts';
 import { decodeCommand, encodeBatch, encodeCommand } from './encoding.ts';
 import { decodeResponse, encodeResponse } from './responses.ts';
 
-/** What a codec must keep; flags that are false, empty optional fields and absent ones are the same thing. */
+/** Normalises a value for comparison: false flags, empty optional fields and absent fields are equivalent. */
 function plain(value: unknown): unknown {
   return JSON.parse(
     JSON.stringify(value, (_key, v) => {
@@ -34,7 +34,7 @@ function throughWriter<T>(write: (w: ByteWriter, v: T) => void, read: (r: ByteRe
   return result;
 }
 
-describe('what is written is read back', () => {
+describe('round trips', () => {
   test('commands with and without a session', () => {
     fc.assert(
       fc.property(any.command, any.header, (command, header) => {
@@ -43,7 +43,7 @@ describe('what is written is read back', () => {
       { numRuns: 1000 },
     );
   });
-  test('answers and errors', () => {
+  test('responses and errors', () => {
     fc.assert(
       fc.property(any.response, (response) => {
         const read = decodeResponse(encodeResponse(response));
@@ -71,7 +71,7 @@ describe('what is written is read back', () => {
       ),
     );
   });
-  test('a batch is its commands, each behind its length', () => {
+  test('a batch is a sequence of length-prefixed commands', () => {
     fc.assert(
       fc.property(fc.array(any.bytes, { maxLength: 5 }), (commands) => {
         const reader = new ByteReader(encodeBatch(commands));
@@ -82,7 +82,7 @@ describe('what is written is read back', () => {
   });
 });
 
-describe('whatever the bytes, decoding gives a value or an invalid-request error', () => {
+describe('decoding any bytes returns a value or an invalid-request error', () => {
   const mutations = fc.array(fc.record({ at: fc.nat(10_000), byte: fc.nat(255) }), { minLength: 0, maxLength: 4 });
   const mutate = (bytes: Uint8Array, changes: { at: number; byte: number }[], cut: number): Uint8Array => {
     const copy = bytes.slice(0, Math.max(0, bytes.length - cut));
@@ -105,7 +105,7 @@ describe('whatever the bytes, decoding gives a value or an invalid-request error
       { numRuns: 3000 },
     );
   });
-  test('answers', () => {
+  test('responses', () => {
     fc.assert(
       fc.property(any.response, mutations, fc.nat(3), (response, changes, cut) =>
         total(decodeResponse, mutate(encodeResponse(response), changes, cut)),
@@ -138,14 +138,14 @@ describe('whatever the bytes, decoding gives a value or an invalid-request error
   });
 });
 
-test('a transaction nested deeper than the limit on operations allows is refused, not a stack overflow', () => {
+test('rejects a transaction that is nested too deeply, without overflowing the stack', () => {
   const levels = 200_000;
   const bytes = new Uint8Array(1 + levels * 3);
   for (let i = 0; i < levels; i++) bytes.set([3, 0, 1], i * 3);
   expect(() => decodeCommand(bytes)).toThrow(/nested too deeply/);
 });
 
-test('a flag of a newer release is refused rather than ignored', () => {
+test('rejects a flag from a newer release', () => {
   const put = encodeCommand({ kind: 'put', key: new Uint8Array([97]), value: new Uint8Array([98]) });
   put[1] = 0x40;
   expect(() => decodeCommand(put)).toThrow(/flags 64 are not all known/);

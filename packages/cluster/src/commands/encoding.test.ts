@@ -5,7 +5,7 @@ import type { Command } from './table.ts';
 
 const put = (key: string, value: string): Command => ({ kind: 'put', key: bytes(key), value: bytes(value) });
 
-test('commands stay as they were encoded, whatever is encoded after them, or cannot be', () => {
+test('encoded commands are unaffected by later encodings, including failed ones', () => {
   const first = encodeCommand(put('a', 'x'.repeat(300)));
   const caller = { name: 'ann', generation: 1 };
   expect(() => encodeCommand({ ...put('broken', ''), value: undefined } as unknown as Command)).toThrow();

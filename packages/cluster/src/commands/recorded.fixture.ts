@@ -1,6 +1,6 @@
 /**
- * One of each command and answer, with every optional part there and not there, and the bytes that the format has for it. They lie in logs and
- * snapshots, and come from nodes and clients of other versions: what is recorded here is added to, and never changed.
+ * The recorded encoding of every command and response, with and without each optional field. These bytes are stored in
+ * logs and snapshots and exchanged between releases, so add entries but never change one.
  */
 import { CoreError } from '../protocol/errors.ts';
 import type { KeyValue } from '../protocol/requests.ts';

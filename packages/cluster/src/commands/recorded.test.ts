@@ -6,12 +6,12 @@ import { decodeResponse, encodeResponse } from './responses.ts';
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));
 
-test.each(RECORDED_COMMANDS)('the command %j has the bytes that it always had', (command, recorded) => {
+test.each(RECORDED_COMMANDS)('the command %j matches its recorded encoding', (command, recorded) => {
   expect(hex(encodeCommand(command))).toBe(recorded);
   expect(hex(encodeCommand(decodeCommand(bytes(recorded)).command))).toBe(recorded);
 });
 
-test('in a session a command has its header behind the first byte, whose highest bit says so', () => {
+test('a session header follows the first byte, whose highest bit flags it', () => {
   for (const [command, recorded] of RECORDED_COMMANDS) {
     const first = (Number.parseInt(recorded.slice(0, 2), 16) | 0x80).toString(16);
     const inSession = `${first}05ac02ab02${recorded.slice(2)}`;
@@ -20,7 +20,7 @@ test('in a session a command has its header behind the first byte, whose highest
   }
 });
 
-test('on behalf of somebody a command has his name in front of its kind, behind the header', () => {
+test('the user name is encoded between the header and the command kind', () => {
   const caller = { name: 'ann', generation: 7 };
   for (const [command, recorded] of RECORDED_COMMANDS) {
     const signed = `1003616e6e07${recorded}`;
@@ -32,7 +32,7 @@ test('on behalf of somebody a command has his name in front of its kind, behind 
   }
 });
 
-test.each(RECORDED_ANSWERS)('the answer %j has the bytes that it always had', (answer, recorded) => {
+test.each(RECORDED_ANSWERS)('the response %j matches its recorded encoding', (answer, recorded) => {
   expect(hex(encodeResponse(answer))).toBe(recorded);
   expect(hex(encodeResponse(decodeResponse(bytes(recorded))))).toBe(recorded);
 });

@@ -1,4 +1,4 @@
-/** Simulated processes that look for each other. */
+/** A group of simulated processes that run the membership protocol. */
 import { World, type WorldOptions } from '@quorate/sim/world';
 import { Members, type MembersOptions } from './members.ts';
 
@@ -7,9 +7,9 @@ const PORT = 7500;
 export class SimGroup {
   readonly world: World;
   readonly names: readonly string[];
-  /** Of each process that runs. */
+  /** One entry per running process. */
   readonly running: Map<string, Members> = new Map();
-  /** `who sees whom as what`, in the order of events. */
+  /** Events in order, each with the observer, the subject and its state. */
   readonly news: string[] = [];
 
   constructor(size: number, options: Partial<MembersOptions> = {}, world: Partial<WorldOptions> = {}) {
@@ -30,7 +30,7 @@ export class SimGroup {
     return this.running.get(name)!;
   }
 
-  /** Whether each that runs sees all of them, and nobody else. */
+  /** Whether every running process sees exactly the running processes. */
   get isWhole(): boolean {
     const there = this.names.filter((name) => this.world.node(name).isRunning);
     const isRight = (name: string): boolean => {
@@ -42,7 +42,7 @@ export class SimGroup {
     return there.every(isRight);
   }
 
-  /** Throws when that takes longer. */
+  /** Throws on timeout. */
   async untilWhole(forMs: number): Promise<void> {
     await this.world.run({ until: () => this.isWhole, forMs });
     if (!this.isWhole) throw new Error(`after ${forMs} ms not all see all others`);

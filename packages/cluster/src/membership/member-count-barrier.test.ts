@@ -2,19 +2,19 @@ import { expect, test } from 'vitest';
 import { SimApps } from '../store/apps.fixture.ts';
 import { MemberCountBarrier } from './member-count-barrier.ts';
 
-test('who waits for three processes goes on when data reaches all of them', async () => {
+test('resolves once data reaches the required number of processes', async () => {
   const apps = new SimApps('abc');
   await apps.world.run({ until: () => apps.running.size === 3, forMs: 1000 });
   const copies = apps.within('a', async (node) => {
     await node.ready({ members: 3 });
     await node.store('names').set('ann', 'Ann', { copies: 3 });
-    // They are there already.
+    // The processes are already present.
     await node.ready({ members: 3 });
   });
   await expect(copies).resolves.toBeUndefined();
 });
 
-test('who waits in vain is told who is there, or that the wait was ended', async () => {
+test('rejects with the current members on timeout, or reports the abort', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const ready = (options: object) => apps.within('a', (node) => node.ready({ members: 3, ...options }));
@@ -32,7 +32,7 @@ test('who waits in vain is told who is there, or that the wait was ended', async
   await expect(stopped).rejects.toMatchObject({ code: 'stopped' });
 });
 
-test('seeds are not blamed for one whose data is on its way', async () => {
+test('does not blame the seeds while a member’s data is in flight', async () => {
   const { world } = new SimApps('a');
   const [present, seen] = [() => ['a'], () => ['a', 'b']];
   const ready = world.node('a').call((env) => new MemberCountBarrier(env, present, seen).until({ members: 2 }));

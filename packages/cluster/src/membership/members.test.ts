@@ -6,9 +6,9 @@ const DAY_MS = 86_400_000;
 
 describe.each([
   ['', checkedPackets],
-  [', each packet of which counts once,', { ...checkedPackets, isSecret: true }],
-])('processes%s that are all started anew at once', (_how, seal) => {
-  test('see each other again within seconds, and nobody takes them for dead afterwards', async () => {
+  [', with replay protection,', { ...checkedPackets, isSecret: true }],
+])('processes%s that all restart together', (_how, seal) => {
+  test('find each other within seconds and are not declared dead afterwards', async () => {
     const group = new SimGroup(20, { seal });
     await group.untilWhole(10_000);
     for (const name of group.names) group.world.node(name).restart();
@@ -19,7 +19,7 @@ describe.each([
     expect(group.news.filter((line) => !line.endsWith('alive'))).toEqual([]);
   });
 
-  test('do so, too, when others hold their last run for dead and their clocks have been set back', async () => {
+  test('also do so if their previous run was declared dead and their clocks went back', async () => {
     const group = new SimGroup(12, { seal });
     await group.untilWhole(10_000);
     const gone = group.names.slice(3);
@@ -44,7 +44,7 @@ test('a process whose seeds start after it finds them within seconds', async () 
   await group.untilWhole(5000);
 });
 
-test('one that is no seed, and all others, who were started anew at once, know of each other within seconds', async () => {
+test('a non-seed process and the others find each other within seconds after the others restart', async () => {
   const group = new SimGroup(4, { swim: { syncMs: DAY_MS } });
   await group.untilWhole(10_000);
   await group.world.run({ forMs: 30_000 });
@@ -58,12 +58,12 @@ test('one that is no seed, and all others, who were started anew at once, know o
   );
 });
 
-test('who is gone stays gone, though those who were cut off held him for living', async () => {
+test('a departed process is not revived by partitioned members that still list it as alive', async () => {
   const group = new SimGroup(8);
   await group.untilWhole(10_000);
   const cut = group.world.net.partition(['n0'], group.names.slice(1));
   group.world.node('n7').kill();
-  // Too short for n0 to find out by itself.
+  // Too short for n0 to detect the failure itself.
   await group.world.run({ forMs: 1500 });
   cut[Symbol.dispose]();
   await group.world.run({ forMs: 60_000 });
@@ -73,12 +73,12 @@ test('who is gone stays gone, though those who were cut off held him for living'
   expect(group.news.filter((line) => line.includes('n7'))).toEqual([]);
 });
 
-test('a process that has stood still trusts itself less, until others have answered it', async () => {
+test('a process that was paused lowers its own health score until others respond', async () => {
   const group = new SimGroup(5);
   await group.untilWhole(10_000);
   await group.world.run({ forMs: 10_000 });
   expect(group.of('n1').healthScore).toBe(0);
-  // Between two probes: nothing that it had to do is late.
+  // Pause between two probes, so that none of its timers is late.
   for (let times = 0; times < 20 && group.of('n1').healthScore === 0; times++) {
     group.world.node('n1').pause(600);
     await group.world.run({ forMs: 601 });
@@ -92,7 +92,7 @@ test.each([
   [1, ['n9:7500', 'n0:7500'], ['n9:7500']],
   [1, ['n0:7501', '127.0.0.1:7500'], []],
   [2, ['n9:7500', 'n0:7500'], []],
-])('%i with the seeds %j warn of being alone for %j', async (size, seeds, expected) => {
+])('%i processes with the seeds %j warn about isolation for %j', async (size, seeds, expected) => {
   const warned: unknown[] = [];
   const group = new SimGroup(size, { seeds }, { onLog: ({ fields }) => void warned.push(fields?.['seeds']) });
   await group.world.run({ forMs: 120_000 });

@@ -4,7 +4,7 @@ import { packetsOf, readPacket } from './packets.ts';
 
 const context = { clusterId: 7, overheadBytes: 60 };
 
-test('a message goes in as many datagrams as it needs, each full, and nothing of it is missing', () => {
+test('splits a message across full datagrams without losing anything', () => {
   const updates = Array.from({ length: 1000 }, (_, at): MemberUpdate => {
     const state = {
       epoch: 1_700_000_000_000 + at,
@@ -27,7 +27,7 @@ test('a message goes in as many datagrams as it needs, each full, and nothing of
   }
 });
 
-test('what another cluster sends is not read', () => {
+test('ignores packets from another cluster', () => {
   const [packet] = packetsOf('a:1', { kind: 'ack', seq: 1, updates: [] }, context);
   expect(readPacket(packet!, { ...context, clusterId: 8 })).toBeUndefined();
   expect(readPacket(packet!, context)).toEqual({ from: 'a:1', message: { kind: 'ack', seq: 1, updates: [] } });

@@ -3,7 +3,7 @@ import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { ReplayGuard } from './replay-guard.ts';
 
-/** Processes `a:1` and `b:1` and every packet that ever went between them. */
+/** Processes `a:1` and `b:1`, with a record of all packets between them. */
 class Wire {
   readonly all: { readonly to: string; readonly packet: Uint8Array }[] = [];
   readonly read: string[] = [];
@@ -17,7 +17,7 @@ class Wire {
     return guard;
   }
 
-  /** Until nobody has anything more to say. */
+  /** Delivers packets until none is left. */
   carry(): void {
     while (this.#carried < this.all.length) this.deliver(this.all[this.#carried++]!);
     expect(this.all.length).toBeLessThan(1000);
@@ -30,7 +30,7 @@ class Wire {
 }
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (letter) => letter.charCodeAt(0));
 
-test('processes that never met understand each other, with one packet more each', () => {
+test('first contact costs one extra packet in each direction', () => {
   const wire = new Wire();
   const [a, b] = [wire.start('a:1'), wire.start('b:1')];
   a.send('b:1', bytes('hello'));
@@ -42,7 +42,7 @@ test('processes that never met understand each other, with one packet more each'
   expect(wire.all.length).toBe(5);
 });
 
-test('what was recorded counts no second time, neither now nor after a restart of either side', () => {
+test('rejects replayed packets, also after either side restarts', () => {
   const wire = new Wire();
   const a = wire.start('a:1');
   const b = wire.start('b:1');
@@ -66,7 +66,7 @@ test('what was recorded counts no second time, neither now nor after a restart o
   again();
 });
 
-test('a process that was started anew is understood at once, and so are those that knew the former one', () => {
+test('a restarted process and its former peers accept each other immediately', () => {
   const wire = new Wire();
   const a = wire.start('a:1');
   wire.start('b:1').send('a:1', bytes('one'));
@@ -79,7 +79,7 @@ test('a process that was started anew is understood at once, and so are those th
   expect(wire.read).toEqual(['a:1 one', 'b:1 two', 'a:1 three']);
 });
 
-test('packets may overtake each other, and get lost', () => {
+test('tolerates reordered and lost packets', () => {
   const wire = new Wire();
   const a = wire.start('a:1');
   wire.start('b:1');
@@ -93,7 +93,7 @@ test('packets may overtake each other, and get lost', () => {
   expect(wire.read.map((each) => each.at(-1)).join('')).toBe('98764321');
 });
 
-test('what no member has written is refused', () => {
+test('rejects packets that no member created', () => {
   const guard = new Wire().start('a:1');
   expect(guard.receive(Uint8Array.of(1, 2, 3))).toBeUndefined();
   expect(() => guard.receive(Uint8Array.of(2, 1, 1, 1, 1, 65))).toThrow(BytesError);

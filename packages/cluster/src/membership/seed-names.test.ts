@@ -5,7 +5,7 @@ import { Members } from './members.ts';
 import { checkedPackets } from './packet-seal.ts';
 import { SeedNames } from './seed-names.ts';
 
-test('a seed whose name stands for many leads to the one that is there, also when that comes later', async () => {
+test('finds the live process behind a seed name with several addresses, even if it starts later', async () => {
   const world = new World({ seed: 1n });
   const service = ['gone', 'a'];
   const running = new Map<string, Members>();
@@ -29,7 +29,7 @@ test.each([
   ['10.0.0.1', '10.0.0.2:7500'],
   ['::', '10.0.0.2:7500'],
   ['fd00::1', '[fd00::2]:7500'],
-])('who listens at %s asks the machines of a name with both families at %s', async (listening, other) => {
+])('a process listening on %s contacts a dual-stack seed name at %s', async (listening, other) => {
   const world = new World({ seed: 1n });
   const found: string[] = [];
   const addressesOf = async (_host: string, family = 4) =>
@@ -43,7 +43,7 @@ test.each([
 });
 
 test.each([true, false])(
-  'a seed that calls itself otherwise is met, and soon after its restart (a key: %s)',
+  'finds a seed that advertises another address, also soon after its restart (with a key: %s)',
   async (isSecret) => {
     const world = new World({ seed: 1n });
     const running = new Map<string, Members>();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { toText } from '../client/index.ts';
 import { SimCluster } from './cluster.fixture.ts';
 
-test('many clients add to one number at once, through a lost leader, and nothing is lost or counted twice', async () => {
+test('concurrent additions count exactly once across a leader failure', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const clients = await Promise.all([app.connect(), app.connect(), app.connect()]);
@@ -15,7 +15,7 @@ test('many clients add to one number at once, through a lost leader, and nothing
   });
 });
 
-test('a member that is away is needed for the first addition of a cluster only', async () => {
+test('only the first addition in a cluster needs every member to be reachable', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -35,7 +35,7 @@ test('a member that is away is needed for the first addition of a cluster only',
   });
 });
 
-test('what cannot be added is refused in the words of the call', async () => {
+test('errors for an invalid addition name the method and argument', async () => {
   const cluster = new SimCluster({ nodes: 1 });
   await cluster.run(async (app) => {
     const client = await app.connect();

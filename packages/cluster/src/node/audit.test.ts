@@ -3,7 +3,7 @@ import type { AuditEntry } from '../core/audit.ts';
 import { SimCluster } from './cluster.fixture.ts';
 import { openPasswords } from './passwords.fixture.ts';
 
-test('an audit hears who changed what at which node, with its outcome, and no values or passwords', async () => {
+test('audit events include the user, target, node and outcome, but no values or passwords', async () => {
   const entries: AuditEntry[] = [];
   const audit = (entry: AuditEntry): void => void entries.push(entry);
   const cluster = new SimCluster({ nodes: 1, config: { passwords: openPasswords, audit } });

@@ -1,6 +1,6 @@
 /**
- * What an application may rely on, checked while everything underneath fails: writes count once, a guarded write is never a stale
- * holder's, a watch misses nothing and repeats nothing, and a lease that its holder believes in is one that the cluster knows.
+ * Checks the client guarantees under injected faults: writes apply once, a stale holder's guarded write fails, watches
+ * have no gaps or duplicates, and a lease that its holder considers alive exists in the cluster.
  */
 import { drawProfile, Nemesis, planFaults, worldOptions } from '@quorate/sim/nemesis';
 import { type Client, CoreError, get, put, toText } from '../client/index.ts';
@@ -13,7 +13,7 @@ export interface ChaosResult {
   readonly faults: number;
 }
 
-/** Counts what was certainly done, and what perhaps was. */
+/** Counts acknowledged writes and writes with an unknown outcome. */
 class Tally {
   acknowledged = 0;
   unknown = 0;
@@ -27,7 +27,7 @@ class Tally {
     }
   }
 
-  /** Why `found` cannot be, if it cannot. */
+  /** Returns a violation if `found` is outside the possible range. */
   rejection(what: string, found: number): string[] {
     const { acknowledged, unknown } = this;
     if (found >= acknowledged && found <= acknowledged + unknown) return [];
@@ -101,7 +101,7 @@ class Chaos {
     }
   }
 
-  /** Now and then, and longer than a lease lives, the application reaches nobody. */
+  /** Periodically partitions the application from all nodes for longer than a lease TTL. */
   async #cutOff(durationMs: number): Promise<void> {
     const { env, cluster } = this.#app;
     const random = env.random.stream('cut-off');
@@ -124,7 +124,7 @@ class Chaos {
     await this.#increments.try(async () => (await client.txn(parts, { timeoutMs: 3000 })).succeeded);
   }
 
-  /** Reads, and writes one more: right only if nobody else does so at the same time. */
+  /** Does a read-modify-write increment, which is correct only under mutual exclusion. */
   async #writeUnderLock(client: Client): Promise<void> {
     await this.#guarded.try(async () => {
       const patience = new AbortController();
@@ -149,7 +149,7 @@ class Chaos {
         await this.#app.sleep(100);
         const found = await client.get('leased', { timeoutMs: 10_000 });
         if (found?.lease !== lease.id && lease.alive)
-          this.violations.push(`lease ${lease.id} is believed in, but its key is gone`);
+          this.violations.push(`lease ${lease.id} is considered alive, but its key is gone`);
       }
     } catch (error) {
       if (!(error instanceof CoreError)) throw error;
@@ -168,7 +168,7 @@ class Chaos {
     }
   }
 
-  /** Everything is healed: it must go on, and be as it should. */
+  /** Checks progress and the final state after all faults are healed. */
   async check(): Promise<void> {
     const app = this.#app;
     const client = await app.connect({ timeoutMs: 60_000 });

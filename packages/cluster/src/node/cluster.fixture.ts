@@ -17,7 +17,7 @@ export interface ClusterOptions extends Omit<WorldOptions, 'seed'> {
 export class SimCluster {
   readonly world: World;
   readonly names: readonly string[];
-  /** The running node of each name. */
+  /** The running nodes by name. */
   readonly running: Map<string, CoreNode> = new Map();
   readonly #config: Partial<CoreNodeConfig>;
   readonly #started: Map<string, () => void> = new Map();
@@ -33,7 +33,7 @@ export class SimCluster {
     return Object.fromEntries(this.names.map((name) => [name, addressOf(name)]));
   }
 
-  /** Starts the node of that name; `config` says how it belongs to the cluster. */
+  /** Starts the named node. `config` sets how it founds or joins the cluster. */
   start(name: string, config: Partial<CoreNodeConfig>): void {
     this.world.node(name).start(async (env) => {
       const listen = { host: name, port: PORT };
@@ -44,7 +44,7 @@ export class SimCluster {
     });
   }
 
-  /** Calls `fn` whenever the node of that name has been started, by whomever. */
+  /** Calls `fn` every time the named node starts. */
   onStarted(name: string, fn: () => void): void {
     this.#started.set(name, fn);
     if (this.running.has(name)) fn();
@@ -66,7 +66,7 @@ export class SimCluster {
     return this.leader;
   }
 
-  /** Runs `scenario` on a machine of its own, until it has ended. */
+  /** Runs `scenario` to completion on its own machine. */
   async run<T>(scenario: (app: App) => Promise<T>, withinMs = 120_000): Promise<T> {
     const machine = this.world.node('app');
     if (!machine.isRunning) machine.start(() => {});
@@ -77,7 +77,7 @@ export class SimCluster {
   }
 }
 
-/** What a scenario has at hand. */
+/** The helpers available to a scenario. */
 export class App {
   readonly env: Env;
   readonly cluster: SimCluster;
@@ -95,7 +95,7 @@ export class App {
     return new Promise((resolve) => this.env.timers.at(Instant.add(this.env.clock.monotonic(), ms), resolve));
   }
 
-  /** Looks every 10 ms until `condition` holds. */
+  /** Polls every 10 ms until `condition` holds. */
   async until(condition: () => boolean, withinMs = 20_000): Promise<void> {
     for (let waited = 0; !condition(); waited += 10) {
       if (waited >= withinMs) throw new Error(`not within ${withinMs} ms: ${condition}`);

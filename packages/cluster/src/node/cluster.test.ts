@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { toText } from '../client/index.ts';
 import { SimCluster } from './cluster.fixture.ts';
 
-test('what one client writes another reads, whichever node each is connected to', async () => {
+test('one client reads another’s writes through any node', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const [one, two] = [await app.connect(), await app.connect()];
@@ -12,7 +12,7 @@ test('what one client writes another reads, whichever node each is connected to'
   });
 });
 
-test('a client goes on within a second when the leader is killed, and nothing acknowledged is lost', async () => {
+test('a client resumes within a second of a leader crash and loses no acknowledged write', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -26,7 +26,7 @@ test('a client goes on within a second when the leader is killed, and nothing ac
   });
 });
 
-test('all nodes killed and started again have everything that was acknowledged', async () => {
+test('acknowledged writes survive a crash of all nodes', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();

@@ -10,7 +10,7 @@ const good: CoreNodeConfig = {
 };
 
 describe('a configuration', () => {
-  test('that is complete is taken', () => {
+  test('is accepted when complete', () => {
     expect(() => checkConfig(good)).not.toThrow();
     expect(() => checkConfig({ ...good, initialCluster: {}, join: ['127.0.0.1:1'] })).not.toThrow();
   });
@@ -27,7 +27,7 @@ describe('a configuration', () => {
     ['join', { join: ['127.0.0.1:1'] }, /either founds a cluster or joins one/],
     ['quotaBytes', { quotaBytes: 0 }, /above 0, got 0/],
   ];
-  test.each(wrong)('with a wrong %s is refused, naming it', (key, change, message) => {
+  test.each(wrong)('with an invalid %s is rejected by name', (key, change, message) => {
     const attempt = (): void => checkConfig({ ...good, ...change });
     expect(attempt).toThrow(NodeConfigError);
     expect(attempt).toThrow(message);
@@ -36,14 +36,14 @@ describe('a configuration', () => {
 });
 
 describe('ids', () => {
-  test('of a cluster depend on its founders and its token, not on the order in which they are given', () => {
+  test('of a cluster depend on its founders and token, but not on their order', () => {
     const id = clusterIdOf({ a: 'h:1', b: 'h:2' }, 't');
     expect(clusterIdOf({ b: 'h:2', a: 'h:1' }, 't')).toBe(id);
     expect(clusterIdOf({ a: 'h:1', b: 'h:2' }, 'u')).not.toBe(id);
     expect(clusterIdOf({ a: 'h:1', b: 'h:3' }, 't')).not.toBe(id);
   });
 
-  test('of members are safe integers above 0, and differ', () => {
+  test('of members are distinct positive safe integers', () => {
     const ids = Array.from({ length: 5000 }, (_, i) => founderIdOf(i % 50, `node-${i}`));
     expect(ids.every((id) => Number.isSafeInteger(id) && id > 0)).toBe(true);
     expect(new Set(ids).size).toBe(ids.length);

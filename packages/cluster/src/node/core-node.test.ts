@@ -26,7 +26,7 @@ async function single(dataDirectory?: string): Promise<CoreNode> {
   return node;
 }
 
-test('one node stores what a client puts, and finds it again after a restart', async () => {
+test('a single node keeps its data across a restart', async () => {
   const directory = await mkdtemp(`${tmpdir()}/quorate-node-`);
   undo.push(() => rm(directory, { recursive: true, force: true }));
   const node = await single(directory);
@@ -42,7 +42,7 @@ test('one node stores what a client puts, and finds it again after a restart', a
   expect(toText(found!.value)).toBe('hello');
 });
 
-test('whatever a client of a node waits for ends with that node, and so does whatever comes later', async () => {
+test('stopping a node rejects pending and later calls of its local clients', async () => {
   const node = await single();
   const client = await node.client();
   const closedBefore = await node.client();
@@ -70,7 +70,7 @@ test('whatever a client of a node waits for ends with that node, and so does wha
   expect(await Promise.allSettled(core)).toMatchObject(core.map(() => stopped));
 });
 
-test('a founder whose port was taken begins in the same directory with another port', async () => {
+test('a founder whose port was in use can start in the same directory with another port', async () => {
   const { port } = (await single()).address;
   const dataDirectory = await mkdtemp(`${tmpdir()}/quorate-node-`);
   undo.push(() => rm(dataDirectory, { recursive: true, force: true }));
@@ -86,7 +86,7 @@ test('a founder whose port was taken begins in the same directory with another p
   await expect(start(port, '127.0.0.1:1')).rejects.toMatchObject({ code: 'address-in-use' });
   const node = await start(0, '127.0.0.1:2');
   undo.push(() => node.stop());
-  // Now it has begun, and stays who it is, wherever it is said to be.
+  // After the first successful start, its identity no longer depends on the configured address.
   await node.stop();
   const again = await start(0, '127.0.0.1:1');
   undo.push(() => again.stop());

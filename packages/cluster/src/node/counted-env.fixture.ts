@@ -1,7 +1,7 @@
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 
-/** An environment whose timers are counted: `pending` are those that have neither fired nor been taken back. */
+/** An environment that counts timers. `pending` is the number that have neither fired nor been cancelled. */
 export class CountedEnv {
   readonly pending: Set<object> = new Set();
   readonly env: Env;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimCluster } from './cluster.fixture.ts';
 
-test('a node counts the leaders that it has seen, and the writes that failed for want of one', async () => {
+test('counts leader changes and writes that failed for lack of a leader', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -28,7 +28,7 @@ test('a node counts the leaders that it has seen, and the writes that failed for
   });
 });
 
-test('a node measures its log and its ways to the others, and counts what could not be sent to one that is gone', async () => {
+test('measures log and peer latency, and counts failed sends to an unreachable peer', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();

@@ -17,7 +17,7 @@ const scenario = (
 };
 
 describe('a client', () => {
-  scenario('that cannot reach the leader, but others can, writes through them', async (app, cluster) => {
+  scenario('writes through other members when it cannot reach the leader', async (app, cluster) => {
     const client = await app.connect({ timeoutMs: 20_000 });
     await client.put('a', '1');
     const leader = cluster.leader!;
@@ -30,7 +30,7 @@ describe('a client', () => {
     expect(toText((await client.get('a'))!.value)).toBe('19');
   });
 
-  scenario('that knows one member only learns of the others', async (app, cluster) => {
+  scenario('discovers the other members from one address', async (app, cluster) => {
     const client = await app.connect({ endpoints: ['a:7410'], timeoutMs: 20_000 });
     await client.put('a', '1');
     await app.sleep(1000);
@@ -38,30 +38,27 @@ describe('a client', () => {
     await client.put('a', '2');
   });
 
-  scenario('is told why when nobody answers', async (app) => {
+  scenario('reports the cause when no server responds', async (app) => {
     const nobody = app.connect({ endpoints: ['a:9'], timeoutMs: 1000 });
     await expect(nobody).rejects.toThrow(/no answer within 1000 ms \(a:9: .*nobody listens/);
   });
 
-  scenario(
-    'whose watch is on a member that the others have lost hears the news from another one',
-    async (app, cluster) => {
-      const writer = await app.connect({ timeoutMs: 20_000 });
-      await writer.put('a', '1');
-      const lost = cluster.leader!;
-      const client = await app.connect({ endpoints: [`${lost}:7410`], timeoutMs: 20_000 });
-      const watcher = client.watch('a');
-      await watcher.started;
-      // Its clients still reach it, and it answers their pings.
-      cluster.world.net.partition([lost], cluster.others(lost));
-      await app.until(() => cluster.leader !== undefined && cluster.leader !== lost);
-      await writer.put('a', '2');
-      const { value } = await watcher.next();
-      expect(toText(value!.events[0]!.kv.value)).toBe('2');
-    },
-  );
+  scenario('moves its watch off a partitioned member', async (app, cluster) => {
+    const writer = await app.connect({ timeoutMs: 20_000 });
+    await writer.put('a', '1');
+    const lost = cluster.leader!;
+    const client = await app.connect({ endpoints: [`${lost}:7410`], timeoutMs: 20_000 });
+    const watcher = client.watch('a');
+    await watcher.started;
+    // The member still answers its clients' pings.
+    cluster.world.net.partition([lost], cluster.others(lost));
+    await app.until(() => cluster.leader !== undefined && cluster.leader !== lost);
+    await writer.put('a', '2');
+    const { value } = await watcher.next();
+    expect(toText(value!.events[0]!.kv.value)).toBe('2');
+  });
 
-  scenario('goes to another member when its own is silent', async (app, cluster) => {
+  scenario('switches members when its own is unresponsive', async (app, cluster) => {
     const client = await app.connect({ timeoutMs: 20_000 });
     await client.put('a', '1');
     cluster.world.node(cluster.leader!).pause();
@@ -72,7 +69,7 @@ describe('a client', () => {
 });
 
 describe('a node', () => {
-  scenario('that is stopped hands its lead over, so that writers hardly notice', async (app, cluster) => {
+  scenario('transfers leadership on shutdown, so that writes barely pause', async (app, cluster) => {
     const client = await app.connect({ timeoutMs: 20_000 });
     const gaps: number[] = [];
     let last = app.env.clock.monotonic();
@@ -93,7 +90,7 @@ describe('a node', () => {
   });
 
   scenario(
-    'whose disk fails says so, acknowledges nothing more, and the others go on',
+    'reports a disk failure and stops acknowledging writes, while the others continue',
     async (app, cluster) => {
       const client = await app.connect({ timeoutMs: 20_000 });
       const leader = cluster.leader!;
@@ -113,7 +110,7 @@ describe('a node', () => {
   );
 });
 
-test('a single node refuses a directory that belongs to another cluster', async () => {
+test('a single node rejects a data directory of another cluster', async () => {
   const cluster = new SimCluster({ nodes: 1, onProcessError: 'exit' });
   await cluster.untilLeader();
   cluster.world.node('a').kill();

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { type Client, CoreError, get, put } from '../client/index.ts';
 import { type App, SimCluster } from './cluster.fixture.ts';
 
-/** Adds one to the version of `counter`; the session makes sure that a repetition does not add another. */
+/** Increments the version of `counter`. The session deduplicates retries. */
 const increment = (client: Client): Promise<unknown> =>
   client.txn({ then: [put('counter', ''), get('counter')] }, { timeoutMs: 60_000 });
 
@@ -20,7 +20,7 @@ describe.each([1n, 2n, 3n])('with seed %s', (seed) => {
     expect(found).toBe(expected);
   });
 
-  test('a counter incremented while leaders are killed ends at exactly as many as were acknowledged', async () => {
+  test('a counter incremented while leaders are killed equals the number of acknowledged writes', async () => {
     const cluster = new SimCluster({ seed });
     const [acknowledged, found] = await cluster.run(async (app) => {
       const client = await app.connect({ timeoutMs: 60_000 });
@@ -54,14 +54,14 @@ async function killLeaders(app: App, times: number): Promise<void> {
   }
 }
 
-test('a write whose answer never came says that its outcome is unknown, and one that was never sent that it was not applied', async () => {
+test('an unanswered write has an unknown outcome, and an unsent write is not applied', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
     const cut = cluster.world.net.partition(['app'], cluster.names);
     const lost = await client.put('a', '1', { timeoutMs: 300 }).catch((error: unknown) => error);
     expect(lost).toMatchObject({ code: 'timed-out', outcome: 'unknown' });
-    // The connection is given up while something is expected on it; then there is no other.
+    // The connection is dropped with a request in flight, and no other server is reachable.
     await expect(client.get('a', { timeoutMs: 4000 })).rejects.toMatchObject({ outcome: 'not-applied' });
     const unsent = await client.put('a', '2', { timeoutMs: 300 }).catch((error: unknown) => error);
     expect(unsent).toBeInstanceOf(CoreError);
@@ -71,7 +71,7 @@ test('a write whose answer never came says that its outcome is unknown, and one 
   });
 });
 
-test('a signal aborts a call, and leaves nothing on the signal', async () => {
+test('a signal aborts a call, and the listener is removed', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -86,7 +86,7 @@ test('a signal aborts a call, and leaves nothing on the signal', async () => {
   });
 });
 
-test('writes beyond the window of a session wait for their turn', async () => {
+test('queues writes that exceed the session window', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();

@@ -1,6 +1,6 @@
 /**
- * Whatever an application does, and whatever happens to it and to the cluster meanwhile: once all is well again, every call has ended, every watch
- * hears the next change, every lock can be had, and a client that is closed has left nothing behind. At no time do two hold one lock.
+ * Checks liveness under random calls and faults. After the faults are healed, every call has settled, every watch sees
+ * the next change, every lock can be acquired, and closed clients have leaked nothing. No lock ever has two holders.
  */
 import { getEventListeners } from 'node:events';
 import type { Env } from '@quorate/env';
@@ -10,7 +10,7 @@ import { CountedEnv } from './counted-env.fixture.ts';
 
 type Random = ReturnType<Env['random']['stream']>;
 
-/** Something begun that must have ended in the end. */
+/** An operation that must eventually settle. */
 interface Outstanding {
   readonly what: string;
   ended: boolean;
@@ -29,12 +29,12 @@ interface Observer {
   over: boolean;
 }
 
-/** One lies under the other, as paths do. */
+/** One name is nested under the other, like a path. */
 const NAMES = ['x', 'x/y'];
-/** How waits without a bound may end. */
+/** The errors that an unbounded wait may end with. */
 const WANTED_ENDS = ['aborted', 'stopped'];
 
-/** One application, and what it has under way. */
+/** One application and its pending operations. */
 class Life {
   readonly objections: string[] = [];
   readonly #app: App;
@@ -43,10 +43,10 @@ class Life {
   readonly #outstanding: Outstanding[] = [];
   readonly #watches: Observed[] = [];
   readonly #observers: Observer[] = [];
-  /** Who had each lock last. */
+  /** The last holder of each lock. */
   readonly #holders: Map<string, Lock> = new Map();
   readonly #undo: (() => void)[] = [];
-  /** Handed to many calls, and never aborted. */
+  /** Shared by many calls, and never aborted. */
   readonly #patient: AbortController = new AbortController();
   readonly #impatient: AbortController[] = [];
   #client!: Client;
@@ -92,7 +92,7 @@ class Life {
       });
   }
 
-  /** Never aborted, aborted before the call, in the same turn, or some time later. */
+  /** Returns a signal that aborts never, before the call, in the same tick, or later. */
   #signal(): AbortSignal {
     if (this.#random.below(2) === 0) return this.#patient.signal;
     const controller = new AbortController();
@@ -148,7 +148,7 @@ class Life {
 
   async #holdAlone(locking: Promise<Lock>, holdMs: number): Promise<void> {
     const lock = await locking;
-    // Names are known by the keys, whose last part is the holder's own.
+    // The key identifies the name. Its last segment is specific to the holder.
     const name = lock.key.slice(0, lock.key.lastIndexOf('/'));
     const other = this.#holders.get(name);
     if (other !== undefined && isHeld(other) && isHeld(lock)) this.objections.push(`${name} is held by two`);
@@ -272,7 +272,7 @@ class Life {
     await this.#client.compact(revision);
   }
 
-  /** The old one is closed with all that it has under way; until there is another, calls are made on it all the same. */
+  /** Closes the client with its calls pending. New calls go to the closed client until it is replaced. */
   #replaceClient(): void {
     if (this.#replacing) return;
     this.#replacing = true;
@@ -322,11 +322,11 @@ class Life {
     try {
       await using _lock = await this.#client.lock(name, { ttlSeconds: 2, signal: patience.signal });
     } catch (error) {
-      this.objections.push(`${name} cannot be had: ${(error as Error).message}`);
+      this.objections.push(`${name} cannot be acquired: ${(error as Error).message}`);
     }
   }
 
-  /** When all clients are closed. */
+  /** Checks for leaks after all clients are closed. */
   async leftovers(): Promise<void> {
     await this.#app.sleep(5000);
     if (this.#counted.pending.size > 0) this.objections.push(`${this.#counted.pending.size} timers are left`);
@@ -350,7 +350,7 @@ function pick<T>(random: Random, among: readonly T[]): T {
   return among[random.below(among.length)]!;
 }
 
-/** Why it should not have gone as it did. */
+/** Returns the violations found in the run. */
 export async function liveThrough(seed: bigint, steps: number): Promise<readonly string[]> {
   const cluster = new SimCluster({ seed });
   await cluster.untilLeader();

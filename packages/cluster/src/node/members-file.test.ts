@@ -15,7 +15,7 @@ async function setUp(): Promise<{ disk: SimDisk; file: MembersFile; read: () => 
   return { disk, file: open(), read: () => open().read() };
 }
 
-test('the members last saved are read again', async () => {
+test('reads the members that were saved last', async () => {
   const { file, read } = await setUp();
   file.save([one]);
   file.save([one, other]);
@@ -23,7 +23,7 @@ test('the members last saved are read again', async () => {
   expect(await read()).toEqual([one, other]);
 });
 
-test('a list that is in the file already does not touch the disk', async () => {
+test('does not rewrite an unchanged list', async () => {
   const { disk, file } = await setUp();
   file.save([one]);
   await file.close();
@@ -37,7 +37,7 @@ test('a list that is in the file already does not touch the disk', async () => {
   expect(await file.read()).toEqual([other]);
 });
 
-test('a list that could not be written is written when it comes again', async () => {
+test('writes a list again after saving it failed', async () => {
   const { disk, file, read } = await setUp();
   disk.faults.failNext('write');
   file.save([one]);
@@ -48,7 +48,7 @@ test('a list that could not be written is written when it comes again', async ()
   expect(await read()).toEqual([one]);
 });
 
-test('after a write that failed half way, the list before it is written again', async () => {
+test('rewrites the previous list after a partly failed write', async () => {
   const { disk, file, read } = await setUp();
   file.save([one]);
   await file.close();
@@ -61,7 +61,7 @@ test('after a write that failed half way, the list before it is written again', 
   expect(await read()).toEqual([one]);
 });
 
-test('a file that is missing or cannot be read is no list', async () => {
+test('treats a missing or unreadable file as no list', async () => {
   const { disk, file } = await setUp();
   expect(await file.read()).toEqual([]);
   const damaged = await disk.open('/data/members.json', 'create');

@@ -22,14 +22,14 @@ const JOIN = { join: ['a', 'b', 'c'].map(addressOf), initialCluster: {} };
 
 const HALF_ADDED = 4711;
 
-/** What an addition leaves behind when its leader is lost between the record and the configuration. */
+/** Creates the orphaned record that remains if the leader fails between the record and the configuration change. */
 async function halfAdd(cluster: SimCluster, name: string): Promise<void> {
   const { core } = cluster.running.get(cluster.leader!)!;
   const member = { id: HALF_ADDED, name, peerAddress: addressOf(name), clientUrls: [] };
   await cluster.world.node(cluster.leader!).call(() => core.write({ kind: 'member-put', member }));
 }
 
-/** Waits until the cluster's members are those of these names, all of them voters. */
+/** Waits until exactly the named members are voters. */
 async function untilVoters(app: App, client: Client, names: readonly string[]): Promise<void> {
   let members: readonly MemberStatus[] = [];
   for (let tries = 0; tries < 400; tries++) {
@@ -54,7 +54,7 @@ describe('a node that joins', () => {
     for (let i = 0; i < 50; i++) await client.put(`k${i}`, 'v');
     cluster.start('d', JOIN);
     await untilVoters(app, client, ['a', 'b', 'c', 'd']);
-    // With d, the majority is three of four: it must really take part.
+    // With d, the majority is three of four, so d must take part.
     cluster.world.node('a').kill();
     await client.put('with', 'd');
     const joined = cluster.running.get('d')!;
@@ -63,7 +63,7 @@ describe('a node that joins', () => {
   });
 
   scenario(
-    'becomes known to a client that was connected before, and has been idle since',
+    'is discovered by an idle client that connected earlier',
     async (app, client, cluster) => {
       const operator = await app.connect();
       for (const name of ['b', 'c']) cluster.start(name, { join: [addressOf('a')], initialCluster: {} });
@@ -76,7 +76,7 @@ describe('a node that joins', () => {
     { nodes: 1 },
   );
 
-  scenario('takes the place that an operator has made for it', async (app, client, cluster) => {
+  scenario('uses the member entry that an operator added for it', async (app, client, cluster) => {
     const added = await client.cluster.addMember({ name: 'd', peerAddress: addressOf('d'), clientUrls: [] });
     expect(added.isLearner).toBe(true);
     cluster.start('d', JOIN);
@@ -84,35 +84,32 @@ describe('a node that joins', () => {
     expect(cluster.running.get('d')!.status.memberId).toBe(added.id);
   });
 
-  scenario('stays a learner when it is told to', async (app, client, cluster) => {
+  scenario('stays a learner if configured to', async (app, client, cluster) => {
     cluster.start('d', { ...JOIN, joinAs: 'learner' });
     await app.until(() => (cluster.running.get('d')?.status.raft.appliedIndex ?? 0) > 3);
     await app.sleep(2000);
     expect((await client.cluster.members()).find(({ name }) => name === 'd')).toMatchObject({ isLearner: true });
   });
 
-  scenario(
-    'added as a learner through etcd’s interface it stays one until somebody promotes it',
-    async (app, client, cluster) => {
-      const place = { name: learnerNameAt(addressOf('d')), peerAddress: addressOf('d'), clientUrls: [] };
-      const { id } = await client.cluster.addMember(place, { learner: true });
-      const isLearner = async () => (await client.cluster.members()).find((member) => member.id === id)!.isLearner;
-      cluster.start('d', JOIN);
-      await app.until(() => (cluster.running.get('d')?.status.raft.appliedIndex ?? 0) > 3);
-      await app.sleep(2000);
-      expect(await isLearner()).toBe(true);
-      cluster.world.node('d').kill();
-      cluster.running.delete('d');
-      cluster.start('d', JOIN);
-      await app.until(() => cluster.running.get('d')?.status.raft.leader !== undefined);
-      await app.sleep(2000);
-      expect(await isLearner()).toBe(true);
-      await client.cluster.promoteMember(id);
-      await untilVoters(app, client, ['a', 'b', 'c', 'd']);
-    },
-  );
+  scenario('stays a learner until promoted, if added as one through the etcd API', async (app, client, cluster) => {
+    const place = { name: learnerNameAt(addressOf('d')), peerAddress: addressOf('d'), clientUrls: [] };
+    const { id } = await client.cluster.addMember(place, { learner: true });
+    const isLearner = async () => (await client.cluster.members()).find((member) => member.id === id)!.isLearner;
+    cluster.start('d', JOIN);
+    await app.until(() => (cluster.running.get('d')?.status.raft.appliedIndex ?? 0) > 3);
+    await app.sleep(2000);
+    expect(await isLearner()).toBe(true);
+    cluster.world.node('d').kill();
+    cluster.running.delete('d');
+    cluster.start('d', JOIN);
+    await app.until(() => cluster.running.get('d')?.status.raft.leader !== undefined);
+    await app.sleep(2000);
+    expect(await isLearner()).toBe(true);
+    await client.cluster.promoteMember(id);
+    await untilVoters(app, client, ['a', 'b', 'c', 'd']);
+  });
 
-  scenario('joins although an earlier addition of it was cut short', async (app, client, cluster) => {
+  scenario('succeeds after an interrupted earlier attempt', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     await halfAdd(cluster, 'd');
     cluster.start('d', JOIN);
@@ -120,7 +117,7 @@ describe('a node that joins', () => {
     expect(cluster.running.get('d')!.status.memberId).not.toBe(HALF_ADDED);
   });
 
-  scenario('finds its cluster again after a restart of all', async (app, client, cluster) => {
+  scenario('finds its cluster again after all nodes restart', async (app, client, cluster) => {
     cluster.start('d', JOIN);
     await untilVoters(app, client, ['a', 'b', 'c', 'd']);
     await app.sleep(500);
@@ -131,10 +128,10 @@ describe('a node that joins', () => {
   });
 });
 
-describe('initialCluster, kept up to date after the founding', () => {
+describe('an initialCluster that was updated after founding', () => {
   const moved = 'elsewhere:7410';
 
-  scenario('is no reason to refuse a founder, nor one that joined', async (app, client, cluster) => {
+  scenario('is accepted by founders and by members that joined', async (app, client, cluster) => {
     cluster.start('d', JOIN);
     await untilVoters(app, client, ['a', 'b', 'c', 'd']);
     await client.put('before', '1');
@@ -148,7 +145,7 @@ describe('initialCluster, kept up to date after the founding', () => {
     for (const [name, node] of cluster.running) expect(node.status.memberId).toBe(ids.get(name));
   });
 
-  scenario('is no reason to refuse one that has joined under the name of a founder', async (app, client, cluster) => {
+  scenario('is accepted by a member that joined under a founder’s name', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const [name] = cluster.others(cluster.leader) as [string];
     const node = cluster.world.node(name);
@@ -167,7 +164,7 @@ describe('initialCluster, kept up to date after the founding', () => {
     expect(cluster.running.get(name)!.status.memberId).toBe(memberId);
   });
 
-  scenario('may know a founder at another address', async (app, client, cluster) => {
+  scenario('may list a founder at a new address', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     await app.sleep(500);
     const [first, second] = cluster.others(cluster.leader);
@@ -179,7 +176,7 @@ describe('initialCluster, kept up to date after the founding', () => {
   });
 
   scenario(
-    'does not make the directory of one member that of another',
+    'does not let a member use another member’s directory',
     async (app, client, cluster) => {
       await untilVoters(app, client, ['a', 'b', 'c']);
       await app.sleep(500);
@@ -192,9 +189,9 @@ describe('initialCluster, kept up to date after the founding', () => {
   );
 });
 
-describe('a node that was added without a name, by a client of etcd', () => {
+describe('a node added without a name by an etcd client', () => {
   for (const learner of [true, false]) {
-    scenario(`takes the place that waits at its address (learner: ${learner})`, async (app, client, cluster) => {
+    scenario(`uses the member entry for its address (learner: ${learner})`, async (app, client, cluster) => {
       await untilVoters(app, client, ['a', 'b', 'c']);
       await client.cluster.addMember({ name: '', peerAddress: addressOf('e'), clientUrls: [] });
       await client.cluster.addMember({ name: '', peerAddress: addressOf('d'), clientUrls: [] }, { learner });
@@ -206,7 +203,7 @@ describe('a node that was added without a name, by a client of etcd', () => {
 });
 
 describe('a member', () => {
-  scenario('that was removed is not asked any more, and can be replaced', async (app, client, cluster) => {
+  scenario('that was removed is no longer contacted, and can be replaced', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const victim = cluster.others(cluster.leader)[0]!;
     cluster.world.node(victim).kill();
@@ -218,7 +215,7 @@ describe('a member', () => {
   });
 
   scenario(
-    'that comes back with an empty disk is refused, because it has forgotten its votes',
+    'that returns with an empty disk is rejected, because it has lost its votes',
     async (app, client, cluster) => {
       await untilVoters(app, client, ['a', 'b', 'c']);
       await client.put('a', '1');
@@ -233,7 +230,7 @@ describe('a member', () => {
   );
 
   scenario(
-    'that comes back with an empty disk is refused, though it reaches nobody who leads at first',
+    'that returns with an empty disk is rejected, even if it first reaches no leader',
     async (app, client, cluster) => {
       await untilVoters(app, client, ['a', 'b', 'c']);
       await client.put('a', '1');
@@ -253,7 +250,7 @@ describe('a member', () => {
   );
 
   scenario(
-    'that comes back with an empty disk gets a new id when the present leader has never heard of it',
+    'that returns with an empty disk gets a new id if the current leader has never heard from it',
     async (app, client, cluster) => {
       await untilVoters(app, client, ['a', 'b', 'c']);
       const [victim, heir] = cluster.others(cluster.leader);
@@ -268,13 +265,13 @@ describe('a member', () => {
     },
   );
 
-  scenario('whose addition was cut short is no voter', async (app, client, cluster) => {
+  scenario('whose addition was interrupted is not a voter', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     await halfAdd(cluster, 'd');
     expect((await client.cluster.members()).find(({ name }) => name === 'd')).toMatchObject({ isLearner: true });
   });
 
-  scenario('that leads can be removed: it hands over first', async (app, client, cluster) => {
+  scenario('that leads transfers leadership before it is removed', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const old = cluster.leader!;
     await client.cluster.removeMember(idOf(await client.cluster.members(), old));
@@ -283,7 +280,7 @@ describe('a member', () => {
     expect(cluster.leader).not.toBe(old);
   });
 
-  scenario('that was removed finds out, says so, and leaves the others alone', async (app, client, cluster) => {
+  scenario('that was removed detects and reports it, and does not disrupt the others', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const victim = cluster.others(cluster.leader)[0]!;
     const node = cluster.running.get(victim)!;
@@ -295,7 +292,7 @@ describe('a member', () => {
     const own = await node.client({ timeoutMs: 20_000 });
     await client.cluster.removeMember(idOf(await client.cluster.members(), victim));
     await app.until(() => told === 1, 5000);
-    // Its client has learnt of the others, and goes on with them.
+    // Its client has discovered the other members and continues with them.
     await own.put('by its client', '1');
     await own.close();
     expect(node.status.removed).toBe(true);
@@ -304,7 +301,7 @@ describe('a member', () => {
     for (const name of cluster.others(victim)) expect(cluster.running.get(name)!.status.removed).toBe(false);
   });
 
-  scenario('that was down when it was removed finds out when it starts', async (app, client, cluster) => {
+  scenario('that was removed while down detects it at startup', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const victim = cluster.others(cluster.leader)[0]!;
     cluster.world.node(victim).crash();
@@ -315,11 +312,11 @@ describe('a member', () => {
     await app.until(() => cluster.running.get(victim)!.status.removed === true, 5000);
   });
 
-  scenario('that is merely cut off does not take itself for removed', async (app, client, cluster) => {
+  scenario('that is only partitioned does not consider itself removed', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const [alone, other] = cluster.others(cluster.leader);
     const leader = cluster.leader!;
-    // It reaches one follower, but nobody who leads.
+    // It reaches one follower, but not the leader.
     cluster.world.net.partition([alone!], [leader]);
     await app.sleep(20_000);
     expect(cluster.running.get(alone!)!.status.removed).toBe(false);
@@ -329,7 +326,7 @@ describe('a member', () => {
     expect(cluster.running.get(alone!)!.status.removed).toBe(false);
   });
 
-  scenario('can be given the lead', async (app, client, cluster) => {
+  scenario('can be made leader', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     for (const name of cluster.names) {
       await client.cluster.moveLeader(idOf(await client.cluster.members(), name));
@@ -339,7 +336,7 @@ describe('a member', () => {
     await expect(client.cluster.moveLeader(12345)).rejects.toMatchObject({ code: 'bad-leader-transferee' });
   });
 
-  scenario('can be renamed, but not to a name that another has', async (app, client) => {
+  scenario('can be renamed, but not to a name in use', async (app, client) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const { isLearner: _, ...member } = (await client.cluster.members())[0]!;
     await client.cluster.updateMember({ ...member, clientUrls: ['http://x:1'] });
@@ -351,8 +348,8 @@ describe('a member', () => {
   });
 });
 
-describe('a change of the membership is refused', () => {
-  scenario('when the name or the address is taken', async (app, client) => {
+describe('a membership change is rejected', () => {
+  scenario('when the name or the address is in use', async (app, client) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const taken = { name: 'a', peerAddress: addressOf('z'), clientUrls: [] };
     await expect(client.cluster.addMember(taken)).rejects.toMatchObject({ code: 'member-exists' });
@@ -368,7 +365,7 @@ describe('a change of the membership is refused', () => {
     });
   });
 
-  scenario('when there is no such member, or it votes already', async (app, client) => {
+  scenario('when the member does not exist or is already a voter', async (app, client) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     await expect(client.cluster.promoteMember(12345)).rejects.toMatchObject({ code: 'member-not-found' });
     await expect(client.cluster.removeMember(12345)).rejects.toMatchObject({ code: 'member-not-found' });
@@ -376,7 +373,7 @@ describe('a change of the membership is refused', () => {
     await expect(client.cluster.promoteMember(first!.id)).rejects.toMatchObject({ code: 'member-not-learner' });
   });
 
-  scenario('when too few would be left to decide', async (app, client, cluster) => {
+  scenario('when the remaining members would have no majority', async (app, client, cluster) => {
     await untilVoters(app, client, ['a', 'b', 'c']);
     const [dead, alive] = cluster.others(cluster.leader);
     cluster.world.node(dead!).kill();

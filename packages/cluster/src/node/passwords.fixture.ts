@@ -3,7 +3,7 @@ import type { Passwords } from '../core/users/passwords.ts';
 
 const text = new TextEncoder();
 
-/** Secrets that keep nothing secret, and cost nothing: for simulations. */
+/** Fast, insecure password hashing for simulations. */
 export const openPasswords: Passwords = {
   hash: async (password) => `hash of ${password}`,
   matches: async (password, hash) => hash === `hash of ${password}`,

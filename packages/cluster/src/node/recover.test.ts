@@ -31,7 +31,7 @@ beforeAll(async () => {
   oldClusterId = node.status.clusterId;
 });
 
-/** What a node makes of a directory. */
+/** Reports what a node finds when it opens the directory. */
 async function outcome(directory: string): Promise<'refused' | 'old' | 'new' | 'other'> {
   try {
     await using node = await start(directory);
@@ -45,7 +45,7 @@ async function outcome(directory: string): Promise<'refused' | 'old' | 'new' | '
   }
 }
 
-/** The disk dies in the middle of a recovery. */
+/** Fails the disk in the middle of a recovery. */
 async function interrupted(directory: string, after: number): Promise<void> {
   rmSync(join(root, directory), { recursive: true, force: true });
   cpSync(join(root, 'old'), join(root, directory), { recursive: true });
@@ -57,7 +57,9 @@ async function interrupted(directory: string, after: number): Promise<void> {
 
 const isWhole = (directory: string): boolean => existsSync(join(root, directory, 'quorate.json'));
 
-/** The disk dies as soon as the exchange has begun; `before` looks at some of the earlier moments. Returns after how many steps that is. */
+/**
+ * Fails the disk as soon as the directory swap has begun, and returns the step count. `before` inspects earlier steps.
+ */
 async function interruptedExchange(directory: string, before: () => Promise<void> = async () => {}): Promise<number> {
   let after = 0;
   for (; ; after += 10) {
@@ -71,7 +73,7 @@ async function interruptedExchange(directory: string, before: () => Promise<void
   return after;
 }
 
-test('wherever a recovery ends early, a node finds the old state, the new one, or is refused; and repeated it finds its end', async () => {
+test('an interrupted recovery leaves the old state, the new state or a rejected directory, and can be rerun', async () => {
   let after = await interruptedExchange('midway', async () => expect(await outcome('midway')).toBe('old'));
   for (; !isWhole('midway'); await interrupted('midway', ++after)) {
     expect(await outcome('midway')).toBe('refused');
@@ -81,7 +83,7 @@ test('wherever a recovery ends early, a node finds the old state, the new one, o
   expect(await outcome('midway')).toBe('new');
 });
 
-test('what an earlier release has begun, whose new directory has no list of members, leaves none of the old cluster', async () => {
+test('finishing an older release’s recovery, which wrote no members file, keeps no old members', async () => {
   await interruptedExchange('upgraded');
   const plan = join(root, 'upgraded/recovery/plan.json');
   const { content: _, ...earlier } = JSON.parse(readFileSync(plan, 'utf8'));
@@ -93,7 +95,7 @@ test('what an earlier release has begun, whose new directory has no list of memb
   expect(await outcome('upgraded')).toBe('new');
 });
 
-test('the old content is kept, and a second recovery makes a third cluster', async () => {
+test('keeps the old content, and a second recovery creates a third cluster', async () => {
   cpSync(join(root, 'old'), join(root, 'twice'), { recursive: true });
   const first = await recoverDataDirectory(env, founding('twice'));
   const second = await recoverDataDirectory(env, founding('twice'));
@@ -110,17 +112,17 @@ async function freePort(): Promise<number> {
   return listener.address.port;
 }
 
-test('a recovered node starts with the settings that it had in the old cluster', async () => {
+test('a recovered node starts with its previous settings', async () => {
   cpSync(join(root, 'old'), join(root, 'as-before'), { recursive: true });
   const { clusterId } = await recoverDataDirectory(env, founding('as-before'));
   const initialCluster = { a: '127.0.0.1:1', b: '127.0.0.1:2', c: '127.0.0.1:3' };
-  // With others in the initial cluster the system may not choose the port.
+  // With several initial members, the port cannot be chosen by the system.
   const listen = { host: '127.0.0.1', port: await freePort() };
   await using node = await startCoreNode(env, { ...founding('as-before'), initialCluster, listen });
   expect(node.status.clusterId).toBe(clusterId);
 });
 
-test('a directory that lost its log gives what its snapshot has, and says so', async () => {
+test('recovers a directory without a log from its snapshot, and reports that', async () => {
   cpSync(join(root, 'old'), join(root, 'no-log'), { recursive: true });
   await recoverDataDirectory(env, founding('no-log'));
   rmSync(join(root, 'no-log/log'), { recursive: true });
@@ -128,7 +130,7 @@ test('a directory that lost its log gives what its snapshot has, and says so', a
   expect(report).toMatchObject({ revision: REVISION, damage: expect.stringMatching(/log is gone/) });
 });
 
-test('what cannot be recovered is refused, and stays as it was', async () => {
+test('rejects an unrecoverable directory and leaves it unchanged', async () => {
   const recover = (directory: string, more: Record<string, string> = {}) => {
     const config = founding(directory);
     return recoverDataDirectory(env, { ...config, initialCluster: { ...config.initialCluster, ...more } });

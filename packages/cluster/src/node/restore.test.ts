@@ -17,7 +17,7 @@ afterAll(() => {
 
 const KEYS = 20;
 const REVISION = KEYS + 1;
-/** A cluster of one: the port is the system's choice, the address in the configuration only a name. */
+/** A single-node cluster. The system chooses the port, so the configured address is only a name. */
 const founding = (directory: string) => ({
   name: 'a',
   dataDirectory: join(root, directory),
@@ -40,7 +40,7 @@ async function* again(given: readonly Uint8Array[]): AsyncGenerator<Uint8Array> 
   yield* given;
 }
 
-/** What a node makes of a directory. */
+/** Reports what a node finds when it opens the directory. */
 async function outcome(directory: string): Promise<'refused' | 'whole' | 'empty' | 'other'> {
   try {
     await using node = await start(directory);
@@ -51,7 +51,7 @@ async function outcome(directory: string): Promise<'refused' | 'whole' | 'empty'
   }
 }
 
-test('wherever a restore ends early, what it leaves is refused, whole, or as if it had not begun', async () => {
+test('an interrupted restore leaves a directory that is untouched, rejected or complete', async () => {
   const outcomes: string[] = [];
   for (let after = 0; outcomes.at(-1) !== 'whole' || after < 5; after++) {
     const disk = new FaultyDisk(env.disk);
@@ -64,11 +64,11 @@ test('wherever a restore ends early, what it leaves is refused, whole, or as if 
     outcomes.push(await outcome(directory));
     if (after > 200) break;
   }
-  // First nothing is there, then something that no node starts with, and only in the end a state.
+  // The directory is first empty, then rejected by a node, and only at the end complete.
   expect(outcomes.join(' ')).toMatch(/^(empty )+(refused )+whole$/);
 });
 
-test('a restored member has another cluster id for every snapshot, and the state is all there', async () => {
+test('restores the whole state, with a different cluster id for each snapshot', async () => {
   const ids = new Set<number>();
   for (const origin of ['one', 'two']) {
     const { clusterId } = await restoreDataDirectory(env, { ...founding(origin), origin }, again(chunks));
@@ -79,7 +79,7 @@ test('a restored member has another cluster id for every snapshot, and the state
   expect(ids.add(old.status.clusterId).size).toBe(3);
 });
 
-test('bytes that are no snapshot leave no directory behind', async () => {
+test('an invalid snapshot leaves no directory behind', async () => {
   const config = { ...founding('nonsense'), origin: 'digest' };
   await expect(restoreDataDirectory(env, config, again([new Uint8Array(100)]))).rejects.toMatchObject({
     code: 'corrupt',
@@ -87,7 +87,7 @@ test('bytes that are no snapshot leave no directory behind', async () => {
   expect(await env.disk.exists(config.dataDirectory)).toBe(false);
 });
 
-test('who has read a copy can make no tokens: neither for its cluster, nor for the one that is founded with it', async () => {
+test('a backup does not allow forging tokens for the original or the restored cluster', async () => {
   const copy: Uint8Array[] = [];
   {
     await using node = await start('with-users', 'first secret');

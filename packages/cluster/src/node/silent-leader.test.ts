@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimCluster } from './cluster.fixture.ts';
 
-test('what a node has passed on to a leader that falls silent is not waited for once there is another one', async () => {
+test('stops waiting for requests forwarded to a silent leader once a new one is elected', async () => {
   for (const seed of [1n, 2n, 3n]) {
     const cluster = new SimCluster({ seed });
     await cluster.run(async (app) => {
@@ -33,14 +33,14 @@ test('what a node has passed on to a leader that falls silent is not waited for 
   }
 });
 
-test('a read and a renewal at a leader that is cut from its peers, and not from clients, go on to the next one', async () => {
+test('reads and renewals move to the new leader when the old one is partitioned from its peers only', async () => {
   for (const seed of [1n, 2n, 3n]) {
     const cluster = new SimCluster({ seed });
     await cluster.run(async (app) => {
       const [reader, holder] = [await app.connect(), await app.connect()];
       await reader.put('key', 'value');
       const lease = await holder.lease(4);
-      // Until just before it is renewed.
+      // Wait until just before the next renewal.
       await app.sleep(1250);
       const leader = cluster.leader!;
       cluster.world.net.partition([leader], cluster.others(leader));

@@ -24,7 +24,7 @@ const CHANGES: readonly UserChange[] = [
   { action: 'enable' },
 ];
 
-/** Three members that ask for names. `before` connected when they did not yet. */
+/** Three members with authentication enabled. `before` connected before it was enabled. */
 const scenario = (name: string, run: (app: App, cluster: SimCluster, before: Client) => Promise<void>): void => {
   test(name, async () => {
     const cluster = new SimCluster({ config: { passwords: openPasswords } });
@@ -45,7 +45,7 @@ const code = (promise: Promise<unknown>): Promise<string> =>
   );
 
 describe('a cluster with users', () => {
-  scenario('serves native clients that say a name what it may, and others nothing', async (app) => {
+  scenario('serves authenticated native clients according to their roles, and rejects anonymous ones', async (app) => {
     const nobody = await app.connect();
     expect(await code(nobody.put('a1', 'x'))).toBe('user-empty');
     expect(await code(nobody.get('a1'))).toBe('user-empty');
@@ -67,7 +67,7 @@ describe('a cluster with users', () => {
     expect((await root.cluster.showUsers({ user: 'ann' })).users).toEqual([{ name: 'ann', roles: ['some'] }]);
   });
 
-  scenario('says first what a user may not do, then that a lease does not exist, whatever its id', async (app) => {
+  scenario('reports a permission error before a missing lease, for any lease id', async (app) => {
     const ann = await app.connect(ANN);
     for (const lease of [7, leaseIdOf(2n ** 60n)]) {
       expect(await code(ann.put('b1', 'x', { lease }))).toBe('permission-denied');
@@ -78,42 +78,39 @@ describe('a cluster with users', () => {
     expect(await code(ann.put('a1', 'x', { lease: long }))).toBe('ok');
   });
 
-  scenario('refuses a client with a wrong password', async (app) => {
+  scenario('rejects a client with a wrong password', async (app) => {
     expect(await code(app.connect({ ...ANN, password: 'x', timeoutMs: 2000 }))).toBe('wrong-password');
   });
 
   scenario(
-    'takes a client on that connected before names counted, as soon as they do',
+    'authenticates an already connected client as soon as authentication is enabled',
     async (_app, _cluster, before) => {
       expect(await code(before.put('a1', 'x'))).toBe('ok');
       expect(await code(before.put('b1', 'x'))).toBe('permission-denied');
     },
   );
 
-  test('lets an administrator go on who connected before names counted', async () => {
+  test('keeps serving an administrator that connected before authentication was enabled', async () => {
     const cluster = new SimCluster({ config: { passwords: openPasswords } });
     await cluster.untilLeader();
     await cluster.run(async (app) => {
       const root = await app.connect(ROOT);
       for (const change of CHANGES) await root.cluster.changeUsers(change);
-      // Nothing but what is sent only once: no other request has made the client say its name.
+      // Use only requests that are never retried, so that nothing else triggers the login.
       expect(await code(root.cluster.changeUsers({ action: 'add-role', role: 'another' }))).toBe('ok');
       expect(await code(root.cluster.changeUsers({ action: 'disable' }))).toBe('ok');
     });
   });
 
-  scenario(
-    'lets those watch who do nothing else, whenever they have said their name',
-    async (app, _cluster, before) => {
-      expect(await code(before.watch({ prefix: 'a' }).started)).toBe('ok');
-      const root = await app.connect(ROOT);
-      const ann = await app.connect(ANN);
-      await root.cluster.changeUsers({ action: 'change-password', ...ANN });
-      expect(await code(ann.watch({ prefix: 'a' }).started)).toBe('ok');
-    },
-  );
+  scenario('serves watch-only clients, whenever they authenticated', async (app, _cluster, before) => {
+    expect(await code(before.watch({ prefix: 'a' }).started)).toBe('ok');
+    const root = await app.connect(ROOT);
+    const ann = await app.connect(ANN);
+    await root.cluster.changeUsers({ action: 'change-password', ...ANN });
+    expect(await code(ann.watch({ prefix: 'a' }).started)).toBe('ok');
+  });
 
-  scenario('ends a watch when what it watches may no longer be read', async (app) => {
+  scenario('ends a watch when read permission is revoked', async (app) => {
     const root = await app.connect(ROOT);
     const ann = await app.connect(ANN);
     const watch = ann.watch({ prefix: 'a' });
@@ -127,7 +124,7 @@ describe('a cluster with users', () => {
     expect(await next).toBe('permission-denied');
   });
 
-  scenario('lets leases run out, and nodes come back', async (app, cluster) => {
+  scenario('still expires leases and lets nodes rejoin', async (app, cluster) => {
     const root = await app.connect(ROOT);
     const { id } = await root.lease(2);
     await root.put('leased', 'x', { lease: id });
@@ -140,7 +137,7 @@ describe('a cluster with users', () => {
     expect(await code(other.put('b1', 'x'))).toBe('ok');
   });
 
-  scenario('has members that know after a restart, without a majority, that names count', async (app, cluster) => {
+  scenario('requires authentication after a restart, even without a majority', async (app, cluster) => {
     const users = () => cluster.running.get('a')?.core.users;
     const start = (name: string): void => cluster.start(name, { initialCluster: cluster.founders });
     const restart = async (): Promise<void> => {
@@ -162,7 +159,7 @@ describe('a cluster with users', () => {
     expect(users()).toMatchObject({ enabled: false, isBehind: false });
   });
 
-  scenario('takes a token at every member, until its user has another password', async (app, cluster) => {
+  scenario('accepts a token on every member until the password changes', async (app, cluster) => {
     const cores = cluster.names.map((node): Core => cluster.running.get(node)!.core);
     const on = <T>(node: number, work: (core: Core) => Promise<T>): Promise<T> =>
       cluster.world.node(cluster.names[node]!).call(() => work(cores[node]!));
@@ -180,7 +177,7 @@ describe('a cluster with users', () => {
   });
 });
 
-test('a name that nobody has is refused after as much work as a wrong password', async () => {
+test('an unknown user costs as much work to reject as a wrong password', async () => {
   let looks = 0;
   const matches = (password: string, hash: string): Promise<boolean> => {
     looks += 1;
@@ -203,7 +200,7 @@ test('a name that nobody has is refused after as much work as a wrong password',
   });
 });
 
-test('a member with a new disk does not know whether names count until it has once caught up', async () => {
+test('a member with a new disk does not know the authentication state until it has caught up', async () => {
   const cluster = new SimCluster({ config: { passwords: openPasswords } });
   await cluster.untilLeader();
   await cluster.run(async (app) => {
@@ -228,7 +225,7 @@ test('a member with a new disk does not know whether names count until it has on
   });
 });
 
-test('a node without a name takes the place that root has made for it, and votes once it has caught up', async () => {
+test('a node without credentials uses the member entry that root added, and votes once it has caught up', async () => {
   const said: string[] = [];
   const cluster = new SimCluster({
     config: { passwords: openPasswords },

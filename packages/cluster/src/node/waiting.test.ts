@@ -6,7 +6,7 @@ import { type CoreNode, startCoreNode } from './index.ts';
 
 const MINUTES = 60_000;
 
-/** Three founders of whom only `a` runs. */
+/** Three founders, of which only `a` runs. */
 async function alone(): Promise<{ readonly cluster: SimCluster; readonly node: CoreNode }> {
   const cluster = new SimCluster();
   await cluster.world.run({ until: () => cluster.running.size === 3, forMs: 1000 });
@@ -14,8 +14,8 @@ async function alone(): Promise<{ readonly cluster: SimCluster; readonly node: C
   return { cluster, node: cluster.running.get('a')! };
 }
 
-describe('a client of a node that was started before the others', () => {
-  test('is there when they are, minutes later', async () => {
+describe('a client of a node that started before the others', () => {
+  test('becomes available when the others start, minutes later', async () => {
     const { cluster, node } = await alone();
     let client: Client | undefined;
     const asked = cluster.world.node('a').call(async () => {
@@ -28,7 +28,7 @@ describe('a client of a node that was started before the others', () => {
     await cluster.world.settle(asked);
   });
 
-  test('is waited for as long as the signal lets it, or the node runs', async () => {
+  test('is awaited until the signal aborts or the node stops', async () => {
     const { cluster, node } = await alone();
     const given = new AbortController();
     const results = cluster.world
@@ -52,7 +52,7 @@ describe('a client of a node that was started before the others', () => {
   });
 });
 
-test('a node says now and then whom it waits for, and who joins, too', async () => {
+test('founding and joining nodes periodically log which members they wait for', async () => {
   const cluster = new SimCluster({ nodes: 1 });
   const said: { message: string; fields: LogFields | undefined }[] = [];
   const given = new AbortController();

@@ -1,6 +1,6 @@
 /**
- * "Default: what changes after this call", and "nothing is missed or seen twice": a watch hears every change that was asked for after `watch()` and
- * acknowledged, once and in order, and none that had been acknowledged before, whatever happens to connections and leaders.
+ * A watch delivers every acknowledged change that was requested after `watch()`, once and in order. It delivers none
+ * that was acknowledged before. Both hold across reconnects and leader changes.
  */
 import type { Env } from '@quorate/env';
 import { expect, test } from 'vitest';
@@ -9,9 +9,9 @@ import { type App, SimCluster } from './cluster.fixture.ts';
 
 interface Watched {
   readonly watcher: Watcher;
-  /** What had been acknowledged, to any client, when it was asked for. */
+  /** The changes acknowledged to any client when the watch was requested. */
   readonly before: ReadonlySet<string>;
-  /** What the same client has changed since, and was told that it had. */
+  /** The acknowledged changes that the same client has made since. */
   readonly owed: Set<string>;
   readonly by: Client;
   readonly seen: string[];
@@ -27,7 +27,7 @@ async function read({ watcher, revisions, seen }: Watched): Promise<void> {
       for (const { kv } of events) seen.push(toText(kv.value));
     }
   } catch {
-    // Whatever it has not seen by then is missed.
+    // Anything not delivered by then counts as missed.
   }
 }
 
@@ -101,7 +101,7 @@ const FIRST = Number(process.env['SEED'] ?? 1);
 const SEEDS = Number(process.env['SEEDS'] ?? 12);
 
 test.each(Array.from({ length: SEEDS }, (_, i) => BigInt(FIRST + i)))(
-  'seed %s: a watch hears what comes after it was asked for, all of it and once',
+  'seed %s: a watch delivers every later change exactly once',
   async (seed) => {
     const cluster = new SimCluster({ seed });
     await cluster.untilLeader();

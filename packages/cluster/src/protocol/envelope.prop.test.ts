@@ -21,10 +21,10 @@ const item = fc.record({
   ),
 });
 
-/** Long bodies are all zeros, and told by their length. */
+/** Long bodies are all zeros and are identified by their length. */
 const shown = ({ id, code, body }: Item): string => `${id} ${code} ${body.length > 30 ? body.length : body.join()}`;
 
-/** Gathers what `readItems` finds. */
+/** Collects the items that `readItems` reports. */
 class Sink {
   readonly items: Item[] = [];
   item(id: number, code: number, payload: Uint8Array, start: number, end: number): void {
@@ -32,7 +32,7 @@ class Sink {
   }
 }
 
-test('items that were written come out of the frames as they went in, canceled ones not', () => {
+test('items round-trip through frames, except canceled ones', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(item, fc.boolean()), { maxLength: 12 }), (written) => {
       const writer = new ItemWriter(new ByteWriter(), 64);
@@ -56,7 +56,7 @@ test('items that were written come out of the frames as they went in, canceled o
   );
 });
 
-test('whatever the bytes of a frame, they are items or a WireError', () => {
+test('any frame decodes to items or throws a WireError', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (payload) => {
       const sink = new Sink();
@@ -72,7 +72,7 @@ test('whatever the bytes of a frame, they are items or a WireError', () => {
   );
 });
 
-test('a refusal keeps its code, its outcome and the way to the leader', () => {
+test('an error keeps its code, outcome and leader hint', () => {
   const writer = new ByteWriter();
   const error = new CoreError('not-leader', 'ask another', { retryable: true, outcome: 'unknown' });
   writeFailure(writer, error, { host: '::1', port: 7410 });

@@ -4,14 +4,14 @@ import { expect, test } from 'vitest';
 import { compareLeaseIds, exactLeaseId, isLeaseId, isLong, leaseIdOf, readLeaseId, writeLeaseId } from './lease-id.ts';
 
 const LAST = 2n ** 63n - 1n;
-/** The ends of every stretch in which ids are held in another way. */
+/** The boundaries between the ranges of ids that have different representations. */
 const ENDS = [0n, 1n, 2n ** 53n - 1n, 2n ** 53n, 2n ** 53n + (1023n << 52n) - 1n, LAST - 1n, LAST];
 const NEAR = ENDS.flatMap((end) => [end - 2n, end - 1n, end, end + 1n, end + 2n]).filter(
   (id) => id >= 0n && id <= LAST,
 );
 const anyId = fc.oneof(fc.constantFrom(...NEAR), fc.bigInt({ min: 0n, max: LAST }));
 
-test('every id of 63 bits is held as a number of its own, the safe integers as themselves', () => {
+test('every 63-bit id maps to a distinct number, and safe integers map to themselves', () => {
   fc.assert(
     fc.property(anyId, (id) => {
       const held = leaseIdOf(id);
@@ -23,7 +23,7 @@ test('every id of 63 bits is held as a number of its own, the safe integers as t
   expect(new Set(NEAR.map(leaseIdOf)).size).toBe(new Set(NEAR).size);
 });
 
-test('they are ordered as what they stand for, also among other integers', () => {
+test('ids keep their order, also relative to other integers', () => {
   fc.assert(
     fc.property(anyId, anyId, (a, b) => {
       expect(Math.sign(compareLeaseIds(leaseIdOf(a), leaseIdOf(b)))).toBe(a < b ? -1 : a > b ? 1 : 0);
@@ -32,7 +32,7 @@ test('they are ordered as what they stand for, also among other integers', () =>
   );
 });
 
-test('what is written is read again, and the safe ones have the bytes of any integer', () => {
+test('ids round-trip, and safe ones encode like any integer', () => {
   fc.assert(
     fc.property(anyId, (id) => {
       const writer = new ByteWriter();
@@ -46,7 +46,7 @@ test('what is written is read again, and the safe ones have the bytes of any int
   );
 });
 
-test('what no lease can have is none', () => {
+test('rejects values that are not lease ids', () => {
   for (const id of [-1, -2, 1.5, 2 ** 53, Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY])
     expect([id, isLeaseId(id)]).toEqual([id, false]);
   for (const id of [-1n, LAST + 1n]) expect(() => leaseIdOf(id)).toThrow(RangeError);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ReconnectBackoff } from './reconnect-backoff.ts';
 
-test('pauses double up to the longest, are drawn from the upper half, and begin anew when all was well', () => {
+test('delays double up to the maximum, are jittered within the upper half, and reset after success', () => {
   const drawn = [0, 0, 1, 0.5, 1, 0];
   const pauses = new ReconnectBackoff({ float: () => drawn.shift()! } as never, 20, 70);
   const five = Array.from({ length: 5 }, () => pauses.next());

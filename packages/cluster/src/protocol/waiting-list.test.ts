@@ -22,8 +22,8 @@ async function withList(
   await world.settle(done);
 }
 
-describe('a call that waits', () => {
-  test('ends with its answer, and what comes later does nothing', () =>
+describe('a pending call', () => {
+  test('settles with its response and ignores later events', () =>
     withList(2, async (list) => {
       const call = new Waiter<number>('ask');
       expect(list.enter(call, undefined, 100)).toBeUndefined();
@@ -34,7 +34,7 @@ describe('a call that waits', () => {
       expect([call.settled, list.size]).toEqual([true, 0]);
     }));
 
-  test('ends at its deadline, not before, with the outcome it has by then', () =>
+  test('fails at its deadline, and no earlier, with its outcome at that time', () =>
     withList(10, async (list, sleep) => {
       const ends: string[] = [];
       const start = (name: string, timeoutMs: number): Waiter<void> => {
@@ -54,7 +54,7 @@ describe('a call that waits', () => {
       expect(ends).toEqual(['short unknown', 'long not-applied']);
     }));
 
-  test('ends with its signal, and takes its listener off whichever way it ends', () =>
+  test('fails on abort, and always removes its listener', () =>
     withList(10, async (list) => {
       let listening = 0;
       const controller = new AbortController();
@@ -82,7 +82,7 @@ describe('a call that waits', () => {
     }));
 });
 
-test('a list takes so many calls and no more, and has room again when one ends', () =>
+test('a full list rejects calls until one settles', () =>
   withList(2, async (list) => {
     const calls = [1, 2, 3].map((i) => new Waiter<number>(`call ${i}`));
     expect(list.enter(calls[0]!, undefined, 100)).toBeUndefined();
@@ -97,7 +97,7 @@ test('a list takes so many calls and no more, and has room again when one ends',
     calls[2]!.resolve(1);
   }));
 
-test('an id to which an answer may still come is given to nobody else', () =>
+test('does not reuse an id whose response may still arrive', () =>
   withList(10, async (list) => {
     class Sent extends Waiter<number> {
       override get awaited(): boolean {

@@ -11,7 +11,7 @@ const entries = (from: number, to: number): Entry[] =>
   Array.from({ length: to - from + 1 }, (_, i) => ({ kind: 'data', index: from + i, term: 1, data: Uint8Array.of(1) }));
 const budget = (): ApplyBudget => ({ entries: 1000, bytes: 1000, until: Instant.of(1), now: () => Instant.of(0) });
 
-/** Stands wherever the last snapshot or entry has brought it. */
+/** A state machine that tracks the index of its last snapshot or entry. */
 class Stand implements StateMachine {
   /** What was applied, in order. */
   readonly log: number[] = [];
@@ -56,8 +56,8 @@ function applierOn(
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-describe('after a snapshot has taken the place of the state', () => {
-  test('what is committed behind it is applied', async () => {
+describe('after a snapshot is installed', () => {
+  test('applies the committed entries after it', async () => {
     const machine = new Stand();
     const applier = applierOn(machine, () => markAt(5));
     applier.restore();
@@ -68,7 +68,7 @@ describe('after a snapshot has taken the place of the state', () => {
     expect(applier.applied.index).toBe(8);
   });
 
-  test('nothing that it holds is applied again, though it is newer than what is committed here', async () => {
+  test('does not reapply its entries, even if it is ahead of the local commit index', async () => {
     const machine = new Stand();
     const applier = applierOn(machine, () => markAt(7));
     applier.restore();
@@ -81,7 +81,7 @@ describe('after a snapshot has taken the place of the state', () => {
     expect(applier.applied.index).toBe(8);
   });
 
-  test('all that is committed may lie within it', async () => {
+  test('handles a commit index that lies within it', async () => {
     const machine = new Stand();
     const applier = applierOn(machine, () => markAt(7));
     applier.restore();
@@ -108,7 +108,7 @@ describe('a snapshot is due', () => {
       ({ index }) => taken.push(index),
       given,
     );
-  /** Entries `from` to `to` of `sizeBytes`, one at a time. */
+  /** Applies entries `from` to `to`, each of `sizeBytes`, one at a time. */
   const apply = (applier: Applier, from: number, to: number, sizeBytes: number): void => {
     const data = new Uint8Array(sizeBytes);
     for (let index = from; index <= to; index++) {
@@ -116,26 +116,26 @@ describe('a snapshot is due', () => {
       applier.run({ ...budget(), bytes: 2 * MEBIBYTE });
     }
   };
-  /** The marks of the snapshots that are taken during the first `count` entries. */
+  /** Returns the positions of the snapshots taken during the first `count` entries. */
   const takenWhile = (applier: Applier, count: number, sizeBytes: number): number[] => {
     taken.length = 0;
     apply(applier, 1, count, sizeBytes);
     return [...taken];
   };
 
-  test('once so many entries have been applied, or entries of so many bytes', () => {
+  test('after the configured number of entries or bytes', () => {
     expect(takenWhile(applierWith({}), 2500, 0)).toEqual([1000, 2000]);
     expect(takenWhile(applierWith({}), 25, 100)).toEqual([10, 20]);
     expect(takenWhile(applierWith({ atStart: 4 * MEBIBYTE }), 25, 100)).toEqual([10, 20]);
   });
 
-  test('after a large one only when the log has grown by one and a half to two and a half times its size', () => {
+  test('after a large snapshot, only when the log has grown by 1.5 to 2.5 times its size', () => {
     const applier = applierWith({});
     applier.snapshotTaken(5 * MEBIBYTE);
     expect(takenWhile(applier, 25, MEBIBYTE)).toEqual([10, 20]);
   });
 
-  test('which is drawn anew for each, so that members do not all take theirs at once', () => {
+  test('at a threshold that is randomised each time, so that members do not snapshot together', () => {
     const draws = [0, 0.9];
     const applier = applierWith({ atStart: 10 * MEBIBYTE, random: () => draws.shift()! });
     expect(takenWhile(applier, 15, MEBIBYTE)).toEqual([15]);
@@ -144,7 +144,7 @@ describe('a snapshot is due', () => {
     expect(taken).toEqual([15, 39]);
   });
 
-  test('and again after a tenth of that when it has failed', () => {
+  test('after a tenth of the threshold if the last attempt failed', () => {
     const applier = applierWith({ atStart: 10 * MEBIBYTE });
     expect(takenWhile(applier, 20, MEBIBYTE)).toEqual([20]);
     applier.snapshotFailed();
@@ -152,11 +152,11 @@ describe('a snapshot is due', () => {
     expect(taken).toEqual([20, 22]);
   });
 
-  test('and so, too, when the large one is what the node started from: it has just begun to load its state', () => {
+  test('by the same rule when the node is still loading a large snapshot at startup', () => {
     expect(takenWhile(applierWith({ atStart: 5 * MEBIBYTE }), 25, MEBIBYTE)).toEqual([10, 20]);
   });
 
-  test('or what a leader has sent', async () => {
+  test('by the same rule when the large snapshot came from the leader', async () => {
     const applier = applierWith({ sent: 5 * MEBIBYTE });
     applier.restore();
     await settled();

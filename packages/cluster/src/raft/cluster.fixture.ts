@@ -27,23 +27,23 @@ import {
 
 interface StoredGroup {
   state: HardState;
-  /** The log begins after it. */
+  /** The position just before the first log entry. */
   base: number;
   entries: Entry[];
   commit: number;
   damage: string | undefined;
 }
 
-/** What survives a crash. */
+/** The state that survives a crash. */
 export class MemoryDisk {
   readonly groups: Map<GroupId, StoredGroup> = new Map();
   readonly snapshots: Map<GroupId, { mark: SnapshotMark; bytes: Uint8Array }> = new Map();
-  /** How long a sync takes. */
+  /** The duration of a sync. */
   syncMs = 0.2;
   syncs = 0;
   released = 0;
   failNext: Error | undefined;
-  /** What writing a snapshot fails with. */
+  /** The error that writing a snapshot throws. */
   failSnapshots: { at: 'create' | 'write' | 'commit'; error: Error } | undefined;
 }
 
@@ -83,7 +83,7 @@ export class MemoryLog implements LogStore {
     return [...this.#disk.groups.values()].reduce((sum, group) => sum + group.entries.length, 0);
   }
 
-  /** Whoever has an entry that is as old as the oldest. */
+  /** The groups that hold the oldest entries. */
   get holders(): readonly GroupId[] {
     const holding = [...this.#disk.groups].filter(([, group]) => group.entries.length > 0);
     const oldest = Math.min(...holding.map(([, group]) => group.entries[0]!.term));
@@ -129,7 +129,7 @@ export class MemoryLog implements LogStore {
       stored.entries = [...stored.entries.filter((entry) => entry.index < first.index), ...entries];
     if (state !== undefined) stored.state = state;
     if (repaired === true) stored.damage = undefined;
-    // As the real one: what was recorded as committed must be there, and whoever recovers less calls it damage.
+    // As in the real store, the log must reach the recorded commit index. Otherwise recovery reports damage.
     const last = stored.entries.at(-1)?.index ?? stored.base;
     if (commit > last && restart === undefined) throw new Error(`commit ${commit} recorded, the log ends at ${last}`);
     stored.commit = Math.max(stored.commit, commit);
@@ -193,7 +193,7 @@ function joined(chunks: readonly Uint8Array[]): Uint8Array {
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
-/** Keeps all it was given, in order; `padding` makes its snapshots large. */
+/** Records all applied entries in order. `padding` enlarges its snapshots. */
 export class ListMachine implements StateMachine {
   items: string[] = [];
   appliedIndex = 0;
@@ -221,7 +221,7 @@ export class ListMachine implements StateMachine {
   }
 }
 
-/** A proposal that notes its outcome, and fails the test when there are two. */
+/** A proposal that records its outcome and fails the test on a second one. */
 export class Asked implements Proposal {
   outcome: 'applied' | 'lost' | `refused ${ProposalRefusal['reason']}` | undefined;
   refused({ reason }: ProposalRefusal): void {

@@ -8,7 +8,7 @@ interface Member {
   deadline: Instant | undefined;
 }
 
-test('whoever is due comes up, and nobody else, however deadlines move', () => {
+test('returns exactly the items that are due, however deadlines change', () => {
   const act = fc.oneof(
     fc.record({ kind: fc.constant('move' as const), member: fc.nat(4), to: fc.option(fc.nat(30), { nil: undefined }) }),
     fc.record({ kind: fc.constant('look' as const), ms: fc.nat(8) }),

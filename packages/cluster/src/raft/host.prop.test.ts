@@ -9,7 +9,7 @@ type Act =
   | { readonly kind: 'transfer'; readonly node: number; readonly other: number }
   | { readonly kind: 'heal' }
   | { readonly kind: 'power' }
-  /** How long that node's disk takes. */
+  /** The disk latency of the node. */
   | { readonly kind: 'disk'; readonly node: number; readonly ms: number }
   | { readonly kind: 'run'; readonly ms: number };
 
@@ -33,7 +33,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('disk' as const), node, ms: fc.constantFrom(0.2, 3, 30) }) },
 );
 
-/** One run: what was asked of which life of which node, and what the reads saw. */
+/** One run: the requests made to each node incarnation, and what the reads saw. */
 class Story {
   readonly cluster: TestCluster;
   readonly asked: { readonly text: string; readonly outcome: Asked; readonly node: TestNode; readonly life: number }[] =
@@ -72,7 +72,7 @@ class Story {
     this.asked.push({ text, outcome: subject.propose(text), node: subject, life: subject.virtual.life });
   }
 
-  /** Whatever was acknowledged when the read began must be there when it is answered. */
+  /** A read must see everything that was acknowledged before it began. */
   #read(subject: TestNode): void {
     const acknowledged = this.asked.filter((each) => each.outcome.outcome === 'applied').map((each) => each.text);
     const { machine } = subject;
@@ -97,14 +97,14 @@ class Story {
     for (const { text, outcome, node: subject, life } of this.asked) {
       if (outcome.outcome === 'applied') expect(items).toContain(text);
       if (outcome.outcome?.startsWith('refused')) expect(items).not.toContain(text);
-      // Only a crash takes an answer away.
+      // Only a crash may leave a request unanswered.
       if (subject.virtual.life === life) expect(outcome.outcome).toBeDefined();
     }
     expect(this.failures).toEqual([]);
   }
 }
 
-test('whatever happens, a proposal has one outcome, the outcome is true, reads are current, and all nodes agree in the end', async () => {
+test('under any faults, each proposal has one correct outcome, reads are linearizable, and nodes converge', async () => {
   await fc.assert(
     fc.asyncProperty(fc.nat(1000), fc.array(act, { minLength: 10, maxLength: 60 }), async (seed, acts) => {
       const story = new Story(seed);

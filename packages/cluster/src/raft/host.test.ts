@@ -6,7 +6,7 @@ import type { GroupError } from './index.ts';
 const others = (cluster: TestCluster, node: TestNode): TestNode[] => cluster.nodes.filter((each) => each !== node);
 const outcomes = (asked: readonly Asked[]): (string | undefined)[] => asked.map((each) => each.outcome);
 
-test('three nodes elect a leader, which replicates, and all apply the same', async () => {
+test('three nodes elect a leader and apply the same entries', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   const asked = ['a', 'b', 'c'].map((text) => leader.propose(text));
@@ -17,21 +17,21 @@ test('three nodes elect a leader, which replicates, and all apply the same', asy
   for (const node of cluster.nodes) expect(node.machine.items).toEqual(['a', 'b', 'c']);
 });
 
-test('everything proposed in one turn is one frame to each follower and one batch for the disk', async () => {
+test('proposals of one tick share one frame per follower and one disk batch', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   await cluster.applied(leader.propose('first'));
   await cluster.world.run(200);
   const before = leader.host.counters;
   const asked = Array.from({ length: 1000 }, (_, i) => leader.propose(`${i}`));
-  // Requests of one turn, and the answers of the two followers.
+  // The requests of one tick, and the responses of the two followers.
   await cluster.applied(...asked);
   const after = leader.host.counters;
   expect(after.persists - before.persists).toBe(1);
   expect(after.frames - before.frames).toBeLessThanOrEqual(4);
 });
 
-test('a single proposal is answered two network delays and one sync after it was made, with nothing in between', async () => {
+test('a single proposal takes exactly two network delays and one sync', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   await cluster.applied(leader.propose('first'));
@@ -39,11 +39,11 @@ test('a single proposal is answered two network delays and one sync after it was
   const [began, turns] = [cluster.world.now, leader.host.counters.turns];
   await cluster.applied(leader.propose('second'));
   expect(cluster.world.now - began).toBeCloseTo(2 * cluster.world.delayMs + leader.disk.syncMs, 5);
-  // Propose; the own disk; the follower's answer.
+  // One step each for the proposal, the local disk and the follower's response.
   expect(leader.host.counters.turns - turns).toBeLessThanOrEqual(3);
 });
 
-test('a follower refuses proposals and names the leader', async () => {
+test('a follower rejects proposals and names the leader', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   const follower = others(cluster, leader)[0]!;
@@ -57,7 +57,7 @@ test('a follower refuses proposals and names the leader', async () => {
   expect(heard).toEqual([{ reason: 'not-leader', leader: leader.id }]);
 });
 
-test('when the leader dies another takes over, and it finds its place again when it comes back', async () => {
+test('a new leader takes over after a crash, and the old one rejoins', async () => {
   const cluster = await new TestCluster().start();
   const old = await cluster.leader();
   await cluster.applied(old.propose('before'));
@@ -70,7 +70,7 @@ test('when the leader dies another takes over, and it finds its place again when
   expect(old.machine.items).toEqual(['before', 'meanwhile']);
 });
 
-test('all nodes at once lose power and everything acknowledged is there again', async () => {
+test('acknowledged entries survive a power failure of all nodes', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   const asked = Array.from({ length: 200 }, (_, i) => leader.propose(`${i}`));
@@ -83,7 +83,7 @@ test('all nodes at once lose power and everything acknowledged is there again', 
   for (const node of cluster.nodes) expect(node.machine.items.length).toBeGreaterThanOrEqual(acknowledged);
 });
 
-test('a deposed leader loses what it had not seen committed, once each, and what was committed stays applied', async () => {
+test('a deposed leader reports each uncommitted proposal as lost once, and keeps committed entries', async () => {
   const cluster = await new TestCluster().start();
   const old = await cluster.leader();
   const safe = old.propose('safe');
@@ -105,7 +105,7 @@ test('a deposed leader loses what it had not seen committed, once each, and what
   expect(safe.outcome).toBe('applied');
 });
 
-test('stopping refuses what is not in the log and loses what is', async () => {
+test('stopping rejects queued proposals and reports logged ones as lost', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   for (const other of others(cluster, leader)) other.crash();
@@ -126,7 +126,7 @@ test('stopping refuses what is not in the log and loses what is', async () => {
   expect(await configured).toBe('stopped');
 });
 
-test('a failed disk stops the node for good: it says so once, acknowledges nothing more, and the others go on', async () => {
+test('a disk failure stops the node permanently and is reported once, while the others continue', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   await cluster.applied(leader.propose('good'));
@@ -144,7 +144,7 @@ test('a failed disk stops the node for good: it says so once, acknowledges nothi
   await cluster.applied(next.propose('on'));
 });
 
-test('an invariant that breaks in a state machine stops the node', async () => {
+test('an invariant violation in a state machine stops the node', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   const follower = others(cluster, leader)[0]!;
@@ -157,7 +157,7 @@ test('an invariant that breaks in a state machine stops the node', async () => {
   expect(leader.fatal).toBe(undefined);
 });
 
-test('after a long pause the messages that have come meanwhile count before the clock does', async () => {
+test('after a long pause, processes received messages before timeouts', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   await cluster.applied(leader.propose('a'));
@@ -170,7 +170,7 @@ test('after a long pause the messages that have come meanwhile count before the 
   expect(leader.group.status).toMatchObject({ term, role: 'leader' });
 });
 
-test('a long backlog is applied in slices, so that the node stays a member meanwhile', async () => {
+test('applies a long backlog in slices, so that the node stays responsive', async () => {
   const cluster = new TestCluster();
   cluster.options = { snapshotEntries: 1_000_000 };
   await cluster.start();
@@ -186,7 +186,7 @@ test('a long backlog is applied in slices, so that the node stays a member meanw
   expect(absent.machine.turns).toBeGreaterThanOrEqual(5);
 });
 
-test('a change of role, term or leader is told outside any step, and can be unsubscribed', async () => {
+test('reports role, term and leader changes outside a step, until unsubscribed', async () => {
   const cluster = await new TestCluster().start();
   const node = cluster.node(1);
   const seen: string[] = [];
@@ -213,7 +213,7 @@ test('messages for a group that is not hosted here are ignored', async () => {
   await cluster.applied(leader.propose('a'));
 });
 
-test('a malformed frame from a peer ends that connection, and the group goes on', async () => {
+test('a malformed frame closes that peer connection, and the group continues', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   const other = others(cluster, leader)[0]!;
@@ -224,7 +224,7 @@ test('a malformed frame from a peer ends that connection, and the group goes on'
   await cluster.converged();
 });
 
-test('a node of one is its own majority', async () => {
+test('a single node is its own majority', async () => {
   const cluster = await new TestCluster(1).start();
   const leader = await cluster.leader();
   const asked = leader.propose('alone');
@@ -236,7 +236,7 @@ test('a node of one is its own majority', async () => {
   expect(cluster.node(1).machine.items).toEqual(['alone']);
 });
 
-test('a proposal that is too long for a frame is the caller’s mistake', async () => {
+test('a proposal that exceeds a frame is a caller error', async () => {
   const cluster = await new TestCluster(1).start();
   const never = { refused: () => {}, lost: () => {} };
   expect(() => cluster.node(1).group.propose(new Uint8Array(9 * 1024 * 1024), never)).toThrow(/at most 8388608/);

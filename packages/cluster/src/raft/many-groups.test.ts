@@ -17,7 +17,7 @@ async function started(options: TestCluster['options'] = {}): Promise<TestCluste
   return cluster;
 }
 
-test('a hundred groups on three nodes elect, replicate, and keep their logs apart', async () => {
+test('a hundred groups on three nodes elect leaders and replicate separate logs', async () => {
   const cluster = await started();
   const asked = Array.from({ length: GROUPS }, (_, group) => cluster.leaderOf(group)!.propose(`to ${group}`, group));
   await cluster.applied(...asked);
@@ -28,7 +28,7 @@ test('a hundred groups on three nodes elect, replicate, and keep their logs apar
   }
 });
 
-test('what all groups propose in one turn is one batch for the disk', async () => {
+test('proposals of all groups in one tick share one disk batch', async () => {
   const cluster = await started();
   const [leader] = cluster.nodes.filter((node) => node.groups.some((group) => group.status.role === 'leader'));
   await cluster.world.run(1000);
@@ -39,19 +39,19 @@ test('what all groups propose in one turn is one batch for the disk', async () =
   expect(leader!.host.counters.persists - before.persists).toBe(1);
 });
 
-test('heartbeats of all groups to one peer leave together: frames go with the peers, not with the groups', async () => {
+test('heartbeats of all groups to one peer share a frame', async () => {
   const cluster = await started();
   await cluster.world.run(1000);
   const frames = cluster.nodes.map((node) => node.host.counters.frames);
   const intervals = 50;
   await cluster.world.run(60 * intervals);
   cluster.nodes.forEach((node, i) => {
-    // Per interval: heartbeats to two peers, and answers to the heartbeats of two.
+    // Per interval: heartbeats to two peers, and responses to the heartbeats of two.
     expect((node.host.counters.frames - frames[i]!) / intervals).toBeLessThanOrEqual(4.2);
   });
 });
 
-test('groups with nothing to do fall silent, and wake when a member dies', async () => {
+test('idle groups go quiet, and wake when a member fails', async () => {
   const cluster = await started({ quiesceAfterMs: 500 });
   await cluster.world.run(3000);
   const frames = cluster.nodes.map((node) => node.host.counters.frames);
@@ -66,7 +66,7 @@ test('groups with nothing to do fall silent, and wake when a member dies', async
     expect(leader).toBeDefined();
     await cluster.applied(leader!.propose('awake', group));
   }
-  // It comes back to groups that are silent by then, and still learns what it missed.
+  // The node returns after the groups have gone quiet, and must still catch up.
   await cluster.world.run(3000);
   await gone.start();
   await cluster.world.run(5000);

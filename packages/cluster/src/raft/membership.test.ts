@@ -31,7 +31,7 @@ test('a learner catches up, is promoted, and an old voter leaves', async () => {
   await cluster.applied(leader.propose('b'));
 });
 
-test('a leader that removes itself hands over', async () => {
+test('a leader that removes itself transfers leadership', async () => {
   const cluster = await new TestCluster().start();
   const old = await cluster.leader();
   const staying = ids(1, 2, 3).filter((id) => id !== old.id);
@@ -50,7 +50,7 @@ test('a leader that removes itself hands over', async () => {
   await cluster.applied(cluster.leaderOf()!.propose('on'));
 });
 
-test('a change on a follower, and a senseless one, are refused', async () => {
+test('rejects a change on a follower, and an invalid change', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   const follower = cluster.nodes.find((node) => node !== leader)!;
@@ -66,7 +66,7 @@ test('a change on a follower, and a senseless one, are refused', async () => {
   ]);
 });
 
-test('leadership moves where it is asked to, and proposals meanwhile are refused as retryable', async () => {
+test('transfers leadership to the requested node, and meanwhile rejects proposals as retryable', async () => {
   const cluster = await new TestCluster().start();
   const old = await cluster.leader();
   const target = cluster.nodes.find((node) => node !== old)!;
@@ -77,7 +77,7 @@ test('leadership moves where it is asked to, and proposals meanwhile are refused
   await cluster.applied(target.propose('x'));
 });
 
-test('a transfer to a node that is away fails, in time, and the leader goes on', async () => {
+test('a transfer to an unreachable node times out, and the leader continues', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   const target = cluster.nodes.find((node) => node !== leader)!;
@@ -90,7 +90,7 @@ test('a transfer to a node that is away fails, in time, and the leader goes on',
   await leader.group.transferLeadership(leader.id);
 });
 
-test('a node that was added while another was away reaches that one when it comes back, though it is unknown there', async () => {
+test('a new node reaches a returning member that does not know it yet', async () => {
   const cluster = new TestCluster(4, 1, 3);
   for (const id of [1, 2, 3]) await cluster.node(id).start();
   await cluster.leader();
@@ -104,7 +104,7 @@ test('a node that was added while another was away reaches that one when it come
   const moved = leader.group.transferLeadership(cluster.node(4).id);
   await cluster.world.run(500);
   await moved;
-  // The one that comes back has the addresses of the three only.
+  // The returning node knows only the original three addresses.
   await away.start();
   away.transport.setPeers(new Map([...cluster.addresses].filter(([id]) => id !== 4)));
   await cluster.converged();

@@ -12,12 +12,12 @@ const act = fc.oneof(
   fc.record({ kind: fc.constant('skip' as const), count: fc.integer({ min: 1, max: 3 }) }),
 );
 
-test('each proposal is claimed at its own entry, refused, or lost: once, and never at an entry of another term', () => {
+test('each proposal is claimed, rejected or lost exactly once, and never matched to another term’s entry', () => {
   fc.assert(
     fc.property(fc.array(act, { maxLength: 40 }), (acts) => {
       const pending = new PendingProposals(1000);
       const all: Asked[] = [];
-      /** The log as this node knows it: who stands at each index. */
+      /** The local log: the proposal at each index. */
       const log: { term: number; owner: Asked | undefined }[] = [];
       let [term, commit, applied, id] = [1, 0, 0, 0];
       const claim = (): void => {
@@ -58,7 +58,7 @@ test('each proposal is claimed at its own entry, refused, or lost: once, and nev
   );
 });
 
-test('an entry of another term in the place of a proposal is not the proposal', () => {
+test('does not match a proposal to an entry of another term at its index', () => {
   const pending = new PendingProposals(10);
   const asked = new Asked();
   pending.add(data, asked);
@@ -68,7 +68,7 @@ test('an entry of another term in the place of a proposal is not the proposal', 
   expect(asked.outcome).toBe('lost');
 });
 
-test('more than may be queued in a turn is turned away, and told when the turn ends', () => {
+test('rejects proposals beyond the per-tick limit, and reports that at the end of the tick', () => {
   const pending = new PendingProposals(2);
   const asked = [new Asked(), new Asked(), new Asked()];
   for (const each of asked) pending.add(data, each);
@@ -77,7 +77,7 @@ test('more than may be queued in a turn is turned away, and told when the turn e
   expect(asked.map((each) => each.outcome)).toEqual([undefined, undefined, 'refused overloaded']);
 });
 
-test('an answer to somebody else’s question is not taken', () => {
+test('ignores a response to another request', () => {
   const pending = new PendingProposals(2);
   expect(pending.accepted(7, 1, 1, 1)).toBe(false);
   expect(pending.refused(7, { reason: 'not-leader', leader: undefined })).toBe(false);

@@ -29,7 +29,7 @@ test('a read waits until everything up to its index has been applied', () => {
   expect(heard).toEqual(['a ok', 'b ok']);
 });
 
-test('a failed round is repeated after a while, or as soon as a leader is known, together with those that came since', () => {
+test('retries a failed round, with any newer reads, after a delay or once a leader is known', () => {
   const { reads, heard, add } = barriers();
   add('a', 0);
   reads.ask(1, at(0));
@@ -47,7 +47,7 @@ test('a failed round is repeated after a while, or as soon as a leader is known,
   expect(heard).toEqual(['a ok', 'b ok']);
 });
 
-test('a round without an answer is asked again, and its late answer does not count', () => {
+test('retries an unanswered round and ignores its late response', () => {
   const { reads, heard, add } = barriers();
   add('a', 0);
   reads.ask(1, at(0));
@@ -59,7 +59,7 @@ test('a round without an answer is asked again, and its late answer does not cou
   expect(heard).toEqual([]);
 });
 
-test('a read whose time is over fails', () => {
+test('a read fails at its deadline', () => {
   const { reads, heard, add } = barriers();
   add('a', 0);
   reads.ask(1, at(0));
@@ -73,7 +73,7 @@ test('a read whose time is over fails', () => {
   expect(reads.deadline).toBe(undefined);
 });
 
-test('when the last read that waited has been given up there is no deadline any more', () => {
+test('clears the deadline when the last pending read is cancelled', () => {
   const { reads, heard, add } = barriers();
   add('a', 0);
   reads.ask(1, at(0));
@@ -83,7 +83,7 @@ test('when the last read that waited has been given up there is no deadline any 
   expect(heard).toEqual(['a no-leader']);
 });
 
-test('one read too many fails as overloaded, and place is made by those that are answered', () => {
+test('rejects reads beyond the limit as overloaded until others complete', () => {
   const reads = new ReadBarriers(times);
   let refused = 0;
   const done = (error: Error | undefined): void => {

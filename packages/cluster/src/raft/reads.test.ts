@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { TestCluster, type TestNode } from './cluster.fixture.ts';
 import type { GroupError } from './index.ts';
 
-/** A read barrier's outcome, and when it came. */
+/** The outcome of a read barrier and its time. */
 function read(cluster: TestCluster, node: TestNode): { result: string | undefined; at: number; items: number } {
   const seen = { result: undefined as string | undefined, at: 0, items: 0 };
   node.group.readBarrier((error) => {
@@ -25,7 +25,7 @@ test('a read barrier on any node sees everything acknowledged before it', async 
   }
 });
 
-test('all reads that wait in one turn share one round', async () => {
+test('all reads of one tick share one round', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
   await cluster.applied(leader.propose('a'));
@@ -49,7 +49,7 @@ test('a barrier survives the loss of the leader', async () => {
   expect(seen).toMatchObject({ result: 'ok', items: 1 });
 });
 
-test('a barrier that no leader confirms fails when its time is over, and not before', async () => {
+test('an unconfirmed barrier fails at its deadline, and no earlier', async () => {
   const cluster = new TestCluster();
   cluster.options = { readTimeoutMs: 3000 };
   await cluster.start();
@@ -63,7 +63,7 @@ test('a barrier that no leader confirms fails when its time is over, and not bef
   expect(seen.at - began).toBeLessThan(3500);
 });
 
-test('a leader that was cut off does not answer reads although it does not know it yet', async () => {
+test('a partitioned leader does not serve reads, even before it detects the partition', async () => {
   const cluster = await new TestCluster().start();
   const old = await cluster.leader();
   await cluster.applied(old.propose('a'));

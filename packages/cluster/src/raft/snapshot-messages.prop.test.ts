@@ -35,7 +35,7 @@ const reply: fc.Arbitrary<SnapshotReply> = fc.oneof(
   fc.record({ kind: fc.constant('rejected' as const), reason: fc.string({ maxLength: 100 }) }),
 );
 
-test('requests and replies are read as they were written', () => {
+test('requests and replies round-trip', () => {
   fc.assert(
     fc.property(request, reply, (asked, answered) => {
       expect(decodeSnapshotRequest(encodeSnapshotRequest(asked))).toEqual(asked);
@@ -44,7 +44,7 @@ test('requests and replies are read as they were written', () => {
   );
 });
 
-test('arbitrary bytes give a value or a WireError', () => {
+test('arbitrary bytes decode to a value or throw a WireError', () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 30 }),

@@ -5,7 +5,7 @@ import type { StateMachine } from './types.ts';
 
 const mark = { index: 1, term: 1, configuration: { voters: [], learners: [], outgoing: [], learnersNext: [] } };
 
-test('others have their turn whenever the machine says that the next chunk takes longer', async () => {
+test('yields to the event loop whenever the state machine signals a slow chunk', async () => {
   const trace: string[] = [];
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (const byte of [undefined, 1, undefined, undefined, 2]) {

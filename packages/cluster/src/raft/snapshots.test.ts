@@ -13,7 +13,7 @@ async function fill(cluster: TestCluster, leader: TestNode, count: number): Prom
   }
 }
 
-/** Starts a cluster of which one follower goes down: what comes from here on, it lacks. */
+/** Starts a cluster and stops one follower, which misses all later entries. */
 async function withoutOne(
   cluster: TestCluster,
   padding?: number,
@@ -27,7 +27,7 @@ async function withoutOne(
   return { cluster, leader, absent };
 }
 
-test('a snapshot is taken when enough was applied, and the log behind it is released but for a tail', async () => {
+test('takes a snapshot after enough entries, and releases the log except for a tail', async () => {
   const cluster = new TestCluster();
   cluster.options = small;
   await cluster.start();
@@ -45,7 +45,7 @@ test('a snapshot is taken when enough was applied, and the log behind it is rele
   }
 });
 
-test('a node starts from its snapshot and the log behind it', async () => {
+test('a node starts from its snapshot and the log after it', async () => {
   const cluster = new TestCluster();
   cluster.options = small;
   await cluster.start();
@@ -59,7 +59,7 @@ test('a node starts from its snapshot and the log behind it', async () => {
   for (const node of cluster.nodes) expect(node.machine.items).toEqual(Array.from({ length: 120 }, (_, i) => `${i}`));
 });
 
-test('bytes, too, cause a snapshot', async () => {
+test('the byte threshold also triggers a snapshot', async () => {
   const cluster = new TestCluster();
   cluster.options = { snapshotBytes: 10_000 };
   await cluster.start();
@@ -70,7 +70,7 @@ test('bytes, too, cause a snapshot', async () => {
   expect(leader.host.counters.snapshotsTaken).toBe(1);
 });
 
-test('a follower that is too far behind is sent the snapshot, in chunks, and catches up from there', async () => {
+test('a follower that is too far behind receives the snapshot in chunks and catches up', async () => {
   const { cluster, leader, absent } = await withoutOne(new TestCluster(), 3_000_000);
   await fill(cluster, leader, 200);
   await cluster.world.run(100);
@@ -86,7 +86,7 @@ test('a follower that is too far behind is sent the snapshot, in chunks, and cat
   expect(absent.machine.items.length).toBe(200);
 });
 
-test('a stream that breaks off is taken up where it stood', async () => {
+test('an interrupted transfer resumes where it stopped', async () => {
   const { cluster, leader, absent } = await withoutOne(new TestCluster(), 4_000_000);
   await fill(cluster, leader, 200);
   await cluster.world.run(100);
@@ -95,7 +95,7 @@ test('a stream that breaks off is taken up where it stood', async () => {
   await cluster.world.until(() => leader.transport.queuedBytes(absent.id) > 500_000);
   await cluster.world.run(80);
   const bytesBefore = leader.virtual.bytesOut;
-  // Both sides see the connection go; nobody crashes.
+  // Both sides see the connection close. Neither node crashes.
   for (const socket of leader.virtual.sockets) if (socket.remote.host === absent.virtual.name) socket.lost('reset');
   await cluster.converged();
   expect(absent.machine.items.length).toBe(200);
@@ -105,7 +105,7 @@ test('a stream that breaks off is taken up where it stood', async () => {
   expect(leader.host.counters.snapshotsSent).toBe(1);
 });
 
-test('heartbeats go on while a snapshot is streamed, so that nobody stands for election', async () => {
+test('heartbeats continue during a snapshot transfer, so that no election starts', async () => {
   const { cluster, leader, absent } = await withoutOne(new TestCluster(), 4_000_000);
   await fill(cluster, leader, 200);
   const { term } = leader.group.status;
@@ -115,7 +115,7 @@ test('heartbeats go on while a snapshot is streamed, so that nobody stands for e
   expect(leader.group.status).toMatchObject({ role: 'leader', term });
 });
 
-test('wherever a node crashes while it takes over a snapshot, it comes back whole', async () => {
+test('a node recovers from a crash at any point of installing a snapshot', async () => {
   for (let crashAfter = 0; crashAfter < 40; crashAfter += 1) {
     const { cluster, leader, absent } = await withoutOne(new TestCluster(3, crashAfter + 1));
     await fill(cluster, leader, 100);
@@ -132,7 +132,7 @@ test('wherever a node crashes while it takes over a snapshot, it comes back whol
   }
 });
 
-test('a log that begins beyond the newest snapshot is damage, which stays known until it is repaired', async () => {
+test('a gap between the snapshot and the log is reported as damage until it is repaired', async () => {
   const cluster = new TestCluster();
   cluster.options = small;
   await cluster.start();
@@ -153,7 +153,7 @@ test('a log that begins beyond the newest snapshot is damage, which stays known 
   expect(hurt.machine.items.length).toBe(120);
 });
 
-test('a snapshot that cannot be taken leaves the group running, and is tried again', async () => {
+test('a failed snapshot leaves the group running and is retried', async () => {
   const cluster = new TestCluster(1);
   cluster.options = small;
   await cluster.start();
@@ -172,7 +172,7 @@ test('a snapshot that cannot be taken leaves the group running, and is tried aga
   expect(leader.host.counters.snapshotsTaken).toBe(1);
 });
 
-test('a follower that refuses a snapshot is asked again now and then, not all the time, until it takes it', async () => {
+test('retries with a delay when a follower rejects a snapshot', async () => {
   const { cluster, leader, absent } = await withoutOne(new TestCluster());
   await fill(cluster, leader, 200);
   let refusals = 0;
@@ -197,26 +197,29 @@ const failedSync = new DiskError('io', '/s/1.tmp', 'EIO: sync /s/1.tmp');
 const full = new DiskError('no-space', '/s/1.tmp', 'ENOSPC: write /s/1.tmp');
 const wrapped = (cause: Error): Error => new StorageError('disk', cause.message, { cause });
 
-describe.each(PLACES)('a disk that fails when a snapshot comes to %s', (at) => {
-  test.each([failedSync, wrapped(failedSync)])('stops the node that takes it, for good: %s', async (error) => {
-    const cluster = new TestCluster();
-    cluster.options = small;
-    await cluster.start();
-    const leader = await cluster.leader();
-    leader.disk.failSnapshots = { at, error };
-    const asked = Array.from({ length: 60 }, (_, i) => leader.propose(`${i}`));
-    await cluster.world.until(() => leader.fatal !== undefined);
-    expect(leader.fatal!.message).toMatch(/snapshot of group 0 was written, and this node must stop: EIO/);
-    await cluster.applied(...asked);
-    const late = leader.propose('late');
-    await cluster.applied(late);
-    expect(late.outcome).toBe('refused stopped');
-    expect(leader.host.counters.snapshotsTaken).toBe(0);
-    leader.up = false;
-    await fill(cluster, await cluster.leader(), 10);
-  });
+describe.each(PLACES)('a disk failure at snapshot step %s', (at) => {
+  test.each([failedSync, wrapped(failedSync)])(
+    'permanently stops the node that takes the snapshot: %s',
+    async (error) => {
+      const cluster = new TestCluster();
+      cluster.options = small;
+      await cluster.start();
+      const leader = await cluster.leader();
+      leader.disk.failSnapshots = { at, error };
+      const asked = Array.from({ length: 60 }, (_, i) => leader.propose(`${i}`));
+      await cluster.world.until(() => leader.fatal !== undefined);
+      expect(leader.fatal!.message).toMatch(/snapshot of group 0 was written, and this node must stop: EIO/);
+      await cluster.applied(...asked);
+      const late = leader.propose('late');
+      await cluster.applied(late);
+      expect(late.outcome).toBe('refused stopped');
+      expect(leader.host.counters.snapshotsTaken).toBe(0);
+      leader.up = false;
+      await fill(cluster, await cluster.leader(), 10);
+    },
+  );
 
-  test('stops the node that receives it', async () => {
+  test('stops the node that receives the snapshot', async () => {
     const { cluster, leader, absent } = await withoutOne(new TestCluster());
     await fill(cluster, leader, 120);
     await cluster.world.run(100);
@@ -228,7 +231,7 @@ describe.each(PLACES)('a disk that fails when a snapshot comes to %s', (at) => {
     await fill(cluster, leader, 10);
   });
 
-  test('for want of space leaves both running, and they try again', async () => {
+  test('leaves both nodes running if the disk is only full, and they retry', async () => {
     const { cluster, leader, absent } = await withoutOne(new TestCluster());
     leader.disk.failSnapshots = { at, error: wrapped(full) };
     await fill(cluster, leader, 60);
@@ -249,7 +252,7 @@ describe.each(PLACES)('a disk that fails when a snapshot comes to %s', (at) => {
   });
 });
 
-test('a group that hardly writes is made to take a snapshot when it keeps a large log in use', async () => {
+test('forces a snapshot of a mostly idle group that pins a large log', async () => {
   const cluster = new TestCluster(1);
   cluster.groupCount = 2;
   cluster.options = small;
@@ -264,7 +267,7 @@ test('a group that hardly writes is made to take a snapshot when it keeps a larg
   expect(leader.disk.groups.get(GroupId.of(1))!.entries).toEqual([]);
 });
 
-test('a snapshot that was ahead of its own node’s disk leaves no gap in the log after a crash', async () => {
+test('a snapshot that was ahead of the local log leaves no gap after a crash', async () => {
   const cluster = new TestCluster();
   cluster.options = { snapshotEntries: 50, trailingEntries: 5 };
   await cluster.start();

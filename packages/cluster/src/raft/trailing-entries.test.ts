@@ -3,13 +3,13 @@ import { TrailingEntries } from './trailing-entries.ts';
 
 const KIB = 1024;
 
-test('while everything fits, all is kept', () => {
+test('keeps all entries while they fit', () => {
   const trail = new TrailingEntries(1024 * KIB);
   for (let index = 1; index <= 100; index++) trail.add(index, KIB);
   expect(trail.keepFrom).toBe(0);
 });
 
-test('what is kept holds about as many bytes as may be kept', () => {
+test('keeps about as many bytes as the limit', () => {
   const trail = new TrailingEntries(1024 * KIB);
   for (let index = 1; index <= 100_000; index++) trail.add(index, KIB);
   const kept = 100_000 - trail.keepFrom + 1;
@@ -17,7 +17,7 @@ test('what is kept holds about as many bytes as may be kept', () => {
   expect(kept).toBeGreaterThan(1024 - 2 * 64);
 });
 
-test('an entry larger than all that may be kept leaves itself alone', () => {
+test('keeps only the last entry if it exceeds the limit', () => {
   const trail = new TrailingEntries(1024 * KIB);
   for (let index = 1; index <= 10; index++) trail.add(index, 4096 * KIB);
   expect(trail.keepFrom).toBe(10);

@@ -21,14 +21,14 @@ async function overwrite(disk: SimDisk, text: string): Promise<void> {
 }
 
 describe('a data directory', () => {
-  test('is claimed at the first start and found again at the next', async () => {
+  test('is claimed at the first start and recognised at the next', async () => {
     const disk = await claimed();
     expect(await readDataDirectoryOwner({ disk }, '/data')).toEqual(owner);
     const directory = await openDataDirectory({ disk }, '/data', owner);
     expect(directory).toMatchObject({ existed: true, logPath: '/data/log', snapshotsPath: '/data/snapshots' });
   });
 
-  test('is refused to another cluster and to another node, with both ids', async () => {
+  test('is rejected for another cluster or node, with both ids in the error', async () => {
     const disk = await claimed();
     await expect(openDataDirectory({ disk }, '/data', { clusterId: 8, nodeId: 1 })).rejects.toThrow(
       /belongs to cluster 7, .*configured for cluster 8/,
@@ -39,7 +39,7 @@ describe('a data directory', () => {
     await expect(openDataDirectory({ disk }, '/data', owner)).resolves.toBeDefined();
   });
 
-  test('is refused while another holds it', async () => {
+  test('is rejected while another process holds it', async () => {
     const disk = await claimed();
     const first = await openDataDirectory({ disk }, '/data', owner);
     await expect(openDataDirectory({ disk }, '/data', owner)).rejects.toMatchObject({ code: 'in-use' });
@@ -47,14 +47,14 @@ describe('a data directory', () => {
     await expect(openDataDirectory({ disk }, '/data', owner)).resolves.toBeDefined();
   });
 
-  test('of a newer release is refused', async () => {
+  test('of a newer release is rejected', async () => {
     const disk = await claimed();
     const check = crc32c(0, new TextEncoder().encode('2 7 1'));
     await overwrite(disk, JSON.stringify({ format: 2, clusterId: 7, nodeId: 1, check }));
     await expect(openDataDirectory({ disk }, '/data', owner)).rejects.toMatchObject({ code: 'version' });
   });
 
-  test('whose version file is damaged, or missing beside a log, is refused', async () => {
+  test('is rejected if its version file is damaged, or missing although a log exists', async () => {
     const disk = await claimed();
     await overwrite(disk, '{"format":1,"clusterId":7,"nodeId":3,"check":12}');
     await expect(openDataDirectory({ disk }, '/data', owner)).rejects.toMatchObject({ code: 'damaged' });
@@ -63,7 +63,7 @@ describe('a data directory', () => {
     await expect(openDataDirectory({ disk }, '/data', owner)).rejects.toMatchObject({ code: 'damaged' });
   });
 
-  test('is claimed wholly or not at all when the power fails', async () => {
+  test('is claimed atomically across a power failure', async () => {
     for (let count = 0; ; count++) {
       const disk = new SimDisk();
       disk.crashAfter(count);

@@ -36,10 +36,10 @@ async function persistUntilFailure(store: LogStore): Promise<number> {
     const done = persisted(store, request(0, { entries: entries(i, i, 1, 300), commit: i - 1 })).then(() => 'durable');
     if ((await Promise.race([done, store.failed.then(() => 'failed')])) === 'failed') return i - 1;
   }
-  throw new Error('the disk was to fail');
+  throw new Error('expected the disk to fail');
 }
 
-/** What `work` resolves with, while the disk carries out what it is asked for. */
+/** Awaits `work` while running the pending disk operations. */
 async function stepping<T>(disk: SimDisk, work: Promise<T>): Promise<T> {
   let ended = false;
   const watched = work.finally(() => {
@@ -59,17 +59,14 @@ describe.each<[string, DiskFault]>([
     'a full disk',
     { calls: ['writeDurably'], pathPart: '.wal', skip: 5, times: 100, result: 'no-space', effect: 'half' },
   ],
-  [
-    'a full disk, noticed when writing zeros ahead',
-    { calls: ['write'], pathPart: '.wal', skip: 1, result: 'no-space' },
-  ],
+  ['a full disk during preallocation', { calls: ['write'], pathPart: '.wal', skip: 1, result: 'no-space' }],
   ['a new segment that cannot be created', { calls: ['open'], pathPart: '.tmp', skip: 1, result: 'no-space' }],
   [
     'a new segment whose name cannot be made durable',
     { calls: ['syncDirectory'], pathPart: '/log', skip: 2, result: 'io' },
   ],
 ])('%s', (_what, fault) => {
-  test('is final: nothing is acknowledged any more, even when the disk works again; and nothing acknowledged is lost', async () => {
+  test('is permanent: nothing more is acknowledged, even if the disk recovers, and nothing acknowledged is lost', async () => {
     const { disk, open } = faulty();
     disk.arm(fault);
     const store = await open();
@@ -90,14 +87,14 @@ describe.each<[string, DiskFault]>([
     const again = await open();
     const found = again.recovered.get(core)!;
     expect(found.damage).toBeUndefined();
-    // What was not acknowledged has been taken back: the system may show it although it is not on the disk.
+    // Unacknowledged data was rolled back, because the page cache could show it although it is not on disk.
     expect(found.entries.map(({ index }) => index)).toEqual(Array.from({ length: acknowledged }, (_, i) => i + 1));
     await persisted(again, request(0, { entries: entries(acknowledged + 1, acknowledged + 2, 1) }));
     await again.close();
   });
 });
 
-test('a failure elsewhere in the log takes back a batch that is under way: it is not acknowledged', async () => {
+test('a failure elsewhere in the log rolls back the batch in flight without acknowledging it', async () => {
   const disk = new SimDisk({ completion: 'stepped' });
   const faultyDisk = new FaultyDisk(disk);
   const store = await stepping(disk, openTestLog(testEnv(faultyDisk)));
@@ -116,7 +113,7 @@ test('a failure elsewhere in the log takes back a batch that is under way: it is
   expect(again.recovered.get(core)).toMatchObject({ entries: entries(9, 13, 1).map(({ index }) => ({ index })) });
 });
 
-test('a flipped bit in a segment is reported, the file kept aside, and what precedes it given back', async () => {
+test('reports a flipped bit, keeps a copy of the segment, and recovers the entries before it', async () => {
   const { open } = faulty();
   let store = await open();
   for (let i = 1; i <= 10; i++)
@@ -139,7 +136,7 @@ test('a flipped bit in a segment is reported, the file kept aside, and what prec
   expect(readFileSync(`${path}.damaged`).equals(bytes)).toBe(true);
 });
 
-test('a log grows, rolls, is released and found again in real files', async () => {
+test('a log grows, rolls over, is released and is recovered on a real file system', async () => {
   const { open } = faulty();
   let store = await open();
   for (let i = 1; i <= 100; i++) {
@@ -161,11 +158,11 @@ test('a log grows, rolls, is released and found again in real files', async () =
 
 describe('a snapshot that cannot be written', () => {
   test.each<[string, DiskFault]>([
-    ['for want of space', { calls: ['write'], pathPart: '.tmp', skip: 1, result: 'no-space', effect: 'half' }],
+    ['because the disk is full', { calls: ['write'], pathPart: '.tmp', skip: 1, result: 'no-space', effect: 'half' }],
     ['because the sync failed', { calls: ['sync'], pathPart: '.tmp', result: 'io' }],
     ['because it reads back differently', { calls: ['read'], pathPart: '.tmp', result: 'io' }],
     ['because it could not be renamed', { calls: ['rename'], result: 'io' }],
-  ])('%s leaves the one before it', async (_why, fault) => {
+  ])('%s leaves the previous snapshot', async (_why, fault) => {
     const disk = new FaultyDisk(nodeEnv.disk);
     const env = { ...nodeEnv, disk };
     const store = await openSnapshotStore(env, join(root, 'snapshots'), OWNER);
@@ -189,7 +186,7 @@ describe('a snapshot that cannot be written', () => {
   });
 });
 
-test('a data directory is locked in real files', async () => {
+test('a data directory is locked on a real file system', async () => {
   const directory = await openDataDirectory(nodeEnv, join(root, 'node'), OWNER);
   await expect(openDataDirectory(nodeEnv, join(root, 'node'), OWNER)).rejects.toThrow(
     new RegExp(`is in use: .* held by process ${process.pid} `),

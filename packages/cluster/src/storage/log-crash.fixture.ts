@@ -1,4 +1,4 @@
-/** Runs a script against a log on a simulated disk, lets the power fail, and compares what is found with the model. */
+/** Runs a script against a log on a simulated disk, cuts the power, and compares the recovered log with the model. */
 import type { Disk } from '@quorate/env';
 import { FaultyDisk } from '@quorate/env/testing';
 import { type CrashVariant, SimDisk } from '@quorate/sim/disk';
@@ -10,10 +10,10 @@ import { GroupId, type LogStore } from './types.ts';
 export type Step =
   /** Waits until the unit is durable. */
   | { readonly kind: 'persist'; readonly unit: Unit }
-  /** Does not wait: the next step is queued behind it. */
+  /** Does not wait, so the next step queues behind it. */
   | { readonly kind: 'queue'; readonly unit: Unit }
   | { readonly kind: 'release'; readonly group: number; readonly index: number }
-  /** Idle for so long that the last batch is sealed. */
+  /** Idles long enough for the last batch to be sealed. */
   | { readonly kind: 'idle' }
   | { readonly kind: 'reopen' };
 
@@ -22,11 +22,11 @@ export interface Script {
   readonly options: Partial<LogStoreOptions>;
 }
 
-/** What the script had done when it ended or the power failed. */
+/** The script's progress when it ended or the power failed. */
 interface Progress {
   acknowledged: number;
   readonly submitted: Unit[];
-  /** What the log must hold after none of the units, after the first, the second, … */
+  /** The expected log after 0, 1, 2, … units. */
   readonly states: ModelState[];
   readonly released: Map<number, number>;
 }
@@ -68,7 +68,7 @@ async function persist(store: LogStore, unit: Unit, progress: Progress): Promise
   progress.acknowledged = number;
 }
 
-/** Long enough for all that follows on an operation, up to the next ones. */
+/** Waits until the continuations of an operation have run and issued the next operations. */
 async function ticks(): Promise<void> {
   for (let i = 0; i < 40; i++) await Promise.resolve();
 }
@@ -76,7 +76,7 @@ async function ticks(): Promise<void> {
 export interface Tally {
   crashes: number;
   variants: number;
-  /** Recoveries that found exactly what was acknowledged, and more than that. */
+  /** Counts of recoveries that found exactly the acknowledged units, and that found more. */
   exact: number;
   more: number;
   torn: number;
@@ -85,15 +85,15 @@ export interface Tally {
 const newTally = (): Tally => ({ crashes: 0, variants: 0, exact: 0, more: 0, torn: 0 });
 
 export interface CrashOptions {
-  /** After every so many recoveries the log is also written on and opened again. */
+  /** The interval, in recoveries, at which the log is also written to and reopened. */
   readonly goOnEvery: number;
-  /** Which of the operations that are under way ends next. Default: the oldest. */
+  /** Picks the pending operation that completes next. Default: the oldest. */
   readonly choose?: (waiting: number) => number;
 }
 
 /**
- * Lets the power fail after every single operation, with every fate of what was not durable. Rejects at the first violation. The script
- * is played once: after each operation, all that could be found is tried on copies of the disk.
+ * Cuts the power after every disk operation, with every possible fate of the unsynced data. Rejects at the first
+ * violation. The script runs once, and each crash state is checked on a copy of the disk.
  */
 export async function crashEverywhere(script: Script, options: CrashOptions): Promise<Tally> {
   const tally = newTally();
@@ -119,8 +119,8 @@ export async function crashEverywhere(script: Script, options: CrashOptions): Pr
 }
 
 /**
- * The process is killed at every operation of the first script, a new one starts on what it left in the system's cache and plays the
- * second, and the power fails after every operation of that. `step`: tries only every so many pairs.
+ * Kills the process at every operation of the first script. A new process starts on the page cache that it left and
+ * runs the second script, with a power failure after every operation. `step` samples the pairs.
  */
 export async function killThenCrashEverywhere(first: Script, second: Script, step: number): Promise<Tally> {
   const tally = newTally();
@@ -144,15 +144,17 @@ export async function killThenCrashEverywhere(first: Script, second: Script, ste
   }
 }
 
-/** True when it came to its end before the power failed. What the first life left unacknowledged may be there or not. */
+/**
+ * Returns true if the script finished before the power failed. Unacknowledged writes of the first run may be present.
+ */
 async function secondLife(script: Script, disk: SimDisk, progress: Progress): Promise<boolean> {
   const work = async (): Promise<boolean> => {
     const store = await openTestLog(testEnv(disk), script.options);
     const kept = progress.states.findIndex(
       (state, i) => i >= progress.acknowledged && difference(store, state, progress.released) === undefined,
     );
-    if (kept < 0) throw new Error('the second life found neither what was acknowledged nor more');
-    // What it has found counts: it was told to others that it is there.
+    if (kept < 0) throw new Error('the second run did not recover all acknowledged units');
+    // Recovered units count as acknowledged, because the node may have reported them to its peers.
     progress.submitted.length = kept;
     progress.states.length = kept + 1;
     progress.acknowledged = kept;
@@ -178,7 +180,7 @@ async function examine(
   if (!goOn) return;
   const unit: Unit = [request(0, { term: 1000, vote: 3, commit: 0 })];
   await finished(survivor, persisted(store, unit[0]!));
-  // Without closing: nothing tidies up behind the batch.
+  // Do not close the log, so that nothing cleans up after the batch.
   do await ticks();
   while (survivor.step());
   const reopened = await finished(survivor, openTestLog(testEnv(survivor), script.options));
@@ -186,7 +188,7 @@ async function examine(
   if (wrong !== undefined) throw new Error(`${where}, written on: ${wrong}`);
 }
 
-/** Finds the units whose effects are there: all that were acknowledged, and perhaps some more, in order. */
+/** Finds the recovered units. They must be a prefix that includes all acknowledged ones. */
 async function recover(
   script: Script,
   disk: SimDisk,
@@ -208,16 +210,16 @@ async function recover(
   throw new Error(`${where}, ${progress.acknowledged} of ${progress.submitted.length} units acknowledged: ${first}`);
 }
 
-/** What `work` resolves with, once the disk has carried out all that it asks for. */
+/** Awaits `work` while running all the disk operations that it issues. */
 async function finished<T>(disk: SimDisk, work: Promise<T>): Promise<T> {
   let ended = false;
   const watched = work.finally(() => {
     ended = true;
   });
-  // Its end is looked at often enough: most operations need only a few turns to lead to the next.
+  // Most operations need only a few ticks to issue the next, so this checks for completion often enough.
   for (let idle = 0; !ended; idle++) {
     if (disk.step()) idle = 0;
-    else if (idle > 1000) throw new Error('the disk has nothing to do, and the work does not end');
+    else if (idle > 1000) throw new Error('the disk is idle, but the work has not finished');
     await Promise.resolve();
   }
   return watched;

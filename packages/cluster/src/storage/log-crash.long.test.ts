@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { crashEverywhere, type Script, type Step } from './log-crash.fixture.ts';
 import { entries, mark, request } from './storage.fixture.ts';
 
-/** Ascending so that requests stay within the contract: what each group's log holds so far. */
+/** Tracks each group's log, so that the generated requests are valid. */
 interface Told {
   last: number;
   base: number;
@@ -61,7 +61,7 @@ function scriptOf(choices: readonly (typeof choice extends fc.Arbitrary<infer T>
   return { steps, options: { segmentBytes: 12_288, zeroAheadBytes: 2048 } };
 }
 
-test('random scripts of any kind survive a power failure after any operation', async () => {
+test('random scripts survive a power failure after any operation', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(choice, { minLength: 5, maxLength: 60 }), async (choices) => {
       await crashEverywhere(scriptOf(choices), { goOnEvery: 5 });

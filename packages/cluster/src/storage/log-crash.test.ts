@@ -15,7 +15,7 @@ const release = (group: number, index: number): Step => ({ kind: 'release', grou
 const idle: Step = { kind: 'idle' };
 const reopen: Step = { kind: 'reopen' };
 
-/** Several groups, batches of one sector and of many, truncation, restart, idle times, releases, new segments. */
+/** Covers several groups, small and large batches, truncation, restart, idle time, releases and new segments. */
 const script: Script = {
   options: { segmentBytes: 6144, zeroAheadBytes: 1024 },
   steps: [
@@ -43,7 +43,7 @@ const script: Script = {
 };
 
 test.each([1024, 0])(
-  'a power failure after any operation, whatever it leaves, loses nothing acknowledged and invents nothing (%i bytes of zeros ahead)',
+  'a power failure after any operation loses no acknowledged data and invents none (%i bytes preallocated)',
   async (zeroAheadBytes) => {
     const tally = await crashEverywhere(
       { ...script, options: { ...script.options, zeroAheadBytes } },
@@ -56,7 +56,7 @@ test.each([1024, 0])(
   },
 );
 
-test('what a killed process left in the cache only is durable before the next one builds on it', async () => {
+test('syncs what a killed process left in the page cache before building on it', async () => {
   const first: Script = {
     options: { segmentBytes: 2048, zeroAheadBytes: 512 },
     steps: [
@@ -76,7 +76,7 @@ test('what a killed process left in the cache only is durable before the next on
   expect(tally.exact).toBeGreaterThan(100);
 });
 
-test('disk operations that overlap may end in any order', async () => {
+test('overlapping disk operations may complete in any order', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.nat(5), { minLength: 1, maxLength: 40 }), async (order) => {
       let next = 0;

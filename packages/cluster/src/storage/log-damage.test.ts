@@ -7,7 +7,7 @@ const core = GroupId.of(0);
 const other = GroupId.of(1);
 const segment = (number: number) => `/data/log/log-${String(number).padStart(8, '0')}.wal`;
 
-/** A log in one segment; each of its batches was acknowledged before the next was written. */
+/** A single-segment log. Each batch was acknowledged before the next was written. */
 async function smallLog(close: (store: LogStore) => Promise<void>): Promise<SimDisk> {
   const disk = new SimDisk();
   const store = await openTestLog(testEnv(disk), { zeroAheadBytes: 1024 });
@@ -44,7 +44,7 @@ describe.each([
   ['an orderly stop', true, (store: LogStore) => store.close()],
   ['a sudden end', false, async () => {}],
 ])('after %s', (_how, sealed, close) => {
-  test('any single flipped bit is healed, harmless or reported; and no vote is ever lost', async () => {
+  test('any flipped bit is repaired, harmless or reported, and no vote is lost', async () => {
     const disk = await smallLog(close);
     const file = await disk.open(segment(1), 'read');
     const sizeBytes = await file.size();
@@ -55,13 +55,13 @@ describe.each([
       const { recovered } = await openTestLog(testEnv(flipped), { zeroAheadBytes: 1024 });
       const [a, b] = [recovered.get(core), recovered.get(other)];
       const [coreWhole, otherWhole] = [isWhole(a, whole.core), isWhole(b, whole.other)];
-      // Either all is there, or the group concerned says that it is not.
+      // Either everything is recovered, or the affected group reports damage.
       if (!coreWhole) expect(a?.damage, `byte ${offset}`).toContain(segment(1));
       if (!otherWhole) expect(b?.damage, `byte ${offset}`).toContain(segment(1));
       expect([a?.state, b?.state], `byte ${offset}`).toEqual([whole.core.state, whole.other.state]);
       tally[coreWhole ? (otherWhole ? 'harmless' : 'other') : otherWhole ? 'core' : 'both'] += 1;
     }
-    // Bodies: 4 · 20 + 2 · 600 bytes of the one, 2 · 120 of the other, and their few bytes of framing.
+    // Bodies: 4 · 20 + 2 · 600 bytes of one group and 2 · 120 of the other, plus framing.
     expect(tally.core).toBeGreaterThan(1280);
     expect(tally.core).toBeLessThan(1310);
     expect(tally.other).toBeGreaterThan(240);
@@ -70,7 +70,7 @@ describe.each([
     expect(tally.harmless).toBe(sizeBytes - tally.core - tally.other);
   });
 
-  test('any lost sector is healed, harmless or reported, but for what no one can tell from a torn tail', async () => {
+  test('any lost sector is repaired, harmless or reported, unless it looks like a torn tail', async () => {
     const disk = await smallLog(close);
     const file = await disk.open(segment(1), 'read');
     const sectors = (await file.size()) / 512;
@@ -86,7 +86,8 @@ describe.each([
       if (damage !== undefined || groups.some((group) => group?.damage !== undefined)) reported += 1;
       else silent.push(sector);
     }
-    // Header, carry, five batches of 1, 1, 1, 1 and 3 sectors: the last looks torn when it lacks one, unless a seal follows it.
+    // Header, carry, and batches of 1, 1, 1, 1 and 3 sectors. Without a seal, a gap in the last batch looks like a torn
+    // write.
     expect(silent).toEqual(sealed ? [] : [6, 7, 8]);
     expect(reported).toBe(sealed ? 9 : 6);
   });
@@ -105,7 +106,7 @@ describe('damage', () => {
     return disk;
   }
 
-  test('gives the entries before it, names the place, and keeps a copy of the file', async () => {
+  test('recovers the entries before it, reports its position, and keeps a copy of the file', async () => {
     const disk = await damagedLog();
     const env = testEnv(disk);
     const store = await openTestLog(env);
@@ -119,7 +120,7 @@ describe('damage', () => {
     expect(env.logged.map(({ level }) => level)).toContain('error');
   });
 
-  test('is reported again at every start until the group says that it is repaired', async () => {
+  test('is reported at every start until the group marks it repaired', async () => {
     const disk = await damagedLog();
     let store = await openTestLog(testEnv(disk));
     await persisted(store, request(0, { entries: entries(1, 4, 2), term: 2 }));
@@ -134,7 +135,7 @@ describe('damage', () => {
     expect(store.recovered.get(other)?.damage).toBeUndefined();
   });
 
-  test('is not forgotten when the damaged segment is freed', async () => {
+  test('is still reported after the damaged segment is freed', async () => {
     const disk = await damagedLog();
     let store = await openTestLog(testEnv(disk));
     store.release(core, 9);
@@ -150,9 +151,9 @@ describe('damage', () => {
     expect(store.recovered.get(other)?.damage).toBeUndefined();
   });
 
-  test('of entries that are in a snapshot is no damage', async () => {
+  test('is ignored for entries that a snapshot covers', async () => {
     const disk = await damagedLog();
-    // As if it had come after the release.
+    // Simulates damage that occurred after the release.
     disk.flipBit(segment(1), 512 + 512 + 200, 3);
     let store = await openTestLog(testEnv(disk));
     store.release(core, 5);
@@ -163,7 +164,7 @@ describe('damage', () => {
     expect(store.recovered.get(core)).toMatchObject({ entries: entries(6, 9, 1, 400), damage: undefined });
   });
 
-  test('a segment that is gone is noticed by the groups that had entries in it', async () => {
+  test('a missing segment is reported to the groups that had entries in it', async () => {
     const disk = new SimDisk();
     let store = await openTestLog(testEnv(disk));
     await persisted(store, request(1, { term: 5, vote: 2 }));
@@ -171,12 +172,12 @@ describe('damage', () => {
     await store.close();
     await disk.remove(segment(3));
     store = await openTestLog(testEnv(disk));
-    expect(store.recovered.get(core)?.damage).toContain('log-00000004.wal does not follow');
+    expect(store.recovered.get(core)?.damage).toContain('log-00000004.wal does not continue the previous segment');
     expect(store.recovered.get(core)?.entries.length).toBeGreaterThan(5);
     expect(store.recovered.get(other)).toMatchObject({ state: { term: 5, vote: 2 }, damage: undefined });
   });
 
-  test('the oldest segment that is gone without having been released is noticed', async () => {
+  test('detects a missing oldest segment that was not released', async () => {
     const disk = new SimDisk();
     let store = await openTestLog(testEnv(disk));
     for (let i = 1; i <= 60; i++) await persisted(store, request(0, { entries: entries(i, i, 1, 900) }));
@@ -187,7 +188,7 @@ describe('damage', () => {
   });
 });
 
-test('when nothing is left that says which groups there were, that is said, and stays so', async () => {
+test('persistently reports that the list of groups is lost', async () => {
   const disk = await smallLog((store) => store.close());
   const file = await disk.open(segment(1), 'write');
   await file.writeDurably([new Uint8Array(512)], 0);
@@ -209,7 +210,7 @@ test('when nothing is left that says which groups there were, that is said, and 
   expect(store.damage).toContain(segment(1));
 });
 
-test('a log of another node, or of a newer format, is refused', async () => {
+test('rejects a log of another node or of a newer format', async () => {
   const disk = await smallLog((store) => store.close());
   await expect(openTestLog(testEnv(disk), { nodeId: 2 })).rejects.toMatchObject({ code: 'foreign' });
   await expect(openTestLog(testEnv(disk), { clusterId: 9 })).rejects.toMatchObject({ code: 'foreign' });

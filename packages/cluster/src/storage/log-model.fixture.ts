@@ -1,12 +1,12 @@
-/** What the log must hold: a plain retelling of the contract in `types.ts`, to compare the store with. */
+/** A simple model of the contract in `types.ts`, to compare the log store with. */
 import type { Entry, HardState } from '@quorate/patterns/consensus/raft';
 import type { LogStore, PersistRequest } from './types.ts';
 
 interface ModelGroup {
   state: HardState;
-  /** By index; released ones are kept, since the store may still return them. */
+  /** Entries by index. Released ones are kept, because the store may still return them. */
   entries: Entry[];
-  /** The log has restarts behind this index. */
+  /** The index after which the log was restarted. */
   start: number;
   commit: number;
 }
@@ -16,7 +16,7 @@ export type ModelState = ReadonlyMap<number, ModelGroup>;
 /** One call of `persist`. */
 export type Unit = readonly PersistRequest[];
 
-/** The state after one more unit. */
+/** Returns the state after one more unit. */
 export function modelAfter(state: ModelState, unit: Unit): ModelState {
   const groups = new Map(state);
   for (const request of unit) groups.set(request.group, applied(groups.get(request.group), request));
@@ -39,7 +39,10 @@ function applied(before: ModelGroup | undefined, request: PersistRequest): Model
   return group;
 }
 
-/** What keeps a recovered log from being this state, or undefined. `released` is the highest index given to `release`, by group. */
+/**
+ * Describes how a recovered log differs from this state, or returns undefined. `released` holds each group's highest
+ * released index.
+ */
 export function difference(
   store: LogStore,
   state: ModelState,

@@ -10,14 +10,14 @@ async function reopened(store: LogStore, env: ReturnType<typeof testEnv>): Promi
   return openTestLog(env);
 }
 
-describe('what is durable', () => {
+describe('durability', () => {
   test('a new log has nothing to recover', async () => {
     const store = await openTestLog(testEnv());
     expect(store.recovered.size).toBe(0);
     await store.close();
   });
 
-  test('entries, term, vote and commit index are found again', async () => {
+  test('recovers entries, term, vote and commit index', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     await persisted(store, request(0, { entries: entries(1, 5, 1), term: 1, vote: 2, commit: 3 }));
@@ -31,7 +31,7 @@ describe('what is durable', () => {
     });
   });
 
-  test('all kinds of entries are found again, with terms that change between them', async () => {
+  test('recovers all kinds of entries across term changes', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     const { configuration } = mark(0, 0);
@@ -56,7 +56,7 @@ describe('what is durable', () => {
     expect(store.recovered.get(core)?.entries).toEqual([...entries(1, 2, 1), ...entries(3, 4, 2)]);
   });
 
-  test('a restart voids the log before it', async () => {
+  test('a restart discards the log before it', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     await persisted(store, request(0, { entries: entries(1, 5, 1) }));
@@ -69,7 +69,7 @@ describe('what is durable', () => {
     });
   });
 
-  test('a restart voids entries behind it too: they belong to another past', async () => {
+  test('a restart also discards later entries, which belong to another history', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     await persisted(store, request(0, { entries: entries(1, 9, 1) }));
@@ -81,7 +81,7 @@ describe('what is durable', () => {
     expect(store.recovered.get(core)).toMatchObject({ entries: entries(6, 7, 4), damage: undefined });
   });
 
-  test('groups share the log and do not mix', async () => {
+  test('groups share the log without mixing', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     await persisted(
@@ -97,7 +97,7 @@ describe('what is durable', () => {
 });
 
 describe('batches', () => {
-  test('what is queued in one turn is one write, and is answered in order', async () => {
+  test('writes the requests of one tick together and acknowledges them in order', async () => {
     const env = testEnv();
     const store = await openTestLog(env, { zeroAheadBytes: 0 });
     const before = (env.disk as unknown as { operations: number }).operations;
@@ -111,7 +111,7 @@ describe('batches', () => {
 });
 
 describe('segments', () => {
-  test('a full segment is followed by the next, and all of them are read', async () => {
+  test('rolls over when a segment is full, and reads all segments', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     for (let i = 1; i <= 60; i++) await persisted(store, request(0, { entries: [entry(i, 1, 900)], commit: i }));
@@ -120,7 +120,7 @@ describe('segments', () => {
     expect(store.recovered.get(core)).toMatchObject({ entries: entries(1, 60, 1, 900), commit: 60, damage: undefined });
   });
 
-  test('released segments are freed, and their absence is no damage', async () => {
+  test('frees released segments and does not report them as missing', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     await persisted(store, request(3, { term: 9, vote: 4 }));
@@ -135,7 +135,7 @@ describe('segments', () => {
     expect(store.recovered.get(GroupId.of(3))).toMatchObject({ state: { term: 9, vote: 4 }, damage: undefined });
   });
 
-  test('releasing for a group that was never written does not make it one', async () => {
+  test('releasing for an unknown group does not create it', async () => {
     const env = testEnv();
     let store = await openTestLog(env);
     store.release(GroupId.of(5), 3);
@@ -144,7 +144,7 @@ describe('segments', () => {
     expect([...store.recovered.keys()]).toEqual([0]);
   });
 
-  test('a group that releases nothing keeps the segments, and is named', async () => {
+  test('reports a group that pins segments by releasing nothing', async () => {
     const env = testEnv();
     const store = await openTestLog(env);
     await persisted(store, request(3, { entries: entries(1, 1, 1) }));

@@ -39,7 +39,7 @@ const snapshotPath = async (disk: SimDisk) => {
 };
 
 describe('a snapshot', () => {
-  test.each([0, 1, 262_144, 262_145, 1_000_000])('of %i bytes is read back as it was written', async (sizeBytes) => {
+  test.each([0, 1, 262_144, 262_145, 1_000_000])('of %i bytes round-trips', async (sizeBytes) => {
     const env = testEnv();
     const bytes = content(sizeBytes);
     await take(await openSnapshotStore(env, '/s', OWNER), 10, bytes);
@@ -50,7 +50,7 @@ describe('a snapshot', () => {
     expectSame(await readAll(reader), bytes);
   });
 
-  test('replaces the one before it, which a reader that has it open can still read', async () => {
+  test('replaces the previous one, which open readers can still read', async () => {
     const env = testEnv();
     const store = await openSnapshotStore(env, '/s', OWNER);
     await take(store, 10, content(300_000, 1));
@@ -61,7 +61,7 @@ describe('a snapshot', () => {
     expect(await env.disk.list('/s/group-0')).toHaveLength(1);
   });
 
-  test('that is overtaken by a later one does not replace it', async () => {
+  test('does not replace a newer one that finished first', async () => {
     const store = await openSnapshotStore(testEnv(), '/s', OWNER);
     const slow = await store.create(core, mark(10, 1));
     await slow.write(content(10));
@@ -81,14 +81,14 @@ describe('a snapshot', () => {
     expect(await env.disk.list('/s/group-0')).toEqual([]);
   });
 
-  test('of another cluster is refused', async () => {
+  test('of another cluster is rejected', async () => {
     const env = testEnv();
     await take(await openSnapshotStore(env, '/s', OWNER), 10, content(10));
     await expect(openSnapshotStore(env, '/s', { ...OWNER, clusterId: 8 })).rejects.toMatchObject({ code: 'foreign' });
   });
 });
 
-test('any bit flipped while the node was down is noticed at the start, wherever it is, and later ones when they are read', async () => {
+test('detects any flipped bit at startup, and later ones on read', async () => {
   const disk = new SimDisk();
   const env = testEnv(disk);
   await take(await openSnapshotStore(env, '/s', OWNER), 10, content(1000));
@@ -109,7 +109,7 @@ test('any bit flipped while the node was down is noticed at the start, wherever 
   expect((await openSnapshotStore(env, '/s', OWNER)).latest(core)).toEqual(mark(10, 1));
 });
 
-test('a power failure after any operation leaves the old snapshot or the new one, whole', async () => {
+test('a power failure after any operation leaves the old or the new snapshot intact', async () => {
   const before = content(5000, 1);
   const after = content(9000, 2);
   const prepared = new SimDisk();

@@ -7,11 +7,11 @@ import { GroupId, type LogStore, type PersistRequest } from './types.ts';
 
 export interface TestEnv extends Pick<Env, 'disk' | 'log' | 'random' | 'clock' | 'timers' | 'tasks'> {
   readonly logged: { level: string; message: string; fields: LogFields | undefined }[];
-  /** Fires all timers that are set now. */
+  /** Fires all pending timers. */
   fireTimers(): void;
 }
 
-/** Storage asks little of its environment besides a disk. */
+/** The minimal environment that storage needs: a disk and timers. */
 export function testEnv(disk: Disk = new SimDisk()): TestEnv {
   const logged: TestEnv['logged'] = [];
   const write = (level: string) => (message: string, fields?: LogFields) =>
@@ -90,7 +90,7 @@ export function request(group: number, shape: RequestShape): PersistRequest {
   };
 }
 
-/** A data entry whose bytes tell which it is. */
+/** A data entry whose bytes identify it. */
 export function entry(index: number, term: number, sizeBytes = 20): Entry {
   const data = new Uint8Array(sizeBytes).fill((index * 31 + term * 7 + 1) & 255);
   data.set(new TextEncoder().encode(`${index}@${term}`).subarray(0, sizeBytes));

@@ -145,7 +145,7 @@ test('options that are misspelt or make no sense are refused by name', async () 
   await expect(node.store('a').get('k', { timeoutMs: Number.NaN })).rejects.toThrow('timeoutMs must be a number');
   await expect(node.store('a').get('k', { session: 'AQ' as never })).rejects.toThrow('node.session(token)');
   await expect(node.store('b', { type: 'expiring' }).set('k', 1, { ttl: 5 } as never)).rejects.toThrow('"ttlMs"?');
-  await expect(node.store('c', { type: 'text' }).get('k', { session: new Session() })).rejects.toThrow('texts');
+  await expect(node.store('c', { type: 'text' }).get('k', { session: new Session() })).rejects.toThrow('text stores');
 });
 
 describe.each(['register', 'expiring'] as const)('a write to a %s store that has not arrived yet', (type) => {

@@ -30,7 +30,7 @@ const frame = fc
     return joined(writer.take());
   });
 
-test('whatever a peer or a client sends after its handshake, the node and its other connections are undisturbed', async () => {
+test('arbitrary bytes after the handshake do not affect the node or its other connections', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.constantFrom('peer' as const, 'client' as const, undefined),

@@ -44,7 +44,7 @@ const warnings = (id: number): string[] =>
     .log.filter((l) => l.level === 'warn')
     .map((l) => `${l.message}: ${l.fields?.['reason']}`);
 
-/** A stranger that writes `sent` on connecting and keeps what it is told. */
+/** A raw connection that writes `sent` on connect and records what it receives. */
 function call(to: number, sent: Uint8Array[]): { received: Uint8Array[]; closed: boolean } {
   const seen = { received: [] as Uint8Array[], closed: false };
   const handler: ConnectionHandler = {
@@ -87,7 +87,7 @@ function refusalIn(chunks: readonly Uint8Array[]): Refusal | undefined {
   return refusal;
 }
 
-test('two nodes that dial each other at the same time end up with one connection, and messages arrive in order', async () => {
+test('two nodes that dial each other concurrently keep one connection, and messages arrive in order', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   await world.run(100);
@@ -99,7 +99,7 @@ test('two nodes that dial each other at the same time end up with one connection
   expect(heard).toEqual([1, 0, 1, 1, 1, 2, 1, 3, 1, 4]);
 });
 
-test('crossing calls settle on one connection whatever the delays and seeds', async () => {
+test('concurrent dials converge on one connection for any delays and seeds', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     world = new VirtualWorld(seed);
     world.delayMs = [0, 1, 7, 45, 60][seed % 5]!;
@@ -113,7 +113,7 @@ test('crossing calls settle on one connection whatever the delays and seeds', as
   }
 });
 
-test('everything of one turn leaves in one write', async () => {
+test('sends all messages of one tick in one write', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   await world.run(10);
@@ -126,7 +126,7 @@ test('everything of one turn leaves in one write', async () => {
   expect(world.host('n2').chunksIn).toBe(before + 1);
 });
 
-test('an urgent frame does not wait behind the bulk that is queued', async () => {
+test('an urgent frame overtakes queued bulk frames', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   world.host('n1').rate = 1024; // 1 MiB takes a second.
@@ -137,11 +137,11 @@ test('an urgent frame does not wait behind the bulk that is queued', async () =>
   expect(a.queuedBytes(NodeId.of(2))).toBeGreaterThan(9 * 1024 * 1024);
   await world.run(11_000);
   expect(heard.length).toBe(41);
-  // One mebibyte is in the socket, and the frame that filled it.
+  // The socket holds 1 MiB plus the frame that filled it.
   expect(heard.find((h) => h.startsWith('urgent'))).toBe('urgent after 4');
 });
 
-test('a request has one answer: a reply, a refusal, a timeout or the loss of the connection', async () => {
+test('a request has one outcome: a reply, a rejection, a timeout or a lost connection', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   b.answer(3, (from, payload, reply) => reply(bytes(from, ...payload)));
@@ -173,7 +173,7 @@ test('a request has one answer: a reply, a refusal, a timeout or the loss of the
   ]);
 });
 
-test('reachability is told when it changes, and a restarted node is found again at once', async () => {
+test('reports reachability changes, and reconnects immediately to a restarted node', async () => {
   const a = await start(1);
   const events: string[] = [];
   a.onReachable((peer, reachable) => events.push(`${peer} ${reachable ? 'up' : 'down'}`));
@@ -188,7 +188,7 @@ test('reachability is told when it changes, and a restarted node is found again 
   expect(world.now - restartedAt).toBeLessThan(100);
 });
 
-test('a peer that falls silent without closing is given up, and one that merely has nothing to say is not', async () => {
+test('disconnects an unresponsive peer, but not an idle one', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   await world.run(60_000);
@@ -200,7 +200,7 @@ test('a peer that falls silent without closing is given up, and one that merely 
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)), 5_000);
 });
 
-test('a frame that is on its way for longer than a peer may be silent arrives, and so does the next', async () => {
+test('delivers a frame that takes longer than the idle timeout, and the next one', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   await world.run(1000);
@@ -230,7 +230,7 @@ test('a node reaches one that does not know it yet', async () => {
   await world.until(() => a.isReachable(NodeId.of(2)) && stranger.isReachable(NodeId.of(1)));
 });
 
-test('a node that does not know its caller still answers when that calls again before the old connection has ended', async () => {
+test('a node answers an unknown peer that redials before the old connection has closed', async () => {
   const { env } = world.host('n1');
   const a = await NodeTransport.listen({ env, self: NodeId.of(1), clusterId: CLUSTER, listen: address(1) });
   await start(2);
@@ -266,7 +266,7 @@ test.each([
   ['a removed peer', hello({ from: NodeId.of(66) } as never), 'unknown-peer', /node 66 was removed/],
   ['garbage', [bytes(1, 2, 3, 4)], 'wrong-protocol', /it starts with 01 02 03 04/],
   ['TLS', [bytes(0x16, 3, 1, 2, 0)], 'wrong-protocol', /looks like TLS/],
-])('a caller with %s is told so, the log says so, and others are undisturbed', async (_what, sent, code, reason) => {
+])('rejects and logs a caller with %s, without affecting others', async (_what, sent, code, reason) => {
   const a = await start(1, { admit: (peer) => (peer === 66 ? 'node 66 was removed from this cluster' : undefined) });
   const b = await start(2);
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
@@ -278,7 +278,7 @@ test.each([
   expect(a.isReachable(NodeId.of(2))).toBe(true);
 });
 
-test('an HTTP client gets an HTTP answer that says which port to use', async () => {
+test('an HTTP client gets an HTTP response that names the right port', async () => {
   await start(1);
   const seen = call(1, [new TextEncoder().encode('GET /health HTTP/1.1\r\nHost: n1\r\n\r\n')]);
   await world.run(20);
@@ -288,7 +288,7 @@ test('an HTTP client gets an HTTP answer that says which port to use', async () 
   expect(seen.closed).toBe(true);
 });
 
-test('a caller that says nothing is closed after a while, and of too many the one that was silent for the longest at once', async () => {
+test('closes silent connections after a timeout, and the oldest immediately when there are too many', async () => {
   await start(1, { handshakesMax: 3 });
   const silent = [call(1, []), call(1, []), call(1, []), call(1, [])];
   await world.run(100);
@@ -297,7 +297,7 @@ test('a caller that says nothing is closed after a while, and of too many the on
   expect(silent.map((s) => s.closed)).toEqual([true, true, true, true]);
 });
 
-test('strangers cannot flood the log', async () => {
+test('rate-limits log lines about rejected connections', async () => {
   await start(1);
   for (let i = 0; i < 200; i++) call(1, [bytes(9, 9, 9)]);
   await world.run(100);
@@ -308,7 +308,7 @@ test('strangers cannot flood the log', async () => {
   expect(world.host('n1').log.at(-1)?.fields).toMatchObject({ suppressedBefore: 180 });
 });
 
-test('a malformed frame between nodes closes that connection, which comes back', async () => {
+test('a malformed frame closes the peer connection, which then reconnects', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   const downs: boolean[] = [];
@@ -319,7 +319,7 @@ test('a malformed frame between nodes closes that connection, which comes back',
   expect(downs).toEqual([false, true]);
 });
 
-test('a native client is served on the same port; its malformed frames end its connection and no other', async () => {
+test('serves a native client on the same port, and its malformed frames close only its connection', async () => {
   const clients: ClientConnection[] = [];
   const frames: number[][] = [];
   await start(1, {
@@ -346,7 +346,7 @@ test('a native client is served on the same port; its malformed frames end its c
   expect([bad.closed, seen.closed]).toEqual([true, false]);
 });
 
-test('closing tells peers and clients, and fails what waits', async () => {
+test('closing notifies peers and clients, and fails pending requests', async () => {
   const [a, b] = [await start(1), await start(2)];
   await world.until(() => a.isReachable(NodeId.of(2)) && b.isReachable(NodeId.of(1)));
   b.answer(3, () => {});
@@ -360,7 +360,7 @@ test('closing tells peers and clients, and fails what waits', async () => {
   expect(b.isReachable(NodeId.of(1))).toBe(false);
 });
 
-test('a node that speaks too old a version for this cluster is refused, or let go when that has changed since it came', async () => {
+test('rejects a node whose protocol version is too old, and disconnects it when the minimum rises', async () => {
   let least = 1;
   const a = await start(1, { peerVersionMin: () => least });
   const b = await start(2);

@@ -1,6 +1,6 @@
 /**
- * A small deterministic world for the tests of transport and raft: virtual time, and TCP between named hosts with delay, limited rate,
- * silent cuts and resets. `@quorate/sim` is the real one; this exists because `cluster` may not depend on it.
+ * A small deterministic simulator for transport and Raft tests: virtual time, and TCP between named hosts with delay,
+ * rate limits, partitions and resets. It stands in for `@quorate/sim`, which this package may not depend on.
  */
 import {
   type Address,
@@ -19,7 +19,7 @@ interface WorldEvent {
   seq: number;
   readonly host: VirtualHost | undefined;
   readonly life: number;
-  /** Bytes from the network: after a pause they are seen behind the timers, as an event loop does it. */
+  /** Marks network events. After a pause they run after timers, as in the real event loop. */
   readonly arrival: boolean;
   run: (() => void) | undefined;
 }
@@ -68,7 +68,7 @@ export class VirtualWorld {
     this.#queue[slot] = event;
   }
 
-  /** Nothing passes between the two, and neither is told. */
+  /** Silently drops all traffic between the two hosts. */
   cut(a: string, b: string): void {
     this.#cuts.add(pair(a, b));
   }
@@ -138,24 +138,24 @@ export class VirtualWorld {
 const before = (a: WorldEvent, b: WorldEvent): boolean => a.at < b.at || (a.at === b.at && a.seq < b.seq);
 const pair = (a: string, b: string): string => (a < b ? `${a}|${b}` : `${b}|${a}`);
 
-/** Lets promise chains run to where they wait for an event. */
+/** Runs promise chains until they wait for an event. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 12; i++) await undefined;
 }
 
-/** One process's outside world. `crash` ends the process: nothing that it has scheduled happens any more. */
+/** The environment of one process. `crash` ends the process and cancels everything that it scheduled. */
 export class VirtualHost {
   readonly world: VirtualWorld;
   readonly name: string;
   life = 1;
-  /** The process stands still until then: whatever happens to it is heard afterwards, timers first. */
+  /** The process is paused until this time. Its events are delivered afterwards, timers first. */
   pausedUntil = 0;
-  /** Bytes per millisecond that leave a socket. */
+  /** The send rate of a socket in bytes per millisecond. */
   rate = Number.POSITIVE_INFINITY;
   readonly log: { readonly level: string; readonly message: string; readonly fields: LogFields | undefined }[] = [];
   readonly listeners: Map<number, (connection: Connection) => ConnectionHandler | undefined> = new Map();
   readonly sockets: Set<Socket> = new Set();
-  /** Chunks that arrived: one per turn of the sender's. */
+  /** Received chunks, one per tick of the sender. */
   chunksIn = 0;
   bytesOut = 0;
   #streams = 0;
@@ -280,13 +280,13 @@ class Socket implements Connection {
     world.at(world.now, this.host, () => handler?.closed(undefined));
   }
 
-  /** Its process is gone: only the other side hears of it. */
+  /** Closes the socket of a crashed process. Only the peer is notified. */
   vanish(): void {
     this.handler = undefined;
     this.lost('reset');
   }
 
-  /** The other side is gone. */
+  /** Handles the peer closing the connection. */
   lost(code: 'reset' | 'refused' | undefined): void {
     this.#end(code === undefined ? undefined : new NetError(code, `connection with ${this.remote.host} ${code}`));
     if (this.peer !== undefined && !this.peer.gone && !this.host.world.isCut(this.host.name, this.remote.host)) {

@@ -13,7 +13,7 @@ import { cut, joined } from './wire.fixture.ts';
 
 const frame = fc.record({
   kind: fc.nat(255),
-  // On both sides of what is copied and what is passed on by reference.
+  // Sizes on both sides of the threshold between copying and passing by reference.
   payload: fc.oneof(
     fc.uint8Array({ maxLength: 20 }),
     fc.constantFrom(2047, 2048, 70_000).map((n) => new Uint8Array(n).fill(n)),
@@ -34,7 +34,7 @@ function open(): { decoder: FrameDecoder; seen: Seen[] } {
   return { decoder, seen };
 }
 
-test('frames come out as they went in, however the stream is cut into chunks', () => {
+test('frames round-trip for any chunking of the stream', () => {
   fc.assert(
     fc.property(fc.array(frame, { maxLength: 6 }), sizes, (frames, chunkSizes) => {
       const writer = new FrameWriter();
@@ -50,7 +50,7 @@ test('frames come out as they went in, however the stream is cut into chunks', (
   );
 });
 
-test('arbitrary bytes in arbitrary chunks give frames or a WireError, and hold no more than twice what was received', () => {
+test('arbitrary chunks yield frames or a WireError, and buffer at most twice the received bytes', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), sizes, (bytes, chunkSizes) => {
       const { decoder, seen } = open();
@@ -73,7 +73,7 @@ test('a frame that lies within a chunk is a view of it', () => {
   expect(seen[0]!.payload.buffer).toBe(chunk.buffer);
 });
 
-test('before the handshake a frame is bounded far more tightly than after it', () => {
+test('the frame size limit is much lower before the handshake', () => {
   const length = (n: number): Uint8Array => new Uint8Array([n & 255, (n >> 8) & 255, (n >> 16) & 255, n >> 24, 1]);
   const decoder = new FrameDecoder(() => {});
   decoder.push(PREFACE);
@@ -84,7 +84,7 @@ test('before the handshake a frame is bounded far more tightly than after it', (
   expect(() => open().decoder.push(length(0))).toThrow(/no bytes/);
 });
 
-test('what the sink stops in the middle of a chunk stays stopped', () => {
+test('stays stopped when the sink stops it in the middle of a chunk', () => {
   const kinds: number[] = [];
   const decoder = new FrameDecoder((kind) => {
     kinds.push(kind);
@@ -102,7 +102,7 @@ test.each([
   ['*1\r\n$4\r\nPING\r\n', /looks like the Redis protocol/],
   ['\x01\x02\x03', /it starts with 01 02 03/],
   ['QUORATEX', /it starts with 51/],
-])('the caller of another protocol is told which one it seems to speak: %j', (text, reason) => {
+])('names the protocol that a foreign caller appears to use: %j', (text, reason) => {
   const decoder = new FrameDecoder(() => {});
   expect(() => decoder.push(new TextEncoder().encode(text))).toThrow(reason);
 });
@@ -111,7 +111,7 @@ describe('frames that span chunks', () => {
   const header = (length: number): Uint8Array => new Uint8Array([length & 255, length >> 8, 0, 0, 7]);
   const half = (n: number): Uint8Array => new Uint8Array(500).fill(n);
 
-  test('come into the same buffer again once their sink has released them', () => {
+  test('reuse a buffer once the sink has released it', () => {
     const memory = new RecyclingMemory();
     const seen: Uint8Array[] = [];
     const copies: Uint8Array[] = [];
@@ -123,7 +123,7 @@ describe('frames that span chunks', () => {
     decoder.push(PREFACE);
     decoder.established(FRAME_BYTES_MAX, memory);
     for (const n of [1, 2]) for (const piece of [header(1001), half(n), half(n + 10)]) decoder.push(piece);
-    // A shorter one fits in, too.
+    // A shorter frame reuses it too.
     for (const piece of [header(601), half(3), half(13).subarray(400)]) decoder.push(piece);
     expect(seen.map(({ buffer }) => buffer === seen[0]!.buffer)).toEqual([true, true, true]);
     expect(copies.map((copy) => [copy.length, copy[0], copy.at(-1)])).toEqual([
@@ -133,7 +133,7 @@ describe('frames that span chunks', () => {
     ]);
   });
 
-  test('have buffers of their own when they are not released, or only later', () => {
+  test('get separate buffers if they are released late or never', () => {
     const memory = new RecyclingMemory();
     const seen: Uint8Array[] = [];
     const decoder = new FrameDecoder((_kind, payload) => seen.push(payload));
@@ -147,7 +147,7 @@ describe('frames that span chunks', () => {
     expect(seen.map((payload) => payload[0])).toEqual([1, 2]);
   });
 
-  test('of one connection may be in buffers that another has released, but never at the same time', () => {
+  test('may reuse a buffer that another connection released, but never concurrently', () => {
     const memory = new RecyclingMemory();
     const open = (): { decoder: FrameDecoder; seen: number[][] } => {
       const seen: number[][] = [];
@@ -179,7 +179,7 @@ describe('frames that span chunks', () => {
     ]);
   });
 
-  test('a buffer that is too large to be kept is let go', () => {
+  test('discards a buffer that is too large to pool', () => {
     const memory = new RecyclingMemory();
     memory.give(new Uint8Array(1024 * 1024 + 1));
     expect(memory.take(10).length).toBe(10);

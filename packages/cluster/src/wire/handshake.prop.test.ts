@@ -44,7 +44,7 @@ const welcome = fc.record({
   frameBytesMax: number,
 });
 
-test('hello, welcome and refusal are read as they were written', () => {
+test('hello, welcome and refusal messages round-trip', () => {
   fc.assert(
     fc.property(hello, (value) => {
       expect(decodeHello(encodeHello(value))).toEqual(value);
@@ -59,7 +59,7 @@ test('hello, welcome and refusal are read as they were written', () => {
   expect(decodeRefusal(encodeRefusal(refusal))).toEqual(refusal);
 });
 
-test('fields that a later version adds behind the known ones are skipped', () => {
+test('skips trailing fields that a later version adds', () => {
   fc.assert(
     fc.property(hello, (value) => {
       const bytes = encodeHello({ ...value, versionMax: 2 });
@@ -68,14 +68,14 @@ test('fields that a later version adds behind the known ones are skipped', () =>
   );
 });
 
-test('a caller that speaks only later versions is told which ones are spoken here, whatever follows', () => {
+test('reports the supported versions to a caller that offers only later ones', () => {
   expect(decodeHello(new Uint8Array([8, 9, 255, 255]))).toEqual({
     code: 'wrong-version',
     message: `protocol versions 8 to 9 offered, 1 to ${PROTOCOL_VERSION} spoken here: upgrade one release at a time`,
   });
 });
 
-test('a refusal of a later version has its message still', () => {
+test('keeps the message of a refusal from a later version', () => {
   const bytes = encodeRefusal({ code: 'stopping', message: 'x' });
   bytes[0] = 99;
   expect(decodeRefusal(bytes)).toEqual({ code: 'other', message: 'x' });
@@ -88,7 +88,7 @@ test('even the longest hello and refusal fit into a handshake frame', () => {
   expect(encodeRefusal({ code: 'other', message: clientId }).length).toBeLessThan(HANDSHAKE_BYTES_MAX);
 });
 
-test('arbitrary bytes give a value or a WireError', () => {
+test('arbitrary bytes decode to a value or throw a WireError', () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 30 }),

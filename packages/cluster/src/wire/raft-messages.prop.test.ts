@@ -19,7 +19,7 @@ function decode(bytes: Uint8Array): GroupMessage[] {
   return out;
 }
 
-test('any number of messages of any groups come out of a frame as they went in', () => {
+test('any number of messages of any groups round-trip through a frame', () => {
   fc.assert(
     fc.property(pairs, (messages) => {
       expect(decode(encode(messages))).toEqual(messages);
@@ -27,7 +27,7 @@ test('any number of messages of any groups come out of a frame as they went in',
   );
 });
 
-test('a frame has one encoding: what a mutated frame decodes to encodes to the mutated frame', () => {
+test('the encoding is canonical: a mutated frame that decodes re-encodes to the same bytes', () => {
   fc.assert(
     fc.property(pairs, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }), (messages, changes) => {
       const bytes = encode(messages);
@@ -45,7 +45,7 @@ test('a frame has one encoding: what a mutated frame decodes to encodes to the m
   );
 });
 
-test('arbitrary bytes give messages or a WireError, and an error leaves nothing behind', () => {
+test('arbitrary bytes decode to messages or throw a WireError without leaving state behind', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       const out: GroupMessage[] = [];
@@ -91,7 +91,7 @@ test.each([
   ['a count beyond the frame', [0, 0x02, 1, 0, 0, 0, 99], /99 items claimed/],
   ['a configuration whose nodes do not ascend', [0, 0x02, 1, 0, 0, 0, 1, 0x12, 2, 5, 5, 0, 0, 0], /must ascend/],
   ['a cut frame', [0, 0x06, 1], /truncated/],
-])('%s is refused and the message says what was wrong', (_what, bytes, reason) => {
+])('rejects %s with a descriptive message', (_what, bytes, reason) => {
   expect(() => decode(new Uint8Array(bytes))).toThrow(reason);
   expect(() => decode(new Uint8Array(bytes))).toThrow(WireError);
 });

@@ -1,7 +1,7 @@
 import { type Configuration, type Entry, NodeId, type RaftMessage } from '@quorate/patterns/consensus/raft';
 import fc from 'fast-check';
 
-/** Generators of well-formed values, drawn from tiny domains and from the edges of the large ones. */
+/** Generators of well-formed values, drawn from tiny domains and from the boundaries of large ones. */
 const number = fc.oneof(fc.nat(3), fc.constantFrom(127, 128, 2 ** 32, 2 ** 53 - 1));
 const smallIndex = fc.oneof(fc.nat(300), fc.constantFrom(2 ** 40));
 const nodes = fc.uniqueArray(fc.nat(200), { maxLength: 4 }).map((ids) => ids.sort((a, b) => a - b).map(NodeId.of));
@@ -85,7 +85,7 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** Cuts `bytes` at the given fractions, so that a generator can choose chunk borders. */
+/** Splits `bytes` at the given fractions, so that a generator can choose chunk boundaries. */
 export function cut(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   let at = 0;

@@ -9,35 +9,38 @@ const scenario = (name: string, run: (app: App, one: Client, two: Client) => Pro
   });
 };
 
-describe('a client that is closed', () => {
-  scenario('gives back at once what its recipes hold, under leases of their own or not', async (app, one, two) => {
-    const lease = await one.lease(60);
-    await one.put('for a minute', '', { lease });
-    const held = [
-      await one.lock('own'),
-      await one.lock('shared', { lease }),
-      await one.election('boss').campaign('one'),
-      await one.semaphore('pool', 1).acquire(),
-    ];
-    void one
-      .doubleBarrier('phase', 2)
-      .enter()
-      .catch(() => {});
-    const next = [two.lock('own'), two.lock('shared'), two.election('boss').campaign('two')];
-    await app.sleep(100);
-    const closedAt = app.env.clock.monotonic();
-    await one.close();
-    for (const { signal } of held) expect(signal.reason).toMatchObject({ code: 'lease-lost' });
-    await Promise.all(next);
-    expect(await two.semaphore('pool', 1).tryAcquire()).toBeDefined();
-    expect((await two.range({ prefix: 'phase/' })).count).toBe(0);
-    expect(app.env.clock.monotonic() - closedAt).toBeLessThan(500);
-    expect(await two.get('for a minute')).toBeDefined();
-    // To give back once more does no harm.
-    for (const holding of held) await holding.release();
-  });
+describe('closing a client', () => {
+  scenario(
+    'immediately releases what its recipes hold, under their own leases or the caller’s',
+    async (app, one, two) => {
+      const lease = await one.lease(60);
+      await one.put('for a minute', '', { lease });
+      const held = [
+        await one.lock('own'),
+        await one.lock('shared', { lease }),
+        await one.election('boss').campaign('one'),
+        await one.semaphore('pool', 1).acquire(),
+      ];
+      void one
+        .doubleBarrier('phase', 2)
+        .enter()
+        .catch(() => {});
+      const next = [two.lock('own'), two.lock('shared'), two.election('boss').campaign('two')];
+      await app.sleep(100);
+      const closedAt = app.env.clock.monotonic();
+      await one.close();
+      for (const { signal } of held) expect(signal.reason).toMatchObject({ code: 'lease-lost' });
+      await Promise.all(next);
+      expect(await two.semaphore('pool', 1).tryAcquire()).toBeDefined();
+      expect((await two.range({ prefix: 'phase/' })).count).toBe(0);
+      expect(app.env.clock.monotonic() - closedAt).toBeLessThan(500);
+      expect(await two.get('for a minute')).toBeDefined();
+      // Releasing again is harmless.
+      for (const holding of held) await holding.release();
+    },
+  );
 
-  scenario('rejects whatever waits, and whatever is asked of it, with `stopped`', async (app, one, two) => {
+  scenario('rejects pending and later calls with `stopped`', async (app, one, two) => {
     const lease = await two.lease(60);
     await two.lock('own', { lease });
     await two.barrier('gate').raise();
@@ -62,7 +65,7 @@ describe('a client that is closed', () => {
         client.get('own'),
       );
     };
-    // Some wait for their turn, some for their lease, some have not begun.
+    // Some calls are queued, some wait for their lease, and some have not started.
     const closing: Promise<void>[] = [];
     for (const ms of [0, 1, 2, 3, 5, 100]) {
       const client = await app.connect();
@@ -74,39 +77,36 @@ describe('a client that is closed', () => {
     }
     await Promise.all(closing);
     const codes = await Promise.all(outcomes);
-    // What was answered before is an answer.
+    // Calls that completed earlier keep their result.
     expect(new Set(codes.filter((code) => code !== 'a result'))).toEqual(new Set(['stopped']));
     await app.sleep(100);
     expect(await one.cluster.leases()).toEqual([lease.id]);
     expect((await one.range({ prefix: '' })).count).toBe(2);
   });
 
-  scenario(
-    'lets whoever gives up go at once, whether he waited before or asks while it closes',
-    async (app, one, two) => {
-      const lease = await two.lease(60);
-      await two.lock('own', { lease });
-      const user = new AbortController();
-      const { signal } = user;
-      const before = one.lock('own', { signal });
-      await app.sleep(100);
-      app.cluster.world.net.partition(['app'], app.cluster.names);
-      const closing = one.close();
-      const given = [before, one.lock('own', { signal }), one.tryLock('own', { signal })].map((wait) =>
-        wait.catch((error) => error.code),
-      );
-      await app.sleep(100);
-      const abortedAt = app.env.clock.monotonic();
-      user.abort();
-      expect(await Promise.all(given)).toEqual(['aborted', 'aborted', 'aborted']);
-      expect(app.env.clock.monotonic() - abortedAt).toBeLessThan(600);
-      const nonsense = one.lock('own', { signal: 'now' as unknown as AbortSignal });
-      await expect(nonsense).rejects.toMatchObject({ code: 'invalid-request' });
-      await closing;
-    },
-  );
+  scenario('rejects aborted calls immediately, whether made before or during the close', async (app, one, two) => {
+    const lease = await two.lease(60);
+    await two.lock('own', { lease });
+    const user = new AbortController();
+    const { signal } = user;
+    const before = one.lock('own', { signal });
+    await app.sleep(100);
+    app.cluster.world.net.partition(['app'], app.cluster.names);
+    const closing = one.close();
+    const given = [before, one.lock('own', { signal }), one.tryLock('own', { signal })].map((wait) =>
+      wait.catch((error) => error.code),
+    );
+    await app.sleep(100);
+    const abortedAt = app.env.clock.monotonic();
+    user.abort();
+    expect(await Promise.all(given)).toEqual(['aborted', 'aborted', 'aborted']);
+    expect(app.env.clock.monotonic() - abortedAt).toBeLessThan(600);
+    const nonsense = one.lock('own', { signal: 'now' as unknown as AbortSignal });
+    await expect(nonsense).rejects.toMatchObject({ code: 'invalid-request' });
+    await closing;
+  });
 
-  scenario('does not wait for long when no server answers', async (app, one) => {
+  scenario('finishes quickly when no server responds', async (app, one) => {
     await one.lock('job');
     app.cluster.world.net.partition(['app'], app.cluster.names);
     const closedAt = app.env.clock.monotonic();
@@ -115,7 +115,7 @@ describe('a client that is closed', () => {
   });
 });
 
-scenario('a wait that is given up leaves neither key nor lease, whenever that is', async (app, one, two) => {
+scenario('an aborted wait leaves no key or lease, whenever it is aborted', async (app, one, two) => {
   const lease = await two.lease(3600);
   await two.lock('job', { lease });
   const random = app.env.random.stream('test');

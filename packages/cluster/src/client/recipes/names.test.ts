@@ -21,7 +21,7 @@ const place = (key: string, lease: number): KeyValue => ({
   lease,
 });
 
-test('a key is a place in the line of one name at most', () => {
+test('a key belongs to the wait queue of at most one name', () => {
   const name = fc.stringMatching(/^[a1]{0,2}(\/[a1-]{0,3}){0,2}$/);
   const lease = fc.constantFrom(1, 0x11, 0xa1, 0x1a);
   fc.assert(
@@ -37,9 +37,9 @@ test('a key is a place in the line of one name at most', () => {
 });
 
 scenario(
-  'locks, permits and offices of other names, and plain keys, are no places of a name',
+  'a wait queue ignores plain keys and the locks, semaphores and elections of other names',
   async (app, one, two) => {
-    // Before and after what follows, and more than are read at once.
+    // Keys sort both before and after the queue, and exceed one page.
     const around = async (when: string): Promise<void> => {
       await one.put('shop/last', 'ok');
       await one.put('shop/1a', 'ok');
@@ -67,7 +67,7 @@ scenario(
   },
 );
 
-scenario('who observes an office hears nothing of other names below it', async (app, one, two) => {
+scenario('an election observer ignores names nested under its own', async (app, one, two) => {
   const seen: (string | undefined)[] = [];
   const ending = new AbortController();
   const observing = (async () => {
@@ -84,7 +84,7 @@ scenario('who observes an office hears nothing of other names below it', async (
   expect(seen).toEqual([undefined, 'day']);
 });
 
-scenario('a lock excludes those of etcd’s own clients, whose keys end with the lease', async (_app, one, two) => {
+scenario('a lock excludes etcd clients, whose keys end with the lease id', async (_app, one, two) => {
   const lease = await one.lease(60);
   const key = `jobs/${lease.id.toString(16)}`;
   await one.put(key, '', { lease });
@@ -93,7 +93,7 @@ scenario('a lock excludes those of etcd’s own clients, whose keys end with the
   expect(await two.tryLock('jobs')).toBeDefined();
 });
 
-scenario('names may begin with a byte-order mark, or end within an emoji', async (_app, one, two) => {
+scenario('names may start with a byte-order mark or end in the middle of an emoji', async (_app, one, two) => {
   for (const name of ['\uFEFFnightly', 'Move house 🏠'.slice(0, 12), '🏠', '']) {
     const lock = await one.lock(name);
     expect(await two.tryLock(name)).toBeUndefined();
@@ -104,7 +104,7 @@ scenario('names may begin with a byte-order mark, or end within an emoji', async
   expect(toText((await one.get('text'))!.value)).toBe('\uFEFFmarked');
 });
 
-scenario('keys that outlived their sequence are not written over', async (_app, one) => {
+scenario('does not overwrite keys that outlived their sequence', async (_app, one) => {
   const log = one.sequence('log');
   for (const value of ['a', 'b']) await log.append(value);
   await one.delete('log');
@@ -113,7 +113,7 @@ scenario('keys that outlived their sequence are not written over', async (_app, 
   expect(kvs.map(({ value }) => toText(value))).toEqual(['a', 'b', 'c']);
 });
 
-scenario('what is wrong with a call is said in the words of the caller', async (app, one) => {
+scenario('errors name the caller’s method and arguments', async (app, one) => {
   const odd = (value: unknown): never => value as never;
   const said = (call: () => unknown): Promise<string> =>
     Promise.resolve()
@@ -139,7 +139,7 @@ scenario('what is wrong with a call is said in the words of the caller', async (
   expect(await said(() => connect({ env, endpoints: odd(7410) }))).toMatch(/^endpoints must be .*, not 7410/);
   expect(await said(() => connect({ env, endpoints: [odd(7410)] }))).toMatch(/^endpoints must be .*, and holds 7410/);
   expect(await said(() => connect({ env, endpoints: ['a:1'], timeoutMs: Number.NaN }))).toMatch(/^timeoutMs must be/);
-  // Said by the servers.
+  // These errors come from the servers.
   expect(await said(() => one.put('', 'a'))).toBe('key is not provided');
   expect(await said(() => one.range('a', { revision: 1e9 }))).toBe('required revision is a future revision');
 });

@@ -14,7 +14,7 @@ const scenario = (name: string, run: (app: App, clients: Client[]) => Promise<vo
 };
 
 describe('a lock', () => {
-  scenario('is held by one at a time, in the order of arrival, with rising tokens', async (app, clients) => {
+  scenario('has one holder at a time, in arrival order, with increasing tokens', async (app, clients) => {
     const order: string[] = [];
     const tokens: number[] = [];
     let inside = 0;
@@ -37,7 +37,7 @@ describe('a lock', () => {
     expect(tokens).toEqual([...tokens].sort((a, b) => a - b));
   });
 
-  scenario('is not given to a caller who will not wait', async (_app, [one, two]) => {
+  scenario('is not acquired by a non-waiting caller while it is held', async (_app, [one, two]) => {
     const held = await one!.tryLock('jobs');
     expect(held).toBeDefined();
     expect(await two!.tryLock('jobs')).toBeUndefined();
@@ -56,39 +56,36 @@ describe('a lock', () => {
     expect((await one!.range({ prefix: 'jobs/' })).count).toBe(1);
   });
 
-  scenario(
-    'under a lease of the caller that is given up leaves nothing behind, whenever that is',
-    async (app, [one, two]) => {
-      const { world, names } = app.cluster;
-      const lease = await one!.lease(20);
-      const place = async (abort: (controller: AbortController) => Promise<unknown>): Promise<void> => {
-        const controller = new AbortController();
-        const waiting = one!.lock('jobs', { lease, signal: controller.signal });
-        const failed = expect(waiting).rejects.toMatchObject({ code: 'aborted' });
-        await abort(controller);
-        await failed;
-      };
-      // Taken by the cluster, and not known to the caller yet.
-      await place(async (controller) => controller.abort());
-      await place((controller) => app.sleep(0).then(() => controller.abort()));
-      expect((await two!.range({ prefix: 'jobs/' })).count).toBe(0);
-      // While it waits, cut off from the cluster, for longer than a call may take.
-      const held = await two!.lock('jobs');
-      await place(async (controller) => {
-        await app.sleep(50);
-        const cut = world.net.partition(['app'], names);
-        controller.abort();
-        await app.sleep(6000);
-        cut[Symbol.dispose]();
-      });
-      await app.sleep(1000);
-      expect(lease.alive).toBe(true);
-      await held.release();
-      expect((await two!.range({ prefix: 'jobs/' })).count).toBe(0);
-    },
-  );
+  scenario('leaves nothing under the caller’s lease, whenever the wait is aborted', async (app, [one, two]) => {
+    const { world, names } = app.cluster;
+    const lease = await one!.lease(20);
+    const place = async (abort: (controller: AbortController) => Promise<unknown>): Promise<void> => {
+      const controller = new AbortController();
+      const waiting = one!.lock('jobs', { lease, signal: controller.signal });
+      const failed = expect(waiting).rejects.toMatchObject({ code: 'aborted' });
+      await abort(controller);
+      await failed;
+    };
+    // Abort after the cluster has granted the lock, but before the caller knows.
+    await place(async (controller) => controller.abort());
+    await place((controller) => app.sleep(0).then(() => controller.abort()));
+    expect((await two!.range({ prefix: 'jobs/' })).count).toBe(0);
+    // Abort while waiting, partitioned for longer than the call timeout.
+    const held = await two!.lock('jobs');
+    await place(async (controller) => {
+      await app.sleep(50);
+      const cut = world.net.partition(['app'], names);
+      controller.abort();
+      await app.sleep(6000);
+      cut[Symbol.dispose]();
+    });
+    await app.sleep(1000);
+    expect(lease.alive).toBe(true);
+    await held.release();
+    expect((await two!.range({ prefix: 'jobs/' })).count).toBe(0);
+  });
 
-  scenario('under a lease of the caller is not held any more once it is released', async (_app, [one, two]) => {
+  scenario('is no longer held after release, under the caller’s lease', async (_app, [one, two]) => {
     const lease = await one!.lease(20);
     const lock = await one!.lock('jobs', { lease });
     lock.assertHeld();
@@ -101,7 +98,7 @@ describe('a lock', () => {
     expect(next.signal.reason).toMatchObject({ code: 'lease-lost' });
   });
 
-  scenario('stays with its holder when another client of the same name asks under the same lease', async (app) => {
+  scenario('stays with its holder when a client of the same name requests it under the same lease', async (app) => {
     const [one, two, three] = [
       await app.connect({ name: 'a' }),
       await app.connect({ name: 'a' }),
@@ -119,9 +116,9 @@ describe('a lock', () => {
     expect((await three.txn({ if: [held.guard], then: [] })).succeeded).toBe(true);
   });
 
-  scenario('that was lost does not let its old holder write: the guard refuses', async (app, [one, two]) => {
+  scenario('rejects guarded writes from a holder that lost it', async (app, [one, two]) => {
     const old = await one!.lock('jobs', { ttlSeconds: 2 });
-    // A pause of the process: no renewals, and the holder does not know that time passes.
+    // Pause the process: it sends no renewals and does not notice time passing.
     const { world } = app.cluster;
     const other = two!.lock('jobs', { ttlSeconds: 2 });
     const cut = world.net.partition(['app'], app.cluster.names);
@@ -136,17 +133,14 @@ describe('a lock', () => {
     expect(() => old.assertHeld()).toThrow(/lease/);
   });
 
-  scenario(
-    'tells its holder by the signal when the cluster cannot be reached, before others can have it',
-    async (app, [one]) => {
-      const lock = await one!.lock('jobs', { ttlSeconds: 3 });
-      app.cluster.world.net.partition(['app'], app.cluster.names);
-      const cutAt = app.env.clock.monotonic();
-      await new Promise((resolve) => lock.signal.addEventListener('abort', resolve));
-      expect(app.env.clock.monotonic() - cutAt).toBeLessThan(3000);
-      expect(lock.signal.reason).toMatchObject({ code: 'lease-lost' });
-    },
-  );
+  scenario('aborts a partitioned holder’s signal before another client can acquire it', async (app, [one]) => {
+    const lock = await one!.lock('jobs', { ttlSeconds: 3 });
+    app.cluster.world.net.partition(['app'], app.cluster.names);
+    const cutAt = app.env.clock.monotonic();
+    await new Promise((resolve) => lock.signal.addEventListener('abort', resolve));
+    expect(app.env.clock.monotonic() - cutAt).toBeLessThan(3000);
+    expect(lock.signal.reason).toMatchObject({ code: 'lease-lost' });
+  });
 });
 
 describe('an election', () => {
@@ -168,7 +162,7 @@ describe('an election', () => {
     },
   );
 
-  scenario('can be observed over several leaders', async (app, [one, two, three]) => {
+  scenario('can be observed across several leaders', async (app, [one, two, three]) => {
     const seen: string[] = [];
     const controller = new AbortController();
     const observing = (async () => {
@@ -190,7 +184,7 @@ describe('an election', () => {
     expect(seen).toEqual(['-', 'a', 'a2', '-', 'b']);
   });
 
-  scenario('goes on when the leader of the cluster itself is killed', async (app, [one, two]) => {
+  scenario('continues when the cluster’s leader is killed', async (app, [one, two]) => {
     const first = await one!.election('boss').campaign('one');
     app.cluster.world.node(app.cluster.leader!).kill();
     const second = two!.election('boss').campaign('two');
@@ -201,28 +195,25 @@ describe('an election', () => {
   });
 });
 
-scenario(
-  'a semaphore admits as many as it has permits, and the next as soon as any of them leaves',
-  async (app, clients) => {
-    let inside = 0;
-    let most = 0;
-    const work = async (client: Client, ms: number): Promise<void> => {
-      await using _permit = await client.semaphore('pool', 2).acquire();
-      inside += 1;
-      most = Math.max(most, inside);
-      await app.sleep(ms);
-      inside -= 1;
-    };
-    const started = app.env.clock.monotonic();
-    await Promise.all([400, 100, 100, 100].map((ms, i) => work(clients[i % 3]!, ms)));
-    expect(most).toBe(2);
-    // The long one beside the three short ones, not after them.
-    expect(app.env.clock.monotonic() - started).toBeLessThan(600);
-    expect(await clients[0]!.semaphore('pool', 2).tryAcquire()).toBeDefined();
-  },
-);
+scenario('a semaphore admits one holder per permit, and the next as soon as any releases', async (app, clients) => {
+  let inside = 0;
+  let most = 0;
+  const work = async (client: Client, ms: number): Promise<void> => {
+    await using _permit = await client.semaphore('pool', 2).acquire();
+    inside += 1;
+    most = Math.max(most, inside);
+    await app.sleep(ms);
+    inside -= 1;
+  };
+  const started = app.env.clock.monotonic();
+  await Promise.all([400, 100, 100, 100].map((ms, i) => work(clients[i % 3]!, ms)));
+  expect(most).toBe(2);
+  // The long task runs concurrently with the three short ones.
+  expect(app.env.clock.monotonic() - started).toBeLessThan(600);
+  expect(await clients[0]!.semaphore('pool', 2).tryAcquire()).toBeDefined();
+});
 
-/** Waits at the barrier, and says whether it has been let through. */
+/** Waits at the barrier and reports whether it has passed. */
 function passing(barrier: Barrier): { passed: boolean; readonly end: Promise<void> } {
   const end = barrier.wait().then(() => {
     state.passed = true;
@@ -231,7 +222,7 @@ function passing(barrier: Barrier): { passed: boolean; readonly end: Promise<voi
   return state;
 }
 
-scenario('a barrier holds those who come until it is lowered', async (app, [one, two]) => {
+scenario('a barrier blocks waiters until it is lowered', async (app, [one, two]) => {
   const barrier = one!.barrier('gate');
   await barrier.wait();
   expect(await barrier.raise()).toBe(true);
@@ -244,20 +235,17 @@ scenario('a barrier holds those who come until it is lowered', async (app, [one,
   expect(await barrier.lower()).toBe(false);
 });
 
-scenario(
-  'a barrier that is raised again at once lets those pass who waited when it was lowered',
-  async (app, [one, two]) => {
-    const barrier = one!.barrier('gate');
-    await barrier.raise();
-    const waiting = passing(two!.barrier('gate'));
-    await app.sleep(100);
-    await Promise.all([barrier.lower(), barrier.raise()]);
-    await app.sleep(1000);
-    expect(waiting.passed).toBe(true);
-  },
-);
+scenario('a barrier that is lowered and immediately raised releases the existing waiters', async (app, [one, two]) => {
+  const barrier = one!.barrier('gate');
+  await barrier.raise();
+  const waiting = passing(two!.barrier('gate'));
+  await app.sleep(100);
+  await Promise.all([barrier.lower(), barrier.raise()]);
+  await app.sleep(1000);
+  expect(waiting.passed).toBe(true);
+});
 
-scenario('a double barrier does not hold a slow one back when a fast one has entered again', async (app, clients) => {
+scenario('a double barrier does not block a slow participant when a fast one re-enters', async (app, clients) => {
   const { world, names } = app.cluster;
   const slow = world.node('slow');
   slow.start(() => {});
@@ -275,7 +263,7 @@ scenario('a double barrier does not hold a slow one back when a fast one has ent
   });
   const first = await entering;
   await app.sleep(50);
-  // What the slow one hears of the first one's leaving comes late.
+  // Delay the event that tells the slow participant that the first has left.
   const hold = world.net.hold({ to: 'slow' });
   await first.leave();
   const again = two!.enter();
@@ -286,14 +274,14 @@ scenario('a double barrier does not hold a slow one back when a fast one has ent
   await Promise.all([again, slowOne]);
 });
 
-scenario('a participant that loses its lease while it waits for the others hears that', async (app, [one]) => {
+scenario('a waiting participant is notified when it loses its lease', async (app, [one]) => {
   const entering = one!.doubleBarrier('phase', 2).enter({ ttlSeconds: 2 });
   await app.sleep(100);
   app.cluster.world.net.partition(['app'], app.cluster.names);
   await expect(entering).rejects.toMatchObject({ code: 'lease-lost' });
 });
 
-scenario('a double barrier lets all in together and out together, and can be used again', async (app, clients) => {
+scenario('a double barrier synchronises entry and exit, and is reusable', async (app, clients) => {
   for (let round = 0; round < 2; round++) {
     let inside = 0;
     let outside = 0;
@@ -314,13 +302,13 @@ scenario('a double barrier lets all in together and out together, and can be use
   }
 });
 
-scenario('a sequence hands out each number once, without gaps', async (_app, clients) => {
+scenario('a sequence issues each number once, without gaps', async (_app, clients) => {
   const numbers = await Promise.all(Array.from({ length: 60 }, (_, i) => clients[i % 3]!.sequence('ids').next()));
   expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: 60 }, (_, i) => i + 1));
   expect(await clients[0]!.sequence('ids').current()).toBe(60);
 });
 
-scenario('keys appended to a sequence are in the order in which they became visible', async (_app, clients) => {
+scenario('keys appended to a sequence sort in the order in which they became visible', async (_app, clients) => {
   const appended = await Promise.all(
     Array.from({ length: 12 }, (_, i) => clients[i % 3]!.sequence('log').append(`v${i}`)),
   );

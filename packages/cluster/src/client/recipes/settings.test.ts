@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { addressOf, SimCluster } from '../../node/cluster.fixture.ts';
 import { connect } from '../index.ts';
 
-test('settings are the same for all who share them, and follow every change', async () => {
+test('all clients see the same settings and every change', async () => {
   await new SimCluster().run(async (app) => {
     const [one, other] = [await app.connect(), await app.connect()];
     const told: unknown[] = [];
@@ -25,7 +25,7 @@ test('settings are the same for all who share them, and follow every change', as
   });
 });
 
-test('any client can change a setting; what is not of its type is passed over', async () => {
+test('any client can change a setting, and stored values of the wrong type are ignored', async () => {
   await new SimCluster().run(async (app) => {
     const client = await app.connect();
     const shop = await client.settings('shop', { color: 'green', discount: 0 });
@@ -44,7 +44,7 @@ test('any client can change a setting; what is not of its type is passed over', 
   });
 });
 
-test('settings are followed again by who was cut off, though the history that he needs is gone', async () => {
+test('a partitioned client resumes following settings after compaction', async () => {
   const cluster = new SimCluster();
   const { world, names } = cluster;
   const worker = world.node('worker');
@@ -68,7 +68,7 @@ test('settings are followed again by who was cut off, though the history that he
   });
 });
 
-test('whoever changes a setting has what all others read', async () => {
+test('the writer of a setting sees the same value as other clients', async () => {
   await new SimCluster().run(async (app) => {
     const client = await app.connect();
     const shop = await client.settings('shop', { discount: 0, days: ['mon'], since: new Date(0) });
@@ -85,7 +85,7 @@ test('whoever changes a setting has what all others read', async () => {
   });
 });
 
-test('a setting that there is not is refused with the one that was meant, and so is a value of another type', async () => {
+test('rejects an unknown setting with a suggestion, and a value of the wrong type', async () => {
   await new SimCluster().run(async (app) => {
     const client = await app.connect();
     const shop = await client.settings('shop', { color: 'green' });

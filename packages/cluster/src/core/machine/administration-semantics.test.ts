@@ -1,4 +1,6 @@
-/** What etcd's clients rely on and implementers get wrong; each checked against etcd 3.4.23 as well. */
+/**
+ * Behaviour that etcd clients rely on and that is easy to get wrong. Each case was also checked against etcd 3.4.23.
+ */
 import { describe, expect, test } from 'vitest';
 import { encodeBatch, encodeCommand } from '../../commands/encoding.ts';
 import { Bench, del, get, put, txn } from './machine.fixture.ts';
@@ -10,7 +12,7 @@ describe('leases', () => {
     ttlSeconds,
   });
 
-  test('a time to live is raised to the minimum, and refused above 9,000,000,000 s', () => {
+  test('raises a TTL to the minimum, and rejects one above 9,000,000,000 s', () => {
     const bench = new Bench();
     expect(bench.do<'lease-grant'>(granted(1, 1)).ttlSeconds).toBe(2);
     expect(bench.do<'lease-grant'>(granted(2, -5)).ttlSeconds).toBe(2);
@@ -18,7 +20,7 @@ describe('leases', () => {
     expect(bench.code(granted(4, 9_000_000_001))).toBe('lease-ttl-too-large');
   });
 
-  test('an id that exists is refused; for id 0 one is picked that does not exist', () => {
+  test('rejects an existing id, and picks an unused one for id 0', () => {
     const bench = new Bench();
     expect(bench.code(granted(5))).toBe('ok');
     expect(bench.code(granted(5))).toBe('lease-exists');
@@ -27,25 +29,25 @@ describe('leases', () => {
     expect(bench.machine.lease(first)).toMatchObject({ ttlSeconds: 60 });
   });
 
-  test('granting changes no revision', () => {
+  test('granting does not change the revision', () => {
     const bench = new Bench();
     expect(bench.do<'lease-grant'>(granted(5)).revision).toBe(1);
   });
 
-  test('revoking deletes all keys of the lease, in order, as one revision', () => {
+  test('revoking deletes all keys of the lease, in order, in one revision', () => {
     const bench = new Bench();
     bench.do(granted(5));
     for (const key of ['c', 'a', 'b']) bench.put(key, '', { lease: 5 });
     bench.put('d');
-    const ear = bench.watch('\u0000', '\u0000');
+    const watcher = bench.watch('\u0000', '\u0000');
     expect(bench.do<'lease-revoke'>({ kind: 'lease-revoke', id: 5 }).revision).toBe(6);
     bench.flush();
-    expect(ear.events).toEqual(['delete a@6', 'delete b@6', 'delete c@6']);
+    expect(watcher.events).toEqual(['delete a@6', 'delete b@6', 'delete c@6']);
     expect(bench.content()).toEqual(['d=@5']);
     expect(bench.code({ kind: 'lease-revoke', id: 5 })).toBe('lease-not-found');
   });
 
-  test('revoking a lease without keys changes no revision', () => {
+  test('revoking a lease without keys does not change the revision', () => {
     const bench = new Bench();
     bench.do(granted(5));
     expect(bench.do<'lease-revoke'>({ kind: 'lease-revoke', id: 5 }).revision).toBe(1);
@@ -65,7 +67,7 @@ describe('leases', () => {
     expect([...bench.machine.lease(6)!.keys].map((cell) => cell.key)).toEqual(['a']);
   });
 
-  test('whoever times leases hears of them as they come and go', () => {
+  test('notifies the lease listener of grants and revocations', () => {
     const heard: string[] = [];
     const bench = new Bench({
       leases: {
@@ -88,7 +90,7 @@ describe('the quota and its alarms', () => {
     memberId: 3,
   });
 
-  test('without space, what adds is refused and what removes goes on', () => {
+  test('a no-space alarm rejects commands that add data and allows deletes', () => {
     const bench = new Bench();
     bench.put('a');
     bench.put('b');
@@ -107,7 +109,7 @@ describe('the quota and its alarms', () => {
     expect(bench.code(put('a'))).toBe('ok');
   });
 
-  test('corruption stops everything but the alarm itself', () => {
+  test('a corruption alarm rejects everything except alarm commands', () => {
     const bench = new Bench();
     bench.do(alarm('activate', 'corrupt'));
     const commands = [put('a'), del('a'), txn([], []), { kind: 'compact', revision: 1 } as const];
@@ -117,7 +119,7 @@ describe('the quota and its alarms', () => {
     expect(bench.code(put('a'))).toBe('ok');
   });
 
-  test('an alarm is raised once, and dropping what is not raised does nothing', () => {
+  test('raising an alarm twice, or clearing an inactive one, has no effect', () => {
     const bench = new Bench();
     bench.do(alarm('activate', 'no-space'));
     expect(bench.do<'alarm'>(alarm('activate', 'no-space')).alarms).toEqual([{ alarm: 'no-space', memberId: 3 }]);
@@ -130,7 +132,7 @@ describe('the quota and its alarms', () => {
 describe('members', () => {
   const member = (id: number, name: string) => ({ id, name, peerAddress: `h:${id}`, clientUrls: ['http://h'] });
 
-  test('are put, replaced and removed', () => {
+  test('can be added, replaced and removed', () => {
     const bench = new Bench();
     bench.do({ kind: 'member-put', member: member(1, 'one') });
     bench.do({ kind: 'member-put', member: member(2, 'two') });
@@ -145,7 +147,7 @@ describe('members', () => {
 });
 
 describe('an entry', () => {
-  test('is a batch: each command is carried out and answered in order, a bad one alone is refused', () => {
+  test('applies and answers its commands in order, and rejects only the invalid ones', () => {
     const bench = new Bench();
     const replies = bench.applyEncoded(
       encodeCommand(put('a')),
@@ -158,7 +160,7 @@ describe('an entry', () => {
     expect(bench.machine.revision).toBe(3);
   });
 
-  test('that breaks off is carried out up to there', () => {
+  test('is applied up to the point where it is truncated', () => {
     const bench = new Bench();
     const whole = encodeBatch([encodeCommand(put('a')), encodeCommand(put('b', 'a long value'))]);
     const replies = bench.applyEntry(whole.subarray(0, whole.length - 3));

@@ -1,21 +1,23 @@
-/** What etcd's clients rely on and implementers get wrong; each checked against etcd 3.4.23 as well. */
+/**
+ * Behaviour that etcd clients rely on and that is easy to get wrong. Each case was also checked against etcd 3.4.23.
+ */
 import { describe, expect, test } from 'vitest';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import { Bench, bytes, del, get, put, shown, text, txn } from './machine.fixture.ts';
 
 describe('revisions', () => {
-  test('an empty store stands at revision 1', () => {
+  test('an empty store is at revision 1', () => {
     expect(new Bench().range(get('a')).revision).toBe(1);
   });
 
-  test('a transaction with any number of changes is one revision, and all that it puts carry it', () => {
+  test('all changes of a transaction share one revision', () => {
     const bench = new Bench();
     const answer = bench.txn(txn([], [put('a'), put('b'), del('x'), put('c')]));
     expect(answer.revision).toBe(2);
     expect(bench.range(get('\u0000', '\u0000')).kvs.map((kv) => kv.modRevision)).toEqual([2, 2, 2]);
   });
 
-  test('deleting nothing, reading in a transaction, or failing changes no revision', () => {
+  test('empty deletes, read-only transactions and failures do not change the revision', () => {
     const bench = new Bench();
     bench.put('a');
     expect(bench.do<'delete-range'>(del('x')).revision).toBe(2);
@@ -34,7 +36,7 @@ describe('revisions', () => {
     expect(bench.kv('a')).toMatchObject({ createRevision: 5, modRevision: 5, version: 1 });
   });
 
-  test('parts of a transaction answer with the revision that it has at that point, nested transactions with none', () => {
+  test('each operation reports the revision at that point, and nested transactions report none', () => {
     const bench = new Bench();
     const answer = bench.txn(txn([], [get('a'), del('x'), put('a'), get('a'), txn([], [get('a')])]));
     expect(answer.responses.map((r) => r.revision)).toEqual([1, 1, 2, 2, 0]);
@@ -57,7 +59,7 @@ describe('ranges', () => {
   };
   const keysOf = (answer: RangeResponse): string => answer.kvs.map((kv) => text(kv.key)).join('');
 
-  test('no end is one key, an end is exclusive, an end of zero is everything from the key on', () => {
+  test('no end selects one key, the end is exclusive, and a zero end selects all keys from the start', () => {
     const bench = filled();
     expect(keysOf(bench.range(get('b')))).toBe('b');
     expect(keysOf(bench.range(get('b', 'd')))).toBe('bc');
@@ -66,11 +68,11 @@ describe('ranges', () => {
     expect(keysOf(bench.range(get('c', 'b')))).toBe('');
   });
 
-  test('an empty key is refused', () => {
+  test('rejects an empty key', () => {
     expect(filled().rangeCode(get('', 'z'))).toBe('key-empty');
   });
 
-  test('the count is of all keys, before limit and filters, and more says that the limit cut', () => {
+  test('`count` ignores the limit and filters, and `more` reports truncation', () => {
     const bench = filled();
     expect(bench.range(get('a', 'z', { limit: 2 }))).toMatchObject({ count: 4, more: true });
     expect(bench.range(get('a', 'z', { limit: 4 }))).toMatchObject({ count: 4, more: false });
@@ -79,14 +81,14 @@ describe('ranges', () => {
     expect(bench.range(get('a', 'z', { countOnly: true, limit: 1 }))).toMatchObject({ kvs: [], count: 4, more: false });
   });
 
-  test('with an order or a filter the limit applies after it', () => {
+  test('applies the limit after sorting and filtering', () => {
     const bench = filled();
     expect(keysOf(bench.range(get('a', 'z', { sortOrder: 'descend', limit: 2 })))).toBe('dc');
     expect(bench.range(get('a', 'z', { maxModRevision: 4, limit: 1 }))).toMatchObject({ more: true });
     expect(keysOf(bench.range(get('a', 'z', { minCreateRevision: 4, maxCreateRevision: 5 })))).toBe('cd');
   });
 
-  test('a sort target without an order ascends, but over the first keys only when there is a limit', () => {
+  test('a sort target without an order sorts ascending, after applying the limit', () => {
     const bench = filled();
     expect(keysOf(bench.range(get('a', 'z', { sortTarget: 'value' })))).toBe('abdc');
     expect(keysOf(bench.range(get('a', 'z', { sortTarget: 'mod', limit: 2 })))).toBe('bc');
@@ -95,18 +97,18 @@ describe('ranges', () => {
     expect(keysOf(bench.range(get('a', 'z', { sortTarget: 'create', sortOrder: 'descend' })))).toBe('dcba');
   });
 
-  test('keysOnly leaves values out', () => {
+  test('keysOnly omits values', () => {
     const kv = filled().range(get('a', undefined, { keysOnly: true })).kvs[0]!;
     expect(kv).toEqual({ key: bytes('a'), value: bytes(''), createRevision: 2, modRevision: 6, version: 2, lease: 0 });
   });
 
-  test('an old revision shows the state as it was, with the present revision in the answer', () => {
+  test('a historical read returns the old state with the current revision', () => {
     const answer = filled().range(get('a', 'z', { revision: 3 }));
     expect(shown(answer.kvs)).toEqual(['a=3@2', 'b=1@3']);
     expect(answer.revision).toBe(6);
   });
 
-  test('a revision to come is refused; a compacted one too, but not the compact revision itself', () => {
+  test('rejects future and compacted revisions, but accepts the compact revision', () => {
     const bench = filled();
     bench.do({ kind: 'compact', revision: 4 });
     expect(bench.rangeCode(get('a', undefined, { revision: 7 }))).toBe('future-revision');
@@ -116,7 +118,7 @@ describe('ranges', () => {
     expect(shown(bench.range(get('a', 'z', { revision: 4 })).kvs)).toEqual(['a=3@2', 'b=1@3', 'c=2@4']);
   });
 
-  test('keys are bytes, of any kind, and order as bytes do', () => {
+  test('keys are arbitrary bytes in byte order', () => {
     const bench = new Bench();
     const odd = [new Uint8Array([0]), new Uint8Array([0x7f]), new Uint8Array([0x80, 0]), new Uint8Array([0xff, 0xff])];
     for (const key of [...odd].reverse()) bench.do({ kind: 'put', key, value: key });
@@ -127,7 +129,7 @@ describe('ranges', () => {
 });
 
 describe('puts', () => {
-  test('prevKv gives the version that was replaced', () => {
+  test('prevKv returns the replaced version', () => {
     const bench = new Bench();
     expect(bench.do<'put'>(put('a', '1', { prevKv: true })).prevKv).toBeUndefined();
     expect(shown([bench.do<'put'>(put('a', '2', { prevKv: true })).prevKv!])).toEqual(['a=1@2']);
@@ -144,7 +146,7 @@ describe('puts', () => {
     expect(bench.kv('a')).toMatchObject({ value: bytes('2'), lease: 9, version: 4 });
   });
 
-  test('ignoreValue with a value, ignoreLease with a lease, and either on a key that is not there are refused', () => {
+  test('rejects ignoreValue with a value, ignoreLease with a lease, and either on a missing key', () => {
     const bench = new Bench();
     expect(bench.code(put('a', '1', { ignoreValue: true }))).toBe('value-provided');
     expect(bench.code(put('a', '1', { ignoreLease: true, lease: 1 }))).toBe('lease-provided');
@@ -152,11 +154,11 @@ describe('puts', () => {
     expect(bench.code(put('a', '1', { ignoreLease: true }))).toBe('key-not-found');
   });
 
-  test('a lease that does not exist is refused', () => {
+  test('rejects a lease that does not exist', () => {
     expect(new Bench().code(put('a', '1', { lease: 5 }))).toBe('lease-not-found');
   });
 
-  test('when both lease and key are missing, a put on its own misses the lease, and one in a transaction the key', () => {
+  test('if both lease and key are missing, a plain put reports the lease and a transaction reports the key', () => {
     const bench = new Bench();
     const both = put('a', '', { lease: 5, ignoreValue: true });
     expect(bench.code(both)).toBe('lease-not-found');
@@ -165,7 +167,7 @@ describe('puts', () => {
     expect(bench.code(txn([], [both]))).toBe('lease-not-found');
   });
 
-  test('a put without a lease detaches the key from the one it had', () => {
+  test('a put without a lease detaches the key from its lease', () => {
     const bench = new Bench();
     bench.do({ kind: 'lease-grant', id: 9, ttlSeconds: 60 });
     bench.put('a', '1', { lease: 9 });
@@ -176,7 +178,7 @@ describe('puts', () => {
 });
 
 describe('compaction', () => {
-  test('at or below the compact revision it is refused as compacted, above the present as future', () => {
+  test('rejects a revision at or below the compact revision as compacted, and one above the current as future', () => {
     const bench = new Bench();
     for (let i = 0; i < 4; i++) bench.put('a');
     expect(bench.code({ kind: 'compact', revision: 6 })).toBe('future-revision');
@@ -186,13 +188,13 @@ describe('compaction', () => {
     expect(bench.code({ kind: 'compact', revision: 5 })).toBe('ok');
   });
 
-  test('before the first one the compact revision is −1', () => {
+  test('the compact revision is −1 before the first compaction', () => {
     const bench = new Bench();
     expect(bench.machine.compactRevision).toBe(-1);
     expect(bench.code({ kind: 'compact', revision: 0 })).toBe('ok');
   });
 
-  test('it frees what it should: the size is as if only what can be read had ever been written', () => {
+  test('reduces the size to that of the versions that are still readable', () => {
     const bench = new Bench();
     bench.put('a', 'x'.repeat(1000));
     bench.put('b', 'y');

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyTree } from './key-tree.ts';
 
-/** Few keys, many of them alike at the beginning, some the beginning of others, some with the least and the greatest of characters. */
+/** Few keys, with many shared prefixes, some that are prefixes of others, and the lowest and highest characters. */
 const start = fc.constantFrom('', 'a', 'key/', 'key/0000/', 'key/0000/\xff\xff', '\0', '\xff');
 const number = fc.nat(3000);
 const key = fc.tuple(start, number).map(([before, n]) => before + String(n).padStart(4, '0'));
@@ -62,7 +62,7 @@ class Model {
   }
 }
 
-test('a tree of keys has what a sorted list of them has, in whatever order they came and went', () => {
+test('matches a sorted list after any sequence of inserts and removals', () => {
   fc.assert(
     fc.property(
       fc.array(stretch, { maxLength: 10 }),

@@ -1,12 +1,12 @@
-/** Values of large entries stay in the entries' own buffers: whatever becomes of these, each key and revision must read as it was written. */
+/** Values of large entries are stored in the entry's own buffer. They must stay intact when that buffer is freed. */
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../commands/encoding.ts';
 import { Bench, del, put } from './machine.fixture.ts';
 
-/** Of a size that is copied, or that stays in an entry of a hundred. */
+/** Depending on its size, a value is copied or stays in the buffer of its entry. */
 const valueOf = (i: number, round: number): string => `${round}/${i}.`.repeat(i % 5 === 0 ? 4 : 60);
 
-/** Several entries of a hundred puts each, over the same keys. */
+/** Applies several entries of a hundred puts each to the same keys. */
 function filled(rounds: number): { readonly bench: Bench; readonly revisionAfter: number[] } {
   const bench = new Bench();
   const revisionAfter: number[] = [];
@@ -24,12 +24,12 @@ const read = (bench: Bench, i: number, revision = 0): string | undefined =>
     .find((line) => line.startsWith(`key${i}=`))
     ?.replace(/^key\d+=(.*)@\d+$/s, '$1');
 
-test('every revision reads as it was written, before and after what is old has been compacted', () => {
+test('every revision reads back correctly, before and after compaction', () => {
   const { bench, revisionAfter } = filled(6);
   for (const [round, revision] of revisionAfter.entries()) {
     for (const i of [0, 1, 42, 99]) expect(read(bench, i, revision)).toBe(valueOf(i, round));
   }
-  // One key in ten outlives the others of its entry, which is emptied for it.
+  // One key in ten outlives the rest of its entry, so it is moved out of the entry's buffer.
   const last = Array.from({ length: 100 }, (_, i) => i).filter((i) => i % 10 !== 1);
   bench.applyEncoded(...last.map((i) => encodeCommand(put(`key${i}`, valueOf(i, 6)))));
   bench.do({ kind: 'compact', revision: bench.machine.revision });
@@ -39,7 +39,7 @@ test('every revision reads as it was written, before and after what is old has b
   for (let i = 0; i < 100; i++) expect(read(bench, i)).toBe(valueOf(i, i % 10 === 1 ? 5 : 6));
 });
 
-test('a copy of the state is the same, though its values came otherwise', async () => {
+test('a restored snapshot has the same state, although its values are stored differently', async () => {
   const { bench, revisionAfter } = filled(3);
   bench.do(del('key7', 'key8'));
   const copy = new Bench();

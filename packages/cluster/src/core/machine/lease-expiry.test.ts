@@ -1,18 +1,18 @@
-/** The replicated leases and the leader's lease table together: nothing that was acknowledged is taken back. */
+/** Tests the replicated leases together with the leader's lease table: an acknowledged renewal is never undone. */
 import { Instant } from '@quorate/patterns/base';
 import { LeaseTable, type LeaseTableEffect } from '@quorate/patterns/leases';
 import { describe, expect, test } from 'vitest';
 import type { CoreError } from '../../protocol/errors.ts';
 import { Bench, put } from './machine.fixture.ts';
 
-/** A node that may believe to be the leader. All nodes share one state here, because all apply the same log. */
+/** A node that may believe that it is the leader. All nodes share one state, because they apply the same log. */
 class Node {
   readonly table: LeaseTable = new LeaseTable();
   readonly #bench: Bench;
   constructor(bench: Bench) {
     this.#bench = bench;
   }
-  /** Becomes leader of `term`: its epoch goes through the log first. */
+  /** Becomes leader of `term`, after committing its epoch. */
   lead(term: number, now: number, extendMs = 300): void {
     this.#bench.do({ kind: 'lease-epoch', term });
     const leases = [...this.#bench.machine.leases].map(({ id, ttlSeconds }) => ({ id, ttlMs: ttlSeconds * 1000 }));
@@ -26,7 +26,7 @@ class Node {
   renew(id: number, now: number): string {
     return this.step({ kind: 'renew', id }, now)[0]!.kind;
   }
-  /** What it would propose. */
+  /** Returns the commands that it would propose. */
   expired(now: number): { kind: 'lease-revoke'; id: number; leaderTerm: number }[] {
     return this.step({ kind: 'tick' }, now).map((e) => {
       if (e.kind !== 'expire') throw new Error('only expiries come of a tick');
@@ -52,20 +52,20 @@ describe('lease expiry', () => {
     expect(bench.content()).toEqual([]);
   });
 
-  test('on two leaders: a revocation that the old one decided on does not undo a keep-alive that the new one acknowledged', () => {
+  test('by an old leader does not undo a keep-alive that the new leader acknowledged', () => {
     const { bench, a, b } = prepared();
     a.lead(5, 0, 0);
-    // a is cut off; its time runs out, and its proposal waits in a queue. Meanwhile b leads and acknowledges a keep-alive.
+    // a is partitioned and its expiry proposal is queued. Meanwhile b leads and acknowledges a keep-alive.
     const [late] = a.expired(5000);
     b.lead(6, 5000);
     expect(b.renew(7, 5100)).toBe('renewed');
-    // The queue of a is drained into the log after all: forwarded, or because it leads again and has not noticed the gap.
+    // The proposal of a reaches the log late, either forwarded or because a leads again.
     const answer = bench.try(late!) as CoreError;
     expect(answer.code).toBe('leader-changed');
     expect(bench.content()).toEqual(['lock=held@2']);
   });
 
-  test('that came into the log before the change of leaders counts, and the new leader has no such lease to renew', () => {
+  test('takes effect if logged before the leader change, so the new leader cannot renew the lease', () => {
     const { bench, a, b } = prepared();
     a.lead(5, 0, 0);
     expect(bench.code(a.expired(5000)[0]!)).toBe('ok');
@@ -73,7 +73,7 @@ describe('lease expiry', () => {
     expect(b.renew(7, 5001)).toBe('refused');
   });
 
-  test('a leader that leads again does not get its old revocations through', () => {
+  test('ignores a re-elected leader’s revocations from an earlier term', () => {
     const { bench, a, b } = prepared();
     a.lead(5, 0, 0);
     const [late] = a.expired(5000);
@@ -83,7 +83,7 @@ describe('lease expiry', () => {
     expect(a.renew(7, 6001)).toBe('renewed');
   });
 
-  test('an epoch never falls, so a late one of an old leader changes nothing', () => {
+  test('the epoch never decreases, so a late epoch from an old leader has no effect', () => {
     const { bench, a, b } = prepared();
     b.lead(6, 0);
     expect(bench.do<'lease-epoch'>({ kind: 'lease-epoch', term: 5 }).term).toBe(6);
@@ -91,13 +91,13 @@ describe('lease expiry', () => {
     expect(bench.code(a.expired(5000)[0]!)).toBe('leader-changed');
   });
 
-  test('a client may revoke whatever the epoch', () => {
+  test('a client can revoke in any epoch', () => {
     const { bench, a } = prepared();
     a.lead(5, 0);
     expect(bench.code({ kind: 'lease-revoke', id: 7 })).toBe('ok');
   });
 
-  test('a version that is past keeps the number of its lease in a snapshot, though the lease is gone', async () => {
+  test('a historical version keeps its lease id in a snapshot after the lease is gone', async () => {
     const bench = new Bench();
     bench.do({ kind: 'lease-grant', id: 7, ttlSeconds: 60 });
     bench.do(put('a', '1', { lease: 7 }));
@@ -116,7 +116,7 @@ describe('lease expiry', () => {
     expect(other.code({ kind: 'lease-revoke', id: 7, leaderTerm: 4 })).toBe('leader-changed');
   });
 
-  test('a key that is put without the lease in time outlives it', () => {
+  test('spares a key that was detached from the lease in time', () => {
     const { bench, a } = prepared();
     a.lead(5, 0, 0);
     const [revoke] = a.expired(5000);

@@ -5,14 +5,14 @@ import { Bench, put, txn, when } from './machine.fixture.ts';
 
 const ID = leaseIdOf(7_587_862_094_211_289_348n);
 
-/** Whose members all know long ids. */
+/** A machine whose members all support long lease ids. */
 function bench(): Bench {
   const bench = new Bench();
   bench.do({ kind: 'common-version', version: 5, members: [] });
   return bench;
 }
 
-test('until all members know long ids, a command that names one is refused in the words of those who do not', () => {
+test('rejects a long lease id with the error of older releases until all members support it', () => {
   const bench = new Bench();
   const refused = (command: Parameters<typeof encodeCommand>[0]) => {
     const [reply] = bench.applyEncoded(encodeCommand(command));
@@ -25,7 +25,7 @@ test('until all members know long ids, a command that names one is refused in th
   expect(bench.content()).toEqual([]);
 });
 
-test('keys live by a lease with a long id, are found by it, and go with it', async () => {
+test('keys can be attached to, listed by and deleted with a lease that has a long id', async () => {
   const original = bench();
   original.do({ kind: 'lease-grant', id: ID, ttlSeconds: 60 });
   original.put('a', '1', { lease: ID });

@@ -1,4 +1,4 @@
-/** A machine with an easy way in: text for bytes, one command per entry. */
+/** A state machine wrapper for tests: strings instead of bytes, and one command per entry. */
 
 import { encodeBatch, encodeCommand, type SessionHeader } from '../../commands/encoding.ts';
 import { decodeResponse } from '../../commands/responses.ts';
@@ -64,7 +64,7 @@ export const whenValue = (key: string, result: Compare['result'], operand: strin
   operand: bytes(operand),
 });
 
-/** `key=value@mod`, enough to recognise a version. */
+/** Formats a version as `key=value@mod`. */
 export const shown = (kvs: readonly KeyValue[]): string[] =>
   kvs.map((kv) => `${text(kv.key)}=${text(kv.value)}@${kv.modRevision}`);
 
@@ -94,7 +94,7 @@ export class Bench {
     return replies;
   }
 
-  /** The answer or refusal. That its encoded form says the same is checked on the way. */
+  /** Returns the response or error, and checks that its encoded form is equivalent. */
   try(command: Command, header?: SessionHeader): Response | CoreError {
     const reply = this.applyEncoded(encodeCommand(command, header))[0]!;
     const { value } = reply;
@@ -118,7 +118,7 @@ export class Bench {
     return this.do<'txn'>(request);
   }
 
-  /** The code of the refusal, or `ok`. */
+  /** Returns the error code, or `ok`. */
   code(command: Command, header?: SessionHeader): string {
     const answer = this.try(command, header);
     return answer instanceof CoreError ? answer.code : 'ok';
@@ -148,8 +148,12 @@ export class Bench {
     return shown(this.range(get('\u0000', '\u0000', { revision })).kvs);
   }
 
-  watch(key: string, end?: string, more: Partial<WatchRequest> = {}): Ear {
-    return new Ear(this, { key: bytes(key), rangeEnd: end === undefined ? undefined : bytes(end), ...more });
+  watch(key: string, end?: string, more: Partial<WatchRequest> = {}): RecordingWatcher {
+    return new RecordingWatcher(this, {
+      key: bytes(key),
+      rangeEnd: end === undefined ? undefined : bytes(end),
+      ...more,
+    });
   }
 
   flush(): void {
@@ -181,8 +185,8 @@ export class Bench {
   }
 }
 
-/** A watcher with all that it heard. */
-export class Ear {
+/** A watcher that records its messages. */
+export class RecordingWatcher {
   readonly heard: WatchMessage[] = [];
   readonly handle: WatchHandle;
   constructor(bench: Bench, request: WatchRequest) {
@@ -191,7 +195,7 @@ export class Ear {
   get kinds(): string[] {
     return this.heard.map((m) => m.kind);
   }
-  /** `put a=1@2` or `delete a@3`, with `(was …)` when the previous value came along. */
+  /** Formats events as `put a=1@2` or `delete a@3`, with `(was …)` if the previous value is included. */
   get events(): string[] {
     return this.heard.flatMap((m) =>
       m.kind !== 'events'
@@ -204,7 +208,7 @@ export class Ear {
   }
 }
 
-/** JSON-able, bytes as text. */
+/** Converts a value to JSON-compatible form, with bytes as text. */
 export function show(value: unknown): unknown {
   return JSON.parse(
     JSON.stringify(value, (_key, v) => {

@@ -5,7 +5,7 @@ import { encodeBatch, encodeCommand } from '../../commands/encoding.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { RangeRequest, TxnRequest, WatchRequest } from '../../protocol/requests.ts';
 import { checkTxn } from '../../protocol/validation.ts';
-import { Bench, bytes, Ear, show } from './machine.fixture.ts';
+import { Bench, bytes, RecordingWatcher, show } from './machine.fixture.ts';
 import { Model } from './model.fixture.ts';
 
 const key = fc.constantFrom('a', 'b', 'ba', 'c').map(bytes);
@@ -13,7 +13,7 @@ const rangeEnd = fc
   .constantFrom(undefined, 'b', 'c', 'd', '\u0000')
   .map((end) => (end === undefined ? undefined : bytes(end)));
 const value = fc.constantFrom('', 'x', 'y').map(bytes);
-/** Revisions are given as distances from the present, because the present is not known when they are drawn. */
+/** Revisions are generated as offsets, because the current revision is unknown at generation time. */
 const back = fc.oneof({ weight: 3, arbitrary: fc.constant(undefined) }, fc.integer({ min: -1, max: 12 }));
 const flag = fc.boolean();
 
@@ -60,7 +60,7 @@ const txn = fc.letrec<{ txn: object; operations: object[] }>((tie) => ({
   }),
 })).txn;
 
-/** Turns distances into revisions. */
+/** Converts offsets to revisions. */
 function settle(draft: unknown, present: number): never {
   const from = (distance: number | undefined): number => (distance === undefined ? 0 : Math.max(0, present - distance));
   const visit = (node: unknown): unknown => {
@@ -115,7 +115,7 @@ function runTxn(bench: Bench, model: Model, request: TxnRequest): void {
   }
 }
 
-test('ranges and transactions answer like a list of all versions that is searched from the start', async () => {
+test('ranges and transactions match the reference model', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(action, { maxLength: 30 }), async (actions) => {
       let bench = new Bench();
@@ -157,7 +157,7 @@ const watchAction = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'reload' as const }) },
 );
 
-/** The events of a watch as the model has them, without a previous value where compaction excuses its absence. */
+/** The model's events for a watch. Previous values are omitted where compaction allows it. */
 function comparable(events: readonly unknown[], excused: (revision: number) => boolean): unknown[] {
   return (show(events) as { kv: { modRevision: number }; prevKv?: unknown }[]).map((e) => ({
     ...e,
@@ -165,32 +165,36 @@ function comparable(events: readonly unknown[], excused: (revision: number) => b
   }));
 }
 
-test('watches tell what the list says, from whatever revision, over compactions, pauses and snapshots', async () => {
+test('watches match the reference model from any revision, across compactions, pauses and snapshots', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(watchAction, { maxLength: 40 }), async (actions) => {
       const bench = new Bench();
       const model = new Model();
-      const watches: { ear: Ear; request: WatchRequest; from: number }[] = [];
+      const watches: { watcher: RecordingWatcher; request: WatchRequest; from: number }[] = [];
       for (const a of actions) {
         if (a.kind === 'txn') runTxn(bench, model, settle(a.draft, bench.machine.revision));
         else if (a.kind === 'flush') bench.flush();
         else if (a.kind === 'watch') {
           const { from, ...rest } = a.watching;
           const request = { ...rest, startRevision: from };
-          watches.push({ ear: new Ear(bench, request), request, from: from === 0 ? bench.machine.revision + 1 : from });
+          watches.push({
+            watcher: new RecordingWatcher(bench, request),
+            request,
+            from: from === 0 ? bench.machine.revision + 1 : from,
+          });
         } else if (a.kind === 'compact') {
           const revision = bench.machine.revision - a.back;
           if (bench.code({ kind: 'compact', revision }) === 'ok') model.compactRevision = revision;
         } else if (a.kind === 'reload') await bench.restore(await bench.snapshot());
-        else watches[a.which]?.ear.handle[a.kind]();
+        else watches[a.which]?.watcher.handle[a.kind]();
       }
-      for (const { ear } of watches) ear.handle.resume();
+      for (const { watcher } of watches) watcher.handle.resume();
       bench.flush();
-      for (const { ear, request, from } of watches) {
-        const told = ear.heard.flatMap((m) => (m.kind === 'events' ? m.events : []));
+      for (const { watcher, request, from } of watches) {
+        const told = watcher.heard.flatMap((m) => (m.kind === 'events' ? m.events : []));
         const expected = model.events(request, from);
-        const canceled = ear.kinds.at(-1) === 'canceled';
-        // A watcher that was canceled has been told everything up to some point.
+        const canceled = watcher.kinds.at(-1) === 'canceled';
+        // A canceled watcher has received a prefix of the events.
         const due = canceled ? expected.slice(0, told.length) : expected;
         const excused = (revision: number): boolean => revision - 1 < model.compactRevision;
         expect(comparable(told, excused)).toEqual(comparable(due, excused));
@@ -206,7 +210,7 @@ function isEmpty(request: WatchRequest): boolean {
   return high !== '' && high !== '\u0000' && low! >= high!;
 }
 
-test('the same log gives the same bytes, and a member that took over a snapshot goes on as the one that made it', async () => {
+test('the same log produces the same bytes, also on a member restored from a snapshot', async () => {
   const entries = fc.array(fc.array(fc.tuple(command, header), { minLength: 1, maxLength: 4 }), { maxLength: 20 });
   await fc.assert(
     fc.asyncProperty(entries, fc.nat(20), fc.boolean(), async (log, cut, lazy) => {
@@ -219,7 +223,7 @@ test('the same log gives the same bytes, and a member that took over a snapshot 
       for (const [i, payload] of payloads.entries()) {
         const replies = one.applyEntry(payload).map((r) => [...r.bytes].join());
         one.flush();
-        // Nobody asks for its answers, it prunes late, and its entries are overwritten after use.
+        // This replica's responses are never read, it prunes late, and its entry buffers are overwritten after use.
         const reused = payload.slice();
         two.index += 1;
         two.machine.apply(two.index, reused, undefined);
@@ -246,7 +250,7 @@ async function joined(bench: Bench): Promise<string> {
   return (await bench.snapshot()).map((chunk) => [...chunk].join()).join();
 }
 
-test('whatever an entry holds, applying it ends, and gives an answer for each command that it could tell apart', () => {
+test('applying any entry terminates and answers every command that can be delimited', () => {
   const mangled = fc.tuple(
     fc.array(fc.tuple(command, header), { maxLength: 4 }),
     fc.array(fc.tuple(fc.nat(2000), fc.nat(255)), { maxLength: 6 }),

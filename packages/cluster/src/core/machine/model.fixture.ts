@@ -1,4 +1,4 @@
-/** A key space that is a list of all versions ever written, searched from the start each time: the oracle for the real one. */
+/** The reference model of the key space: a list of all versions ever written, searched linearly. */
 import type {
   Compare,
   KeyValue,
@@ -97,7 +97,7 @@ export class Model {
     this.#writing = false;
   }
 
-  /** The answer, or the code of the refusal. Well-formedness is not checked. */
+  /** Returns the response or the error code. Does not validate the command. */
   txn(request: TxnRequest): TxnResponse | string {
     const decided = this.#decide(request);
     const bad = this.#badRange(request, decided);
@@ -107,7 +107,7 @@ export class Model {
     return { ...answer, revision: this.revision };
   }
 
-  /** Which branch each transaction takes. */
+  /** Returns the branch that each transaction takes. */
   #decide(request: TxnRequest, into = new Map<TxnRequest, boolean>()): Map<TxnRequest, boolean> {
     into.set(
       request,
@@ -157,7 +157,7 @@ export class Model {
     return { kind: 'delete-range', revision: this.#now, deleted: versions.length, prevKvs: op.prevKv ? versions : [] };
   }
 
-  /** All events that a watch from its start must have seen by now. */
+  /** Returns all events that a watch must have delivered so far. */
   events(request: WatchRequest, from: number): WatchEvent[] {
     const seen = this.versions.filter((v) => v.modRevision >= from && hasKey(request, v.key));
     return seen

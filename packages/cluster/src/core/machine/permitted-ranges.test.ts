@@ -14,7 +14,7 @@ const allowed = (...ranges: readonly (readonly [string, string?])[]): PermittedR
 const range = (low: string, high?: string) => ({ low, high, single: false });
 const key = (low: string) => ({ low, high: undefined, single: true });
 
-test('a range may lie across permissions that leave no gap', () => {
+test('a range may span adjacent permissions', () => {
   const ranges = allowed(['c', 'e'], ['a', 'c'], ['g', 'h']);
   expect(ranges.covers(range('a', 'e'))).toBe(true);
   expect(ranges.covers(range('b', 'd'))).toBe(true);
@@ -25,7 +25,7 @@ test('a range may lie across permissions that leave no gap', () => {
   expect(ranges.covers(range('g'))).toBe(false);
 });
 
-test('a permission without an end covers all keys from its beginning on', () => {
+test('a permission without an end covers all keys from its start', () => {
   const ranges = allowed(['m', '\0'], ['a']);
   expect(ranges.covers(range('m'))).toBe(true);
   expect(ranges.covers(range('n', 'zz'))).toBe(true);
@@ -35,7 +35,7 @@ test('a permission without an end covers all keys from its beginning on', () => 
 });
 
 test('a range is covered exactly when each of its keys is', () => {
-  // Keys of one letter, and the places between them.
+  // Single-letter keys, and the gaps between them.
   const place = fc.integer({ min: 0, max: 9 });
   const pair = fc.tuple(place, place);
   fc.assert(

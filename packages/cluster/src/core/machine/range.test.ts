@@ -4,7 +4,7 @@ import { readLongRange, readRange, takesLong } from './range.ts';
 import { ReplicatedLeases } from './replicated-leases.ts';
 import { spanOf } from './value-arena.ts';
 
-test('a page looks at no more keys than it holds, and still says how many there are, now and before', () => {
+test('a page examines only the keys it returns and still reports the total, at any revision', () => {
   const space = new KeySpace(new ReplicatedLeases());
   const put = (i: number): void => {
     space.put(`key/${String(i).padStart(4, '0')}`, spanOf(new Uint8Array(1)), 0);
@@ -34,7 +34,7 @@ test('a page looks at no more keys than it holds, and still says how many there 
   expect(looks).toBe(33);
 });
 
-test('an answer that takes long is of one moment, whatever is written, compacted and pruned meanwhile', () => {
+test('a long read sees one revision despite concurrent writes, compaction and pruning', () => {
   const space = new KeySpace(new ReplicatedLeases());
   const value = (text: string) => spanOf(new TextEncoder().encode(text));
   const keys = Array.from({ length: 10_000 }, (_, i) => `key/${String(i).padStart(5, '0')}`);
@@ -58,13 +58,13 @@ test('an answer that takes long is of one moment, whatever is written, compacted
   const { kvs, count } = step.value as { kvs: readonly { value: Uint8Array }[]; count: number };
   expect(count).toBe(10_000);
   expect(new Set(kvs.map((kv) => new TextDecoder().decode(kv.value)))).toEqual(new Set(['before']));
-  // Nobody needs them any more.
+  // The read no longer pins the old versions.
   const kept = space.log.size;
   while (space.prune(10_000)) {}
   expect(space.log.size).toBeLessThan(kept);
 });
 
-test('a version behind a long history of one key is looked for with pauses', () => {
+test('yields while searching a long version history', () => {
   const space = new KeySpace(new ReplicatedLeases());
   for (let i = 0; i < 70_000; i++) {
     space.put('hot', spanOf(new Uint8Array(1)), 0);

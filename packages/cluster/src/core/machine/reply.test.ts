@@ -15,7 +15,7 @@ describe('a reply', () => {
     return Reply.of({ kind: 'put', revision: 3, prevKv: response.kvs[0] });
   };
 
-  test('says the same as fields, as bytes, and in the form in which it is kept', () => {
+  test('is equivalent as an object, as bytes and in stored form', () => {
     const reply = answer();
     expect(show(decodeResponse(reply.bytes))).toEqual(show(reply.value));
     expect(show(reply.kept().value)).toEqual(show(reply.value));
@@ -23,7 +23,7 @@ describe('a reply', () => {
     expect(reply.kept().weight).toBe(Reply.encoded(reply.bytes).kept().weight);
   });
 
-  test('in the form in which it is kept does not hold on to versions of keys', () => {
+  test('does not retain key versions in stored form', () => {
     const kept = answer().kept();
     expect((kept.value as PutResponse).prevKv).not.toBeInstanceOf(StoredVersion);
     expect(kept).not.toBe(answer());
@@ -31,7 +31,7 @@ describe('a reply', () => {
     expect(small.kept()).toBe(small);
   });
 
-  test('gives a caller in this process bytes of its own: changing them changes no state', () => {
+  test('gives an in-process caller a copy of the bytes', () => {
     const bench = new Bench();
     bench.put('a', 'value');
     const range = plainResponse(bench.machine.range(get('a')) as RangeResponse);
@@ -40,7 +40,7 @@ describe('a reply', () => {
     expect(bench.kv('a')!.value).toEqual(bytes('value'));
   });
 
-  test('stays right when the versions in it are compacted away before it is encoded', () => {
+  test('stays correct if its versions are compacted before it is encoded', () => {
     const bench = new Bench();
     bench.put('a', 'old');
     const reply = Reply.of({

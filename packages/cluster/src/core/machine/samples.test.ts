@@ -1,4 +1,4 @@
-/** What each format has stored must open in every later release: one snapshot of each, as it was written. */
+/** One recorded snapshot per format. Every later release must be able to read them. */
 import { expect, test } from 'vitest';
 import { encodeCommand, onBehalfOf } from '../../commands/encoding.ts';
 import { leaseIdOf } from '../../protocol/lease-id.ts';
@@ -15,8 +15,9 @@ const SAMPLES = {
 } as const;
 
 /**
- * The same state in all of them, from format 2 on a number that was added to, from format 3 on users, from format 4 on a session of one of them, from format 5 on a
- * lease with a long id, from format 6 on what a transaction wrote before the compact revision, and in format 7 a record with an epoch. */
+ * All formats hold the same base state. Format 2 adds a counter, 3 users, 4 a user's session, 5 a long lease id, 6 a
+ * transaction's writes before the compact revision, and 7 an epoch record.
+ */
 function written(format: keyof typeof SAMPLES): Bench {
   const bench = new Bench();
   bench.do({ kind: 'member-put', member: { id: 1, name: 'a', peerAddress: 'h:1', clientUrls: ['http://h:2'] } });
@@ -37,7 +38,7 @@ function written(format: keyof typeof SAMPLES): Bench {
   return bench;
 }
 
-/** Not by the names of the keys, which is how a snapshot has them. */
+/** Not in key order, which is how a snapshot stores them. */
 function compactSeveral(bench: Bench): void {
   const { generation } = bench.machine.users.user('root')!;
   const commands = [txn([], [put('z'), put('y')]), put('x'), { kind: 'compact', revision: 8 }] as const;
@@ -59,7 +60,7 @@ function openOwned(bench: Bench): void {
   bench.applyEncoded(onBehalfOf({ name: 'root', generation }, encodeCommand({ kind: 'session-open' })));
 }
 
-/** On behalf of the user, as all commands are from then on. */
+/** Signs the command as the user, as required once authentication is enabled. */
 function holdByLongLease(bench: Bench): void {
   const { generation } = bench.machine.users.user('root')!;
   const id = leaseIdOf(7_587_862_094_211_289_348n);
@@ -68,7 +69,7 @@ function holdByLongLease(bench: Bench): void {
   bench.applyEncoded(onBehalfOf(caller, encodeCommand(put('held', '', { lease: id }))));
 }
 
-test.each([1, 2, 3, 4, 5, 6, 7] as const)('a snapshot of format %i opens, whole', async (format) => {
+test.each([1, 2, 3, 4, 5, 6, 7] as const)('reads a snapshot of format %i completely', async (format) => {
   const bench = new Bench();
   await bench.restore([Buffer.from(SAMPLES[format], 'base64')]);
   const expected = written(format);

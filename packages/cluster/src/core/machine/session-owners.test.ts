@@ -4,7 +4,7 @@ import type { Command } from '../../commands/table.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { Bench, put } from './machine.fixture.ts';
 
-/** `ann` and `bob`, who are both `root`, and sessions with owners from protocol version 4 on. */
+/** Creates `ann` and `bob`, both with the `root` role. Sessions have owners from protocol version 4. */
 function withUsers(version = 4): Bench {
   const bench = new Bench();
   const nothing = { kind: 'users', user: '', role: '', secret: 'x' } as const;
@@ -20,7 +20,7 @@ const enable = (bench: Bench): void => {
   bench.do({ kind: 'users', user: '', role: '', secret: 'x', action: 'enable' });
 };
 
-/** The answer, or the refusal's code. */
+/** Returns the response or the error code. */
 function as(bench: Bench, name: string | undefined, command: Command, header?: SessionHeader): unknown {
   const encoded = encodeCommand(command, header);
   const generation = bench.machine.users.user(name ?? '')?.generation ?? 0;
@@ -33,7 +33,7 @@ const open = (bench: Bench, name: string | undefined): number =>
   (as(bench, name, { kind: 'session-open' }) as { session: number }).session;
 const first = (session: number): SessionHeader => ({ session, sequence: 1, acknowledgedBelow: 1 });
 
-test('a session is its user’s alone: others get neither its answers nor its numbers, and cannot end it', () => {
+test('other users cannot read a session’s responses, use its sequence numbers or end it', () => {
   const bench = withUsers();
   enable(bench);
   const session = open(bench, 'ann');
@@ -47,7 +47,7 @@ test('a session is its user’s alone: others get neither its answers nor its nu
   expect(bench.kv('a')!.version).toBe(1);
 });
 
-test('only its user, and root, can close a session', () => {
+test('only the owner and root can close a session', () => {
   const bench = withUsers();
   bench.do({ kind: 'users', user: 'bob', role: 'root', secret: '', action: 'revoke-role' });
   enable(bench);
@@ -59,7 +59,7 @@ test('only its user, and root, can close a session', () => {
   expect(as(bench, 'root', { kind: 'session-close', session })).toMatchObject({ kind: 'session' });
 });
 
-test('a session from before names counted is that of the first user who goes on with it', () => {
+test('a session opened before authentication was enabled belongs to the first user to use it', () => {
   const bench = withUsers();
   const session = open(bench, undefined);
   bench.do(put('a'), first(session));
@@ -68,7 +68,7 @@ test('a session from before names counted is that of the first user who goes on 
   expect(as(bench, 'bob', put('a'), { ...first(session), sequence: 2 })).toBe('session-expired');
 });
 
-test('the sessions of a user who is deleted are nobody’s, whoever is called so later', () => {
+test('a new user does not inherit the sessions of a deleted user of the same name', () => {
   const bench = withUsers();
   enable(bench);
   const session = open(bench, 'ann');
@@ -77,7 +77,7 @@ test('the sessions of a user who is deleted are nobody’s, whoever is called so
   expect(as(bench, 'ann', put('a'), first(session))).toBe('session-expired');
 });
 
-test('owners go with a snapshot', async () => {
+test('snapshots include owners', async () => {
   const bench = withUsers();
   enable(bench);
   const session = open(bench, 'ann');
@@ -87,7 +87,7 @@ test('owners go with a snapshot', async () => {
   expect(as(copy, 'ann', put('a'), first(session))).toMatchObject({ kind: 'put' });
 });
 
-test('a cluster that is founded with a copy knows owners from the beginning, if the old one did', async () => {
+test('a cluster restored from a backup enforces owners from the start if the original did', async () => {
   const bench = withUsers();
   enable(bench);
   const chunks: Uint8Array[] = [];
@@ -98,14 +98,14 @@ test('a cluster that is founded with a copy knows owners from the beginning, if 
   expect(as(copy, 'bob', put('a'), first(session))).toBe('session-expired');
 });
 
-test('as long as a member may run an earlier release, which knows no owners, there are none', () => {
+test('sessions have no owners while a member may run a release without them', () => {
   const bench = withUsers(3);
   enable(bench);
   const session = open(bench, 'ann');
   expect(as(bench, 'bob', put('a'), first(session))).toMatchObject({ kind: 'put' });
 });
 
-test('a signature that is cut off is refused, and nothing is remembered of it', () => {
+test('rejects a truncated signature and stores nothing', () => {
   const bench = withUsers();
   enable(bench);
   const session = open(bench, 'ann');

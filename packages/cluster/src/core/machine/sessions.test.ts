@@ -12,7 +12,7 @@ const header = (session: number, sequence: number, acknowledgedBelow = 1): Sessi
 });
 
 describe('a request with a session', () => {
-  test('is carried out once, however often it is applied, and answered alike', () => {
+  test('runs once however often it is applied, and returns the same response', () => {
     const bench = new Bench();
     const session = open(bench);
     const first = bench.do<'put'>(put('a', '1'), header(session, 1));
@@ -21,7 +21,7 @@ describe('a request with a session', () => {
     expect(bench.content()).toEqual(['a=2@3']);
   });
 
-  test('is answered alike also when the answer was long, or a refusal', () => {
+  test('returns the same response even if it is long or an error', () => {
     const bench = new Bench();
     const session = open(bench);
     bench.put('a', 'before');
@@ -33,7 +33,7 @@ describe('a request with a session', () => {
     expect(bench.code({ kind: 'lease-revoke', id: 5 }, header(session, 2))).toBe('lease-not-found');
   });
 
-  test('is remembered in a form that does not hold on to old versions of keys', () => {
+  test('is stored without retaining old key versions', () => {
     const bench = new Bench();
     const session = open(bench);
     bench.put('a', 'before');
@@ -41,7 +41,7 @@ describe('a request with a session', () => {
     expect(reply.kept()).toBe(reply);
   });
 
-  test('within one entry is carried out once, too', () => {
+  test('runs once when duplicated within one entry', () => {
     const bench = new Bench();
     const session = open(bench);
     const encoded = encodeCommand(put('a', '1'), header(session, 1));
@@ -50,14 +50,14 @@ describe('a request with a session', () => {
     expect(bench.kv('a')!.version).toBe(1);
   });
 
-  test('of an unknown session is not carried out, and says that an earlier copy may have been', () => {
+  test('is rejected for an unknown session, reporting that an earlier attempt may have been applied', () => {
     const bench = new Bench();
     const answer = bench.try(put('a', '1'), header(77, 1)) as CoreError;
     expect([answer.code, answer.outcome, answer.retryable]).toEqual(['session-expired', 'unknown', false]);
     expect(bench.content()).toEqual([]);
   });
 
-  test('that was acknowledged is not carried out when a late copy arrives', () => {
+  test('is ignored when a duplicate arrives after its acknowledgement', () => {
     const bench = new Bench();
     const session = open(bench);
     bench.do(put('a', '1'), header(session, 1));
@@ -66,7 +66,7 @@ describe('a request with a session', () => {
     expect(bench.kv('a')!.version).toBe(2);
   });
 
-  test('too far ahead of what is acknowledged is not carried out, and can be repeated', () => {
+  test('is rejected if too far ahead of the acknowledged number, and can be retried', () => {
     const bench = new Bench();
     const session = open(bench);
     const far = SESSION_WINDOW_MAX + 1;
@@ -75,7 +75,7 @@ describe('a request with a session', () => {
     expect(bench.code(put('a', '1'), header(session, far, 2))).toBe('ok');
   });
 
-  test('whose body cannot be read is refused, and so is its copy', () => {
+  test('is rejected if its body is malformed, and so is its retry', () => {
     const bench = new Bench();
     const session = open(bench);
     const bad = encodeCommand(put('a', '1'), header(session, 1)).slice(0, -1);
@@ -87,7 +87,7 @@ describe('a request with a session', () => {
 });
 
 describe('sessions', () => {
-  test('have ids that are never given out again', () => {
+  test('never reuse ids', () => {
     const bench = new Bench();
     const ids = [open(bench), open(bench)];
     bench.do({ kind: 'session-close', session: ids[1]! });
@@ -97,7 +97,7 @@ describe('sessions', () => {
     expect(bench.code(put('a'), header(ids[1]!, 1))).toBe('session-expired');
   });
 
-  test('are forgotten least recently used first when there are too many', () => {
+  test('are evicted least recently used first when there are too many', () => {
     const bench = new Bench();
     const first = open(bench);
     const second = open(bench);
@@ -109,7 +109,7 @@ describe('sessions', () => {
     expect(bench.code(put('a'), header(second, 1))).toBe('session-expired');
   });
 
-  test('go on where they were on a member that took over a snapshot', async () => {
+  test('continue on a member restored from a snapshot', async () => {
     const bench = new Bench();
     const session = open(bench);
     const answer = bench.do<'put'>(put('a', '1', { prevKv: true }), header(session, 3, 2));

@@ -47,7 +47,7 @@ const refusal = async (chunks: readonly Uint8Array[]): Promise<string> => {
 };
 
 describe('a snapshot', () => {
-  test('comes in chunks of at most 256 KiB, and can be taken over however it is cut', async () => {
+  test('has chunks of at most 256 KiB, and can be restored from any chunking', async () => {
     const bench = filled();
     bench.do(alarm('activate'));
     const chunks = await bench.snapshot();
@@ -64,7 +64,7 @@ describe('a snapshot', () => {
     }
   });
 
-  test('comes with pauses, as empty chunks, where there is much to look at and little to write', async () => {
+  test('yields empty chunks while it scans much and writes little', async () => {
     const bench = filled();
     for (let i = 0; i < 10_000; i++) bench.put('key7', 'again');
     const chunks = await bench.snapshot();
@@ -76,7 +76,7 @@ describe('a snapshot', () => {
     expect(other.hash()).toBe(bench.hash());
   });
 
-  test('is of the moment at which it was asked for, whatever happens while it is read', async () => {
+  test('reflects the moment of the request, despite later changes', async () => {
     const bench = filled();
     bench.do(alarm('activate'));
     const before = joined(await bench.snapshot());
@@ -95,7 +95,7 @@ describe('a snapshot', () => {
     expect(same(joined(chunks), before)).toBe(true);
   });
 
-  test('lets what was compacted meanwhile be freed when it has been read, or given up, before its first chunk too', async () => {
+  test('lets compacted versions be freed once it is finished or abandoned, even before the first chunk', async () => {
     for (const read of [0, 1, 1000]) {
       const bench = filled();
       bench.flush();
@@ -113,7 +113,7 @@ describe('a snapshot', () => {
     }
   });
 
-  test('that is cut off, damaged or of another format is refused, and the state stays as it was', async () => {
+  test('is rejected if truncated, corrupt or of an unknown format, leaving the state unchanged', async () => {
     const bytes = joined(await filled().snapshot());
     expect(await refusal([])).toMatch(/^corrupt .*cut off/);
     expect(await refusal([bytes.subarray(0, bytes.length - 1)])).toMatch(/^corrupt .*cut off/);
@@ -127,7 +127,7 @@ describe('a snapshot', () => {
     expect(await refusal([bytes.subarray(0, 60_000), bytes.subarray(60_100)])).toMatch(/^corrupt /);
   });
 
-  test('whose bytes are mangled is taken over or refused as corrupt, with nothing else thrown', async () => {
+  test('with mutated bytes is either restored or rejected as corrupt', async () => {
     const bytes = joined(await filled().snapshot());
     for (let i = 0; i < 100; i++) {
       const mangled = bytes.slice(0, 70_000);
@@ -138,7 +138,7 @@ describe('a snapshot', () => {
 });
 
 describe('a frozen state', () => {
-  test('shows what was in force at a revision, and all changes, whatever is written and compacted meanwhile', () => {
+  test('shows the state at a revision and all changes, despite later writes and compaction', () => {
     const bench = new Bench();
     for (const value of ['1', '2', '3']) for (const key of ['a', 'b']) bench.put(key, value);
     bench.do({ kind: 'compact', revision: 4 });

@@ -1,10 +1,12 @@
-/** What etcd's clients rely on and implementers get wrong; each checked against etcd 3.4.23 as well. */
+/**
+ * Behaviour that etcd clients rely on and that is easy to get wrong. Each case was also checked against etcd 3.4.23.
+ */
 import { describe, expect, test } from 'vitest';
 import type { RangeResponse, TxnOperation } from '../../protocol/requests.ts';
 import { Bench, del, get, put, shown, txn, when, whenValue } from './machine.fixture.ts';
 
 describe('transactions', () => {
-  test('more than 128 operations or compares in a list are refused, and nested ones get what their parent left over', () => {
+  test('rejects more than 128 operations or comparisons per list, and nested lists get the remainder', () => {
     const bench = new Bench();
     const puts = (n: number, prefix = 'k'): TxnOperation[] => Array.from({ length: n }, (_, i) => put(`${prefix}${i}`));
     expect(bench.code(txn([], puts(128)))).toBe('ok');
@@ -17,7 +19,7 @@ describe('transactions', () => {
     expect(bench.code(txn([], [txn([], puts(100)), txn([], puts(100, 'l'))]))).toBe('ok');
   });
 
-  test('putting a key twice, or putting and deleting it, is refused, wherever it stands in the branch', () => {
+  test('rejects putting a key twice, or putting and deleting it, anywhere in a branch', () => {
     const bench = new Bench();
     expect(bench.code(txn([], [put('a'), put('a')]))).toBe('duplicate-key');
     expect(bench.code(txn([], [], [put('a'), put('a')]))).toBe('duplicate-key');
@@ -29,7 +31,7 @@ describe('transactions', () => {
     expect(bench.code(txn([], [txn([], [put('a')]), txn([], [put('a')])]))).toBe('duplicate-key');
   });
 
-  test('the branches of a transaction may touch the same keys, and so may those of a nested one', () => {
+  test('the two branches may modify the same keys, also in a nested transaction', () => {
     const bench = new Bench();
     expect(bench.code(txn([], [put('a')], [put('a')]))).toBe('ok');
     expect(bench.code(txn([], [txn([], [put('a')], [put('a'), del('b')])]))).toBe('ok');
@@ -37,13 +39,13 @@ describe('transactions', () => {
     expect(bench.code(txn([], [del('a', 'c'), put('c')]))).toBe('ok');
   });
 
-  test('an empty key in a compare or an operation, at any depth, is refused', () => {
+  test('rejects an empty key in a comparison or operation at any depth', () => {
     const bench = new Bench();
     expect(bench.code(txn([when('', 'mod', 'equal', 0)], []))).toBe('key-empty');
     expect(bench.code(txn([], [], [txn([], [get('')])]))).toBe('key-empty');
   });
 
-  test('a compare of a range must hold for every key in it', () => {
+  test('a range comparison must hold for every key in the range', () => {
     const bench = new Bench();
     bench.put('a', 'x');
     bench.put('b', 'x');
@@ -55,7 +57,7 @@ describe('transactions', () => {
     expect(succeeded([when('a', 'create', 'less', 4, '\u0000')])).toBe(false);
   });
 
-  test('a key that is not there compares as all zeros, but has no value, not even an empty one', () => {
+  test('a missing key compares as zero in numeric fields and fails every value comparison', () => {
     const bench = new Bench();
     const succeeded = (compare: Parameters<typeof txn>[0]): boolean => bench.txn(txn(compare, [])).succeeded;
     for (const target of ['version', 'create', 'mod', 'lease'] as const) {
@@ -83,7 +85,7 @@ describe('transactions', () => {
     expect([succeeded('less', 'ba'), succeeded('greater', 'azz'), succeeded('equal', 'b')]).toEqual([true, true, true]);
   });
 
-  test('all compares, nested ones too, are decided on the state before the transaction', () => {
+  test('evaluates all comparisons, including nested ones, on the state before the transaction', () => {
     const bench = new Bench();
     const answer = bench.txn(
       txn([], [put('a'), txn([when('a', 'version', 'equal', 0)], [put('then')], [put('else')])]),
@@ -92,7 +94,7 @@ describe('transactions', () => {
     expect(bench.content()).toEqual(['a=@2', 'then=@2']);
   });
 
-  test('reads see the writes before them', () => {
+  test('reads see earlier writes of the transaction', () => {
     const bench = new Bench();
     bench.put('b', 'old');
     const answer = bench.txn(txn([], [get('a', 'z'), put('a', 'new'), get('a', 'z'), del('b'), get('a', 'z')]));
@@ -100,14 +102,14 @@ describe('transactions', () => {
     expect(reads).toEqual(['b=old@2', 'a=new@3 b=old@2', 'a=new@3']);
   });
 
-  test('a read at an old revision does not see them', () => {
+  test('a historical read does not see the transaction’s writes', () => {
     const bench = new Bench();
     bench.put('a', 'old');
     const answer = bench.txn(txn([], [put('a', 'new'), get('a', undefined, { revision: 2 })]));
     expect(shown((answer.responses[1] as RangeResponse).kvs)).toEqual(['a=old@2']);
   });
 
-  test('a range with a bad revision, a missing key for ignoreValue or a missing lease fails the whole before anything is done', () => {
+  test('fails without effect on an invalid revision, a missing key for ignoreValue or a missing lease', () => {
     const bench = new Bench();
     bench.put('k');
     bench.do({ kind: 'compact', revision: 2 });
@@ -125,12 +127,12 @@ describe('transactions', () => {
     expect(bench.code(txn([], [put('a')], [attempts[0]![0]]))).toBe('ok');
   });
 
-  test('a key can be put by one nested transaction and deleted by the next; both happen, in one revision', () => {
+  test('one nested transaction can put a key and the next delete it, in one revision', () => {
     const bench = new Bench();
-    const ear = bench.watch('k', undefined, { prevKv: true });
+    const watcher = bench.watch('k', undefined, { prevKv: true });
     bench.txn(txn([], [txn([], [put('k', 'v')]), txn([], [del('k')])]));
     bench.flush();
     expect(bench.content()).toEqual([]);
-    expect(ear.events).toEqual(['put k=v@2', 'delete k@2']);
+    expect(watcher.events).toEqual(['put k=v@2', 'delete k@2']);
   });
 });

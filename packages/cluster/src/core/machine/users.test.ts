@@ -19,7 +19,7 @@ const permission = (access: Access, key: string, end?: string): Permission => ({
   rangeEnd: end === undefined ? undefined : bytes(end),
 });
 
-/** `root`, who may do everything, and `ann`, whose one role has these permissions. */
+/** Creates `root`, and `ann` with one role that has the given permissions. */
 function withUsers(...permissions: readonly Permission[]): Bench {
   const bench = new Bench();
   bench.do({ kind: 'common-version', version: 3, members: [] });
@@ -38,7 +38,7 @@ const callerOf = (bench: Bench, name: string): Caller => ({
   generation: bench.machine.users.user(name)?.generation ?? 0,
 });
 
-/** `ok`, or the refusal's code. */
+/** Returns `ok` or the error code. */
 function outcome(bench: Bench, command: Command, caller?: Caller): string {
   const encoded = encodeCommand(command);
   const [reply] = bench.applyEntry(encodeBatch([caller === undefined ? encoded : onBehalfOf(caller, encoded)]));
@@ -46,8 +46,8 @@ function outcome(bench: Bench, command: Command, caller?: Caller): string {
   return value instanceof CoreError ? value.code : 'ok';
 }
 
-describe('once requests need a name', () => {
-  test('a command without one is refused, but for those that keep the cluster going', () => {
+describe('with authentication enabled', () => {
+  test('rejects anonymous commands, except internal ones', () => {
     const bench = withUsers();
     expect(outcome(bench, put('a'))).toBe('user-empty');
     expect(outcome(bench, change('disable'))).toBe('user-empty');
@@ -55,7 +55,7 @@ describe('once requests need a name', () => {
     expect(outcome(bench, { kind: 'compact', revision: 1 }, CLUSTER_CALLER)).toBe('ok');
   });
 
-  test('root may do everything, and others what their roles permit', () => {
+  test('root may do everything, and other users what their roles permit', () => {
     const bench = withUsers(permission('read', 'r', 's'), permission('write', 'w', 'x'), permission('read-write', 'b'));
     const [root, ann] = [callerOf(bench, 'root'), callerOf(bench, 'ann')];
     expect(outcome(bench, put('anything'), root)).toBe('ok');
@@ -72,7 +72,7 @@ describe('once requests need a name', () => {
     );
   });
 
-  test('a transaction is refused for anything in it, also in the branch that does not run', () => {
+  test('rejects a transaction for any forbidden operation, even in the branch that is not taken', () => {
     const bench = withUsers(permission('read', 'r'), permission('write', 'w'));
     const ann = callerOf(bench, 'ann');
     const may = (...parts: Parameters<typeof txn>): string => outcome(bench, txn(...parts), ann);
@@ -82,7 +82,7 @@ describe('once requests need a name', () => {
     expect(may([], [txn([], [put('r')])])).toBe('permission-denied');
   });
 
-  test('a lease can be ended, and used, by who may write all of its keys', () => {
+  test('revoking or using a lease requires write permission on all its keys', () => {
     const bench = withUsers(permission('write', 'w'));
     const [root, ann] = [callerOf(bench, 'root'), callerOf(bench, 'ann')];
     expect(outcome(bench, { kind: 'lease-grant', id: 5, ttlSeconds: 60 }, ann)).toBe('ok');
@@ -92,7 +92,7 @@ describe('once requests need a name', () => {
     expect(outcome(bench, { kind: 'lease-revoke', id: 5 }, root)).toBe('ok');
   });
 
-  test('another password, or another user of the same name, makes void what the old one had proved', () => {
+  test('changing the password or recreating the user invalidates earlier logins', () => {
     const bench = withUsers(permission('write', 'w'));
     const before = callerOf(bench, 'ann');
     const root = callerOf(bench, 'root');
@@ -106,7 +106,7 @@ describe('once requests need a name', () => {
     expect(outcome(bench, put('w'), between)).toBe('invalid-token');
   });
 
-  test('root cannot be taken away', () => {
+  test('root cannot be removed', () => {
     const bench = withUsers();
     const root = callerOf(bench, 'root');
     expect(outcome(bench, change('delete-user', { user: 'root' }), root)).toBe('root-needed');
@@ -114,7 +114,7 @@ describe('once requests need a name', () => {
     expect(outcome(bench, change('delete-role', { role: 'root' }), root)).toBe('root-needed');
   });
 
-  test('a retry in a session is answered as the first attempt was, whatever may be done by now', () => {
+  test('a session retry returns the original response, even if permissions have changed', () => {
     const bench = withUsers(permission('write', 'w'));
     const { session } = bench.do<'session'>({ kind: 'session-open' });
     const header = { session, sequence: 7, acknowledgedBelow: 7 };
@@ -126,7 +126,7 @@ describe('once requests need a name', () => {
   });
 });
 
-test('with authentication off again, a command on behalf of somebody is carried out as any other', () => {
+test('signed commands run normally after authentication is disabled', () => {
   const bench = withUsers();
   const ann = callerOf(bench, 'ann');
   expect(outcome(bench, change('disable'), callerOf(bench, 'root'))).toBe('ok');
@@ -134,7 +134,7 @@ test('with authentication off again, a command on behalf of somebody is carried 
   expect(outcome(bench, put('a'))).toBe('ok');
 });
 
-test('users and roles are refused in the words of etcd', () => {
+test('user and role errors use etcd’s messages', () => {
   const bench = new Bench();
   bench.do({ kind: 'common-version', version: 3, members: [] });
   expect(outcome(bench, change('enable'))).toBe('no-root-user');
@@ -154,7 +154,7 @@ test('users and roles are refused in the words of etcd', () => {
   expect(outcome(bench, change('delete-role', { role: 'none' }))).toBe('role-not-found');
 });
 
-test('users go with a snapshot, and none are in one of a cluster that never had any', async () => {
+test('snapshots include users, and omit the section if there never were any', async () => {
   const bench = withUsers(permission('read', 'r', 's'));
   const copy = new Bench();
   await copy.restore(await bench.snapshot());

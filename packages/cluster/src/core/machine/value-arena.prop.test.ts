@@ -22,7 +22,7 @@ class Holder implements ValueOwner {
 
 const same = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 
-/** Values as they come in an entry: each behind some other bytes. */
+/** Lays values out as in a log entry, each after some other bytes. */
 function* entry(count: number, size: number, gap: number): Generator<Uint8Array> {
   const bytes = new Uint8Array(count * (size + gap));
   for (let i = 0; i < count; i++) yield bytes.subarray(i * (size + gap) + gap, (i + 1) * (size + gap));
@@ -48,7 +48,7 @@ const action = fc.oneof(
   }),
 );
 
-test('values stay what they were, wherever they are moved, until they are dropped; and what is allocated stays in proportion', () => {
+test('values stay intact until dropped, and allocated memory stays proportional', () => {
   fc.assert(
     fc.property(fc.array(action, { minLength: 10, maxLength: 60 }), (actions) => {
       const arena = new ValueArena();
@@ -76,14 +76,14 @@ test('values stay what they were, wherever they are moved, until they are droppe
       }
       expect(live.every((holder) => same(holder.value, holder.expected))).toBe(true);
       const used = live.reduce((sum, holder) => sum + holder.length, 0);
-      // The slab that takes copies, and the largest entry.
+      // Allow for the active slab and the largest entry.
       expect(arena.slabBytes).toBeLessThanOrEqual(4 * used + 2 * 256 * 1024 + 200 * 9000);
     }),
     { numRuns: 100, endOnFailure: true },
   );
 });
 
-test('when everything is dropped, nothing but the slab in use stays allocated', () => {
+test('only the active slab stays allocated after everything is dropped', () => {
   const arena = new ValueArena();
   const all = Array.from({ length: 5000 }, () => new Holder(arena, new Uint8Array(256)));
   for (const holder of all) {
@@ -93,7 +93,7 @@ test('when everything is dropped, nothing but the slab in use stays allocated', 
   expect(arena.slabBytes).toBe(256 * 1024);
 });
 
-test('a few survivors of many slabs end up together in few', () => {
+test('compacts the survivors of many slabs into few', () => {
   const arena = new ValueArena();
   const all = Array.from({ length: 20_000 }, (_, i) => new Holder(arena, new Uint8Array(256).fill(i)));
   const slabs = new Set(all.map((holder) => holder.slab));
@@ -108,7 +108,7 @@ test('a few survivors of many slabs end up together in few', () => {
   expect(survivors.every((holder) => same(holder.value, holder.expected))).toBe(true);
 });
 
-test('a lasting value here and there among short-lived ones does not hold a slab each', () => {
+test('scattered long-lived values do not each pin a slab', () => {
   const arena = new ValueArena();
   for (let i = 0; i < 50_000; i++) {
     const holder = new Holder(arena, new Uint8Array(256));
@@ -123,7 +123,7 @@ describe('the values of a large entry', () => {
   const store = (arena: ValueArena, values: Iterable<Uint8Array>): Holder[] =>
     Array.from(values, (value) => new Holder(arena, value));
 
-  test('stay where they came, while they are most of it', () => {
+  test('stay in the entry’s buffer while they make up most of it', () => {
     const arena = new ValueArena();
     const values = [...entry(100, 256, 40)];
     const holders = store(arena, values);
@@ -134,7 +134,7 @@ describe('the values of a large entry', () => {
     expect(arena.slabBytes).toBe(2 * 100 * 296);
   });
 
-  test('are copied out when the next one comes, if they are less than half of it', () => {
+  test('are copied out at the next entry if they make up less than half', () => {
     const arena = new ValueArena();
     const values = [...entry(50, 200, 201)];
     const holders = store(arena, values);
@@ -145,7 +145,7 @@ describe('the values of a large entry', () => {
     expect(arena.slabBytes).toBe(100 * 296 + 256 * 1024);
   });
 
-  test('are copied when they are small, or the entry is', () => {
+  test('are copied if they or the entry are small', () => {
     for (const [count, size] of [
       [1000, 127],
       [63, 256],
@@ -160,7 +160,7 @@ describe('the values of a large entry', () => {
     expect(store(arena, values).every(({ value }) => value.buffer === values[0]!.buffer)).toBe(true);
   });
 
-  test('let it go when most of them are dropped', () => {
+  test('release the entry’s buffer when most of them are dropped', () => {
     const arena = new ValueArena();
     const holders = store(arena, entry(100, 256, 40));
     store(arena, entry(100, 256, 40));
@@ -168,7 +168,7 @@ describe('the values of a large entry', () => {
       holder.dropped = true;
       arena.drop(holder);
     }
-    // The last ones had been moved by then, into a slab that takes copies.
+    // By then the last values had been moved to the active slab.
     expect(arena.slabBytes).toBe(100 * 296 + 256 * 1024);
   });
 });

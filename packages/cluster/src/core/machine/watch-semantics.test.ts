@@ -1,45 +1,47 @@
-/** What etcd's clients rely on and implementers get wrong; each checked against etcd 3.4.23 as well. */
+/**
+ * Behaviour that etcd clients rely on and that is easy to get wrong. Each case was also checked against etcd 3.4.23.
+ */
 import { describe, expect, test } from 'vitest';
 import { errorText } from '../../protocol/messages.ts';
 import { Bench, bytes, del, put, txn } from './machine.fixture.ts';
 
 describe('watches', () => {
-  test('created comes first, and nothing comes within the call', () => {
+  test('delivers `created` first, and nothing synchronously', () => {
     const bench = new Bench();
-    const ear = bench.watch('a');
+    const watcher = bench.watch('a');
     bench.put('a', '1');
-    expect(ear.heard).toEqual([]);
+    expect(watcher.heard).toEqual([]);
     bench.flush();
-    expect(ear.kinds).toEqual(['created', 'events']);
-    expect(ear.heard[0]).toEqual({ kind: 'created', revision: 2 });
+    expect(watcher.kinds).toEqual(['created', 'events']);
+    expect(watcher.heard[0]).toEqual({ kind: 'created', revision: 2 });
   });
 
-  test('without a start it begins with the revision after the present one', () => {
+  test('starts after the current revision by default', () => {
     const bench = new Bench();
     bench.put('a', '1');
-    const ear = bench.watch('a');
+    const watcher = bench.watch('a');
     bench.put('a', '2');
     bench.flush();
-    expect(ear.events).toEqual(['put a=2@3']);
+    expect(watcher.events).toEqual(['put a=2@3']);
   });
 
-  test('a start in the future is allowed, and nothing older is delivered', () => {
+  test('accepts a future start revision and delivers nothing older', () => {
     const bench = new Bench();
-    const ear = bench.watch('a', undefined, { startRevision: 4 });
+    const watcher = bench.watch('a', undefined, { startRevision: 4 });
     for (const value of ['1', '2', '3', '4']) {
       bench.put('a', value);
       bench.flush();
     }
-    expect(ear.events).toEqual(['put a=3@4', 'put a=4@5']);
+    expect(watcher.events).toEqual(['put a=3@4', 'put a=4@5']);
   });
 
-  test('a start that is compacted gives created, then canceled with the first revision that can be had', () => {
+  test('a compacted start revision yields `created`, then `canceled` with the first available revision', () => {
     const bench = new Bench();
     for (const value of ['1', '2', '3']) bench.put('a', value);
     bench.do({ kind: 'compact', revision: 3 });
-    const ear = bench.watch('a', undefined, { startRevision: 2 });
+    const watcher = bench.watch('a', undefined, { startRevision: 2 });
     bench.flush();
-    expect(ear.heard).toEqual([
+    expect(watcher.heard).toEqual([
       { kind: 'created', revision: 4 },
       { kind: 'canceled', revision: 4, reason: errorText('compacted'), compactRevision: 3 },
     ]);
@@ -54,9 +56,9 @@ describe('watches', () => {
     bench.do(del('a'));
     bench.do({ kind: 'compact', revision: 3 });
     bench.flush();
-    const ear = bench.watch('a', undefined, { startRevision: 3 });
+    const watcher = bench.watch('a', undefined, { startRevision: 3 });
     bench.flush();
-    expect(ear.events).toEqual(['delete a@3']);
+    expect(watcher.events).toEqual(['delete a@3']);
     const restored = new Bench();
     await restored.restore(await bench.snapshot());
     const again = restored.watch('a', undefined, { startRevision: 3 });
@@ -64,23 +66,23 @@ describe('watches', () => {
     expect(again.events).toEqual(['delete a@3']);
   });
 
-  test('all events of one revision come in one message, in the order in which they happened', () => {
+  test('delivers all events of one revision in one message, in order', () => {
     const bench = new Bench();
     bench.put('b');
-    const ear = bench.watch('\u0000', '\u0000');
+    const watcher = bench.watch('\u0000', '\u0000');
     bench.txn(txn([], [put('c'), del('b'), put('a')]));
     bench.flush();
-    expect(ear.kinds).toEqual(['created', 'events']);
-    expect(ear.events).toEqual(['put c=@3', 'delete b@3', 'put a=@3']);
+    expect(watcher.kinds).toEqual(['created', 'events']);
+    expect(watcher.events).toEqual(['put c=@3', 'delete b@3', 'put a=@3']);
   });
 
-  test('a delete event has the key and its revision, and nothing else', () => {
+  test('a delete event has only the key and the revision', () => {
     const bench = new Bench();
     bench.put('a', '1');
-    const ear = bench.watch('a');
+    const watcher = bench.watch('a');
     bench.do(del('a'));
     bench.flush();
-    expect(ear.heard[1]).toEqual({
+    expect(watcher.heard[1]).toEqual({
       kind: 'events',
       revision: 3,
       events: [
@@ -93,7 +95,7 @@ describe('watches', () => {
     });
   });
 
-  test('prevKv is what was there just before the revision, and is absent when that is compacted', () => {
+  test('prevKv is the version just before the event, and is absent if compacted', () => {
     const bench = new Bench();
     bench.put('a', '1');
     bench.put('a', '2');
@@ -102,14 +104,14 @@ describe('watches', () => {
     bench.do({ kind: 'compact', revision: 3 });
     for (const flushedFirst of [false, true]) {
       if (flushedFirst) bench.flush();
-      const ear = bench.watch('a', undefined, { startRevision: 3, prevKv: true });
+      const watcher = bench.watch('a', undefined, { startRevision: 3, prevKv: true });
       bench.flush();
-      expect(ear.events.slice(1)).toEqual(['put a=3@4 (was a=2@3)', 'delete a@5 (was a=3@4)']);
-      if (flushedFirst) expect(ear.events[0]).toBe('put a=2@3');
+      expect(watcher.events.slice(1)).toEqual(['put a=3@4 (was a=2@3)', 'delete a@5 (was a=3@4)']);
+      if (flushedFirst) expect(watcher.events[0]).toBe('put a=2@3');
     }
   });
 
-  test('prevKv does not depend on how far memory has been freed', async () => {
+  test('prevKv does not depend on pruning progress', async () => {
     const bench = new Bench();
     bench.put('a', '1');
     bench.put('a', '2');
@@ -117,13 +119,13 @@ describe('watches', () => {
     await snapshot.next();
     bench.do({ kind: 'compact', revision: 3 });
     bench.flush();
-    const ear = bench.watch('a', undefined, { startRevision: 3, prevKv: true });
+    const watcher = bench.watch('a', undefined, { startRevision: 3, prevKv: true });
     bench.flush();
-    expect(ear.events).toEqual(['put a=2@3']);
+    expect(watcher.events).toEqual(['put a=2@3']);
     await snapshot.return?.();
   });
 
-  test('filters leave out puts, deletes, or both', () => {
+  test('filters omit puts, deletes, or both', () => {
     const bench = new Bench();
     const ears = [
       bench.watch('a', undefined, { withoutPuts: true }),
@@ -133,70 +135,70 @@ describe('watches', () => {
     bench.put('a');
     bench.do(del('a'));
     bench.flush();
-    expect(ears.map((ear) => ear.events.join())).toEqual(['delete a@3', 'put a=@2', '']);
+    expect(ears.map((watcher) => watcher.events.join())).toEqual(['delete a@3', 'put a=@2', '']);
     expect(ears[2]!.kinds).toEqual(['created']);
   });
 
-  test('progress is answered only when everything up to then has been delivered', () => {
+  test('reports progress only after all earlier events are delivered', () => {
     const bench = new Bench();
-    const ear = bench.watch('a');
+    const watcher = bench.watch('a');
     bench.put('a');
-    ear.handle.requestProgress();
+    watcher.handle.requestProgress();
     bench.flush();
-    expect(ear.kinds).toEqual(['created', 'events', 'progress']);
-    expect(ear.heard[2]).toEqual({ kind: 'progress', revision: 2 });
-    ear.handle.pause();
-    ear.handle.requestProgress();
+    expect(watcher.kinds).toEqual(['created', 'events', 'progress']);
+    expect(watcher.heard[2]).toEqual({ kind: 'progress', revision: 2 });
+    watcher.handle.pause();
+    watcher.handle.requestProgress();
     bench.put('a');
     bench.flush();
-    expect(ear.kinds.length).toBe(3);
-    ear.handle.resume();
+    expect(watcher.kinds.length).toBe(3);
+    watcher.handle.resume();
     bench.flush();
-    expect(ear.kinds.slice(3)).toEqual(['events', 'progress']);
+    expect(watcher.kinds.slice(3)).toEqual(['events', 'progress']);
   });
 
-  test('a paused watcher loses nothing, whatever happens meanwhile', () => {
+  test('a paused watcher loses no events', () => {
     const bench = new Bench();
-    const ear = bench.watch('a', 'c', { prevKv: true });
+    const watcher = bench.watch('a', 'c', { prevKv: true });
     bench.put('a', '1');
     bench.flush();
-    ear.handle.pause();
+    watcher.handle.pause();
     for (let i = 0; i < 5000; i++) bench.put(i % 2 === 0 ? 'b' : 'x', `${i}`);
     bench.flush();
-    expect(ear.events.length).toBe(1);
-    expect(ear.handle.revision).toBe(2);
-    ear.handle.resume();
+    expect(watcher.events.length).toBe(1);
+    expect(watcher.handle.revision).toBe(2);
+    watcher.handle.resume();
     bench.flush();
-    expect(ear.events.length).toBe(2501);
-    expect(ear.events.at(-1)).toBe('put b=4998@5001 (was b=4996@4999)');
-    expect(ear.handle.revision).toBe(5002);
+    expect(watcher.events.length).toBe(2501);
+    expect(watcher.events.at(-1)).toBe('put b=4998@5001 (was b=4996@4999)');
+    expect(watcher.handle.revision).toBe(5002);
   });
 
   test('a watch of an empty range is created and canceled', () => {
     const bench = new Bench();
-    const ear = bench.watch('c', 'b');
+    const watcher = bench.watch('c', 'b');
     bench.flush();
-    expect(ear.heard[1]).toMatchObject({ kind: 'canceled', reason: 'mvcc: watcher range is empty' });
+    expect(watcher.heard[1]).toMatchObject({ kind: 'canceled', reason: 'mvcc: watcher range is empty' });
   });
 
-  test('a canceled handle hears nothing more', () => {
+  test('a canceled watch receives no more messages', () => {
     const bench = new Bench();
-    const ear = bench.watch('a');
+    const watcher = bench.watch('a');
     bench.flush();
     bench.put('a');
-    ear.handle[Symbol.dispose]();
+    watcher.handle[Symbol.dispose]();
     bench.flush();
-    expect(ear.kinds).toEqual(['created']);
+    expect(watcher.kinds).toEqual(['created']);
     expect(bench.machine.watcherCount).toBe(0);
   });
 
-  test('the machine asks to be woken when a watch has something to hear though nothing is applied', () => {
+  test('requests a wake-up when a watch has pending events and no entry is applied', () => {
     let woken = 0;
     const bench = new Bench({ wake: () => (woken += 1) });
-    const ear = bench.watch('a');
-    ear.handle.requestProgress();
-    ear.handle.pause();
-    ear.handle.resume();
+    const watcher = bench.watch('a');
+    watcher.handle.requestProgress();
+    watcher.handle.pause();
+    watcher.handle.resume();
     expect(woken).toBe(3);
   });
 });

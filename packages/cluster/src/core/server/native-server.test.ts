@@ -21,7 +21,7 @@ interface Answer {
   readonly body: Uint8Array;
 }
 
-/** A connection that says what a well-behaved client would not. */
+/** A raw connection for sending invalid requests. */
 class RawClient {
   readonly answers: Answer[] = [];
   readonly frames: { kind: number; payload: Uint8Array }[] = [];
@@ -92,14 +92,14 @@ const scenario = (name: string, run: (app: App, raw: RawClient, client: Client) 
       const raw = new RawClient(app.env, cluster.leader!);
       await app.sleep(50);
       await run(app, raw, client);
-      // Whatever that was, others are undisturbed.
+      // Other clients must be unaffected.
       await client.put('undisturbed', 'yes');
       expect(toText((await client.get('undisturbed'))!.value)).toBe('yes');
     });
   });
 };
 
-describe('a request that cannot be served is answered, and the connection stays', () => {
+describe('an invalid request gets an error, and the connection stays open', () => {
   scenario('an unknown operation', async (app, raw) => {
     raw.request(1, 99, bytes(''));
     raw.request(2, Operation.members, bytes(''));
@@ -109,7 +109,7 @@ describe('a request that cannot be served is answered, and the connection stays'
     expect(raw.closed).toBe(false);
   });
 
-  scenario('a malformed range, a malformed command, and one that clients may not give', async (app, raw) => {
+  scenario('a malformed range, a malformed command, and an internal command', async (app, raw) => {
     raw.request(1, Operation.range, Uint8Array.of(255, 1, 2));
     raw.request(2, Operation.write, Uint8Array.of(1, 200));
     raw.request(3, Operation.write, encodeCommand({ kind: 'lease-epoch', term: 99 }));
@@ -118,7 +118,7 @@ describe('a request that cannot be served is answered, and the connection stays'
     await app.until(() => raw.answers.length === 5);
     for (const id of [1, 3, 4, 5])
       expect(raw.errorOf(id)).toMatchObject({ code: 'invalid-request', outcome: 'not-applied' });
-    // The state machine's word: all members read the same bytes, and refuse them alike.
+    // The state machine produces this error, so all members reject the command identically.
     expect(raw.answers.find(({ id }) => id === 2)).toMatchObject({
       status: Status.ok,
       body: expect.objectContaining({ 0: 127 }),
@@ -126,14 +126,14 @@ describe('a request that cannot be served is answered, and the connection stays'
     expect(raw.closed).toBe(false);
   });
 
-  scenario('one that is larger than is allowed', async (app, raw) => {
+  scenario('an oversized request', async (app, raw) => {
     raw.request(1, Operation.write, new Uint8Array(2 * 1024 * 1024).fill(1));
     await app.until(() => raw.answers.length === 1);
     expect(raw.errorOf(1)).toMatchObject({ code: 'request-too-large' });
     expect(raw.closed).toBe(false);
   });
 
-  scenario('a watch that is malformed, and one that was begun twice', async (app, raw) => {
+  scenario('a malformed watch, and a duplicate watch id', async (app, raw) => {
     raw.request(0x8000_0001, Operation.watch, Uint8Array.of(255));
     raw.request(0x8000_0002, Operation.unwatch, bytes(''));
     await app.until(() => raw.answers.length === 1);
@@ -141,7 +141,7 @@ describe('a request that cannot be served is answered, and the connection stays'
   });
 });
 
-describe('a connection that breaks the protocol is closed with the reason', () => {
+describe('a protocol violation closes the connection with a reason', () => {
   const refused = async (app: App, raw: RawClient, reason: RegExp): Promise<void> => {
     await app.until(() => raw.closed);
     expect(decodeRefusal(raw.frames.at(-1)!.payload).message).toMatch(reason);
@@ -163,7 +163,7 @@ describe('a connection that breaks the protocol is closed with the reason', () =
   });
 });
 
-test('what waits for its answer is not overwritten by the frames that come after it', async () => {
+test('later frames do not overwrite the bytes of a pending request', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -182,7 +182,7 @@ test('what waits for its answer is not overwritten by the frames that come after
     const first = items.take().slice();
     put(3, 'b', 100);
     const second = items.take().slice();
-    // Each frame comes in two pieces, and the second one before the first can have been answered.
+    // Each frame arrives in two chunks, and the second frame arrives before the first is answered.
     const stream = joined([first, second]);
     const pieces = [stream.subarray(0, 50), stream.subarray(50, first.length + 50), stream.subarray(first.length + 50)];
     for (const [piece, pauseMs] of [
@@ -199,7 +199,7 @@ test('what waits for its answer is not overwritten by the frames that come after
   });
 });
 
-test('a client of another cluster is refused, and told so', async () => {
+test('rejects a client of another cluster with a reason', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     await app.connect();
@@ -207,7 +207,7 @@ test('a client of another cluster is refused, and told so', async () => {
   });
 });
 
-test('a client that does not read its answers is not read either, and goes on where it stopped', async () => {
+test('stops reading from a client that does not read its responses, and resumes later', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();

@@ -14,14 +14,14 @@ function serve(backend: object, connection: object): ServedClient {
   });
 }
 
-test('a malformed watch does not lift the bound on the bytes that a connection may owe', () => {
+test('a malformed watch does not raise a connection’s limit on in-flight bytes', () => {
   const calls: string[] = [];
   const connection = {
     congested: false,
     pause: () => void calls.push('pause'),
     resume: () => void calls.push('resume'),
   };
-  // Its writes wait for ever.
+  // Its writes never complete.
   const access = { enabled: false, signed: (command: Uint8Array) => command };
   const backend = {
     view: { leads: true, leader: 1 },
@@ -42,7 +42,7 @@ test('a malformed watch does not lift the bound on the bytes that a connection m
   expect(calls).toEqual(['pause']);
 });
 
-test('a write that there is no room for, for one who has so much under way, is not taken', () => {
+test('rejects a write when the client has used up its share of the queue', () => {
   const underWay: number[] = [];
   let taken = 0;
   const hasRoomFor = (requests: number): boolean => underWay.push(requests) <= 2;
@@ -55,6 +55,6 @@ test('a write that there is no room for, for one who has so much under way, is n
   };
   const session = serve(backend, { congested: false, pause() {}, resume() {} });
   for (const id of [1, 2, 3, 4]) session.item(id, Operation.write, Uint8Array.of(1), 0, 1);
-  // Those that were refused are not under way.
+  // Rejected writes do not count as in flight.
   expect([underWay, taken]).toEqual([[1, 2, 3, 3], 2]);
 });

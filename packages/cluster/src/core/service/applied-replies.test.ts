@@ -2,7 +2,7 @@ import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
 import { AppliedReplies } from './applied-replies.ts';
 
-/** A node whose log is applied, and whose time passes, by hand. */
+/** A node whose applied index and clock are advanced manually. */
 class Node {
   appliedIndex = 5;
   now = 0;
@@ -47,7 +47,7 @@ class Node {
   }
 }
 
-test('an answer waits until what it speaks of has been applied here, and no longer', () => {
+test('holds a reply exactly until its entry is applied locally', () => {
   const node = new Node();
   for (const index of [0, 5, 7, 6, 9]) node.reply(index);
   expect(node.heard).toEqual(['0', '5']);
@@ -55,7 +55,7 @@ test('an answer waits until what it speaks of has been applied here, and no long
   expect(node.heard).toEqual(['0', '5', '7', '6']);
 });
 
-test('a node that is far behind answers all the same after a second', () => {
+test('releases a reply after one second if the node is far behind', () => {
   const node = new Node();
   node.reply(6);
   node.pass(600);
@@ -66,7 +66,7 @@ test('a node that is far behind answers all the same after a second', () => {
   expect(node.heard).toEqual(['6', '7']);
 });
 
-test('a node that stops says what it knows', () => {
+test('releases held replies when the node stops', () => {
   const node = new Node();
   node.reply(6);
   node.replies[Symbol.dispose]();

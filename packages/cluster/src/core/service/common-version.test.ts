@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { CommonVersionCommand } from '../../commands/common-version.ts';
 import { CommonVersion } from './common-version.ts';
 
-/** Members 1 (this one), 2 and 3; `versions` is what 2 and 3 speak at each look, the last one from then on. */
+/** Members 1 (local), 2 and 3. `versions` lists what 2 and 3 report at each check, and the last one repeats. */
 function members(...versions: (readonly [number | undefined, number | undefined])[]): {
   readonly written: CommonVersionCommand[];
   readonly commonVersion: CommonVersion;
@@ -24,7 +24,7 @@ function members(...versions: (readonly [number | undefined, number | undefined]
   return { written, commonVersion };
 }
 
-test('is raised once for all who ask at the same time, when every member speaks it', async () => {
+test('is raised once for concurrent callers when every member supports it', async () => {
   const { written, commonVersion } = members([2, 3]);
   expect(commonVersion.has(2)).toBe(false);
   await Promise.all([commonVersion.raise(2), commonVersion.raise(2)]);
@@ -32,14 +32,14 @@ test('is raised once for all who ask at the same time, when every member speaks 
   expect(commonVersion.has(2)).toBe(true);
 });
 
-test('stays as it is while one member runs an earlier release, which is named', async () => {
+test('is unchanged while a member runs an earlier release, and the error names that member', async () => {
   const { written, commonVersion } = members([2, 1]);
   const refused = { code: 'wrong-protocol', retryable: false, message: expect.stringMatching(/n3 runs an earlier/) };
   await expect(commonVersion.raise(2)).rejects.toMatchObject(refused);
   expect(written).toEqual([]);
 });
 
-test('takes the better version when all members speak that already, and the needed one when they do not', async () => {
+test('uses the preferred version if all members support it, and the required one otherwise', async () => {
   const all = members([4, 4]);
   await all.commonVersion.raise(3, 4);
   const some = members([4, 3]);
@@ -47,19 +47,19 @@ test('takes the better version when all members speak that already, and the need
   expect([...all.written, ...some.written].map(({ version }) => version)).toEqual([4, 3]);
 });
 
-test('is raised again for who asks for a later one meanwhile', async () => {
+test('is raised again for a concurrent caller that needs a later version', async () => {
   const { written, commonVersion } = members([3, 3]);
   await Promise.all([commonVersion.raise(2), commonVersion.raise(3)]);
   expect(written.map(({ version }) => version)).toEqual([2, 3]);
 });
 
-test('waits a moment for a member that is not connected yet', async () => {
+test('waits briefly for a member that is not connected yet', async () => {
   const { written, commonVersion } = members([undefined, 2], [2, undefined], [2, 2]);
   await commonVersion.raise(2);
   expect(written).toHaveLength(1);
 });
 
-test('cannot be raised without a member that stays away, which is named', async () => {
+test('cannot be raised while a member is unreachable, and the error names that member', async () => {
   const { written, commonVersion } = members([undefined, 2]);
   const refused = {
     code: 'unhealthy-cluster',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimCluster } from '../../node/cluster.fixture.ts';
 
-test('a key that is overwritten for ever does not fill the quota with its history', async () => {
+test('the history of a repeatedly overwritten key does not fill the quota', async () => {
   const cluster = new SimCluster({ config: { quotaBytes: 40_000 } });
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -11,12 +11,12 @@ test('a key that is overwritten for ever does not fill the quota with its histor
     const { alarms, sizeBytes, compactRevision, revision } = await client.cluster.status();
     expect(alarms).toEqual([]);
     expect(sizeBytes).toBeLessThan(40_000);
-    // No more goes than has to.
+    // It compacts no more than necessary.
     expect(revision - compactRevision).toBeGreaterThan(20);
   });
 });
 
-test('history goes when it is older than is kept, also when nobody writes any more', async () => {
+test('compacts history older than the retention period, even without new writes', async () => {
   const cluster = new SimCluster({ config: { history: { keepMs: 10_000 } } });
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -30,7 +30,7 @@ test('history goes when it is older than is kept, also when nobody writes any mo
   });
 });
 
-test('a member that comes to lead knows how old the history is', async () => {
+test('a new leader knows the age of the history', async () => {
   const cluster = new SimCluster({ config: { history: { keepMs: 10_000 } } });
   const leader = await cluster.untilLeader();
   await cluster.run(async (app) => {
@@ -44,7 +44,7 @@ test('a member that comes to lead knows how old the history is', async () => {
   });
 });
 
-test('so many of the last revisions are kept as is asked for', async () => {
+test('retains the configured number of revisions', async () => {
   const cluster = new SimCluster({ config: { history: { keepRevisions: 50 } } });
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -55,7 +55,7 @@ test('so many of the last revisions are kept as is asked for', async () => {
   });
 });
 
-test('a watch without events survives its connection, although where it began is compacted', async () => {
+test('an idle watch survives a reconnect although its start revision is compacted', async () => {
   const cluster = new SimCluster({ config: { history: { keepRevisions: 50 } } });
   await cluster.run(async (app) => {
     const client = await app.connect();

@@ -8,7 +8,7 @@ import type { CoreService } from './core-service.ts';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const put = (key: string, value = ''): PutRequest => ({ kind: 'put', key: bytes(key), value: bytes(value) });
 
-/** The core as code on one node sees it. */
+/** Tests the core through the in-process API of one node. */
 class OnNode {
   readonly name: string;
   readonly #cluster: SimCluster;
@@ -44,7 +44,7 @@ const scenario = (
 };
 
 describe('a write on a follower', () => {
-  scenario('is passed on to the leader, and its answer comes back', async (_app, { followers, leader }) => {
+  scenario('is forwarded to the leader and answered', async (_app, { followers, leader }) => {
     const { revision } = await followers[0]!.run((core) => core.write(put('a', '1')));
     const found = await leader.run((core) => core.range({ kind: 'range', key: bytes('a') }));
     expect(found.kvs[0]).toMatchObject({ modRevision: revision });
@@ -54,22 +54,19 @@ describe('a write on a follower', () => {
     });
   });
 
-  scenario(
-    'is seen there by whoever has its answer, also when an old state is good enough',
-    async (app, { followers }) => {
-      for (let i = 0; i < 20; i++) {
-        await app.sleep(i);
-        const found = await followers[i % 2]!.run(async (core) => {
-          await core.write(put('a', String(i)));
-          return core.range({ kind: 'range', key: bytes('a') }, { serializable: true });
-        });
-        expect(found.kvs.map(({ value }) => value)).toEqual([bytes(String(i))]);
-      }
-    },
-  );
+  scenario('is visible there once acknowledged, even to serializable reads', async (app, { followers }) => {
+    for (let i = 0; i < 20; i++) {
+      await app.sleep(i);
+      const found = await followers[i % 2]!.run(async (core) => {
+        await core.write(put('a', String(i)));
+        return core.range({ kind: 'range', key: bytes('a') }, { serializable: true });
+      });
+      expect(found.kvs.map(({ value }) => value)).toEqual([bytes(String(i))]);
+    }
+  });
 
   scenario(
-    'whose way to the leader breaks after it was sent has an unknown outcome',
+    'has an unknown outcome if the connection to the leader breaks after sending',
     async (app, { followers, cluster, leader }) => {
       const [follower] = followers;
       const write = follower!.run((core) => core.write(put('a', '1')));
@@ -81,23 +78,20 @@ describe('a write on a follower', () => {
     },
   );
 
-  scenario(
-    'waits for a leader, and fails as not applied when there is none in time',
-    async (app, { followers, leader, cluster }) => {
-      cluster.world.node(leader.name).kill();
-      cluster.world.node(followers[1]!.name).kill();
-      await app.sleep(2000);
-      const refused = followers[0]!.run((core) => core.write(put('a'), { timeoutMs: 500 }));
-      await expect(refused).rejects.toMatchObject({ code: 'no-leader', outcome: 'not-applied', retryable: true });
-      const waiting = followers[0]!.run((core) => core.write(put('b'), { timeoutMs: 20_000 }));
-      await app.sleep(300);
-      cluster.world.node(followers[1]!.name).start();
-      expect(await waiting).toMatchObject({ kind: 'put' });
-    },
-  );
+  scenario('waits for a leader, and fails as not applied on timeout', async (app, { followers, leader, cluster }) => {
+    cluster.world.node(leader.name).kill();
+    cluster.world.node(followers[1]!.name).kill();
+    await app.sleep(2000);
+    const refused = followers[0]!.run((core) => core.write(put('a'), { timeoutMs: 500 }));
+    await expect(refused).rejects.toMatchObject({ code: 'no-leader', outcome: 'not-applied', retryable: true });
+    const waiting = followers[0]!.run((core) => core.write(put('b'), { timeoutMs: 20_000 }));
+    await app.sleep(300);
+    cluster.world.node(followers[1]!.name).start();
+    expect(await waiting).toMatchObject({ kind: 'put' });
+  });
 });
 
-scenario('a member that was changed through a follower is known there', async (_app, { followers }) => {
+scenario('a membership change made through a follower is visible there', async (_app, { followers }) => {
   const [follower] = followers;
   const address = { peerAddress: 'd:7410', clientUrls: [] };
   const names = await follower!.run(async (core) => {
@@ -120,24 +114,21 @@ describe('a read', () => {
     }
   });
 
-  scenario(
-    'on a node that is cut off fails, unless an old state is good enough',
-    async (_app, { followers, cluster }) => {
-      const [follower] = followers;
-      await follower!.run((core) => core.write(put('a', '1')));
-      await follower!.run((core) => core.range({ kind: 'range', key: bytes('a') }));
-      cluster.world.net.partition([follower!.name], cluster.others(follower!.name));
-      const request = { kind: 'range', key: bytes('a') } as const;
-      await expect(follower!.run((core) => core.range(request, { timeoutMs: 800 }))).rejects.toMatchObject({
-        outcome: 'not-applied',
-      });
-      expect((await follower!.run((core) => core.range(request, { serializable: true }))).count).toBe(1);
-    },
-  );
+  scenario('on a partitioned node fails unless it is serializable', async (_app, { followers, cluster }) => {
+    const [follower] = followers;
+    await follower!.run((core) => core.write(put('a', '1')));
+    await follower!.run((core) => core.range({ kind: 'range', key: bytes('a') }));
+    cluster.world.net.partition([follower!.name], cluster.others(follower!.name));
+    const request = { kind: 'range', key: bytes('a') } as const;
+    await expect(follower!.run((core) => core.range(request, { timeoutMs: 800 }))).rejects.toMatchObject({
+      outcome: 'not-applied',
+    });
+    expect((await follower!.run((core) => core.range(request, { serializable: true }))).count).toBe(1);
+  });
 });
 
 scenario(
-  'a leader that is cut off does not acknowledge, and says that the outcome is unknown',
+  'a partitioned leader does not acknowledge a write, and reports an unknown outcome',
   async (_app, { leader, cluster }) => {
     cluster.world.net.partition([leader.name], cluster.others(leader.name));
     const lost = await leader.run((core) => core.write(put('a', 'lost'))).catch((error: unknown) => error);
@@ -145,7 +136,7 @@ scenario(
   },
 );
 
-scenario('a watch on any member sees what is written on another', async (app, { leader, followers }) => {
+scenario('a watch on any member sees writes made on another', async (app, { leader, followers }) => {
   const seen: WatchMessage[] = [];
   using _watch = await followers[0]!.run(async (core) =>
     core.watch({ key: bytes('a') }, (message) => void seen.push(message)),
@@ -164,7 +155,7 @@ scenario('all members have the same hash at the same revision', async (_app, { l
   expect(new Set(hashes.map(({ hash }) => hash)).size).toBe(1);
 });
 
-scenario('a call whose signal has aborted does not even begin', async (_app, { leader }) => {
+scenario('does not start a call whose signal is already aborted', async (_app, { leader }) => {
   const signal = AbortSignal.abort(new Error('no'));
   await expect(leader.run((core) => core.write(put('a'), { signal }))).rejects.toMatchObject({
     code: 'aborted',
@@ -174,7 +165,7 @@ scenario('a call whose signal has aborted does not even begin', async (_app, { l
   expect(count).toBe(0);
 });
 
-test('a state that has outgrown its quota raises the alarm, and writes that need space are refused until there is some', async () => {
+test('exceeding the quota raises the alarm and rejects writes until space is freed', async () => {
   const cluster = new SimCluster({ config: { quotaBytes: 20_000 } });
   await cluster.run(async (app) => {
     const client = await app.connect();
@@ -196,23 +187,26 @@ test('a state that has outgrown its quota raises the alarm, and writes that need
 describe('a lease with an id beyond 2^53 − 1', () => {
   const id = leaseIdOf(2n ** 63n - 1n);
 
-  scenario('that nobody has granted is asked after without shutting out earlier releases', async (_app, nodes) => {
-    const [follower] = nodes.followers;
-    const kept = await follower!.run((core) => core.keepAlive(id));
-    const status = await follower!.run((core) => core.leaseStatus(id));
-    expect([kept.ttlSeconds, status.remainingSeconds]).toEqual([0, -1]);
-    for (const request of [
-      { ...put('a'), lease: id },
-      { kind: 'lease-revoke', id },
-    ] as const)
-      await expect(follower!.run((core) => core.write<'put' | 'lease-revoke'>(request))).rejects.toMatchObject({
-        code: 'lease-not-found',
-      });
-    expect((nodes.leader.core as CoreService).commonVersion.has(2)).toBe(false);
-  });
+  scenario(
+    'can be looked up, if it does not exist, without raising the cluster’s protocol version',
+    async (_app, nodes) => {
+      const [follower] = nodes.followers;
+      const kept = await follower!.run((core) => core.keepAlive(id));
+      const status = await follower!.run((core) => core.leaseStatus(id));
+      expect([kept.ttlSeconds, status.remainingSeconds]).toEqual([0, -1]);
+      for (const request of [
+        { ...put('a'), lease: id },
+        { kind: 'lease-revoke', id },
+      ] as const)
+        await expect(follower!.run((core) => core.write<'put' | 'lease-revoke'>(request))).rejects.toMatchObject({
+          code: 'lease-not-found',
+        });
+      expect((nodes.leader.core as CoreService).commonVersion.has(2)).toBe(false);
+    },
+  );
 
   scenario(
-    'is granted, renewed, used and ended by way of any member, and by a client',
+    'can be granted, renewed, used and revoked through any member and through a client',
     async (app, { followers, leader }) => {
       const [one, other] = followers;
       expect(await one!.run((core) => core.grantLease({ id, ttlSeconds: 60 }))).toMatchObject({ id, ttlSeconds: 60 });

@@ -27,7 +27,7 @@ function node() {
   return { world, open, lead, current };
 }
 
-test('a node has its data once what was acknowledged when it met a leader is applied', () => {
+test('a node is fresh once it has applied everything acknowledged before it met a leader', () => {
   const { open, lead, current } = node();
   expect(current.value).toBe(false);
   lead(1);
@@ -37,7 +37,7 @@ test('a node has its data once what was acknowledged when it met a leader is app
   expect(current.value).toBe(true);
 });
 
-test('without a leader it may not have, until it has met one again', () => {
+test('a node without a leader is not fresh until it meets one again', () => {
   const { open, lead, current } = node();
   lead(1);
   open.shift()!.ready(undefined);
@@ -49,7 +49,7 @@ test('without a leader it may not have, until it has met one again', () => {
   expect(current.value).toBe(true);
 });
 
-test('one that is behind for long has not, and one that nobody confirms neither', () => {
+test('a node that lags for long, or gets no confirmation, is not fresh', () => {
   const { world, open, lead, current } = node();
   lead(1);
   open.shift()!.ready(undefined);

@@ -18,7 +18,7 @@ const configurationOf = (...voters: number[]): Configuration => ({
   learnersNext: [],
 });
 
-/** What node 1 knows, and what it tells the transport and the file. */
+/** The known members of node 1, with what it passes to the transport and the members file. */
 class Desk {
   configuration = configurationOf();
   records: readonly MemberRecord[] = [];
@@ -45,10 +45,10 @@ class Desk {
   }
 }
 
-describe('what a node was told of the members', () => {
+describe('member hints', () => {
   const told = [record(1), record(2), record(3)];
 
-  test('holds for those in the configuration that have no record yet', () => {
+  test('apply to configured members that have no record yet', () => {
     const desk = new Desk(told);
     desk.records = [record(3, 'moved')];
     desk.configuration = configurationOf(1, 2, 3);
@@ -59,7 +59,7 @@ describe('what a node was told of the members', () => {
     expect(desk.saved).toEqual([record(1), record(2), record(3, 'moved')]);
   });
 
-  test('is forgotten of those that have no place any more', () => {
+  test('are dropped for members that left the configuration', () => {
     const desk = new Desk(told);
     desk.configuration = configurationOf(1, 2);
     desk.book.configurationChanged();
@@ -67,7 +67,7 @@ describe('what a node was told of the members', () => {
     expect(desk.saved).toEqual([record(1), record(2)]);
   });
 
-  test('is kept while the log has not begun: a restart must not lose it', () => {
+  test('are kept while the log is empty, so that they survive a restart', () => {
     const desk = new Desk(told);
     expect(desk.saved).toEqual(told);
     expect(desk.peers).toEqual([]);
@@ -77,7 +77,7 @@ describe('what a node was told of the members', () => {
   });
 });
 
-test('a record whose address is none is a member that cannot be reached, and does no harm', () => {
+test('treats a member with an invalid address as unreachable', () => {
   const desk = new Desk([record(1), record(2)]);
   desk.records = [record(2), { ...record(3), peerAddress: 'foo' }];
   desk.configuration = configurationOf(1, 2, 3);

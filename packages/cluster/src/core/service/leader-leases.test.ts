@@ -32,7 +32,7 @@ function leading() {
   return { leases, armed, asked, pass };
 }
 
-test('a lease that has run out is revoked again only when the first revocation has failed', () => {
+test('retries revoking an expired lease only if the first attempt failed', () => {
   const { leases, asked, pass } = leading();
   (asked.pop()!.written as () => void)();
   leases.granted(1, 2);
@@ -43,7 +43,7 @@ test('a lease that has run out is revoked again only when the first revocation h
   expect(asked).toHaveLength(2);
 });
 
-test('a leader that stops before it could take the leases over tries no more', () => {
+test('stops retrying the lease takeover when the leader stops', () => {
   const { leases, armed, asked } = leading();
   expect(asked).toHaveLength(1);
   leases[Symbol.dispose]();

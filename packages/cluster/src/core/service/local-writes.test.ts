@@ -7,7 +7,7 @@ import { LocalWrites } from './local-writes.ts';
 import type { WriteSink } from './write-batch.ts';
 import type { WriteQueue } from './write-queue.ts';
 
-test('the answer to a write that was given up is not taken for that of a later one', async () => {
+test('does not match the response of an abandoned write to a later write', async () => {
   const world = new World({ seed: 1n });
   world.node('a').start(() => {});
   const done = world.node('a').call(async (env) => {
@@ -24,7 +24,7 @@ test('the answer to a write that was given up is not taken for that of a later o
     const first = writes.write('compact', Uint8Array.of(1), { signal: given.signal }, 1000);
     given.abort();
     await expect(first).rejects.toMatchObject({ code: 'aborted', outcome: 'unknown' });
-    // As many as there are generations of a place in the list.
+    // Enough writes to wrap the generation counter of a slot.
     for (let i = 1; i < 2048; i++) {
       const write = writes.write('compact', Uint8Array.of(1), undefined, 1000);
       answer(i, i);

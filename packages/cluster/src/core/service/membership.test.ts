@@ -13,23 +13,23 @@ const record = (id: number, name: string): MemberRecord => ({
 });
 const { id: _, ...NEWCOMER } = record(0, 'd');
 
-/** A leader with two followers, whose writes and changes are carried out at once. */
+/** A leader with two followers. Its writes and configuration changes apply immediately. */
 class Leader {
   records: MemberRecord[] = [record(1, 'a'), record(2, 'b'), record(3, 'c')];
   voters: readonly NodeId[] = [1, 2, 3].map(NodeId.of);
   learners: readonly NodeId[] = [];
-  /** What the log still holds that this leader has not applied. */
+  /** Log entries that the leader has not applied yet. */
   unapplied: () => void = () => {};
   deposed = false;
   lastIndex = 40;
-  /** What it knows of its followers. */
+  /** The leader's view of its followers. */
   progress: GroupStatus['progress'] = [2, 3].map((id) => ({
     id: NodeId.of(id),
     matchIndex: 40,
     state: 'replicate',
     damaged: false,
   }));
-  /** What happens while it waits. */
+  /** Runs while the leader waits. */
   meanwhile: () => void = () => {};
   readonly membership: Membership;
 
@@ -71,8 +71,8 @@ class Leader {
 const named = ({ records }: Leader, name: string): number[] =>
   records.filter((each) => each.name === name).map(({ id }) => id);
 
-describe('a leader that is asked to add a member', () => {
-  test('first learns of all that was written before it led', async () => {
+describe('adding a member', () => {
+  test('first applies everything written before this node became leader', async () => {
     const leader = new Leader();
     leader.unapplied = () => {
       leader.records = [...leader.records, record(4, 'd')];
@@ -82,14 +82,14 @@ describe('a leader that is asked to add a member', () => {
     expect(named(leader, 'd')).toEqual([4]);
   });
 
-  test('leaves its record when it cannot know whether the place was given', async () => {
+  test('keeps the record if the outcome of the configuration change is unknown', async () => {
     const leader = new Leader();
     leader.deposed = true;
     await expect(leader.membership.add(NEWCOMER, true)).rejects.toMatchObject({ outcome: 'unknown' });
     expect(named(leader, 'd').length).toBe(1);
   });
 
-  test('replaces a record without a place, under another id', async () => {
+  test('replaces an orphaned record, with a new id', async () => {
     const leader = new Leader();
     leader.deposed = true;
     await leader.membership.add(NEWCOMER, true).catch(() => {});
@@ -101,19 +101,19 @@ describe('a leader that is asked to add a member', () => {
     expect(leader.learners).toEqual([id]);
   });
 
-  test('gives an id that no other node gives which believes to lead, and whose attempt may fail', async () => {
+  test('assigns an id that a stale leader cannot also assign', async () => {
     const ids = await Promise.all([1, 2].map((self) => new Leader(self).membership.add(NEWCOMER, true)));
     expect(ids[0]!.id).not.toBe(ids[1]!.id);
   });
 
-  test('does not touch the record of one that has its place', async () => {
+  test('leaves the record of a configured member unchanged', async () => {
     const leader = new Leader();
     const { id: _id, ...taken } = record(0, 'b');
     await expect(leader.membership.add(taken, true)).rejects.toMatchObject({ code: 'member-exists' });
     expect(named(leader, 'b')).toEqual([2]);
   });
 
-  test('tells members that have no name yet apart by their addresses', async () => {
+  test('distinguishes unnamed members by address', async () => {
     const leader = new Leader();
     const unnamed = (peerAddress: string) => ({ name: '', peerAddress, clientUrls: [] });
     const first = await leader.membership.add(unnamed('d:7410'), true);
@@ -121,13 +121,13 @@ describe('a leader that is asked to add a member', () => {
     await leader.membership.update({ ...unnamed('f:7410'), id: second.id });
     expect(leader.learners).toHaveLength(2);
     await expect(leader.membership.add(unnamed('d:7410'), true)).rejects.toMatchObject({ code: 'member-exists' });
-    // Of one without a place, only the record at the same address is forgotten.
+    // Only the orphaned record at the same address is removed.
     leader.learners = [];
     await leader.membership.add(unnamed('g:7410'), true);
     expect(named(leader, '')).toContain(first.id);
   });
 
-  test.each(['foo', '', 'd:99999', 'tcp://d:7410'])('refuses the address "%s" and writes nothing', async (address) => {
+  test.each(['foo', '', 'd:99999', 'tcp://d:7410'])('rejects the address "%s" and writes nothing', async (address) => {
     const leader = new Leader();
     const nowhere = { ...NEWCOMER, peerAddress: address };
     const refused = { code: 'invalid-request', message: expect.stringContaining(`"${address}" is not an address`) };
@@ -138,13 +138,13 @@ describe('a leader that is asked to add a member', () => {
   });
 });
 
-describe('a leader that is asked to remove a member', () => {
-  /** Of one follower. */
+describe('removing a member', () => {
+  /** The replication progress of one follower. */
   const known = (leader: Leader, id: number, what: Partial<GroupStatus['progress'][number]>): void => {
     leader.progress = leader.progress.map((peer) => (peer.id === id ? { ...peer, ...what } : peer));
   };
 
-  test('does not count one that has lost its data, and has no vote', async () => {
+  test('does not count a member that lost its data and cannot vote', async () => {
     const leader = new Leader();
     known(leader, 3, { matchIndex: 7, damaged: true });
     await expect(leader.membership.remove(2)).rejects.toMatchObject({ code: 'unhealthy-cluster' });
@@ -154,21 +154,21 @@ describe('a leader that is asked to remove a member', () => {
     expect(leader.voters).toEqual([1, 3]);
   });
 
-  test('waits for the first answer of one that is back, which may be that its data is gone', async () => {
+  test('waits for a returning member’s first response, which may report data loss', async () => {
     const leader = new Leader();
     known(leader, 3, { state: 'probe' });
     leader.meanwhile = () => known(leader, 3, { damaged: true });
     await expect(leader.membership.remove(2)).rejects.toMatchObject({ code: 'unhealthy-cluster' });
   });
 
-  test('does not wait for ever for one that has much to catch up on', async () => {
+  test('does not wait indefinitely for a member that is far behind', async () => {
     const leader = new Leader();
     known(leader, 3, { state: 'probe' });
     await leader.membership.remove(2);
     expect(leader.voters).toEqual([1, 3]);
   });
 
-  test('does not give its office to one without a vote', () => {
+  test('does not transfer leadership to a member that cannot vote', () => {
     const leader = new Leader();
     known(leader, 2, { matchIndex: 39, damaged: false });
     known(leader, 3, { matchIndex: 40, damaged: true });

@@ -10,7 +10,7 @@ function* counting(name: string, to: number, seen: string[]): Generator<undefine
   return name;
 }
 
-test('long jobs take turns, and one that nobody waits for any more is given up', async () => {
+test('interleaves long jobs and drops abandoned ones', async () => {
   const world = new World({ seed: 1n });
   const seen: string[] = [];
   let awaited = true;

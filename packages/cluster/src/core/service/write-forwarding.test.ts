@@ -14,7 +14,7 @@ import { WriteForwarding } from './write-forwarding.ts';
 
 const NOT_ASKED = {} as AppliedReplies;
 
-/** What the leader sends back for a batch of commands with these answers. */
+/** Returns the leader's reply to a batch of commands with these responses. */
 function sentBack(replies: readonly Reply[]): Uint8Array[] {
   let responder: Responder | undefined;
   const line = {
@@ -37,7 +37,7 @@ function sentBack(replies: readonly Reply[]): Uint8Array[] {
   return replies.map(() => reader.bytes());
 }
 
-test('an answer that does not fit into a frame is replaced by an error that says so; the others arrive', () => {
+test('replaces a response that exceeds a frame with an error, and delivers the others', () => {
   const small = Reply.of({ kind: 'put', revision: 7, prevKv: undefined });
   const large = Reply.encoded(new Uint8Array(FRAME_BYTES_MAX));
   const [first, second, third] = sentBack([small, large, small]);
@@ -48,14 +48,14 @@ test('an answer that does not fit into a frame is replaced by an error that says
   expect((error as CoreError).message).toMatch(/the request was applied, but its response has 16777216 bytes/);
 });
 
-test('so are those that do not fit together', () => {
+test('replaces responses that together exceed a frame', () => {
   const half = Reply.encoded(new Uint8Array(FRAME_BYTES_MAX / 2));
   const sizes = sentBack([half, half, half]).map(({ length }) => length);
   expect(sizes[0]).toBe(FRAME_BYTES_MAX / 2);
   expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(FRAME_BYTES_MAX);
 });
 
-test('a leader of an earlier release, which does not say where the entry stands, is not waited for', () => {
+test('does not wait for the local apply if an older leader omits the entry index', () => {
   const asked: Answered[] = [];
   const line = {
     respond: () => {},
@@ -85,7 +85,7 @@ test('a leader of an earlier release, which does not say where the entry stands,
   expect(heard.map(({ value }) => value)).toMatchObject([{ revision: 3 }, { revision: 3 }]);
 });
 
-test('an entry that is too large for the group is refused, not proposed', () => {
+test('rejects an oversized entry without proposing it', () => {
   const answers: unknown[] = [];
   const respond = (_question: number, answer: Responder): void =>
     answer(new ByteReader(new Uint8Array(9_000_000)), (said) => answers.push(said));

@@ -4,7 +4,7 @@ import type { LeaderView } from './leader-view.ts';
 import type { WriteSink } from './write-batch.ts';
 import { WriteQueue } from './write-queue.ts';
 
-/** On a leader whose group commits nothing for now. */
+/** A queue on a leader that commits nothing. */
 function queue(): WriteQueue {
   return new WriteQueue({
     tasks: { defer: () => {} },
@@ -15,7 +15,7 @@ function queue(): WriteQueue {
 }
 const sink: WriteSink = { written() {}, refused() {} };
 
-/** Asks for ever more, as long as it may. */
+/** Submits writes until one is rejected. */
 function flood(writes: WriteQueue, command: Uint8Array): number {
   let asked = 0;
   while (writes.hasRoomFor(asked, asked * command.length) && writes.add(command, sink, asked) === undefined) asked += 1;
@@ -25,7 +25,7 @@ function flood(writes: WriteQueue, command: Uint8Array): number {
 test.each([
   ['many small writes', 10],
   ['large ones', 1_000_000],
-])('a client who asks without end, for %s, leaves room for others', (_what, length) => {
+])('a client that floods the queue with %s leaves capacity for others', (_what, length) => {
   const writes = queue();
   const taken = flood(writes, new Uint8Array(length));
   expect(taken).toBeGreaterThan(50);
@@ -34,11 +34,11 @@ test.each([
     expect(writes.hasRoomFor(other, other * length)).toBe(true);
     expect(writes.add(new Uint8Array(length), sink, other)).toBe(undefined);
   }
-  // Another one of his kind finds no more than he does.
+  // A second such client gets no more than the first.
   expect(flood(writes, new Uint8Array(length))).toBeLessThan(taken / 10);
 });
 
-test('a command that might not fit into an entry is refused', () => {
+test('rejects a command that might not fit into an entry', () => {
   const writes = queue();
   expect(writes.add(new Uint8Array(7 * 2 ** 20), sink, 0)).toBe(undefined);
   const refusal = writes.add(new Uint8Array(7 * 2 ** 20 + 1), sink, 1);

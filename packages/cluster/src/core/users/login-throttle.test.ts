@@ -2,7 +2,7 @@ import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
 import { LoginThrottle } from './login-throttle.ts';
 
-/** Time that passes only when somebody waits for it. */
+/** A virtual clock that advances only while a caller waits. */
 class Bench {
   #now = 1;
   readonly #timers: { readonly at: number; readonly fn: () => void }[] = [];
@@ -17,7 +17,7 @@ class Bench {
   });
   looks = 0;
 
-  /** After how many milliseconds somebody is answered. The right password is `right`. */
+  /** Returns the delay of a login attempt in milliseconds. The correct password is `right`. */
   async try(from: string, name: string, password: string): Promise<number> {
     const since = this.#now;
     const made = this.attempts.make(from, name, password, async () => {
@@ -43,14 +43,14 @@ class Bench {
   }
 }
 
-test('who goes on guessing waits longer each time, up to ten seconds and the share of his address', async () => {
+test('delays repeated failures increasingly, up to ten seconds plus the delay for the address', async () => {
   const bench = new Bench();
   const waits: number[] = [];
   for (let i = 0; i < 12; i++) waits.push(await bench.try('1.1.1.1', 'ann', `guess ${i}`));
   expect(waits).toEqual([0, 0, 0, 250, 500, 1000, 2000, 4000, 8000, 10_000, 10_000, 10_000]);
 });
 
-test('others notice nothing of one who guesses: not at another address, nor with another name, nor with the right password', async () => {
+test('does not delay other addresses, other user names or the correct password', async () => {
   const bench = new Bench();
   for (let i = 0; i < 12; i++) await bench.try('1.1.1.1', 'ann', `guess ${i}`);
   for (let i = 0; i < 3; i++) void bench.attempts.make('1.1.1.1', 'ann', `more ${i}`, async () => false);
@@ -59,7 +59,7 @@ test('others notice nothing of one who guesses: not at another address, nor with
   expect(await bench.try('1.1.1.1', 'ann', 'right')).toBe(0);
 });
 
-test('one password tried with many names slows its address down, which a right one of his own does not undo', async () => {
+test('throttles an address that tries many user names, even after a successful login', async () => {
   const bench = new Bench();
   for (let i = 0; i < 20; i++) expect(await bench.try('1.1.1.1', `user ${i}`, 'guess')).toBe(0);
   expect(await bench.try('1.1.1.1', 'mallory', 'right')).toBe(0);
@@ -68,14 +68,14 @@ test('one password tried with many names slows its address down, which a right o
   expect(waits).toEqual([250, 500, 1000, 2000, 2000]);
 });
 
-test('many clients that start at once with the same password cost one look', async () => {
+test('verifies concurrent logins with the same password once', async () => {
   const bench = new Bench();
   const all = await Promise.all(Array.from({ length: 500 }, () => bench.try('1.1.1.1', 'ann', 'right')));
   expect(new Set(all)).toEqual(new Set([0]));
   expect(bench.looks).toBe(1);
 });
 
-test('what waits to be looked at is bounded, for one address and for all', async () => {
+test('bounds pending verifications per address and in total', async () => {
   const { attempts } = new Bench();
   const never = (): Promise<boolean> => new Promise(() => {});
   const outcomes: string[] = [];

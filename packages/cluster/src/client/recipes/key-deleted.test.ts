@@ -10,7 +10,7 @@ const scenario = (name: string, run: (app: App, holder: Client, other: Client) =
 
 const LOST = { code: 'lease-lost' };
 
-scenario('who holds something hears when somebody else deletes its key', async (app, holder, other) => {
+scenario('notifies a holder when another client deletes its key', async (app, holder, other) => {
   const lease = await holder.lease(3600);
   const held = [
     await holder.lock('all/lock', { ttlSeconds: 3600 }),
@@ -26,12 +26,12 @@ scenario('who holds something hears when somebody else deletes its key', async (
   expect(signals.map(({ reason }) => reason)).toMatchObject([LOST, LOST, LOST, LOST]);
   for (const holding of held) expect(() => holding.assertHeld()).toThrow(expect.objectContaining(LOST));
   for (const holding of held) await holding.release();
-  // Leases of their own are of no use any more; the caller's lives on.
+  // Leases that the recipes created are revoked. The caller's lease stays.
   expect(await other.cluster.leases()).toEqual([lease.id]);
   expect(lease.alive).toBe(true);
 });
 
-scenario('who asks for the signal late hears of it all the same', async (app, holder, other) => {
+scenario('aborts a signal that is first read after the loss', async (app, holder, other) => {
   const lock = await holder.lock('jobs');
   await other.delete(lock.key);
   const { revision } = await other.put('a', '1');
@@ -41,7 +41,7 @@ scenario('who asks for the signal late hears of it all the same', async (app, ho
   expect(lock.signal.reason).toMatchObject(LOST);
 });
 
-scenario('a holder is not disturbed when history is compacted while he is cut off', async (app, holder, other) => {
+scenario('a partitioned holder is unaffected by compaction', async (app, holder, other) => {
   const lock = await holder.lock('jobs', { ttlSeconds: 60 });
   expect(lock.signal.aborted).toBe(false);
   await app.sleep(50);

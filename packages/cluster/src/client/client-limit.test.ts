@@ -4,7 +4,7 @@ import { SimCluster } from '../node/cluster.fixture.ts';
 import { NodeTransport } from '../transport/index.ts';
 import { connect } from './client.ts';
 
-test('a server that has as many clients as it can take is not asked again and again', async () => {
+test('backs off from a server that is at its client limit', async () => {
   const cluster = new SimCluster({ nodes: 1 });
   const full = cluster.world.node('full');
   full.start(async (env) => {

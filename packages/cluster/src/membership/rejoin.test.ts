@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { addressOf, SimGroup } from './group.fixture.ts';
 
-test('the only seed is met within a second of its return', async () => {
+test('finds the only seed within a second of its return', async () => {
   const group = new SimGroup(2, { seeds: [addressOf('n0')] });
   await group.world.run({ forMs: 35_000 });
   group.of('n0').close();
@@ -13,19 +13,22 @@ test('the only seed is met within a second of its return', async () => {
   expect(group.isWhole).toBe(true);
 });
 
-test.each([1n, 2n, 3n])('a long cut heals in half a minute, however many have died before (seed %i)', async (seed) => {
-  const group = new SimGroup(25, {}, { seed });
-  await group.untilWhole(20_000);
-  for (const name of group.names.slice(3)) group.world.node(name).kill();
-  await group.untilWhole(600_000);
-  const cut = group.world.net.partition(['n0', 'n1'], ['n2']);
-  await group.world.run({ forMs: 180_000 });
-  cut[Symbol.dispose]();
-  await group.world.run({ forMs: 35_000 });
-  expect(group.isWhole).toBe(true);
-});
+test.each([1n, 2n, 3n])(
+  'heals a long partition within 30 s, however many processes died earlier (seed %i)',
+  async (seed) => {
+    const group = new SimGroup(25, {}, { seed });
+    await group.untilWhole(20_000);
+    for (const name of group.names.slice(3)) group.world.node(name).kill();
+    await group.untilWhole(600_000);
+    const cut = group.world.net.partition(['n0', 'n1'], ['n2']);
+    await group.world.run({ forMs: 180_000 });
+    cut[Symbol.dispose]();
+    await group.world.run({ forMs: 35_000 });
+    expect(group.isWhole).toBe(true);
+  },
+);
 
-test('and between seeds, however many have died meanwhile', async () => {
+test('heals a partition between seeds, however many processes died during it', async () => {
   const group = new SimGroup(30);
   await group.untilWhole(20_000);
   const [even, odd] = [0, 1].map((side) => group.names.filter((_, at) => at % 2 === side));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimCluster } from './cluster.fixture.ts';
 
-test('a node that stops gives back what its own clients hold, and rejects what they wait for when it has stopped', async () => {
+test('a stopping node releases what its local clients hold, and rejects their waits once stopped', async () => {
   const cluster = new SimCluster();
   await cluster.untilLeader();
   const node = cluster.running.get('a')!;

@@ -9,7 +9,7 @@ const scenario = (name: string, run: (app: App, one: Client, two: Client) => Pro
   });
 };
 
-/** Longer than any call may take, and than the leases of those who wait. */
+/** Longer than the call timeout and than the leases of waiters. */
 async function away(app: App): Promise<void> {
   const nodes = app.cluster.names.slice(1).map((name) => app.cluster.world.node(name));
   for (const node of nodes) node.kill();
@@ -17,8 +17,8 @@ async function away(app: App): Promise<void> {
   for (const node of nodes) node.restart();
 }
 
-describe('when the cluster has been away', () => {
-  scenario('who waits for a lock, an office or a permit has it in the end', async (app, one, two) => {
+describe('after a cluster outage', () => {
+  scenario('a pending lock, election or semaphore call succeeds', async (app, one, two) => {
     const held = await one.lock('job', { ttlSeconds: 60 });
     const office = await one.election('boss').campaign('one', { ttlSeconds: 60 });
     const permit = await one.semaphore('pool', 1).acquire({ ttlSeconds: 60 });
@@ -31,7 +31,7 @@ describe('when the cluster has been away', () => {
   });
 
   scenario(
-    'who asks for a lock, an office, a permit or company meanwhile has it when it is back',
+    'a lock, election, semaphore or double barrier call made during the outage succeeds',
     async (app, one, two) => {
       const back = away(app);
       await app.sleep(100);
@@ -53,7 +53,7 @@ describe('when the cluster has been away', () => {
     },
   );
 
-  scenario('who leaves company meanwhile may give that up', async (app, one, two) => {
+  scenario('leaving a double barrier during the outage can be aborted', async (app, one, two) => {
     const [inside] = await Promise.all([one.doubleBarrier('phase', 2).enter(), two.doubleBarrier('phase', 2).enter()]);
     const back = away(app);
     const user = new AbortController();
@@ -66,7 +66,7 @@ describe('when the cluster has been away', () => {
     await back;
   });
 
-  scenario('who waits at a barrier passes, also when it began to wait meanwhile', async (app, one, two) => {
+  scenario('a barrier waiter passes, even if it began waiting during the outage', async (app, one, two) => {
     await one.barrier('gate').raise();
     const early = two.barrier('gate').wait();
     await app.sleep(100);
@@ -79,14 +79,14 @@ describe('when the cluster has been away', () => {
     await Promise.all([early, late]);
   });
 
-  scenario('who observes an office hears of the next leader', async (app, one, two) => {
+  scenario('an election observer sees the next leader', async (app, one, two) => {
     const seen: (string | undefined)[] = [];
     void (async () => {
       for await (const leader of two.election('boss').observe()) seen.push(leader?.text);
     })().catch(() => seen.push('ended'));
     await app.sleep(50);
     const first = await one.election('boss').campaign('first', { ttlSeconds: 60 });
-    // The look for the next one finds nobody who could answer.
+    // The query for the next leader reaches no server.
     const resigned = first.resign().catch(() => {});
     await app.sleep(1);
     await away(app);
@@ -98,7 +98,7 @@ describe('when the cluster has been away', () => {
   });
 });
 
-scenario('a barrier that was lowered lets pass who was cut off, even if history has gone', async (app, one) => {
+scenario('a lowered barrier releases a partitioned waiter, even after compaction', async (app, one) => {
   const { world, names } = app.cluster;
   const worker = world.node('worker');
   worker.start(() => {});

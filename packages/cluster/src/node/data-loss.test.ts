@@ -27,7 +27,7 @@ const scenario = (name: string, run: (app: App, cluster: SimCluster) => Promise<
   });
 };
 
-/** `b` was away while the others wrote; then the other one loses `what`, and is alone with `b`. */
+/** `b` is down during the writes. Then another member loses `what`, and only it and `b` are running. */
 async function meetWithoutTheThird(
   app: App,
   cluster: SimCluster,
@@ -46,14 +46,14 @@ async function meetWithoutTheThird(
   await app.until(() => cluster.leader !== undefined);
   expect(await found(app)).toBe(10);
   await app.until(() => cluster.running.get(forgetful)!.status.raft.damaged === false);
-  // It counts again, also after a restart.
+  // It votes again, also after a restart.
   cluster.world.node(forgetful).restart();
   cluster.world.node(whole).kill();
   await written(app, 12);
   expect(await found(app)).toBe(12);
 }
 
-describe('a member that has forgotten what it acknowledged does not vote until it has caught up', () => {
+describe('a member that lost acknowledged data does not vote until it has caught up', () => {
   scenario('when its directory is empty', (app, cluster) =>
     meetWithoutTheThird(app, cluster, async (name) => cluster.world.node(name).wipeDisk()),
   );
@@ -66,14 +66,14 @@ describe('a member that has forgotten what it acknowledged does not vote until i
     }),
   );
 
-  scenario('when it is restarted before it has', async (app, cluster) => {
+  scenario('when it restarts before catching up', async (app, cluster) => {
     await written(app, 20);
     const leader = cluster.leader!;
     const [forgetful, third] = cluster.others(leader).map((name) => cluster.world.node(name));
     forgetful!.kill();
     forgetful!.wipeDisk();
     third!.kill();
-    // It hears of a leader that nobody else can confirm.
+    // It hears from a leader that no other member can confirm.
     forgetful!.start();
     await app.sleep(200);
     cluster.world.node(leader).kill();
@@ -87,7 +87,7 @@ describe('a member that has forgotten what it acknowledged does not vote until i
 });
 
 scenario(
-  'an older copy of a directory is noticed by the leader; the node says what to do, and catches up',
+  'the leader detects a rolled-back data directory, and the node logs advice and catches up',
   async (app, cluster) => {
     const name = cluster.others(cluster.leader)[0]!;
     const machine = cluster.world.node(name);
@@ -112,7 +112,7 @@ scenario(
 );
 
 scenario(
-  'a node that is alone, and whose log is gone, is refused: nobody could tell it',
+  'a single node whose log is gone refuses to start',
   async (app, cluster) => {
     const machine = cluster.world.node('a');
     machine.kill();
@@ -127,7 +127,7 @@ scenario(
 );
 
 scenario(
-  'a member without its data does not count as one of those that are left when another is removed',
+  'a member that lost its data does not count towards the remaining majority in a removal',
   async (app, cluster) => {
     const leader = cluster.leader!;
     const [forgetful, leaving] = cluster.others(leader);
@@ -145,7 +145,7 @@ scenario(
         () => false,
       );
     while (!(await remove())) await app.sleep(1);
-    // Both that are left have a vote: a leader that starts anew is elected again.
+    // Both remaining members can vote, so a restarted leader is re-elected.
     cluster.world.node(leader).restart();
     await client.put('after', '1');
     await client.close();
@@ -153,7 +153,7 @@ scenario(
 );
 
 describe('a founder whose disk was replaced', () => {
-  /** What the node of each name has said since `forget`. */
+  /** The log lines of each node since `forget`. */
   function listened(): { readonly cluster: SimCluster; said: LogLine[] } {
     const all = { said: [] as LogLine[] };
     const cluster = new SimCluster({ onLog: (line) => void all.said.push(line) });
@@ -165,7 +165,7 @@ describe('a founder whose disk was replaced', () => {
   const times = (said: readonly LogLine[], node: string, message: RegExp): number =>
     said.filter((line) => line.node === node && message.test(line.message)).length;
 
-  test('says once that its data is gone, and when it has caught up', async () => {
+  test('logs the data loss once, and logs when it has caught up', async () => {
     const all = listened();
     const { cluster } = all;
     await cluster.run(async (app) => {
@@ -183,7 +183,7 @@ describe('a founder whose disk was replaced', () => {
     });
   });
 
-  test('is named by those who wait for a majority, and says so itself, while there is no leader', async () => {
+  test('appears in its own and the others’ warnings while there is no leader', async () => {
     const all = listened();
     const { cluster } = all;
     await cluster.run(async (app) => {
@@ -209,7 +209,7 @@ describe('a founder whose disk was replaced', () => {
     });
   });
 
-  test('is not what founders are that begin together', async () => {
+  test('is not confused with founders that start together', async () => {
     const { cluster, said } = listened();
     await cluster.run(async (app) => {
       await written(app, 10);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { addressOf, SimCluster } from '../node/cluster.fixture.ts';
 
-test('a client whose addresses include a member of another cluster that has no leader goes to the one that has', async () => {
+test('prefers the cluster that has a leader when its addresses span two clusters', async () => {
   for (const seed of [1n, 2n, 3n, 4n, 5n, 6n]) {
     const cluster = new SimCluster({ seed });
-    // Restored from another copy, say, or started with another token.
+    // For example, restored from another backup or started with another token.
     cluster.world.node('c').kill();
     cluster.start('stranger', {
       initialCluster: { stranger: addressOf('stranger'), x: addressOf('x'), y: addressOf('y') },
@@ -19,7 +19,7 @@ test('a client whose addresses include a member of another cluster that has no l
   }
 });
 
-test('a client that was told which cluster it belongs to takes no other, leader or not', async () => {
+test('connects only to the configured cluster id, with or without a leader', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     await app.until(() => cluster.leader !== undefined);
