@@ -71,7 +71,7 @@ function clusterAt(poll) {
       sizeBytes: 48_500_000,
       quotaBytes: 2 * 1024 ** 3,
       damaged: false,
-      leaderChanges: term - 1,
+      leaderChanges: id === 1 ? 1 : term - 1,
       pagesUrl: null,
       requests: {
         atMs: 1000 * poll,

@@ -21,6 +21,7 @@ export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
       <header>
         <h1>Quorate lab</h1>
         <PagesMenu open="data" />
+        <p class="what">These processes replicate a cart without a leader. Click one to write or inject a fault.</p>
         <RunInfo seed={player.link.value.seed}>
           <DigestNow player={player} />
         </RunInfo>
@@ -30,9 +31,6 @@ export function App({ player }: { readonly player: DataPlayer }): JSX.Element {
             return player.hash;
           }}
         />
-        <p class="what">
-          These processes replicate a shopping cart without a leader. Click one to write there, or to inject a fault.
-        </p>
       </header>
       {player.problem.value !== undefined && (
         <p class="problem" role="alert">

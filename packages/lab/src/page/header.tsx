@@ -12,6 +12,7 @@ export function Header({ player }: { readonly player: Player }): JSX.Element {
     <header>
       <h1>Quorate lab</h1>
       <PagesMenu open="index" />
+      <What player={player} />
       <RunInfo seed={seed}>
         <DigestNow player={player} />
       </RunInfo>
@@ -21,7 +22,6 @@ export function Header({ player }: { readonly player: Player }): JSX.Element {
           return player.hash();
         }}
       />
-      <What player={player} />
     </header>
   );
 }
@@ -34,7 +34,7 @@ function What({ player }: { readonly player: Player }): JSX.Element {
       {quorumProblem ??
         (player.names.length === 1
           ? 'One node keeps a log. Click it to inject a fault.'
-          : `${player.names.length} nodes replicate one log with Raft. Click one to inject a fault, and see whether the others continue.`)}
+          : `${player.names.length} nodes replicate one log with Raft. Click one to inject a fault.`)}
     </p>
   );
 }

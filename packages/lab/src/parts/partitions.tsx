@@ -24,8 +24,8 @@ export function Partitions({
       <thead>
         <tr>
           <th scope="col">Process</th>
-          <th scope="col">Position on the ring</th>
           <th scope="col">Partitions</th>
+          <th scope="col">Count</th>
         </tr>
       </thead>
       <tbody>
