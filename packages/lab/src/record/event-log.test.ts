@@ -97,6 +97,17 @@ test('the event log reports the length of an outage, not the latency of its last
   ]);
 });
 
+test('a power loss closes no connections, so followers wait for their election timeout', () => {
+  const crash = new EventLog(NAMES);
+  crash.handle({ ...said(10, 'n2', 'follower', 1), leader: 'n1' });
+  crash.handle({ kind: 'process', atMs: 20, node: 'n1', state: 'down', why: '', reason: 'power-loss' });
+  crash.handle(said(700, 'n2', 'pre-candidate', 1));
+  expect(crash.lines.map(({ text }) => text)).toEqual([
+    'n1 loses power.',
+    'n2 gets no heartbeat from n1 (its election timeout expired), and starts a pre-vote.',
+  ]);
+});
+
 test('a brief pause of the leader does not count towards a later time without a leader', () => {
   const moment = new EventLog(NAMES);
   moment.handle(said(50, 'n1', 'leader', 1));

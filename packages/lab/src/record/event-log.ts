@@ -126,20 +126,20 @@ export class EventLog {
     this.#leaderlessMs ??= atMs;
   }
 
-  #process({ node, state, atMs, why }: Extract<CoreObservation, { kind: 'process' }>): void {
+  #process({ node, state, atMs, why, reason }: Extract<CoreObservation, { kind: 'process' }>): void {
     if (!this.#nodes.includes(node)) return;
     const wasPaused = this.#paused.delete(node);
     if (state === 'paused' || state === 'asleep') this.#paused.add(node);
     if (state === 'running') this.#away.delete(node);
     else this.#away.add(node);
-    if (state === 'down' && !why.startsWith('loses power')) this.#closedConnections.add(node);
+    if (state === 'down' && reason !== 'power-loss') this.#closedConnections.add(node);
     else this.#closedConnections.delete(node);
     const wasLeader = this.#leader === node;
     const role = wasLeader ? ', the leader,' : '';
     switch (state) {
       case 'down':
         this.#last.delete(node);
-        this.#say(atMs, 'trouble', `${node}${role} ${why.startsWith('loses power') ? 'loses power' : why}.`, node);
+        this.#say(atMs, 'trouble', `${node}${role} ${reason === 'power-loss' ? 'loses power' : why}.`, node);
         if (wasLeader) this.#nobodyLeads(atMs);
         return;
       case 'paused':

@@ -12,6 +12,8 @@ export type WorldObservation =
       readonly node: string;
       readonly state: 'running' | 'paused' | 'asleep' | 'down';
       readonly why: string;
+      /** Set if the machine lost power, so that its connections were not closed. */
+      readonly reason?: 'power-loss';
     }
   /** One direction between two machines carries nothing any more, or carries again. */
   | {

@@ -137,7 +137,7 @@ export class SimNode {
       this.#wake();
       this.stack.powerFailed();
       const fate = this.disk.crash(variant);
-      this.#changed('down', `loses power; of ${fate.outcomes.length} unsynced changes: ${fate.name}`);
+      this.#changed('down', `loses power; of ${fate.outcomes.length} unsynced changes: ${fate.name}`, 'power-loss');
       if (wasRunning) this.#tellEnded('others');
     });
   }
@@ -270,10 +270,10 @@ export class SimNode {
     });
   }
 
-  #changed(state: Extract<WorldObservation, { kind: 'process' }>['state'], why: string): void {
+  #changed(state: Extract<WorldObservation, { kind: 'process' }>['state'], why: string, reason?: 'power-loss'): void {
     this.#note(why);
     const { observe, nowUs } = this.#host.engine;
-    observe?.({ kind: 'process', atMs: nowUs / 1000, node: this.name, state, why });
+    observe?.({ kind: 'process', atMs: nowUs / 1000, node: this.name, state, why, ...(reason && { reason }) });
   }
 
   #note(text: string): void {

@@ -226,8 +226,15 @@ const BASIC_CHALLENGE = 'Basic realm="Quorate", charset="UTF-8"';
 const JSON_TYPE = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 const TEXT_TYPE = { 'content-type': 'text/plain; charset=utf-8' };
 
-function refuse(request: IncomingMessage, response: ServerResponse, status: number, message: string): void {
-  send(request, response, status, JSON_TYPE, `${JSON.stringify({ message })}\n`);
+/** Sends an error as JSON. `code` is that of a `CoreError`, so that clients need not parse the message. */
+function refuse(
+  request: IncomingMessage,
+  response: ServerResponse,
+  status: number,
+  message: string,
+  code?: string,
+): void {
+  send(request, response, status, JSON_TYPE, `${JSON.stringify({ message, code })}\n`);
 }
 
 function refuseFor(request: IncomingMessage, response: ServerResponse, error: Error): void {
@@ -238,7 +245,13 @@ function refuseFor(request: IncomingMessage, response: ServerResponse, error: Er
   // The dashboard treats a status below 500 as proof that the request had no effect.
   const isClientError =
     error instanceof TypeError || (error instanceof CoreError && !error.retryable && error.outcome !== 'unknown');
-  refuse(request, response, isClientError ? 400 : 503, error.message);
+  refuse(
+    request,
+    response,
+    isClientError ? 400 : 503,
+    error.message,
+    error instanceof CoreError ? error.code : undefined,
+  );
 }
 
 /** Wraps `work` in a handler that sends its result, or its error message, as JSON. */

@@ -51,7 +51,9 @@ export async function locksPage(core: Source): Promise<LocksPage> {
   };
 }
 
-/** Returns the prefix of the queue that a leased key belongs to, one character per byte, or undefined for other keys. */
+/**
+ * Returns the prefix of the queue that a leased key belongs to, one character per byte, or undefined for other keys.
+ */
 function queuePrefix(bytes: Uint8Array, lease: number): string | undefined {
   if (lease === 0) return undefined;
   const key = Buffer.from(bytes).toString('latin1');
@@ -59,7 +61,9 @@ function queuePrefix(bytes: Uint8Array, lease: number): string | undefined {
   return prefix !== '' && isPlace(prefix, key, lease) ? prefix : ENGINE_KEY.exec(key)?.[1];
 }
 
-/** Reads the whole queue, because the holder's lease may not be among those inspected. Empty if the lock is free now. */
+/**
+ * Reads the whole queue, because the holder's lease may not be among those inspected. Empty if the lock is free now.
+ */
 async function readLock(core: Source, prefix: string): Promise<LockView[]> {
   const name = prefix.slice(0, -1);
   // `0` is the character after `/`.

@@ -74,6 +74,8 @@ test("the dashboard requires a login, and applies the user's permissions", async
   expect(await status('/copy', 'root:r')).toBe(200);
   expect(await status('/v3/kv/put', 'ann:a', put)).toBe(403);
   expect(await status('/keys', 'ann:a')).toBe(400);
+  const denied = await fetch(`${url}/keys`, { headers: { authorization: `Basic ${btoa('ann:a')}` } });
+  expect(await denied.json()).toMatchObject({ code: 'permission-denied' });
   expect(await status('/copy', 'ann:a')).toBe(403);
   for (const open of ['/health', '/ready', '/status', '/metrics', '/cluster']) expect(await status(open)).toBe(200);
 });

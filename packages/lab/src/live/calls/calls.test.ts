@@ -17,6 +17,8 @@ test('a truncated response rejects', async () => {
 test("an error has the node's message, or else the HTTP status", async () => {
   answering('{"message": "etcdserver: no leader"}', 503);
   await expect(call('kv/range', {})).rejects.toEqual(new ResponseError(503, 'no leader'));
+  answering('{"message": "permission denied", "code": "permission-denied"}', 400);
+  await expect(read('keys')).rejects.toMatchObject({ status: 400, code: 'permission-denied' });
   answering('<h1>Not here</h1>', 404);
   await expect(read('cluster')).rejects.toMatchObject({ status: 404, message: 'HTTP status 404' });
 });

@@ -4,9 +4,12 @@
 export class ResponseError extends Error {
   override readonly name = 'ResponseError';
   readonly status: number;
-  constructor(status: number, message: string) {
+  /** Quorate's error code, such as `permission-denied`. Responses of etcd's API have none. */
+  readonly code: string | undefined;
+  constructor(status: number, message: string, code?: string) {
     super(message);
     this.status = status;
+    this.code = code;
   }
 }
 
@@ -40,8 +43,12 @@ export const NODE = '..';
 async function parseResponse(response: Response): Promise<unknown> {
   // A truncated body makes `json()` reject.
   if (response.ok) return response.json();
-  const { message = `HTTP status ${response.status}` } = await response.json().catch(() => ({}));
-  throw new ResponseError(response.status, String(message).replace(/^etcdserver: /, ''));
+  const { message = `HTTP status ${response.status}`, code } = await response.json().catch(() => ({}));
+  throw new ResponseError(
+    response.status,
+    String(message).replace(/^etcdserver: /, ''),
+    typeof code === 'string' ? code : undefined,
+  );
 }
 
 export async function read<T>(path: string, timeoutMs: number = TIMEOUT_MS): Promise<T> {

@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { TableHead } from '../../parts/table-head.tsx';
+import { ResponseError } from '../calls/calls.ts';
 import { parseTypedKey, readable, truncate } from '../calls/key.ts';
 import { formatRoute, type Route } from '../route.ts';
 import { usePolling } from '../use-polling.ts';
@@ -11,7 +12,12 @@ import { NewKey } from './new-key.tsx';
 const EVERY_MS = 3000;
 /** Key names are truncated to this many bytes in the list. */
 const NAME_MAX = 200;
-const NOT_ALL = 'Permission denied: you may not read all keys with this prefix. Enter a prefix that you may read.';
+const PREFIX_DENIED =
+  'Permission denied: you may not read all keys with this prefix. Enter a prefix that you may read.';
+
+function explainDenial(error: unknown): never {
+  throw error instanceof ResponseError && error.code === 'permission-denied' ? new Error(PREFIX_DENIED) : error;
+}
 
 interface Props {
   readonly route: Route;
@@ -21,7 +27,7 @@ interface Props {
 /** Browses the keys one folder at a time, next to the selected key. */
 export function KeysView({ route, mayWrite }: Props): JSX.Element {
   const { open: _, ...listed } = route;
-  const { shown, refresh } = usePolling(formatRoute(listed), EVERY_MS, () => readLevel(route));
+  const { shown, refresh } = usePolling(formatRoute(listed), EVERY_MS, () => readLevel(route).catch(explainDenial));
   const { value: level, problem } = shown.value;
   return (
     <div class={`keys ${route.open === undefined ? '' : 'with-entry'}`}>
@@ -30,7 +36,7 @@ export function KeysView({ route, mayWrite }: Props): JSX.Element {
         <Search key={`${route.revision} ${route.under}`} route={route} />
         {problem !== undefined && (
           <p class="trouble" role="alert">
-            {problem === 'permission denied' ? NOT_ALL : problem}
+            {problem}
           </p>
         )}
         {level === undefined && problem === undefined && <p class="hint">Loading…</p>}
