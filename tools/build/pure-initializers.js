@@ -109,6 +109,8 @@ function isObviouslyPure(node) {
 /** Whether the node is arithmetic on literals, which bundlers fold. @param {Node} node @returns {boolean} */
 function isConstant(node) {
   if (node.type === 'UnaryExpression') return isConstant(node['argument']);
-  if (node.type === 'BinaryExpression') return isConstant(node['left']) && isConstant(node['right']);
+  // esbuild does not fold large powers, and then keeps the declaration.
+  if (node.type === 'BinaryExpression')
+    return node['operator'] !== '**' && isConstant(node['left']) && isConstant(node['right']);
   return node.type === 'Literal' && typeof node['value'] === 'number';
 }

@@ -8,6 +8,7 @@ const BUILD = 'function build(n) { return { marker: n, list: [n, n + 1] }; }\n';
 describe.each([
   ['a call', 'const a = build(1);', 'a.marker', 1],
   ['a nested call', 'const a = build(build(2).marker);', 'a.marker', 2],
+  ['a power', 'const a = 2 ** 30;', 'a', 2 ** 30],
   ['an object with a spread', 'const a = { ...build(3) };', 'a.marker', 3],
   ['a destructuring', 'const { marker: a, list: [, b], c = 1 } = build(4);', 'a + b + c', 10],
   ['a class with a static field', 'var A = class { static a = build(5); };', 'A.name + A.a.marker', 'A5'],
