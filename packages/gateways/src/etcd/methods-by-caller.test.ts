@@ -1,10 +1,10 @@
-import type { Core, Who } from '@quorate/cluster/core';
+import type { Core, Principal } from '@quorate/cluster/core';
 import { expect, test } from 'vitest';
 import type { CallContext, Method, UnaryMethod } from './grpc/method.ts';
 import { MethodsByCaller } from './methods-by-caller.ts';
 
 test('who shows a certificate is known by it before this member has heard that names count', async () => {
-  const core = { users: { enabled: false, as: (who: Who) => ({ who }) } } as unknown as Core;
+  const core = { users: { enabled: false, as: (who: Principal) => ({ who }) } } as unknown as Core;
   const { all } = new MethodsByCaller(core, (own) => {
     const method = { kind: 'unary', handle: async () => own } as unknown as Method;
     return new Map([['/who', method]]);

@@ -1,4 +1,4 @@
-import { type Caller, type Core, CoreError, type CoreUsers, type Who } from '@quorate/cluster/core';
+import { type Caller, type Core, CoreError, type CoreUsers, type Principal } from '@quorate/cluster/core';
 import type { CallContext, Method } from './grpc/method.ts';
 
 type Methods = ReadonlyMap<string, Method>;
@@ -62,7 +62,7 @@ export class MethodsByCaller {
 const STRANGER: Caller = { name: 'stranger', generation: -1 };
 
 /** A token goes before a certificate. */
-export function whoCalls(users: CoreUsers, context: CallContext): Who {
+export function whoCalls(users: CoreUsers, context: CallContext): Principal {
   const token = context.metadata('token') ?? context.metadata('authorization');
   if (token === undefined) return context.caller?.certificate;
   try {

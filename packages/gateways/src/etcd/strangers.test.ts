@@ -1,4 +1,4 @@
-import { type Core, CoreError, type CoreUsers, type Who } from '@quorate/cluster/core';
+import { type Core, CoreError, type CoreUsers, type Principal } from '@quorate/cluster/core';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import * as client from './client/index.ts';
 import { type EtcdGateway, startEtcdGateway } from './index.ts';
@@ -27,7 +27,7 @@ function guarded(state: Partial<CoreUsers> = { enabled: true }): Core {
     callerOf() {
       throw invalid;
     },
-    as: (who: Who) =>
+    as: (who: Principal) =>
       who === undefined ? core : Object.assign(Object.create(core), { users, range: refuse, hash: refuse, freeze }),
   } as unknown as CoreUsers;
   return Object.assign(Object.create(core), { users });

@@ -1,8 +1,8 @@
 /** Prometheus metrics for shared data. */
-import type { DataFigures } from '@quorate/cluster/store';
+import type { DataMetrics } from '@quorate/cluster/store';
 import type { Metric } from '@quorate/gateways/http';
 
-const METRICS: Readonly<Record<keyof DataFigures, readonly [name: string, type: Metric['type'], help: string]>> = {
+const METRICS: Readonly<Record<keyof DataMetrics, readonly [name: string, type: Metric['type'], help: string]>> = {
   members: ['members', 'gauge', 'Processes that share data as seen by this process, including itself.'],
   suspected: ['members_suspected', 'gauge', 'Processes that are not responding and are suspected to have failed.'],
   suspicions: ['suspicions_total', 'counter', 'Times that a process was suspected to have failed.'],
@@ -41,8 +41,8 @@ const METRICS: Readonly<Record<keyof DataFigures, readonly [name: string, type: 
   ],
 };
 
-export function dataMetrics(figures: DataFigures): Metric[] {
+export function dataMetrics(figures: DataMetrics): Metric[] {
   return Object.entries(METRICS).map(([key, [name, type, help]]) => {
-    return { name: `quorate_data_${name}`, type, help, samples: [{ value: figures[key as keyof DataFigures] }] };
+    return { name: `quorate_data_${name}`, type, help, samples: [{ value: figures[key as keyof DataMetrics] }] };
   });
 }

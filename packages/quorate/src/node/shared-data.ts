@@ -1,7 +1,7 @@
 import type { ReadyOptions } from '@quorate/cluster/membership';
 import type {
   Channel,
-  DataFigures,
+  DataMetrics,
   DataNode,
   Presence,
   Session,
@@ -41,7 +41,7 @@ export interface Sharing {
    */
   ready(options: ReadyOptions): Promise<void>;
   /** Returns this process's membership and replication statistics. */
-  figures(): DataFigures;
+  figures(): DataMetrics;
   /**
    * Moves this process's partitions to other processes, and waits until they also have its fully replicated data. Reads
    * and writes continue meanwhile. Call it before `stop()` if the process will not return.

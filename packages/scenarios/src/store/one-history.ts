@@ -1,5 +1,5 @@
 /** With a core there is one history of owners: no two processes ever go by different placements of one partition and epoch, and none by one that was not committed. */
-import type { DataNode, KeptPartition } from '@quorate/cluster/store';
+import type { DataNode, PartitionAssignment } from '@quorate/cluster/store';
 import type { Violations } from '../core/violations.ts';
 
 export class OneHistory {
@@ -16,7 +16,7 @@ export class OneHistory {
     ring.onChange((kept) => this.#saw(who, kept));
   }
 
-  #saw(who: string, { partition, epoch, owners, next, isCommitted }: KeptPartition): void {
+  #saw(who: string, { partition, epoch, owners, next, isCommitted }: PartitionAssignment): void {
     const [which, said] = [`partition ${partition} in epoch ${epoch}`, `${owners} → ${next}`];
     const first = this.#first.get(which) ?? { who, said };
     this.#first.set(which, first);

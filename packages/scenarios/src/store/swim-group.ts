@@ -2,7 +2,7 @@
  * Many members of one group without anything around them: the protocol's kernels, with the options of its driver, and messages between them that take a millisecond. A thousand
  * of them run where a hundred processes with their codecs and sockets do.
  */
-import { PACE, packetsOf } from '@quorate/cluster/membership';
+import { GOSSIP_DEFAULTS, packetsOf } from '@quorate/cluster/membership';
 import { Instant } from '@quorate/patterns/base';
 import { Swim, type SwimEffect, type SwimInput, type SwimOptions } from '@quorate/patterns/detection';
 import type { SeededStream } from '@quorate/sim/random';
@@ -50,7 +50,7 @@ export class SwimGroup {
   }
 
   start(name: string, seeds: readonly string[]): void {
-    const options = { ...PACE, ...this.#swimOptions, self: name, epoch: 1, random: () => this.#random.float() };
+    const options = { ...GOSSIP_DEFAULTS, ...this.#swimOptions, self: name, epoch: 1, random: () => this.#random.float() };
     const swim = new Swim(options, Instant.of(this.#nowMs));
     this.#running.set(name, { swim, waiting: [], standsStill: false, tickAtMs: Number.POSITIVE_INFINITY });
     this.#step(name, { kind: 'join', seeds });

@@ -1,4 +1,4 @@
-import { type Audit, type AuditEntry, type Core, isAboutRights } from '@quorate/cluster/core';
+import { type Audit, type AuditEntry, type Core, isAuthError } from '@quorate/cluster/core';
 import type { CallContext, Method, Methods, StreamMethod, UnaryMethod } from '../grpc/method.ts';
 import { GrpcError } from '../grpc/status.ts';
 import { whoCalls } from '../methods-by-caller.ts';
@@ -75,7 +75,7 @@ function heardCall<Q, A>(path: string, method: UnaryMethod<Q, A>, record: Record
 
 /** Some services put their refusals into words of their own. */
 function concernsRights(error: unknown): boolean {
-  return isAboutRights(error instanceof GrpcError ? error.cause : error);
+  return isAuthError(error instanceof GrpcError ? error.cause : error);
 }
 
 function revisionOf(answer: unknown): number | undefined {

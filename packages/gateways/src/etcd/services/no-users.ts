@@ -1,7 +1,7 @@
-import { CoreError, type CoreUsers, type ShownUsers, type UserChange } from '@quorate/cluster/core';
+import { CoreError, type CoreUsers, type AuthInfo, type UserChange } from '@quorate/cluster/core';
 import { GrpcCode, GrpcError } from '../grpc/status.ts';
 
-const NOTHING: ShownUsers = { enabled: false, authRevision: 1, revision: 0, users: [], roles: [] };
+const NOTHING: AuthInfo = { enabled: false, authRevision: 1, revision: 0, users: [], roles: [] };
 
 /** What a core that keeps none says of users: what an etcd says that has none, and whose authentication is off. */
 export const NO_USERS: Omit<CoreUsers, 'as'> = {

@@ -1,5 +1,5 @@
-/** The line of those who want a lock or an office, seen from a member of the cluster. What a place is, `isPlace` says. */
-import { type Core, exactLeaseId, isPlace, type KeyValue } from '@quorate/cluster/core';
+/** The line of those who want a lock or an office, seen from a member of the cluster. What a place is, `isWaitQueueKey` says. */
+import { type Core, exactLeaseId, isWaitQueueKey, type KeyValue } from '@quorate/cluster/core';
 
 export interface Place {
   readonly key: Uint8Array;
@@ -81,7 +81,7 @@ export class Places {
     const request = { kind: 'range', ...this.range, sortTarget: 'create', ...order } as const;
     for (const limit of [count, 0]) {
       const { kvs, more, revision } = await this.#core.range({ ...request, limit });
-      const places = kvs.filter((kv) => isPlace(latin1(this.#prefix), latin1(kv.key), kv.lease));
+      const places = kvs.filter((kv) => isWaitQueueKey(latin1(this.#prefix), latin1(kv.key), kv.lease));
       if (places.length >= count || !more) return { places, revision };
     }
     throw new Error('a range without a limit has more');

@@ -10,7 +10,7 @@ import type {
   SortTarget,
   TxnOperation,
 } from '@quorate/cluster/core';
-import { CoreError, isLeaseId, NOBODYS_LEASE } from '@quorate/cluster/core';
+import { CoreError, isLeaseId, NONEXISTENT_LEASE } from '@quorate/cluster/core';
 import type { Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } from '../messages/kv.ts';
 
 const SORT_ORDERS: readonly SortOrder[] = ['none', 'ascend', 'descend'];
@@ -27,7 +27,7 @@ export function safe(value: number): number {
  * transaction, for instance, whose other branch runs, nobody asks for it.
  */
 export function leaseOf(id: number): number {
-  return isLeaseId(id) ? id : NOBODYS_LEASE;
+  return isLeaseId(id) ? id : NONEXISTENT_LEASE;
 }
 
 /** Any integer can be compared with, also one that no lease has. */

@@ -1,4 +1,4 @@
-import type { Answers, Question } from '@quorate/cluster/store';
+import type { InspectionResponses, InspectionRequest } from '@quorate/cluster/store';
 import { expect, test } from 'vitest';
 import { type DataProcessReport, DataView } from './data-view.ts';
 
@@ -16,9 +16,9 @@ const answers = {
   siblings,
   figures: { differences: 2 },
   ring: { keepers: [], partitions: [{ replicas: 1, partition: 0, epoch: 1, owners: ['a:1'], next: ['a:1'] }] },
-} as unknown as Answers;
+} as unknown as InspectionResponses;
 
-const node = { ask: <Q extends Question>({ ask }: Q): Answers[Q['ask']] => answers[ask as Q['ask']] };
+const node = { ask: <Q extends InspectionRequest>({ ask }: Q): InspectionResponses[Q['ask']] => answers[ask as Q['ask']] };
 
 test('the statuses of all processes are combined, with a reason for each unreachable one', async () => {
   const asked: string[] = [];

@@ -1,5 +1,5 @@
 /** Collects the status of all processes that host replicated stores. */
-import type { Answers, DataFigures, Question, SeenMember, SeenPartition, SeenSiblings } from '@quorate/cluster/store';
+import type { InspectionResponses, DataMetrics, InspectionRequest, SeenMember, SeenPartition, SeenSiblings } from '@quorate/cluster/store';
 import { StatusCache } from './status-cache.ts';
 
 /** The response of `/data`. */
@@ -15,20 +15,20 @@ export interface DataStatus {
 /** One process in the response of `/data`. */
 export interface DataProcess extends Pick<SeenMember, 'address' | 'state' | 'sinceMs' | 'isSelf'> {
   /** The process's counters, or null if it has never responded. */
-  readonly figures: DataFigures | null;
+  readonly figures: DataMetrics | null;
   /** Why the counters are stale, or null if they are current. */
   readonly problem: string | null;
 }
 
 /** The status that one process reports for the dashboard. */
 export interface DataProcessReport {
-  readonly figures: DataFigures;
+  readonly figures: DataMetrics;
   readonly siblings: readonly SeenSiblings[];
 }
 
 /** The dashboard's access to this node's replicated stores, and to the other processes. */
 export interface LiveData {
-  readonly node: { ask<Q extends Question>(question: Q): Answers[Q['ask']] };
+  readonly node: { ask<Q extends InspectionRequest>(question: Q): InspectionResponses[Q['ask']] };
   /** Requests another process's status. Rejects if it does not respond. */
   askOther(address: string): Promise<DataProcessReport>;
 }

@@ -4,7 +4,7 @@
  * The cluster has no lock objects. A lock is a queue of leased keys under one prefix: the oldest key is the holder, and
  * its create revision is the fencing token. Locks are therefore discovered through the keys of the leases.
  */
-import { type Core, CoreError, exactLeaseId, isPlace, type KeyValue } from '@quorate/cluster/core';
+import { type Core, CoreError, exactLeaseId, isWaitQueueKey, type KeyValue } from '@quorate/cluster/core';
 import { shownLeaseId } from './leases-page.ts';
 
 /** Inspecting a lease costs one request to the leader. */
@@ -58,7 +58,7 @@ function queuePrefix(bytes: Uint8Array, lease: number): string | undefined {
   if (lease === 0) return undefined;
   const key = Buffer.from(bytes).toString('latin1');
   const prefix = key.slice(0, key.lastIndexOf(`/${exactLeaseId(lease).toString(16)}`) + 1);
-  return prefix !== '' && isPlace(prefix, key, lease) ? prefix : ENGINE_KEY.exec(key)?.[1];
+  return prefix !== '' && isWaitQueueKey(prefix, key, lease) ? prefix : ENGINE_KEY.exec(key)?.[1];
 }
 
 /**

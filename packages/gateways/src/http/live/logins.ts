@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { type Audit, type Core, CoreError, type Who } from '@quorate/cluster/core';
+import { type Audit, type Core, CoreError, type Principal } from '@quorate/cluster/core';
 import { callerOf } from '@quorate/env/node';
 
 const BASIC = /^Basic +([A-Za-z0-9+/=]+)$/i;
@@ -45,7 +45,7 @@ export class Logins {
     if (who !== undefined && typeof who !== 'string') request.headers['token'] = this.#core.users!.tokenFor(who);
   }
 
-  async #authenticate({ headers, socket }: IncomingMessage): Promise<Who> {
+  async #authenticate({ headers, socket }: IncomingMessage): Promise<Principal> {
     const users = this.#core.users!;
     const { authorization } = headers;
     if (authorization === undefined) {

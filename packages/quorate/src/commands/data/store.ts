@@ -1,5 +1,5 @@
 /** The `store` commands, which inspect shared data. */
-import type { DataFigures, SeenKey, SeenStore } from '@quorate/cluster/store';
+import type { DataMetrics, SeenKey, SeenStore } from '@quorate/cluster/store';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns, withoutControls } from '../support/columns.ts';
@@ -33,7 +33,7 @@ export function keyText({ type, value, bytes }: SeenKey): string {
   return `${lines.join('\n') || 'deleted: the key has no value'}\n(${type}, ${pluralize(bytes, 'byte')}${several})`;
 }
 
-function figuresText(figures: DataFigures): string {
+function figuresText(figures: DataMetrics): string {
   return columns(Object.entries(figures).map(([name, value]) => [name, String(value)]));
 }
 

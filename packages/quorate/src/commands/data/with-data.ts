@@ -1,6 +1,6 @@
 /** Flags and connection handling for the commands that query processes on their data ports. */
 import { CoreError, findAddress } from '@quorate/cluster/client';
-import { type Answers, DataClient, DataHandshakeError, type Question } from '@quorate/cluster/store';
+import { type InspectionResponses, DataClient, DataHandshakeError, type InspectionRequest } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { createNodeEnv } from '@quorate/env/node';
 import { Command, Option } from 'commander';
@@ -59,10 +59,10 @@ export async function withData<T>(
  * Sends a query to every process that the first reachable endpoint considers alive or suspect. The result is undefined
  * for a process that does not respond.
  */
-export function fromAll<Q extends Question>(
+export function fromAll<Q extends InspectionRequest>(
   flags: DataFlags,
   question: Q,
-): Promise<ReadonlyMap<string, Answers[Q['ask']] | undefined>> {
+): Promise<ReadonlyMap<string, InspectionResponses[Q['ask']] | undefined>> {
   return withAll(flags, (client) => client.ask(question));
 }
 

@@ -1,5 +1,5 @@
 import { type Client, exactLeaseId, type KeyValue, toText } from '@quorate/cluster/client';
-import { isPlace } from '@quorate/cluster/core';
+import { isWaitQueueKey } from '@quorate/cluster/core';
 import { print } from '../support/with-client.ts';
 
 /**
@@ -10,7 +10,7 @@ export async function showHolders(client: Client, name: string, signal: AbortSig
   const prefix = `${name}/`;
   const places: KeyValue[] = [];
   for await (const kv of client.scan({ prefix }, { keysOnly: true, signal })) {
-    if (isPlace(prefix, toText(kv.key), kv.lease)) places.push(kv);
+    if (isWaitQueueKey(prefix, toText(kv.key), kv.lease)) places.push(kv);
   }
   places.sort((a, b) => a.createRevision - b.createRevision);
   for (const [at, { key, lease, createRevision }] of places.entries()) {
