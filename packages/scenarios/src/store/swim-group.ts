@@ -50,7 +50,13 @@ export class SwimGroup {
   }
 
   start(name: string, seeds: readonly string[]): void {
-    const options = { ...GOSSIP_DEFAULTS, ...this.#swimOptions, self: name, epoch: 1, random: () => this.#random.float() };
+    const options = {
+      ...GOSSIP_DEFAULTS,
+      ...this.#swimOptions,
+      self: name,
+      epoch: 1,
+      random: () => this.#random.float(),
+    };
     const swim = new Swim(options, Instant.of(this.#nowMs));
     this.#running.set(name, { swim, waiting: [], standsStill: false, tickAtMs: Number.POSITIVE_INFINITY });
     this.#step(name, { kind: 'join', seeds });

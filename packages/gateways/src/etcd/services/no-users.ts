@@ -1,4 +1,4 @@
-import { CoreError, type CoreUsers, type AuthInfo, type UserChange } from '@quorate/cluster/core';
+import { type AuthInfo, CoreError, type CoreUsers, type UserChange } from '@quorate/cluster/core';
 import { GrpcCode, GrpcError } from '../grpc/status.ts';
 
 const NOTHING: AuthInfo = { enabled: false, authRevision: 1, revision: 0, users: [], roles: [] };

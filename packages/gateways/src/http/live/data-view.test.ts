@@ -1,4 +1,4 @@
-import type { InspectionResponses, InspectionRequest } from '@quorate/cluster/store';
+import type { InspectionRequest, InspectionResponses } from '@quorate/cluster/store';
 import { expect, test } from 'vitest';
 import { type DataProcessReport, DataView } from './data-view.ts';
 
@@ -18,7 +18,9 @@ const answers = {
   ring: { keepers: [], partitions: [{ replicas: 1, partition: 0, epoch: 1, owners: ['a:1'], next: ['a:1'] }] },
 } as unknown as InspectionResponses;
 
-const node = { ask: <Q extends InspectionRequest>({ ask }: Q): InspectionResponses[Q['ask']] => answers[ask as Q['ask']] };
+const node = {
+  ask: <Q extends InspectionRequest>({ ask }: Q): InspectionResponses[Q['ask']] => answers[ask as Q['ask']],
+};
 
 test('the statuses of all processes are combined, with a reason for each unreachable one', async () => {
   const asked: string[] = [];

@@ -1,5 +1,12 @@
 /** Collects the status of all processes that host replicated stores. */
-import type { InspectionResponses, DataMetrics, InspectionRequest, SeenMember, SeenPartition, SeenSiblings } from '@quorate/cluster/store';
+import type {
+  DataMetrics,
+  InspectionRequest,
+  InspectionResponses,
+  SeenMember,
+  SeenPartition,
+  SeenSiblings,
+} from '@quorate/cluster/store';
 import { StatusCache } from './status-cache.ts';
 
 /** The response of `/data`. */

@@ -1,6 +1,11 @@
 /** Flags and connection handling for the commands that query processes on their data ports. */
 import { CoreError, findAddress } from '@quorate/cluster/client';
-import { type InspectionResponses, DataClient, DataHandshakeError, type InspectionRequest } from '@quorate/cluster/store';
+import {
+  DataClient,
+  DataHandshakeError,
+  type InspectionRequest,
+  type InspectionResponses,
+} from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { createNodeEnv } from '@quorate/env/node';
 import { Command, Option } from 'commander';
