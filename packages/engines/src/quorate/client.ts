@@ -188,7 +188,9 @@ function translated(error: unknown): EngineError {
   const details = { reason: REASONS.get(code), cause: error, ...(outcome && { outcome }) };
   if ((code as string) === 'stopped')
     return new EngineError('refused', `Quorate: ${message}: connect again and create a new coordinator`, details);
-  // Somebody renews it, or sets a clock, without this process.
+  // An expired certificate is transient: it can be renewed, or a clock corrected, without restarting this process.
+  // A server's handshake refusal carries only a code and a text, so this has to match the text. The test
+  // packages/env/src/node/certificate-wording.test.ts fails if that wording changes.
   const isOutOfDate = (code as string) === 'not-trusted' && /has expired|is not valid (?:yet|before)/.test(message);
   if (isOutOfDate) return new EngineError('unavailable', `Quorate: ${message}`, details);
   // A lease may end between the grant and the key, and the client opens a new session by itself.
