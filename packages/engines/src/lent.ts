@@ -4,7 +4,7 @@ export type Ask = (...parameters: unknown[]) => unknown;
 
 const ENDED = 'the transaction has ended: await all queries inside the function that received tx';
 const NESTED =
-  'the work of once() already runs in a transaction: remove begin, commit, rollback and ORM transaction() calls, or begin the transaction first and pass it as { tx }';
+  'the work of once() already runs in a transaction: remove commit, rollback, begin and ORM transaction() calls, or begin the transaction first and pass it as { tx }';
 
 /** Statements that begin or end a transaction. What hides from this is noticed when the answer is stored. */
 const CONTROLS =

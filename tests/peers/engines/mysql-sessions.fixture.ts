@@ -230,9 +230,11 @@ export function testSessions(port: () => number): void {
 
   test('no answer is kept by the next transaction, and no trace of work that has failed', async () => {
     const { pool, tx, shared } = await opened('next');
-    await expect(shared.once('a', () => tx.query('rollback and chain'), { tx })).rejects.toThrow('has ended');
+    await expect(shared.once('a', () => tx.query('rollback and chain'), { tx })).rejects.toThrow(
+      'ended its transaction',
+    );
     await expect(shared.once('b', () => Promise.reject(new Error('no')), { tx })).rejects.toThrow('no');
-    await expect(shared.once('c', () => tx.commit(), { tx })).rejects.toThrow('has ended');
+    await expect(shared.once('c', () => tx.commit(), { tx })).rejects.toThrow('ended its transaction');
     await tx.beginTransaction();
     expect((await pool.query('select name from quorate_record'))[0]).toEqual([]);
     await pool.query("insert into quorate_record values ('once/a', '', 0), ('once/b', '', 0)");

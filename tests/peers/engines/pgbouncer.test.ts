@@ -50,7 +50,7 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
     await sql.end();
     await expect(
       postgres(postgresJs3(Object.assign(settings, { max_pipeline: 1 }))).once('x', () => 1),
-    ).rejects.toThrow('version 4');
+    ).rejects.toThrow('postgres.js 4');
   });
 
   test('postgres.js gets all answers when it waits for each before it sends the next query', async () => {

@@ -224,7 +224,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     onTestFinished(() => tx.release(true));
     await tx.query('begin');
     const work = () => tx.query('rollback and chain').then(() => shared.once('of the next', () => 1, { tx }));
-    await expect(shared.once('k', work, { tx })).rejects.toThrow('has ended');
+    await expect(shared.once('k', work, { tx })).rejects.toThrow('ended its transaction');
     await tx.query('commit');
     const outside = { query: tx.query.bind(tx) };
     await expect(shared.once('k', () => expect.unreachable(), { tx: outside })).rejects.toThrow(

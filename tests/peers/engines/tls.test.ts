@@ -112,7 +112,7 @@ describe('over TLS', () => {
       await expectListed(`etcd://127.0.0.1:${port}`);
       const misnamed = ['--tls-ca', authority.caFile, '--tls-names', 'other.test'];
       expect((await quorate(['locks', '--engine', `etcd://127.0.0.1:${port}`, ...misnamed])).err).toContain(
-        'as --tls-names',
+        'or set --tls-names',
       );
       const stranger = await quorate(['locks', '--engine', `etcds://127.0.0.1:${port}`]);
       expect(stranger).toMatchObject({ status: 1, err: expect.stringContaining('pass its CA as --tls-ca') });
