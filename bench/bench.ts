@@ -1,4 +1,4 @@
-/** `npm run bench -- NAME [--short] [--runs N] [--only a,b]`: side by side with a peer that is measured in the same run. */
+/** Entry point of `npm run bench`. Most benchmarks compare Quorate with a peer measured in the same run. */
 import { parseArgs } from 'node:util';
 import { benchCore } from './core/main.ts';
 import { benchEmbedded } from './embedded/main.ts';
@@ -12,39 +12,39 @@ import { benchShuffleSharding } from './shuffle-sharding/main.ts';
 import { benchStore } from './store/main.ts';
 import { benchTls } from './tls/main.ts';
 
-const say = (text: string): void => {
+const print = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
 
 const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys N]
 
-  core               the consistent core beside a real etcd; the default
-  embedded           data that processes hold themselves beside ioredis with a Redis on the same machine
-  engines            locks, limits, an outbox and jobs on Redis and PostgreSQL beside the packages for them; needs the servers' programs
-  groups             a hundred Raft groups on three nodes beside one
-  members            a thousand simulated processes: who finds out that one has died, when, and how often wrongly
-  partitioning       balance, movement and lookup cost of the ways to place keys
-  patterns           each pattern beside the npm package for it
-  ready              each ready-made form beside the npm package for it, and beside its kernel
-  shuffle-sharding   how many customers share a fate
-  store              shared data behind Redis's protocol beside Redis with two replicas and the same promise, and alone
-  tls                clusters with certificates on every connection beside the same without, and beside etcd
+  core               a three-node Raft cluster compared with etcd (default)
+  embedded           the in-process store compared with ioredis and a local Redis
+  engines            locks, rate limits, the outbox and cron jobs compared with npm packages; needs Redis or PostgreSQL
+  groups             a hundred Raft groups on three nodes compared with one group
+  members            failure detection time and false positives among up to 1,000 simulated members
+  partitioning       balance, key movement and lookup cost of the key placement methods
+  patterns           each pattern compared with its npm peers
+  ready              each function of quorate/ready compared with its npm peers and with the pattern it wraps
+  shuffle-sharding   shard overlap and blast radius
+  store              the Redis protocol compared with a replicated and a standalone Redis
+  tls                Quorate and etcd clusters, with and without mutual TLS
 
-  --short      a quick look
-  --runs N     how often each side is measured: by default 5 times, patterns and ready 9 times
-  --only a,b   patterns, ready: these groups only
-  --keys N     store: how many keys there are; by default a million`;
+  --short      run a smaller, quicker version
+  --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
+  --only a,b   run only these groups (patterns and ready)
+  --keys N     number of keys (store; default: 1,000,000)`;
 
 interface Options {
   readonly name: string;
   readonly short: boolean;
-  /** As asked for. */
+  /** The value of `--runs`, or undefined for the benchmark's default. */
   readonly runs: number | undefined;
   readonly only: readonly string[];
   readonly keys: number | undefined;
 }
 
-/** Undefined when there is nothing to measure: the reason has been said. */
+/** Parses the command line. Returns undefined after printing the help text or a usage error. */
 function readOptions(): Options | undefined {
   try {
     const { values, positionals } = parseArgs({
@@ -58,12 +58,12 @@ function readOptions(): Options | undefined {
       },
     });
     const [name = 'core', ...more] = positionals;
-    if (more.length > 0) throw new Error(`one benchmark at a time: ${positionals.join(', ')}`);
+    if (more.length > 0) throw new Error(`expected one benchmark name, got ${positionals.join(', ')}`);
     const [runs, keys] = [countIn('--runs', values.runs), countIn('--keys', values.keys)];
     if (!values.help) return { name, short: values.short, runs, keys, only: values.only?.split(',') ?? [] };
-    say(HELP);
+    print(HELP);
   } catch (error) {
-    say(`bench: ${(error as Error).message}\n\n${HELP}`);
+    print(`bench: ${(error as Error).message}\n\n${HELP}`);
     process.exitCode = 2;
   }
   return undefined;
@@ -73,10 +73,10 @@ function countIn(option: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const count = Number(text);
   if (Number.isSafeInteger(count) && count >= 1) return count;
-  throw new Error(`${option} expects a whole number from 1 on, got ${text}`);
+  throw new Error(`${option} must be a positive integer, got ${text}`);
 }
 
-/** The exit status. */
+/** Runs the named benchmark and returns the exit status. */
 async function bench({ name, short, runs: asked, only, keys }: Options): Promise<number> {
   const runs = asked ?? (short ? 1 : 5);
   switch (name) {
@@ -91,10 +91,10 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
             pageKeys: [10_000, 100_000, 1_000_000],
             checkPerf: true,
           };
-      return benchCore({ runs, ...size }, say);
+      return benchCore({ runs, ...size }, print);
     }
     case 'embedded':
-      return benchEmbedded({ runs, ...(short ? { keys: 1000, forMs: 200 } : { keys: 10_000, forMs: 1000 }) }, say);
+      return benchEmbedded({ runs, ...(short ? { keys: 1000, forMs: 200 } : { keys: 10_000, forMs: 1000 }) }, print);
     case 'engines':
       return benchEngines(
         {
@@ -102,49 +102,49 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
           hasJobs: !short,
           ...(short ? { forMs: 200, messages: 50, backlog: 300 } : { forMs: 1000, messages: 1000, backlog: 5000 }),
         },
-        say,
+        print,
       );
     case 'groups':
-      return benchGroups({ runs, seconds: short ? 2 : 5 }, say);
+      return benchGroups({ runs, seconds: short ? 2 : 5 }, print);
     case 'members':
       return benchMembers(
         short ? { sizes: [100], busy: 50, deaths: 3 } : { sizes: [10, 100, 1000], busy: 100, deaths: 5 },
-        say,
+        print,
       );
     case 'partitioning':
       return benchPartitioning(
         short ? { runs, keys: 100_000, nodes: [10] } : { runs, keys: 1_000_000, nodes: [10, 100] },
-        say,
+        print,
       );
     case 'patterns':
     case 'ready': {
       const effort = short
         ? { warmUpMs: 200, rounds: asked ?? 3, roundMs: 15 }
         : { warmUpMs: 500, rounds: asked ?? 9, roundMs: 60 };
-      return benchPatterns({ effort, only, ...(name === 'ready' ? { groups: READY_GROUPS } : {}) }, say);
+      return benchPatterns({ effort, only, ...(name === 'ready' ? { groups: READY_GROUPS } : {}) }, print);
     }
     case 'shuffle-sharding': {
       const size = short
         ? { hands: 1_000, pairs: 50_000, customers: 300 }
         : { hands: 20_000, pairs: 1_000_000, customers: 10_000 };
-      return benchShuffleSharding(size, say);
+      return benchShuffleSharding(size, print);
     }
     case 'store':
       return benchStore(
         short
           ? { runs, keys: keys ?? 10_000, forMs: 300, more: 0 }
           : { runs, keys: keys ?? 1_000_000, forMs: 2000, more: 4 },
-        say,
+        print,
       );
     case 'tls':
-      return benchTls({ runs, seconds: short ? 0.3 : 2 }, say);
+      return benchTls({ runs, seconds: short ? 0.3 : 2 }, print);
     default:
-      say(`bench: there is no benchmark called ${name}\n\n${HELP}`);
+      print(`bench: unknown benchmark ${name}\n\n${HELP}`);
       return 2;
   }
 }
 
 const options = readOptions();
 if (options !== undefined) process.exitCode = await bench(options);
-// Connections that a measured side left half open must not hold the process.
+// Exit explicitly, because a measured client may have left half-open connections that keep the event loop alive.
 process.exit();

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { Credentials } from '@quorate/env/node';
 import { quorateScript } from './processes.ts';
 
-/** For three nodes on this machine and a client, all of one authority. */
+/** Certificates for three local nodes and one client, all signed by the same CA. */
 export interface Certificates {
-  /** By node: the directory with `tls.crt`, `tls.key` and `ca.crt`. */
+  /** For each node, the directory that contains `tls.crt`, `tls.key` and `ca.crt`. */
   readonly nodes: readonly string[];
   readonly client: Credentials;
 }
 
-/** Made by `quorate certs`, as for any small cluster. */
+/** Generates the certificates in `directory` with `quorate certs`. */
 export async function makeCertificates(directory: string): Promise<Certificates> {
   const names = ['n0', 'n1', 'n2'];
   const subjects = names.map((name) => `${name}=127.0.0.1`);

@@ -1,7 +1,7 @@
-/** etcd's own benchmark, `etcdctl check perf`, against both sides: a minute of writes by 1,000 clients, paced at 15,000 a second. */
+/** The result of `etcdctl check perf`: 1,000 clients write for one minute, limited to 15,000 writes per second. */
 import { spawn } from 'node:child_process';
 import type { Address } from '@quorate/env';
-import { attached } from '../leftovers.ts';
+import { killOnExit } from '../cleanup.ts';
 import { findProgram } from './processes.ts';
 
 export interface CheckPerf {
@@ -9,7 +9,7 @@ export interface CheckPerf {
   readonly slowestMs: number;
 }
 
-/** Undefined when there is no etcdctl. Rejects when it says something that is not understood. */
+/** Runs `etcdctl check perf`. Returns undefined if etcdctl is not installed. Rejects if its output cannot be parsed. */
 export async function checkPerf(endpoints: readonly Address[]): Promise<CheckPerf | undefined> {
   const program = findProgram('etcdctl');
   if (program === undefined) return undefined;
@@ -19,10 +19,10 @@ export async function checkPerf(endpoints: readonly Address[]): Promise<CheckPer
   return { writesPerSecond, slowestMs: figureIn(text, /Slowest request took (?:too long: )?([\d.]+)s/) * 1000 };
 }
 
-/** What it prints, without the progress bar's many forms. Its exit status only says whether its own marks were met. */
+/** Returns the end of the program's output. The exit status is ignored: it only reports etcdctl's own thresholds. */
 function outputOf(program: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = attached(
+    const child = killOnExit(
       spawn(program, args, {
         stdio: ['ignore', 'pipe', 'pipe'],
         env: { ...process.env, ETCDCTL_API: '3' },
@@ -39,13 +39,13 @@ function outputOf(program: string, args: readonly string[]): Promise<string> {
   });
 }
 
-/** The figures come last. */
+/** Characters of output to keep. The results come last, after many redraws of the progress bar. */
 const TEXT_MAX = 2000;
 
 function figureIn(text: string, pattern: RegExp): number {
   const found = pattern.exec(text)?.[1];
   if (found === undefined) {
-    throw new Error(`expected ${pattern} in what it prints, which ends with: ${text.trimEnd().split('\n').at(-1)}`);
+    throw new Error(`the output of etcdctl does not match ${pattern}; its last line is: ${text.trimEnd().split('\n').at(-1)}`);
   }
   return Number(found);
 }

@@ -1,23 +1,26 @@
-/** What the core's benchmark asks of each side. */
+/** The client operations that the `core` benchmark measures on each implementation. */
 export interface Contender {
-  /** As the table shows it. */
+  /** The label in the results table. */
   readonly name: string;
   put(key: string, value: Uint8Array): Promise<unknown>;
   /** A linearizable read of one key. */
   get(key: string): Promise<unknown>;
-  /** A linearizable read of the first `count` keys from `from` on. */
+  /** A linearizable read of `count` keys, starting at `from`. */
   page(from: string, count: number): Promise<unknown>;
-  /** Opens `count` watches of one key; each calls `seen` once per change. Resolves when all are established. */
+  /**
+   * Opens `count` watches on one key, each calling `seen` once per change. Resolves, when all are established, with a
+   * function that cancels them.
+   */
   watch(key: string, count: number, seen: () => void): Promise<() => Promise<void>>;
   close(): Promise<void>;
 }
 
-/** Three processes on loopback with data on this machine's disk, both sides with fsync before every acknowledgement. */
+/** Three server processes on loopback. They store data on the local disk and fsync before every acknowledgement. */
 export interface Cluster {
   readonly name: string;
-  /** Of all processes that are alive. */
+  /** The IDs of the running processes. */
   readonly pids: readonly number[];
-  /** The index of the leader. */
+  /** Waits for a leader and returns its index. */
   leader(): Promise<number>;
   kill(index: number): Promise<void>;
   restart(index: number): Promise<void>;

@@ -2,13 +2,13 @@ import { join } from 'node:path';
 import type { Address } from '@quorate/env';
 import type { Credentials } from '@quorate/env/node';
 import { GrpcClient, STATUS } from '@quorate/gateways/etcd/client';
-import { removeDirectory, temporaryDirectory } from '../leftovers.ts';
+import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import type { Certificates } from './certificates.ts';
 import type { Cluster } from './contender.ts';
 import { freePorts } from './free-ports.ts';
 import { Process, pause } from './processes.ts';
 
-/** A real etcd of three members with its default settings, as packaged. */
+/** A three-member etcd cluster with default settings, apart from a larger storage quota. */
 export class EtcdCluster implements Cluster {
   readonly name = 'etcd';
   readonly addresses: readonly Address[];
@@ -28,7 +28,7 @@ export class EtcdCluster implements Cluster {
     this.#credentials = credentials;
   }
 
-  /** With certificates all connections are encrypted, and both ends of each show one. */
+  /** Starts the cluster. With `certificates`, every connection uses mutual TLS. */
   static async start(program: string, certificates?: Certificates): Promise<EtcdCluster> {
     const scheme = certificates === undefined ? 'http' : 'https';
     const directory = temporaryDirectory('quorate-bench-etcd-');
@@ -75,7 +75,7 @@ export class EtcdCluster implements Cluster {
 
   async restart(index: number): Promise<void> {
     this.#processes[index]!.start();
-    await answers(this.addresses[index]!, this.#credentials);
+    await waitUntilResponsive(this.addresses[index]!, this.#credentials);
   }
 
   async stop(): Promise<void> {
@@ -91,26 +91,26 @@ function tlsFlags(directory: string): string[] {
   ]);
 }
 
-/** Asks all members through etcd's protocol, which both sides speak, until one says that it leads. */
+/** Polls the members with etcd's Status RPC, which Quorate also implements, and returns the leader's index. */
 export async function leaderByStatus(addresses: readonly Address[], credentials?: Credentials): Promise<number> {
   for (let attempt = 0; attempt < 600; attempt++) {
     for (const [index, address] of addresses.entries())
       if ((await roleOf(address, credentials)) === 'leader') return index;
     await pause(50);
   }
-  throw new Error('no member leads after 30 seconds');
+  throw new Error('no leader was elected within 30 seconds');
 }
 
-/** Resolves when the member there answers. */
-export async function answers(address: Address, credentials?: Credentials): Promise<void> {
+/** Waits until the member at `address` responds. */
+export async function waitUntilResponsive(address: Address, credentials?: Credentials): Promise<void> {
   for (let attempt = 0; attempt < 1200; attempt++) {
     if ((await roleOf(address, credentials)) !== undefined) return;
     await pause(50);
   }
-  throw new Error(`the member at ${address.host}:${address.port} does not answer after a minute`);
+  throw new Error(`the member at ${address.host}:${address.port} did not respond within a minute`);
 }
 
-/** Undefined when nothing answers there. */
+/** Returns the member's role, or undefined if it does not respond. */
 async function roleOf(address: Address, credentials: Credentials | undefined): Promise<'leader' | 'other' | undefined> {
   let client: GrpcClient | undefined;
   try {

@@ -3,17 +3,17 @@ import type { Credentials } from '@quorate/env/node';
 import { GrpcClient, PUT, RANGE, WATCH } from '@quorate/gateways/etcd/client';
 import type { Contender } from './contender.ts';
 
-/** What is absent in every put. */
+/** Default values for the optional fields of a put request. */
 const plain = { lease: 0, prevKv: false, ignoreValue: false, ignoreLease: false };
 const rangeRequest = RANGE.request.create();
 const watchCreate = { ...WATCH.request.create() };
 
 const TO_THE_END = new Uint8Array(1);
 
-/** Connections that the calls are spread over: what a service with several workers would open. */
+/** Calls are spread over this many connections, as in a service with several workers. */
 const CONNECTIONS = 8;
 
-/** etcd's protocol against one member, with the same client for both sides. */
+/** A client of one member over the etcd protocol. The same client is used for etcd and for Quorate. */
 export class EtcdContender implements Contender {
   readonly name: string;
   readonly #clients: readonly GrpcClient[];
@@ -56,7 +56,7 @@ export class EtcdContender implements Contender {
     };
   }
 
-  /** Several watches share a stream, as etcd's own client does it. Resolves when all of them are established. */
+  /** Opens `count` watches on one shared stream, as etcd's own client does. Resolves when all are established. */
   #stream(client: GrpcClient, key: string, count: number, seen: () => void): Promise<() => void> {
     return new Promise((resolve, reject) => {
       let created = 0;
@@ -66,7 +66,7 @@ export class EtcdContender implements Contender {
           if (response.created && created === count) resolve(() => stream.cancel());
           for (let i = 0; i < response.events.length; i++) seen();
         },
-        ended: (error) => reject(error ?? new Error('the watch ended')),
+        ended: (error) => reject(error ?? new Error('the watch stream ended')),
       });
       const range = { key: Buffer.from(key), rangeEnd: new Uint8Array(), startRevision: 0, progressNotify: false };
       const createRequest = { ...range, filters: [], prevKv: false, watchId: 0, fragment: false };

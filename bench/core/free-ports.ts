@@ -1,8 +1,9 @@
 /**
- * Ports of 127.0.0.1 for servers that have to be told theirs, and stay theirs over a restart.
+ * Allocates loopback ports for servers that need a fixed port, also across restarts.
  *
- * A port that the system has chosen and got back may be its choice for the next connection of any process. These lie below the range that it chooses from,
- * in blocks: a process owns a block for as long as it listens on the block's first port, which is until it ends.
+ * An ephemeral port is unsafe for this: once released, the kernel may assign it to any other connection. These ports
+ * lie below the ephemeral range and are grouped in blocks. A process reserves a block by listening on its first port
+ * until the process exits.
  */
 import { createServer, type Server } from 'node:net';
 
@@ -10,13 +11,13 @@ const FIRST_PORT = 10_100;
 const BLOCK_PORTS = 50;
 const BLOCKS = 190;
 
-/** Of the newest block, those that have not been given to anybody. */
+/** The ports of the most recently reserved block that have not been handed out. */
 let unused: number[] = [];
 let lastCall: Promise<unknown> = Promise.resolve();
 
-/** So many ports in a row. */
+/** Returns `count` consecutive free ports. */
 export function freePorts(count: number): Promise<number[]> {
-  if (count >= BLOCK_PORTS) throw new RangeError(`at most ${BLOCK_PORTS - 1} ports at a time, not ${count}`);
+  if (count >= BLOCK_PORTS) throw new RangeError(`cannot allocate ${count} ports in one call; the maximum is ${BLOCK_PORTS - 1}`);
   const ports = lastCall.then(() => take(count));
   lastCall = ports;
   return ports;
@@ -37,7 +38,7 @@ async function take(count: number): Promise<number[]> {
 }
 
 async function claimBlock(): Promise<number[]> {
-  // From a place of its own, so that it seldom follows a process whose servers are still ending.
+  // Start at a block derived from the PID, to avoid the block of an earlier process whose servers are still exiting.
   for (let tried = 0; tried < BLOCKS; tried++) {
     const first = FIRST_PORT + ((process.pid + tried) % BLOCKS) * BLOCK_PORTS;
     const claim = await listenOn(first);
@@ -45,7 +46,7 @@ async function claimBlock(): Promise<number[]> {
     claim.unref();
     return Array.from({ length: BLOCK_PORTS - 1 }, (_, at) => first + 1 + at);
   }
-  throw new Error(`all ${BLOCKS} blocks of ports from ${FIRST_PORT} on are taken`);
+  throw new Error(`all ${BLOCKS} port blocks starting at port ${FIRST_PORT} are in use`);
 }
 
 function listenOn(port: number): Promise<Server | undefined> {

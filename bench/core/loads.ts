@@ -1,4 +1,4 @@
-/** The loads of the core's benchmark. Each is bounded in time and in what it keeps in flight. */
+/** The workloads of the `core` benchmark. Each has a bounded duration and a bounded number of requests in flight. */
 import type { Cluster, Contender } from './contender.ts';
 import { cpuSeconds, pause } from './processes.ts';
 
@@ -6,13 +6,13 @@ export interface Throughput {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** CPU seconds of the servers' processes per 10,000 operations. */
+  /** CPU seconds used by the server processes per 10,000 operations. */
   readonly serverCpu: number;
-  /** Operations that failed, as those under way do when the leader changes. They count for nothing else. */
+  /** Failed operations, such as those in flight during a leader change. They are excluded from the other figures. */
   readonly failed: number;
 }
 
-/** With more failures than this share of all, there is nothing to measure. */
+/** A measurement is rejected if more than this fraction of its operations fail. */
 const FAILED_SHARE_MAX = 0.05;
 
 const KEYS = 10_000;
@@ -27,7 +27,7 @@ export const getOf =
   (i: number): Promise<unknown> =>
     contender.get(`bench/${i % KEYS}`);
 
-/** Keeps `inFlight` operations going for `seconds`. */
+/** Measures throughput and latency while keeping `inFlight` operations running for `seconds`. */
 export async function throughput(
   cluster: Cluster,
   operation: (i: number) => Promise<unknown>,
@@ -66,17 +66,17 @@ export async function throughput(
   return { perSecond: (count - failed) / elapsed, p50Ms: at(0.5), p99Ms: at(0.99), serverCpu, failed };
 }
 
-/** Milliseconds from a put until the last of `watchers` has heard of it; the median of `rounds`. */
+/** Returns the median time, in milliseconds over `rounds` rounds, from a put until all watchers have been notified. */
 export async function watchFanOut(contender: Contender, watchers: number, rounds: number): Promise<number> {
-  let heard = 0;
+  let notified = 0;
   let all: () => void = () => {};
   const stop = await contender.watch('bench/watched', watchers, () => {
-    heard += 1;
-    if (heard === watchers) all();
+    notified += 1;
+    if (notified === watchers) all();
   });
   const times: number[] = [];
   for (let round = 0; round < rounds; round++) {
-    heard = 0;
+    notified = 0;
     const done = new Promise<void>((resolve) => {
       all = resolve;
     });
@@ -90,8 +90,8 @@ export async function watchFanOut(contender: Contender, watchers: number, rounds
   return times[Math.floor(times.length / 2)]!;
 }
 
-/** Milliseconds from the leader's death to the first write acknowledged by the others, asked of them every few milliseconds. */
-export async function leaderGap(cluster: Cluster, connect: (survivor: number) => Promise<Contender>): Promise<number> {
+/** Kills the leader and returns the milliseconds until a surviving member acknowledges a write. */
+export async function leaderDowntime(cluster: Cluster, connect: (survivor: number) => Promise<Contender>): Promise<number> {
   const leader = await cluster.leader();
   const survivors = await Promise.all([1, 2].map((step) => connect((leader + step) % 3)));
   const killedAt = performance.now();
@@ -102,7 +102,7 @@ export async function leaderGap(cluster: Cluster, connect: (survivor: number) =>
       try {
         await Promise.race([
           contender.put('bench/gap', VALUE),
-          pause(1000).then(() => Promise.reject(new Error('no answer'))),
+          pause(1000).then(() => Promise.reject(new Error('the write timed out'))),
         ]);
         acknowledgedAt ||= performance.now();
       } catch {
@@ -118,7 +118,7 @@ export async function leaderGap(cluster: Cluster, connect: (survivor: number) =>
   return acknowledgedAt === 0 ? Number.POSITIVE_INFINITY : acknowledgedAt - killedAt;
 }
 
-/** Reads of `PAGE_KEYS` keys, beginning all over the first `count` keys that `fill` writes. */
+/** Creates an operation that reads `PAGE_KEYS` keys, from start keys spread over the first `count` keys of `fill`. */
 export const pageOf =
   (count: number) =>
   (contender: Contender) =>
@@ -129,7 +129,7 @@ const PAGE_KEYS = 100;
 
 const filled = (i: number): string => `fill/${String(i).padStart(8, '0')}`;
 
-/** Writes different keys until there are `count`, of which the first `next` are there, and returns when all are acknowledged. */
+/** Writes the keys numbered `next` to `count - 1`, and resolves when all writes are acknowledged. */
 export async function fill(contender: Contender, count: number, next = 0): Promise<void> {
   const worker = async (): Promise<void> => {
     while (next < count) {

@@ -1,11 +1,11 @@
 /**
- * The consistent core beside a real etcd, in one run: three processes each on loopback, both with fsync before every
- * acknowledgement, loaded in turn, several times, by the same program.
+ * Compares a Quorate cluster with etcd. Each runs as three processes on loopback and fsyncs before every
+ * acknowledgement. The same load generator alternates between them for several runs.
  */
 import { type CheckPerf, checkPerf } from './check-perf.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import { EtcdContender } from './etcd-contender.ts';
-import { fill, getOf, leaderGap, pageOf, putOf, throughput, watchFanOut } from './loads.ts';
+import { fill, getOf, leaderDowntime, pageOf, putOf, throughput, watchFanOut } from './loads.ts';
 import { NativeContender } from './native-contender.ts';
 import { findProgram, residentBytes } from './processes.ts';
 import { QuorateCluster } from './quorate-cluster.ts';
@@ -18,40 +18,40 @@ export interface CoreBenchOptions {
   readonly gapRounds: number;
   readonly watchers: number;
   readonly fillKeys: number;
-  /** Pages are read from so many keys, one after the other; ascending. */
+  /** The numbers of stored keys at which paged reads are measured, in ascending order. */
   readonly pageKeys: readonly number[];
-  /** Whether `etcdctl check perf` is run, once on each side: it takes a minute each. */
+  /** Whether to run `etcdctl check perf`, which takes a minute per cluster. */
   readonly checkPerf: boolean;
 }
 
 const ETCD = 'etcd';
-const GATEWAY = 'quorate, etcd protocol';
-const NATIVE = 'quorate, native';
+const GATEWAY = 'Quorate, etcd protocol';
+const NATIVE = 'Quorate, native';
 
-/** Resolves with the exit status: 2 when there is no etcd to compare with. */
-export async function benchCore(options: CoreBenchOptions, say: (text: string) => void): Promise<number> {
+/** Runs the benchmark and returns the exit status, which is 2 if etcd is not installed. */
+export async function benchCore(options: CoreBenchOptions, print: (text: string) => void): Promise<number> {
   const program = findProgram('etcd');
   if (program === undefined) {
-    say(
-      'bench core: no etcd found on this machine (Debian: apt-get install etcd-server), so there is nothing to compare with',
+    print(
+      'bench core: etcd is not installed (on Debian: apt-get install etcd-server)',
     );
     return 2;
   }
   const figures: Figure[] = [];
-  // Pages have clusters of their own: a million keys more would be in the way of everything else.
+  // Paged reads use fresh clusters, because their million keys would distort the other measurements.
   for (const part of [measure, pages]) {
     const etcd = await EtcdCluster.start(program);
     const quorate = await QuorateCluster.start();
     try {
-      figures.push(...(await part(etcd, quorate, options, say)));
+      figures.push(...(await part(etcd, quorate, options, print)));
     } finally {
       await Promise.all([etcd.stop(), quorate.stop()]);
     }
   }
-  say(
-    `\nThree processes each on this machine; fsync before every acknowledgement on both sides; values of 256 bytes; ${options.runs} runs in turn.\n`,
+  print(
+    `\nThree local processes per cluster, fsync before every acknowledgement, 256-byte values, ${options.runs} alternating runs.\n`,
   );
-  say(table(figures));
+  print(table(figures));
   return 0;
 }
 
@@ -64,12 +64,12 @@ async function connectAll(etcd: EtcdCluster, quorate: QuorateCluster): Promise<S
   ];
 }
 
-/** What a page costs must not depend on how many keys there are besides. */
+/** Measures paged reads. The cost of a page should not depend on the total number of keys. */
 async function pages(
   etcd: EtcdCluster,
   quorate: QuorateCluster,
   options: CoreBenchOptions,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<Figure[]> {
   const sides = await connectAll(etcd, quorate);
   const figures: Figure[] = [];
@@ -77,8 +77,8 @@ async function pages(
   for (const count of options.pageKeys) {
     for (const { name, contender } of sides) if (name !== GATEWAY) await fill(contender, count, have);
     have = count;
-    const what = `pages of 100 keys, among ${count.toLocaleString('en-US')}`;
-    figures.push(...(await rates(what, sides, pageOf(count), 10, options, say)));
+    const label = `pages of 100 keys out of ${count.toLocaleString('en-US')}`;
+    figures.push(...(await rates(label, sides, pageOf(count), 10, options, print)));
   }
   for (const { contender } of sides) await contender.close();
   return figures;
@@ -88,26 +88,26 @@ async function measure(
   etcd: EtcdCluster,
   quorate: QuorateCluster,
   options: CoreBenchOptions,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<Figure[]> {
   const sides = await connectAll(etcd, quorate);
-  // Memory first, while nothing but these keys is there.
-  const memory = await memoryAfterFill(sides, options, say);
+  // Measure memory first, before the other workloads add their keys.
+  const memory = await memoryAfterFill(sides, options, print);
   for (const { cluster, contender } of sides) await throughput(cluster, putOf(contender), 100, 1);
   const figures = [
-    ...(await rates('writes, one client, one at a time', sides, putOf, 1, options, say, { [NATIVE]: 1.2 })),
-    ...(await rates('writes, 100 in flight', sides, putOf, 100, options, say)),
-    ...(await rates('writes, 1,000 in flight', sides, putOf, 1000, options, say, { [GATEWAY]: 4, [NATIVE]: 5 })),
-    ...(await rates('linearizable reads, 100 in flight', sides, getOf, 100, options, say)),
-    ...(await rates('linearizable reads, 1,000 in flight', sides, getOf, 1000, options, say)),
-    await fanOut(sides, options, say),
+    ...(await rates('writes, one at a time', sides, putOf, 1, options, print, { [NATIVE]: 1.2 })),
+    ...(await rates('writes, 100 in flight', sides, putOf, 100, options, print)),
+    ...(await rates('writes, 1,000 in flight', sides, putOf, 1000, options, print, { [GATEWAY]: 4, [NATIVE]: 5 })),
+    ...(await rates('linearizable reads, 100 in flight', sides, getOf, 100, options, print)),
+    ...(await rates('linearizable reads, 1,000 in flight', sides, getOf, 1000, options, print)),
+    await fanOut(sides, options, print),
   ];
   for (const { contender } of sides) await contender.close();
-  const perf = options.checkPerf ? await etcdctlLoad(etcd, quorate, say) : [];
-  return [...figures, ...perf, memory, await gaps(etcd, quorate, options, say)];
+  const perf = options.checkPerf ? await etcdctlLoad(etcd, quorate, print) : [];
+  return [...figures, ...perf, memory, await gaps(etcd, quorate, options, print)];
 }
 
-async function etcdctlLoad(etcd: EtcdCluster, quorate: QuorateCluster, say: (text: string) => void): Promise<Figure[]> {
+async function etcdctlLoad(etcd: EtcdCluster, quorate: QuorateCluster, print: (text: string) => void): Promise<Figure[]> {
   const results = new Map<string, CheckPerf>();
   for (const [name, addresses] of [
     [ETCD, etcd.addresses],
@@ -117,41 +117,41 @@ async function etcdctlLoad(etcd: EtcdCluster, quorate: QuorateCluster, say: (tex
     try {
       result = await checkPerf(addresses);
     } catch (error) {
-      say(`etcdctl check perf: ${name}: left out: ${(error as Error).message}`);
+      print(`etcdctl check perf: ${name}: skipped: ${(error as Error).message}`);
       return [];
     }
     if (result === undefined) {
-      say('etcdctl check perf: no etcdctl found on this machine (Debian: apt-get install etcd-client), left out');
+      print('etcdctl check perf: skipped because etcdctl is not installed (on Debian: apt-get install etcd-client)');
       return [];
     }
     results.set(name, result);
-    say(`etcdctl check perf: ${name}: ${result.writesPerSecond} writes/s, slowest ${result.slowestMs.toFixed(0)} ms`);
+    print(`etcdctl check perf: ${name}: ${result.writesPerSecond} writes/s, slowest ${result.slowestMs.toFixed(0)} ms`);
   }
   const pick = (read: (one: CheckPerf) => number): Map<string, number[]> =>
     new Map([...results].map(([name, one]) => [name, [read(one)]]));
   const writes = pick(({ writesPerSecond }) => writesPerSecond);
   return [
-    { what: 'etcdctl check perf, 1,000 clients paced at 15,000/s', unit: '/s', better: 'higher', samples: writes },
-    { what: '… slowest request', unit: 'ms', better: 'lower', samples: pick(({ slowestMs }) => slowestMs) },
+    { label: 'etcdctl check perf, 1,000 clients paced at 15,000/s', unit: '/s', better: 'higher', samples: writes },
+    { label: '… slowest request', unit: 'ms', better: 'lower', samples: pick(({ slowestMs }) => slowestMs) },
   ];
 }
 
-async function fanOut(sides: readonly Side[], options: CoreBenchOptions, say: (text: string) => void): Promise<Figure> {
+async function fanOut(sides: readonly Side[], options: CoreBenchOptions, print: (text: string) => void): Promise<Figure> {
   const samples = new Map<string, number[]>(sides.map(({ name }) => [name, []]));
   for (let run = 0; run < options.runs; run++) {
     for (const { name, contender } of sides) {
       const ms = await watchFanOut(contender, options.watchers, 60);
       samples.get(name)!.push(ms);
-      say(`watch fan-out to ${options.watchers}: ${name}: ${ms.toFixed(1)} ms`);
+      print(`watch fan-out to ${options.watchers}: ${name}: ${ms.toFixed(1)} ms`);
     }
   }
-  return { what: `a change reaches ${options.watchers} watchers`, unit: 'ms', better: 'lower', samples };
+  return { label: `time to notify ${options.watchers} watchers`, unit: 'ms', better: 'lower', samples };
 }
 
 async function memoryAfterFill(
   sides: readonly Side[],
   options: CoreBenchOptions,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<Figure> {
   const samples = new Map<string, number[]>();
   for (const { name, cluster, contender } of sides) {
@@ -159,10 +159,10 @@ async function memoryAfterFill(
     await fill(contender, options.fillKeys);
     const mebibytes = residentBytes(cluster.pids) / 1024 ** 2;
     samples.set(name, [mebibytes]);
-    say(`resident memory after ${options.fillKeys} keys: ${name}: ${mebibytes.toFixed(0)} MiB`);
+    print(`resident memory after ${options.fillKeys} keys: ${name}: ${mebibytes.toFixed(0)} MiB`);
   }
   return {
-    what: `memory of the largest process after ${options.fillKeys} keys`,
+    label: `memory of the largest process after ${options.fillKeys} keys`,
     unit: 'MiB',
     better: 'lower',
     samples,
@@ -173,7 +173,7 @@ async function gaps(
   etcd: EtcdCluster,
   quorate: QuorateCluster,
   options: CoreBenchOptions,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<Figure> {
   const samples = new Map<string, number[]>([
     [ETCD, []],
@@ -184,10 +184,10 @@ async function gaps(
       [ETCD, etcd, etcd.addresses],
       [GATEWAY, quorate, quorate.etcd],
     ] as const) {
-      const ms = await leaderGap(cluster, (survivor) => EtcdContender.connect(name, addresses[survivor]!));
+      const ms = await leaderDowntime(cluster, (survivor) => EtcdContender.connect(name, addresses[survivor]!));
       samples.get(name)!.push(ms);
-      say(`leader killed: ${name}: ${ms.toFixed(0)} ms without an acknowledged write`);
+      print(`leader killed: ${name}: ${ms.toFixed(0)} ms without an acknowledged write`);
     }
   }
-  return { what: 'leader killed: time without writes', unit: 'ms', better: 'lower', samples };
+  return { label: 'write downtime after killing the leader', unit: 'ms', better: 'lower', samples };
 }

@@ -3,7 +3,7 @@ import type { Address } from '@quorate/env';
 import { type Credentials, createNodeEnv, type NodeEnv } from '@quorate/env/node';
 import type { Contender } from './contender.ts';
 
-/** The native client: one connection, with exactly-once sessions as always. */
+/** Quorate's native client, with one connection and its usual exactly-once session. */
 export class NativeContender implements Contender {
   readonly name: string;
   readonly #env: NodeEnv;

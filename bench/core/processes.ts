@@ -1,9 +1,9 @@
-/** Starting, measuring and stopping processes. Linux only: figures are read from /proc. */
+/** Starts, measures and stops server processes. Linux only, because measurements are read from /proc. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { attached } from '../leftovers.ts';
+import { killOnExit } from '../cleanup.ts';
 
 export const quorateScript: string = fileURLToPath(
   new URL('../../../packages/quorate/bin/quorate.js', import.meta.url),
@@ -16,7 +16,7 @@ export function findProgram(name: string): string | undefined {
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** One process of a cluster: the same command every time it is started. */
+/** A server process that can be stopped and restarted with the same command line. */
 export class Process {
   readonly #command: string;
   readonly #arguments: readonly string[];
@@ -32,7 +32,7 @@ export class Process {
   }
 
   start(): void {
-    this.#child = attached(spawn(this.#command, this.#arguments, { stdio: 'ignore' }));
+    this.#child = killOnExit(spawn(this.#command, this.#arguments, { stdio: 'ignore' }));
   }
 
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
@@ -41,9 +41,9 @@ export class Process {
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const ended = new Promise((resolve) => child.once('exit', resolve));
     child.kill(signal);
-    const insist = setTimeout(() => child.kill('SIGKILL'), 10_000);
+    const killTimer = setTimeout(() => child.kill('SIGKILL'), 10_000);
     await ended;
-    clearTimeout(insist);
+    clearTimeout(killTimer);
   }
 }
 
@@ -54,14 +54,14 @@ export function cpuSeconds(pids: readonly number[]): number {
   let ticks = 0;
   for (const pid of pids) {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // Behind the command's name, which may hold anything: fields 14 and 15 of proc(5).
+    // utime and stime are fields 14 and 15 in proc(5). Split after the command name, which may contain spaces.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     ticks += Number(fields[11]) + Number(fields[12]);
   }
   return ticks / TICKS_PER_SECOND;
 }
 
-/** Resident bytes of the largest of them. */
+/** Returns the largest resident set size among the processes, in bytes. */
 export function residentBytes(pids: readonly number[]): number {
   return Math.max(
     ...pids.map(

@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Address } from '@quorate/env';
 import type { Credentials } from '@quorate/env/node';
-import { removeDirectory, temporaryDirectory } from '../leftovers.ts';
+import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import type { Certificates } from './certificates.ts';
 import type { Cluster } from './contender.ts';
-import { answers, leaderByStatus } from './etcd-cluster.ts';
+import { waitUntilResponsive, leaderByStatus } from './etcd-cluster.ts';
 import { freePorts } from './free-ports.ts';
 import { Process, quorateScript } from './processes.ts';
 
@@ -32,7 +32,7 @@ export class QuorateCluster implements Cluster {
     this.#processes = processes;
   }
 
-  /** With certificates all connections are encrypted, and both ends of each show one. */
+  /** Starts the cluster. With `certificates`, every connection uses mutual TLS. */
   static async start(certificates?: Certificates): Promise<QuorateCluster> {
     const directory = temporaryDirectory('quorate-bench-');
     const ports = await freePorts(9);
@@ -77,10 +77,10 @@ export class QuorateCluster implements Cluster {
     return this.#processes[index]!.end('SIGKILL');
   }
 
-  /** Resolves once the member answers again: what it has to load takes its time. */
+  /** Restarts a member and waits until it has loaded its data and responds. */
   async restart(index: number): Promise<void> {
     this.#processes[index]!.start();
-    await answers(this.etcd[index]!, this.#credentials);
+    await waitUntilResponsive(this.etcd[index]!, this.#credentials);
   }
 
   async stop(): Promise<void> {

@@ -1,13 +1,13 @@
-/** One figure, measured several times on each side. */
+/** One metric, measured several times for each contender. */
 export interface Figure {
-  readonly what: string;
+  readonly label: string;
   readonly unit: string;
-  /** What a larger number means. */
+  /** Whether higher or lower values are better. */
   readonly better: 'higher' | 'lower';
-  /** By contender; the first one is the peer that the others are held against. */
+  /** Samples by contender name. The first contender is the baseline for the ratios. */
   readonly samples: ReadonlyMap<string, readonly number[]>;
-  /** Where an aim is set, by contender: the least ratio. */
-  readonly aims?: Readonly<Record<string, number>>;
+  /** The target ratio by contender name, for contenders that have one. */
+  readonly targets?: Readonly<Record<string, number>>;
 }
 
 export function median(samples: readonly number[]): number {
@@ -18,25 +18,25 @@ export function median(samples: readonly number[]): number {
 const digits = (value: number): string =>
   value >= 100 ? Math.round(value).toLocaleString('en-US') : value.toPrecision(3);
 
-/** How much better `value` is than the peer: above 1 is better, whichever direction that is. */
+/** Returns a contender's ratio to the baseline. Above 1 always means better, also where lower values are better. */
 export function ratio(figure: Figure, name: string): number {
   const [[, peer]] = [...figure.samples] as [[string, readonly number[]]];
   const own = median(figure.samples.get(name) ?? []);
   return figure.better === 'higher' ? own / median(peer) : median(peer) / own;
 }
 
-/** A Markdown table: median (minimum – maximum) and the ratio against the first contender. */
+/** Formats a Markdown table with the median, the range and the ratio to the baseline. */
 export function table(figures: readonly Figure[]): string {
-  const lines = ['| what | side | median (min – max) | ratio | aim |', '|---|---|---|---|---|'];
+  const lines = ['| Workload | Implementation | Median (min – max) | Ratio | Target |', '|---|---|---|---|---|'];
   for (const figure of figures) {
     let first = true;
     for (const [name, samples] of figure.samples) {
       const shown = `${digits(median(samples))} (${digits(Math.min(...samples))} – ${digits(Math.max(...samples))}) ${figure.unit}`;
-      const aim = figure.aims?.[name];
+      const target = figure.targets?.[name];
       const times = ratio(figure, name);
       const against = first ? '1' : Number.isFinite(times) ? `${times.toFixed(2)}×` : '–';
-      const held = aim === undefined ? '' : `≥ ${aim}× ${ratio(figure, name) >= aim ? 'reached' : 'not reached'}`;
-      lines.push(`| ${first ? figure.what : ''} | ${name} | ${shown} | ${against} | ${held} |`);
+      const held = target === undefined ? '' : `≥ ${target}× ${ratio(figure, name) >= target ? 'reached' : 'missed'}`;
+      lines.push(`| ${first ? figure.label : ''} | ${name} | ${shown} | ${against} | ${held} |`);
       first = false;
     }
   }

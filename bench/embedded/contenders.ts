@@ -3,14 +3,14 @@ import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { startNode } from 'quorate';
 import { freePorts } from '../core/free-ports.ts';
-import { attached } from '../leftovers.ts';
+import { killOnExit } from '../cleanup.ts';
 
 export interface Cart {
   readonly name: string;
   readonly items: readonly { readonly id: number; readonly count: number }[];
 }
 
-/** The data of one process of an application, by whatever holds it. */
+/** A store of shopping carts, as seen by one application process. */
 export interface Carts {
   get(key: string): Promise<unknown>;
   set(key: string, cart: Cart): Promise<unknown>;
@@ -19,7 +19,7 @@ export interface Carts {
 
 export interface Contender {
   readonly name: string;
-  /** In how many places a write is when it is acknowledged. */
+  /** The number of replicas that hold a write when it is acknowledged. */
   readonly copies: number;
   open(): Promise<Carts>;
 }
@@ -28,7 +28,7 @@ const OTHERS = 2;
 
 export const contenders = (redisPort: number): readonly Contender[] => [
   {
-    name: 'ioredis, Redis on this machine',
+    name: 'ioredis, local Redis',
     copies: 1,
     async open() {
       const client = new Redis({ port: redisPort, enableAutoPipelining: true });
@@ -40,7 +40,7 @@ export const contenders = (redisPort: number): readonly Contender[] => [
     },
   },
   embedded('Quorate, in three processes', 1),
-  embedded('Quorate, a write waits for two of them', 2),
+  embedded('Quorate, writes wait for two replicas', 2),
 ];
 
 function embedded(name: string, copies: number): Contender {
@@ -50,15 +50,15 @@ function embedded(name: string, copies: number): Contender {
     async open() {
       const ports = await freePorts(OTHERS + 1);
       const seeds = ports.map((port) => `127.0.0.1:${port}`);
-      const program = fileURLToPath(new URL('./other.js', import.meta.url));
-      const others = ports.slice(1).map((port) => attached(fork(program, [String(port), ...seeds])));
+      const program = fileURLToPath(new URL('./peer.js', import.meta.url));
+      const others = ports.slice(1).map((port) => killOnExit(fork(program, [String(port), ...seeds])));
       await Promise.all(others.map((each) => new Promise((resolve) => each.once('message', resolve))));
       const node = await startNode({ core: false, cluster: 'bench', port: ports[0], seeds });
-      await untilAllHave(() => node.store('ready').set('all', true, { copies: OTHERS + 1 }));
+      await retryUntilReplicated(() => node.store('ready').set('all', true, { copies: OTHERS + 1 }));
       const store = node.store<'register', Cart>('carts', { copies });
       return {
         get: (key) => store.get(key),
-        // On a machine that does more than this, an answer may take long.
+        // Use a long timeout, because acknowledgements can be slow on a busy machine.
         set: (key, cart) => store.set(key, cart, { timeoutMs: 60_000 }),
         async close() {
           for (const each of others) each.kill();
@@ -69,7 +69,7 @@ function embedded(name: string, copies: number): Contender {
   };
 }
 
-async function untilAllHave(write: () => Promise<void>): Promise<void> {
+async function retryUntilReplicated(write: () => Promise<void>): Promise<void> {
   for (;;) {
     try {
       return await write();

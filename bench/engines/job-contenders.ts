@@ -1,4 +1,4 @@
-/** What people use to run something by a schedule on one of several instances, each on the same server. */
+/** A scheduler that runs each cron job on one of several instances. All contenders use the same server. */
 import { type LogFunctionFactory, Logger, parseCronItems, run } from 'graphile-worker';
 import pg from 'pg';
 import PgBoss from 'pg-boss';
@@ -6,14 +6,14 @@ import { postgres } from 'quorate/engines/postgres';
 
 export interface JobContender {
   readonly name: string;
-  /** One instance of an application, which has all of `jobs`, each for `cron` in UTC. Gives what ends it. */
+  /** Starts an instance that schedules all `jobs` with `cron` (UTC). Resolves with a function that stops it. */
   start(jobs: readonly string[], cron: string, work: (job: string) => void): Promise<() => Promise<unknown>>;
 }
 
 const CONNECTIONS = 10;
 const SILENT: LogFunctionFactory = () => () => {};
 
-/** `options`: how often it looks at its schedules, at what they have sent, and at each queue. */
+/** Creates a pg-boss contender. `options` sets its polling intervals for schedules, scheduled jobs and queues. */
 function pgBoss(name: string, options: PgBoss.ConstructorOptions): JobContender {
   return {
     name,
@@ -21,7 +21,7 @@ function pgBoss(name: string, options: PgBoss.ConstructorOptions): JobContender 
       const boss = new PgBoss({ max: CONNECTIONS, ...options });
       boss.on('error', () => {});
       await boss.start();
-      // A schedule belongs to a queue, so each job has its own.
+      // In pg-boss a schedule belongs to a queue, so each job needs its own queue.
       for (const job of jobs) {
         await boss.createQueue(job);
         await boss.schedule(job, cron);
@@ -55,7 +55,7 @@ export const JOB_CONTENDERS: readonly JobContender[] = [
     },
   },
   pgBoss('pg-boss', {}),
-  pgBoss('pg-boss, looking as often as it can', {
+  pgBoss('pg-boss, shortest polling intervals', {
     cronMonitorIntervalSeconds: 1,
     cronWorkerIntervalSeconds: 1,
     pollingIntervalSeconds: 0.5,

@@ -1,38 +1,41 @@
-/** Jobs that are all due at one full minute, which is the finest schedule that all sides have. So each side takes a minute, and is measured once. */
+/**
+ * Measures cron jobs that are all due at the same full minute, the finest resolution that all contenders support. Each
+ * contender therefore takes about a minute and is measured only once.
+ */
 import { setTimeout } from 'node:timers/promises';
 import { median } from '../core/report.ts';
-import type { Measure } from './in-turns.ts';
+import type { Measure } from './measure.ts';
 import type { JobContender } from './job-contenders.ts';
 import { requestsSent } from './requests.ts';
 
 const JOBS = 20;
 const INSTANCES = 3;
 const MINUTE_MS = 60_000;
-/** For all instances to start before the jobs are due. */
+/** Time allowed for all instances to start before the jobs are due. */
 const START_MS = 10_000;
-/** From then on. pg-boss looks at its schedules every 30 seconds, and needs up to 7 more. */
+/** How long to observe after the due time. pg-boss polls its schedules every 30 seconds and needs up to 7 more. */
 const WATCHED_MS = 45_000;
 
-const WHAT = `jobs: ${JOBS} are due at once on ${INSTANCES} instances`;
+const WHAT = `${JOBS} simultaneous cron jobs on ${INSTANCES} instances`;
 
 export const JOB_MEASURES: readonly Measure[] = [
-  { what: `${WHAT}, half of them have begun after`, unit: ' ms', better: 'lower', aim: 1 },
-  { what: `${WHAT}, the last has begun after`, unit: ' ms', better: 'lower', aim: 1 },
-  { what: `${WHAT}, requests within ${WATCHED_MS / 1000} s, for each job`, unit: ' requests', better: 'lower' },
-  { what: `${WHAT}, runs that were missing or too many`, unit: ' runs', better: 'lower' },
+  { label: `${WHAT}: median start delay`, unit: ' ms', better: 'lower', target: 1 },
+  { label: `${WHAT}: longest start delay`, unit: ' ms', better: 'lower', target: 1 },
+  { label: `${WHAT}: requests per job in ${WATCHED_MS / 1000} s`, unit: ' requests', better: 'lower' },
+  { label: `${WHAT}: missed or duplicate runs`, unit: ' runs', better: 'lower' },
 ];
 
-/** In the order of `JOB_MEASURES`. A job that has not begun counts as begun at the end. */
+/** Returns values in the order of `JOB_MEASURES`. A job that never starts counts as delayed by `WATCHED_MS`. */
 export async function measureJobs({ start }: JobContender): Promise<readonly number[]> {
   const dueAt = Math.ceil((Date.now() + START_MS) / MINUTE_MS) * MINUTE_MS;
-  // New names, so that nothing is made up for that an earlier measurement has left.
+  // Use new job names, so that no scheduler catches up on runs missed since an earlier measurement.
   const begun = new Map(Array.from({ length: JOBS }, (_, i) => [`bench_${dueAt}_${i}`, [] as number[]]));
   const work = (job: string): void => void begun.get(job)!.push(Date.now() - dueAt);
   const cron = `${new Date(dueAt).getUTCMinutes()} * * * *`;
   const stops: (() => Promise<unknown>)[] = [];
   for (let i = 0; i < INSTANCES; i++) stops.push(await start([...begun.keys()], cron, work));
-  if (Date.now() > dueAt) throw new Error(`the instances took more than ${START_MS} ms to start: the machine is busy`);
-  // Timers of the sides may come a moment before this one.
+  if (Date.now() > dueAt) throw new Error(`the instances took more than ${START_MS} ms to start; try again on an idle machine`);
+  // Start counting 100 ms early, because the contenders' timers may fire just before this one.
   await setTimeout(Math.max(0, dueAt - Date.now() - 100));
   const before = requestsSent();
   await setTimeout(WATCHED_MS);

@@ -1,4 +1,4 @@
-/** Limits that all instances of an application share, so far away that nothing is refused. */
+/** Rate limiters shared by all instances of an application. The limit is so high that no call is denied. */
 import Bottleneck from 'bottleneck';
 import { Redis } from 'ioredis';
 import pg from 'pg';
@@ -6,9 +6,9 @@ import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
 import { RateLimiterPostgres, RateLimiterRedis } from 'rate-limiter-flexible';
 
-/** One instance of an application, with a client of its own. */
+/** The rate limiter of one application instance, with its own client. */
 export interface Limiter {
-  take(): Promise<unknown>;
+  acquire(): Promise<unknown>;
   close(): Promise<unknown>;
 }
 
@@ -26,7 +26,7 @@ export const redisLimits = (port: number): readonly LimitContender[] => [
     async join() {
       const storeClient = new Redis(port);
       const limiter = new RateLimiterRedis({ storeClient, points: PER_SECOND, duration: 1 });
-      return { take: () => limiter.consume('bench'), close: () => storeClient.quit() };
+      return { acquire: () => limiter.consume('bench'), close: () => storeClient.quit() };
     },
   },
   {
@@ -36,7 +36,7 @@ export const redisLimits = (port: number): readonly LimitContender[] => [
       const reservoir = { reservoir: PER_SECOND, reservoirRefreshAmount: PER_SECOND, reservoirRefreshInterval: 1000 };
       const limiter = new Bottleneck({ id: 'bench', connection, ...reservoir });
       await limiter.ready();
-      return { take: () => limiter.schedule(async () => {}), close: () => connection.disconnect() };
+      return { acquire: () => limiter.schedule(async () => {}), close: () => connection.disconnect() };
     },
   },
   {
@@ -44,7 +44,7 @@ export const redisLimits = (port: number): readonly LimitContender[] => [
     async join() {
       const client = new Redis(port);
       const limit = redis(client).limit('bench', { perSecond: PER_SECOND });
-      return { take: () => limit.acquire(), close: () => client.quit() };
+      return { acquire: () => limit.acquire(), close: () => client.quit() };
     },
   },
 ];
@@ -56,7 +56,7 @@ const onPostgres = (name: string, prepares: boolean): LimitContender => ({
     const shared = postgres(pool, { prepares });
     await shared.prepare();
     const limit = shared.limit('bench', { perSecond: PER_SECOND });
-    return { take: () => limit.acquire(), close: () => pool.end() };
+    return { acquire: () => limit.acquire(), close: () => pool.end() };
   },
 });
 
@@ -64,7 +64,7 @@ export const POSTGRES_LIMITS: readonly LimitContender[] = [
   {
     name: 'rate-limiter-flexible, synchronous_commit off',
     async join() {
-      // Neither keeps the last moment before a crash.
+      // Like Quorate's rate limiter, this configuration may lose the last updates before a server crash.
       const storeClient = new pg.Pool({ max: CONNECTIONS, options: '-c synchronous_commit=off' });
       const limiter = await new Promise<RateLimiterPostgres>((resolve, reject) => {
         const options = { storeClient, points: PER_SECOND, duration: 1, tableName: 'bench_limits' };
@@ -72,9 +72,9 @@ export const POSTGRES_LIMITS: readonly LimitContender[] = [
           error ? reject(error) : queueMicrotask(() => resolve(made)),
         );
       });
-      return { take: () => limiter.consume('bench'), close: () => storeClient.end() };
+      return { acquire: () => limiter.consume('bench'), close: () => storeClient.end() };
     },
   },
   onPostgres('Quorate', false),
-  onPostgres('Quorate, prepares', true),
+  onPostgres('Quorate, prepared statements', true),
 ];

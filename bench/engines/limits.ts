@@ -1,28 +1,28 @@
-import { INSTANCES, type Measure, perSecond } from './in-turns.ts';
+import { INSTANCES, type Measure, perSecond } from './measure.ts';
 import type { LimitContender, Limiter } from './limit-contenders.ts';
 
-/** Calls of each instance that are under way at once. */
+/** Concurrent calls per instance. */
 const CALLS = 10;
 
 export const limitMeasures = (engine: string): readonly Measure[] => [
-  { what: `${engine}: calls under a limit that is far away, one at a time`, unit: '/s', better: 'higher', aim: 1 },
-  { what: '… requests for each', unit: '', better: 'lower' },
+  { label: `${engine}: sequential calls below the rate limit`, unit: '/s', better: 'higher', target: 1 },
+  { label: '… requests per call', unit: '', better: 'lower' },
   {
-    what: `${engine}: the same by ${INSTANCES} instances, ${CALLS} at a time each`,
+    label: `${engine}: ${INSTANCES} instances with ${CALLS} concurrent calls each`,
     unit: '/s',
     better: 'higher',
-    aim: 2,
+    target: 2,
   },
 ];
 
-/** In the order of `limitMeasures`. */
+/** Returns values in the order of `limitMeasures`. */
 export async function measureLimits(contender: LimitContender, forMs: number): Promise<readonly number[]> {
-  // One after the other: PostgreSQL refuses one of two that create the same missing table at once.
+  // Connect sequentially: if two sessions create the same table concurrently, PostgreSQL fails one of them.
   const limiters: Limiter[] = [];
   for (let i = 0; i < INSTANCES; i++) limiters.push(await contender.join());
-  await Promise.all(limiters.map((limiter) => limiter.take()));
-  const one = await perSecond(1, forMs, () => limiters[0]!.take());
-  const [all] = await perSecond(INSTANCES * CALLS, forMs, (caller) => limiters[caller % INSTANCES]!.take());
+  await Promise.all(limiters.map((limiter) => limiter.acquire()));
+  const one = await perSecond(1, forMs, () => limiters[0]!.acquire());
+  const [all] = await perSecond(INSTANCES * CALLS, forMs, (caller) => limiters[caller % INSTANCES]!.acquire());
   await Promise.all(limiters.map((limiter) => limiter.close()));
   return [...one, all!];
 }

@@ -1,4 +1,4 @@
-/** Locks as an application takes them, each by its package's own defaults. */
+/** The lock implementations to compare, each with its package's default settings. */
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import type { Coordinator } from 'quorate/engines';
@@ -6,10 +6,10 @@ import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
 import Redlock from 'redlock';
 
-/** One instance of an application, with a client of its own. */
+/** The lock client of one application instance, with its own connections. */
 export interface Locker {
-  /** Waits for its turn, and gives what gives the lock back. */
-  take(name: string): Promise<() => Promise<unknown>>;
+  /** Waits for the lock and resolves with a function that releases it. */
+  acquire(name: string): Promise<() => Promise<unknown>>;
   close(): Promise<unknown>;
 }
 
@@ -22,36 +22,36 @@ const TTL_MS = 10_000;
 
 const CONNECTIONS = 2;
 
-/** `told`: over a connection more, when a lock is free. */
-const onRedis = (name: string, port: number, told: boolean): LockContender => ({
+/** With `subscribes`, an extra connection receives a notification when a lock is released. */
+const onRedis = (name: string, port: number, subscribes: boolean): LockContender => ({
   name,
   async join() {
     const client = new Redis(port);
-    const subscriber = told ? client.duplicate() : undefined;
+    const subscriber = subscribes ? client.duplicate() : undefined;
     const shared = redis(client, subscriber && { subscriber });
     return {
-      take: (lock) => takenFrom(shared, lock),
+      acquire: (lock) => acquireFrom(shared, lock),
       close: () => Promise.all([client.quit(), subscriber?.quit()]),
     };
   },
 });
 
-const onPostgres = (name: string, { prepares = false, told = false, syncs = true } = {}): LockContender => ({
+const onPostgres = (name: string, { prepares = false, subscribes = false, syncs = true } = {}): LockContender => ({
   name,
   async join() {
     const pool = new pg.Pool({ max: CONNECTIONS, ...(!syncs && { options: '-c synchronous_commit=off' }) });
-    const subscriber = told ? new pg.Client() : undefined;
+    const subscriber = subscribes ? new pg.Client() : undefined;
     await subscriber?.connect();
     const shared = postgres(pool, { prepares, ...(subscriber && { subscriber }) });
     await shared.prepare();
     return {
-      take: (lock) => takenFrom(shared, lock),
+      acquire: (lock) => acquireFrom(shared, lock),
       close: () => Promise.all([pool.end(), subscriber?.end()]),
     };
   },
 });
 
-async function takenFrom<Tx>(shared: Coordinator<Tx>, name: string): Promise<() => Promise<void>> {
+async function acquireFrom<Tx>(shared: Coordinator<Tx>, name: string): Promise<() => Promise<void>> {
   const held = await shared.lock(name, { ttlMs: TTL_MS }).acquire();
   return () => held.release();
 }
@@ -61,10 +61,10 @@ export const redisLocks = (port: number): readonly LockContender[] => [
     name: 'redlock',
     async join() {
       const client = new Redis(port);
-      // It gives up after ten attempts, two seconds, unless told to go on.
+      // By default, redlock gives up after ten attempts (two seconds).
       const redlock = new Redlock([client as never], { retryCount: -1 });
       return {
-        async take(name) {
+        async acquire(name) {
           const lock = await redlock.lock(name, TTL_MS);
           return async () => lock.unlock();
         },
@@ -78,12 +78,12 @@ export const redisLocks = (port: number): readonly LockContender[] => [
 
 export const POSTGRES_LOCKS: readonly LockContender[] = [
   {
-    // Who has the lock and who waits for it keep a connection each.
+    // The holder and each waiter occupy one connection.
     name: 'pg_advisory_lock',
     async join() {
       const pool = new pg.Pool({ max: CONNECTIONS });
       return {
-        async take(name) {
+        async acquire(name) {
           const client = await pool.connect();
           await client.query('select pg_advisory_lock(hashtextextended($1, 0))', [name]);
           return async () => {
@@ -96,13 +96,13 @@ export const POSTGRES_LOCKS: readonly LockContender[] = [
     },
   },
   onPostgres('Quorate'),
-  onPostgres('Quorate, prepares', { prepares: true }),
-  onPostgres('Quorate with a subscriber', { told: true }),
-  onPostgres('Quorate with a subscriber, prepares', { prepares: true, told: true }),
-  // The nearest to advisory locks, all of which a crash of the server forgets.
-  onPostgres('Quorate with a subscriber, prepares, synchronous_commit off', {
+  onPostgres('Quorate, prepared statements', { prepares: true }),
+  onPostgres('Quorate with a subscriber', { subscribes: true }),
+  onPostgres('Quorate with a subscriber, prepared statements', { prepares: true, subscribes: true }),
+  // The closest match for advisory locks, which do not survive a server crash.
+  onPostgres('Quorate with a subscriber, prepared statements, synchronous_commit off', {
     prepares: true,
-    told: true,
+    subscribes: true,
     syncs: false,
   }),
 ];

@@ -1,8 +1,10 @@
-/** Patterns on PostgreSQL and Redis beside the packages that people use for them: all on the same server, with the same durability, in turns. */
+/**
+ * Compares Quorate on PostgreSQL and Redis with popular npm packages, on the same server and with the same durability.
+ */
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { type Figure, table } from '../core/report.ts';
-import { inTurns } from './in-turns.ts';
+import { measureAlternating } from './measure.ts';
 import { JOB_CONTENDERS } from './job-contenders.ts';
 import { JOB_MEASURES, measureJobs } from './jobs.ts';
 import { POSTGRES_LIMITS, redisLimits } from './limit-contenders.ts';
@@ -15,58 +17,58 @@ import { type Server, startPostgres, startRedis } from './servers.ts';
 
 export interface EnginesBenchOptions extends OutboxSize {
   readonly runs: number;
-  /** How long each lock and each limit is measured. */
+  /** The duration of each lock and rate limit measurement, in milliseconds. */
   readonly forMs: number;
-  /** Whether scheduled jobs are measured, which takes a minute for each side. */
+  /** Whether to measure cron jobs, which takes a minute per contender. */
   readonly hasJobs: boolean;
 }
 
-type Say = (text: string) => void;
+type Print = (text: string) => void;
 
-export async function benchEngines(options: EnginesBenchOptions, say: Say): Promise<number> {
-  const figures = [...(await onRedis(options, say)), ...(await onPostgres(options, say))];
+export async function benchEngines(options: EnginesBenchOptions, print: Print): Promise<number> {
+  const figures = [...(await onRedis(options, print)), ...(await onPostgres(options, print))];
   if (figures.length === 0) {
-    say('bench: there is nothing to measure with: install redis-server or postgresql');
+    print('bench: no server is available; install redis-server or postgresql');
     return 2;
   }
-  say(`\n${table(figures)}`);
+  print(`\n${table(figures)}`);
   return 0;
 }
 
-async function onRedis({ runs, forMs }: EnginesBenchOptions, say: Say): Promise<readonly Figure[]> {
+async function onRedis({ runs, forMs }: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
   const server = await startRedis();
   if (server === undefined) {
-    say('neither redis-server nor valkey-server is installed: nothing is measured on Redis');
+    print('Skipping Redis: neither redis-server nor valkey-server is installed');
     return [];
   }
   const { port } = server;
   const client = new Redis(port);
   const version = /redis_version:(\S+)/.exec(await client.info('server'))?.[1];
   await client.quit();
-  say(`Redis ${version}, appendfsync everysec`);
-  const locks = await inTurns(runs, lockMeasures('Redis'), redisLocks(port), (side) => measureLocks(side, forMs), say);
-  const limits = await inTurns(
+  print(`Redis ${version}, appendfsync everysec`);
+  const locks = await measureAlternating(runs, lockMeasures('Redis'), redisLocks(port), (side) => measureLocks(side, forMs), print);
+  const limits = await measureAlternating(
     runs,
     limitMeasures('Redis'),
     redisLimits(port),
     (side) => measureLimits(side, forMs),
-    say,
+    print,
   );
   await server.stop();
   return [...locks, ...limits];
 }
 
-/** On the server that PGHOST names, or else on one of its own. */
-async function onPostgres(options: EnginesBenchOptions, say: Say): Promise<readonly Figure[]> {
+/** Measures on the server in PGHOST, or on a temporary server if PGHOST is not set. */
+async function onPostgres(options: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
   const { runs, forMs } = options;
   let server: Server | undefined;
   if (process.env['PGHOST'] === undefined) {
     server = await startPostgres();
     if (server === undefined) {
-      say('PostgreSQL is not installed, and PGHOST names no server: nothing is measured on PostgreSQL');
+      print('Skipping PostgreSQL: it is not installed and PGHOST is not set');
       return [];
     }
-    // What all clients of it go by.
+    // Every PostgreSQL client reads its connection settings from these variables.
     Object.assign(process.env, { PGHOST: '127.0.0.1', PGPORT: `${server.port}`, PGUSER: 'postgres' });
   }
   const client = new pg.Client();
@@ -76,29 +78,29 @@ async function onPostgres(options: EnginesBenchOptions, say: Say): Promise<reado
   );
   await client.end();
   const { version, fsync, commit } = rows[0] as Record<string, string>;
-  say(`PostgreSQL ${version}, fsync ${fsync}, synchronous_commit ${commit}`);
-  const locks = await inTurns(
+  print(`PostgreSQL ${version}, fsync ${fsync}, synchronous_commit ${commit}`);
+  const locks = await measureAlternating(
     runs,
     lockMeasures('PostgreSQL'),
     POSTGRES_LOCKS,
     (side) => measureLocks(side, forMs),
-    say,
+    print,
   );
-  const limits = await inTurns(
+  const limits = await measureAlternating(
     runs,
     limitMeasures('PostgreSQL'),
     POSTGRES_LIMITS,
     (side) => measureLimits(side, forMs),
-    say,
+    print,
   );
-  const outboxes = await inTurns(
+  const outboxes = await measureAlternating(
     runs,
     outboxMeasures(options),
     CONTENDERS,
     ({ open }) => measureOutbox(open, options),
-    say,
+    print,
   );
-  const jobs = options.hasJobs ? await inTurns(1, JOB_MEASURES, JOB_CONTENDERS, measureJobs, say) : [];
+  const jobs = options.hasJobs ? await measureAlternating(1, JOB_MEASURES, JOB_CONTENDERS, measureJobs, print) : [];
   await server?.stop();
   return [...locks, ...limits, ...outboxes, ...jobs];
 }

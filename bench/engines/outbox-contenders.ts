@@ -1,20 +1,20 @@
-/** What people use to do something once a transaction has committed, each on the same server and with the same transactions. */
+/** A transactional outbox or job queue. All contenders use the same server and the same transactions. */
 import { type LogFunctionFactory, Logger, run, runMigrations } from 'graphile-worker';
 import pg from 'pg';
 import PgBoss from 'pg-boss';
 import { postgres } from 'quorate/engines/postgres';
 
 export interface Contender {
-  /** One message, in a transaction of the application. */
+  /** Enqueues one message in the application's transaction. */
   send(tx: pg.PoolClient, number: number): Promise<unknown>;
-  /** Calls `deliver` for each message until what it gives is called. */
+  /** Starts calling `deliver` for each message. Resolves with a function that stops delivery. */
   relay(deliver: () => void): Promise<() => Promise<unknown>>;
   close(): Promise<unknown>;
 }
 
 const KEYS = 100;
 const CONNECTIONS = 12;
-/** Beside its senders, a program has so many connections for this. */
+/** Opens the contender's pool. The senders use a separate one. */
 const openPool = (): pg.Pool => new pg.Pool({ max: CONNECTIONS });
 const SILENT: LogFunctionFactory = () => () => {};
 

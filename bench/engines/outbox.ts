@@ -1,9 +1,9 @@
 import pg from 'pg';
-import type { Measure } from './in-turns.ts';
+import type { Measure } from './measure.ts';
 import type { Contender } from './outbox-contenders.ts';
 
 export interface OutboxSize {
-  /** Messages sent one by one while they are delivered, and messages that wait already. */
+  /** The number of messages sent during delivery. `backlog` is the number enqueued before delivery starts. */
   readonly messages: number;
   readonly backlog: number;
 }
@@ -12,20 +12,20 @@ const SENDERS = 8;
 
 export const outboxMeasures = ({ backlog }: OutboxSize): readonly Measure[] => [
   {
-    what: `outbox: sent in a transaction each, by ${SENDERS}, and delivered`,
+    label: `outbox: ${SENDERS} senders, one message per transaction, concurrent delivery`,
     unit: ' messages/s',
     better: 'higher',
-    aim: 1,
+    target: 1,
   },
   {
-    what: `outbox: ${backlog.toLocaleString('en-US')} that wait are delivered`,
+    label: `outbox: delivery of a backlog of ${backlog.toLocaleString('en-US')}`,
     unit: ' messages/s',
     better: 'higher',
-    aim: 2,
+    target: 2,
   },
 ];
 
-/** In the order of `outboxMeasures`. */
+/** Returns values in the order of `outboxMeasures`. */
 export async function measureOutbox(
   open: () => Promise<Contender>,
   { messages, backlog }: OutboxSize,
@@ -33,25 +33,25 @@ export async function measureOutbox(
   const pool = new pg.Pool({ max: SENDERS });
   await pool.query('create table if not exists bench_orders (number int)');
   const contender = await open();
-  const beside = await perSecond(contender, messages, () => send(pool, contender, messages, 1));
+  const concurrent = await perSecond(contender, messages, () => send(pool, contender, messages, 1));
   await send(pool, contender, backlog, 100);
   const after = await perSecond(contender, backlog, async () => {});
   await contender.close();
   await pool.query('drop table bench_orders');
   await pool.end();
-  return [beside, after];
+  return [concurrent, after];
 }
 
-/** Each with a change of the application's own, so many in a transaction. */
-async function send(pool: pg.Pool, contender: Contender, count: number, together: number): Promise<void> {
+/** Sends `count` messages, `perTransaction` in each transaction. Each message also inserts an application row. */
+async function send(pool: pg.Pool, contender: Contender, count: number, perTransaction: number): Promise<void> {
   let next = 0;
   const sender = async (): Promise<void> => {
     const client = await pool.connect();
     while (next < count) {
       const from = next;
-      next += together;
+      next += perTransaction;
       await client.query('begin');
-      for (let number = from; number < Math.min(from + together, count); number++) {
+      for (let number = from; number < Math.min(from + perTransaction, count); number++) {
         await client.query('insert into bench_orders values ($1)', [number]);
         await contender.send(client, number);
       }
@@ -62,7 +62,7 @@ async function send(pool: pg.Pool, contender: Contender, count: number, together
   await Promise.all(Array.from({ length: SENDERS }, sender));
 }
 
-/** From the start of the relay until everything has been delivered. */
+/** Returns messages per second, from the start of the relay until the last delivery. */
 async function perSecond(contender: Contender, count: number, work: () => Promise<void>): Promise<number> {
   const startedAt = performance.now();
   let stop: (() => Promise<unknown>) | undefined;

@@ -1,6 +1,6 @@
 /**
- * How often the clients of this process ask their servers: each statement of `pg`, whoever sends it, and each command of `ioredis`, a script being one. None is sent before
- * the one before it is answered, unless several calls are under way: so these are round trips, too.
+ * Counts this process's server requests by patching the drivers: every `pg` statement and every `ioredis` command (a
+ * script counts as one). Sequential calls do not pipeline requests, so for them this is also the number of round trips.
  */
 import { Redis } from 'ioredis';
 import pg from 'pg';
@@ -10,7 +10,7 @@ let sent = 0;
 const { query } = pg.Client.prototype;
 pg.Client.prototype.query = function (this: pg.Client) {
   sent += 1;
-  // biome-ignore lint/complexity/noArguments: handed on as they came
+  // biome-ignore lint/complexity/noArguments: the arguments are forwarded unchanged
   return (query as (...args: unknown[]) => unknown).apply(this, [...arguments]);
 } as typeof query;
 
@@ -20,5 +20,5 @@ Redis.prototype.sendCommand = function (this: Redis, ...args) {
   return sendCommand.apply(this, args);
 };
 
-/** So far. */
+/** Returns the number of requests sent so far. */
 export const requestsSent = (): number => sent;

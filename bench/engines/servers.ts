@@ -1,28 +1,28 @@
-/** A PostgreSQL and a Redis of the benchmark's own, which sync as their packages set them up. Found on the path, or where Debian has them. */
+/** A temporary PostgreSQL or Redis server. Its programs are looked up on PATH and in Debian's install location. */
 import { execFileSync, type SpawnOptions, spawn } from 'node:child_process';
 import { chownSync, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { freePorts } from '../core/free-ports.ts';
 import { findProgram } from '../core/processes.ts';
-import { attached, removeDirectory, temporaryDirectory } from '../leftovers.ts';
+import { killOnExit, removeDirectory, temporaryDirectory } from '../cleanup.ts';
 
 export interface Server {
   readonly port: number;
   stop(): Promise<void>;
 }
 
-/** Undefined when none is installed. */
+/** Starts Redis or Valkey. Returns undefined if neither is installed. */
 export async function startRedis(): Promise<Server | undefined> {
   const program = findProgram('redis-server') ?? findProgram('valkey-server');
   if (program === undefined) return undefined;
   const directory = temporaryDirectory('quorate-bench-redis-');
   const [port] = await freePorts(1);
-  // On disk within a second, as most have it who keep more than a cache there.
+  // Sync once per second, the usual setting when Redis is more than a cache.
   const settings = ['--bind', '127.0.0.1', '--save', '', '--appendonly', 'yes', '--appendfsync', 'everysec'];
   return started(port!, directory, program, ['--port', `${port}`, '--dir', directory, ...settings], 'SIGTERM');
 }
 
-/** Undefined when none is installed. Its only user is `postgres`, without a password. */
+/** Starts PostgreSQL with the passwordless user `postgres`. Returns undefined if it is not installed. */
 export async function startPostgres(): Promise<Server | undefined> {
   const programs = postgresPrograms();
   if (programs === undefined) return undefined;
@@ -35,7 +35,7 @@ export async function startPostgres(): Promise<Server | undefined> {
   const [port] = await freePorts(1);
   const settings = ['listen_addresses=127.0.0.1', `unix_socket_directories=${directory}`, 'max_connections=200'];
   const args = ['-D', data, '-p', `${port}`, ...settings.flatMap((setting) => ['-c', setting])];
-  // Which also ends its children.
+  // SIGQUIT also terminates the server's child processes.
   return started(port!, directory, join(programs, 'postgres'), args, 'SIGQUIT', owner);
 }
 
@@ -47,18 +47,18 @@ async function started(
   end: NodeJS.Signals,
   options: SpawnOptions = {},
 ): Promise<Server> {
-  const child = attached(spawn(program, args, { ...options, cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] }));
+  const child = killOnExit(spawn(program, args, { ...options, cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] }));
   const gone = new Promise((resolve) => child.once('exit', resolve));
-  let said = '';
+  let output = '';
   await new Promise<void>((resolve, reject) => {
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
-        said = (said + String(chunk)).slice(-2000);
-        if (/ready to accept connections/i.test(said)) resolve();
+        output = (output + String(chunk)).slice(-2000);
+        if (/ready to accept connections/i.test(output)) resolve();
       });
     }
     child.once('error', reject);
-    child.once('exit', (code) => reject(new Error(`${program} ended with ${code}: ${said}`)));
+    child.once('exit', (code) => reject(new Error(`${program} exited with code ${code}: ${output}`)));
   });
   return {
     port,
@@ -83,10 +83,10 @@ function postgresPrograms(): string | undefined {
     .find((folder) => existsSync(join(folder, 'initdb')));
 }
 
-/** It refuses to run as root. */
+/** Returns the user to run PostgreSQL as when this process is root, because PostgreSQL refuses to run as root. */
 function postgresOwner(): { readonly uid: number; readonly gid: number } | undefined {
   if (process.getuid?.() !== 0) return undefined;
-  // Where it did not come with a package of the system, nobody owns it.
+  // The user `postgres` exists only if PostgreSQL was installed from a system package.
   const user = /^postgres:/m.test(readFileSync('/etc/passwd', 'utf8')) ? 'postgres' : 'nobody';
   const idOf = (flag: string): number => Number(execFileSync('id', [flag, user]));
   return { uid: idOf('-u'), gid: idOf('-g') };

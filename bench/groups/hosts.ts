@@ -1,4 +1,4 @@
-/** Three hosts in this process, over real files and sockets, each with the same groups. */
+/** Three Raft hosts in this process, using real files and sockets. Every host is a member of every group. */
 import { join } from 'node:path';
 import {
   type GroupOptions,
@@ -12,7 +12,7 @@ import { GroupId, type LogStore, openLogStore, openSnapshotStore } from '@quorat
 import { NodeTransport } from '@quorate/cluster/transport';
 import { createNodeEnv, type NodeEnv } from '@quorate/env/node';
 import { NodeId } from '@quorate/patterns/consensus/raft';
-import { removeDirectory, temporaryDirectory } from '../leftovers.ts';
+import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 
 const CLUSTER = 3;
 const HOSTS = 3;
@@ -24,7 +24,7 @@ export interface HostCounts {
   readonly persists: number;
 }
 
-/** Keeps nothing: what is measured is the way there. */
+/** A state machine that discards its entries, so that only replication is measured. */
 class Sink implements StateMachine {
   apply(_index: number, _data: Uint8Array, local: Proposal | undefined): void {
     (local as Waiting | undefined)?.applied();
@@ -111,11 +111,11 @@ export class Hosts implements AsyncDisposable {
     for (const host of hosts) await host.listen();
     await Promise.all(hosts.map((host) => host.start(directory, hosts, groupCount, options)));
     const started = new Hosts(directory, hosts, groupCount);
-    await started.#untilLed();
+    await started.#waitForLeaders();
     return started;
   }
 
-  async #untilLed(): Promise<void> {
+  async #waitForLeaders(): Promise<void> {
     const until = performance.now() + LEADERS_WITHIN_MS;
     for (let group = 0; group < this.groupCount; ) {
       const leaders = new Set(this.#hosts.map((host) => host.groups[group]!.status.leader));
@@ -125,7 +125,7 @@ export class Hosts implements AsyncDisposable {
     }
   }
 
-  /** All hosts together. */
+  /** The counters summed over all hosts. */
   get counts(): HostCounts {
     let frames = 0;
     let persists = 0;
@@ -136,7 +136,10 @@ export class Hosts implements AsyncDisposable {
     return { frames, persists };
   }
 
-  /** Proposes on the group's leader; resolves when it was applied there. A machine that stalls changes leaders: what that loses is proposed again. */
+  /**
+   * Proposes an entry on the group's leader and waits until it is applied there. Retries proposals lost to a leader
+   * change, which a busy machine can cause.
+   */
   async propose(group: number, data: Uint8Array): Promise<void> {
     const until = performance.now() + LEADERS_WITHIN_MS;
     for (;;) {

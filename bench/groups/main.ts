@@ -1,6 +1,7 @@
 /**
- * What many Raft groups on the same three nodes cost against one: frames and CPU when nobody asks anything, and entries per second under load. One log,
- * one socket per peer and one timer carry all of them, so both should go with the nodes and not with the groups.
+ * Compares many Raft groups with one group on the same three nodes: frames and CPU when idle, and throughput under
+ * load. All groups share one log, one socket per peer and one timer, so the cost should scale with the number of nodes,
+ * not groups.
  */
 import { pause } from '../core/processes.ts';
 import { type Figure, median, table } from '../core/report.ts';
@@ -15,7 +16,7 @@ const NODES = 3;
 const GROUPS = 100;
 const IN_FLIGHT = 1000;
 const ENTRY: Uint8Array = new Uint8Array(256).fill(0x78);
-/** After the elections, and for groups that may fall silent to do so. */
+/** Time for the elections to finish and for idle groups to quiesce. */
 const SETTLE_MS = 2500;
 const WARM_UP_SECONDS = 0.5;
 const QUIET = { quiesceAfterMs: 500 };
@@ -29,19 +30,19 @@ interface Side {
 const SIDES: readonly Side[] = [
   { name: '1 group', groups: 1, options: {} },
   { name: `${GROUPS} groups`, groups: GROUPS, options: {} },
-  { name: `${GROUPS} groups, silent when idle`, groups: GROUPS, options: QUIET },
+  { name: `${GROUPS} groups, quiescent when idle`, groups: GROUPS, options: QUIET },
 ];
 
 const MEASURES = [
-  { what: 'idle: frames per second and node', unit: '/s', better: 'lower' },
-  { what: 'idle: CPU of all three nodes', unit: '% of a core', better: 'lower' },
-  { what: `${IN_FLIGHT} entries of ${ENTRY.length} bytes in flight`, unit: 'entries/s', better: 'higher' },
-  { what: '… p99 latency', unit: 'ms', better: 'lower' },
-  { what: '… entries per write to the disk', unit: '', better: 'higher' },
-  { what: '… CPU of all three nodes per 10,000', unit: 's', better: 'lower' },
+  { label: 'idle: frames per second per node', unit: '/s', better: 'lower' },
+  { label: 'idle: CPU of all three nodes', unit: '% of a core', better: 'lower' },
+  { label: `${IN_FLIGHT} entries of ${ENTRY.length} bytes in flight`, unit: 'entries/s', better: 'higher' },
+  { label: '… p99 latency', unit: 'ms', better: 'lower' },
+  { label: '… entries per disk write', unit: '', better: 'higher' },
+  { label: '… CPU of all three nodes per 10,000 entries', unit: 's', better: 'lower' },
 ] as const satisfies readonly Omit<Figure, 'samples'>[];
 
-export async function benchGroups(options: GroupsBenchOptions, say: (text: string) => void): Promise<number> {
+export async function benchGroups(options: GroupsBenchOptions, print: (text: string) => void): Promise<number> {
   const samples = MEASURES.map(() => new Map<string, number[]>(SIDES.map(({ name }) => [name, []])));
   for (let run = 0; run < options.runs; run++) {
     for (const side of SIDES) {
@@ -50,15 +51,16 @@ export async function benchGroups(options: GroupsBenchOptions, say: (text: strin
       await pause(SETTLE_MS);
       const figures = [...(await idle(hosts, options.seconds)), ...(await load(hosts, options.seconds))];
       for (const [i, value] of figures.entries()) samples[i]!.get(side.name)!.push(value);
-      say(`${side.name}: idle ${figures[0]!.toFixed(1)} frames/s per node; ${Math.round(figures[2]!)} entries/s`);
+      print(`${side.name}: idle ${figures[0]!.toFixed(1)} frames/s per node; ${Math.round(figures[2]!)} entries/s`);
     }
   }
-  say('\nThree nodes in one process, over real sockets and files, with fsync before every acknowledgement.\n');
-  say(table(MEASURES.map((measure, i) => ({ ...measure, samples: samples[i]! }))));
+  print('\nThree nodes in one process, over real sockets and files, with fsync before every acknowledgement.\n');
+  print(table(MEASURES.map((measure, i) => ({ ...measure, samples: samples[i]! }))));
   const [frames] = samples as [Map<string, number[]>];
   const [one, many] = SIDES.map(({ name }) => median(frames.get(name)!)) as [number, number];
-  // One group's leader talks to two peers; of a hundred groups every node leads some, and answers the other two: three times as much, however many.
-  say(
+  // With one group, one leader exchanges frames with two followers. With many groups every node is a leader, so the
+  // traffic triples, whatever the number of groups.
+  print(
     `idle frames of ${GROUPS} groups: ${(many / one).toFixed(1)}× those of one group (3× when leaders are on all nodes)`,
   );
   return 0;

@@ -1,6 +1,6 @@
 /**
- * What is compared: each kind of placement, built over N nodes and over one more, as a function from a key to a number. The table is about placement:
- * all of them hash keys with the same function (but Ketama, which has its own).
+ * A key placement method. All methods except Ketama use the same key hash, so that the results differ only by
+ * placement.
  */
 import {
   BoundedLoads,
@@ -20,9 +20,9 @@ import {
 
 export interface Contender {
   readonly name: string;
-  /** What it keeps in memory, in words. */
+  /** A description of the state that the method keeps in memory. */
   readonly state: string;
-  /** A lookup in a placement over `count` nodes. Nodes have the same names whatever their number. */
+  /** Builds a placement over `count` nodes and returns its lookup function. Node names do not depend on `count`. */
   build(count: number, keys: readonly string[]): (key: string) => string;
 }
 
@@ -38,7 +38,7 @@ const of = (name: string, state: string, build: (nodes: PlacementNode[]) => Plac
 });
 
 const PARTITIONS = 4096;
-/** Tables depend on the ones before them: one for each number of nodes that was asked for, grown from the last. */
+/** Partition tables by node count. Each is derived from the table with one node fewer, if that exists. */
 const tables = new Map<number, PartitionTable>();
 
 function tableOf(count: number): PartitionTable {
@@ -51,7 +51,7 @@ function tableOf(count: number): PartitionTable {
   return table;
 }
 
-/** Cut at the quantiles of a sample, as splits by size would have done it, and given to the nodes in turn. */
+/** Splits the keys at the quantiles of a sample, as size-based splits would, and assigns the ranges round-robin. */
 function rangesOf(count: number, keys: readonly string[]): KeyRanges {
   const sample = keys.filter((_, i) => i % 10 === 0).sort();
   const perNode = 16;
@@ -79,7 +79,7 @@ function grownRanges(before: KeyRanges, count: number): KeyRanges {
 const rangesBySize = new Map<number, KeyRanges>();
 const directories = new Map<number, Directory>();
 
-/** Every key where it was put; a new node is given its share of the keys, and nothing else moves. */
+/** Builds a directory with an entry per key. An added node receives its share of the keys, and no other key moves. */
 function directoryOf(count: number, keys: readonly string[]): Directory {
   const directory = new Directory({ keysMax: keys.length });
   const before = directories.get(count - 1);
@@ -117,9 +117,9 @@ export const CONTENDERS: readonly Contender[] = [
   },
   {
     name: 'ring, loads bounded by 1.1',
-    state: 'the ring and a count per node',
+    state: 'the ring and a counter per node',
     build: (count, keys) => {
-      // Each key is there once and stays: what a lookup gives is where it was placed.
+      // Place each key once, and look up the recorded placement afterwards.
       const loads = new BoundedLoads({ ring: HashRing.of(nodesOf(count)), epsilon: 0.1 });
       const placed = new Map(keys.map((key) => [key, loads.acquire(key)]));
       return (key) => placed.get(key)!;
@@ -127,7 +127,7 @@ export const CONTENDERS: readonly Contender[] = [
   },
   of('rendezvous', 'a seed per node', (nodes) => Rendezvous.of(nodes)),
   of('rendezvous, weighted', 'a seed per node', (nodes) =>
-    // Weights that differ by nothing that shows, so that logarithms are taken.
+    // Tiny differences in weight force the weighted code path, which computes logarithms.
     Rendezvous.of(nodes.map((node, i) => ({ ...node, weight: 1 + i * 1e-9 }))),
   ),
   {
@@ -138,8 +138,8 @@ export const CONTENDERS: readonly Contender[] = [
       return (key) => ids[jumpKey(key, count)]!;
     },
   },
-  of('maglev, 65537 places', '65,537 places', (nodes) => Maglev.of(nodes)),
-  of('maglev, 655373 places', '655,373 places', (nodes) => Maglev.of(nodes, { tableSize: 655_373 })),
+  of('maglev, 65537 slots', '65,537 slots', (nodes) => Maglev.of(nodes)),
+  of('maglev, 655373 slots', '655,373 slots', (nodes) => Maglev.of(nodes, { tableSize: 655_373 })),
   {
     name: 'fixed partitions, planned',
     state: `${PARTITIONS} partitions`,
@@ -160,7 +160,7 @@ export const CONTENDERS: readonly Contender[] = [
   },
   {
     name: 'directory',
-    state: 'an entry per key',
+    state: 'one entry per key',
     build: (count, keys) => {
       const directory = directoryOf(count, keys);
       return (key) => directory.lookup(key)!.home;

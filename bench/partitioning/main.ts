@@ -1,4 +1,7 @@
-/** `npm run bench -- partitioning`: balance, movement and lookup cost of every placement, with modulo beside them, as a table. */
+/**
+ * `npm run bench -- partitioning`: measures balance, key movement and lookup cost. Prints the tables of
+ * docs/tables/placement.md.
+ */
 import { CONTENDERS, type Contender } from './contenders.ts';
 
 export interface PartitioningSize {
@@ -17,25 +20,25 @@ interface Row {
   readonly buildMs: number;
 }
 
-/** Prints one table per number of nodes. The exit code: 0. */
-export function benchPartitioning(size: PartitioningSize, say: (text: string) => void): number {
-  // In an order that has nothing to do with theirs.
+/** Prints one table per node count and returns exit status 0. */
+export function benchPartitioning(size: PartitioningSize, print: (text: string) => void): number {
+  // Generate the keys in scrambled order.
   const keys = Array.from({ length: size.keys }, (_, i) => `user:${(i * 7919) % size.keys}:profile`);
-  say(
-    `${size.keys} keys. heaviest, deviation: of the nodes' loads, against the mean. moved: when one node is added; ideal is its share.`,
+  print(
+    `${size.keys} keys. Peak load and deviation are relative to the mean node load. Moved: keys that move when a node is added.`,
   );
-  say('unnecessary: the part of all keys that moved between nodes that were there before. Times: best of the runs.');
+  print('Moved needlessly: keys that move between existing nodes. Lookup times are the best of all runs.');
   for (const count of size.nodes) {
-    say('');
-    say(
-      `### ${count} nodes (a new one's share is ${percent(1 / (count + 1))}, the floor of the deviation by chance ${percent(Math.sqrt((count - 1) / size.keys))})`,
+    print('');
+    print(
+      `### ${count} nodes (ideal movement ${percent(1 / (count + 1))}, deviation of random placement ${percent(Math.sqrt((count - 1) / size.keys))})`,
     );
-    say('');
-    say('| placement | keeps | heaviest | deviation | moved | unnecessary | lookup | build |');
-    say('|---|---|---|---|---|---|---|---|');
+    print('');
+    print('| Method | State | Peak load | Deviation | Moved | Moved needlessly | Lookup | Build |');
+    print('|---|---|---|---|---|---|---|---|');
     for (const contender of CONTENDERS) {
       const row = measure(contender, count, keys, size.runs);
-      say(
+      print(
         `| ${row.name} | ${contender.state} | ${row.heaviest.toFixed(3)} | ${percent(row.deviation)} | ${percent(row.moved)} | ${percent(row.unnecessary)} | ${row.lookupNs.toFixed(0)} ns | ${row.buildMs.toFixed(1)} ms |`,
       );
     }
@@ -77,7 +80,7 @@ function lookupTime(ownerOf: (key: string) => string, keys: readonly string[]): 
   const started = performance.now();
   for (const key of keys) seen += ownerOf(key).length;
   const ns = ((performance.now() - started) * 1e6) / keys.length;
-  if (seen === 0) throw new Error('nothing was looked up');
+  if (seen === 0) throw new Error('the lookups returned no owners');
   return ns;
 }
 

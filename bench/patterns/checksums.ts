@@ -1,4 +1,7 @@
-/** Checksums and hashes of short keys, of records and of blocks. Most peers are WebAssembly or native code: there the aim is to be near, not ahead. */
+/**
+ * Checksums and hashes of short keys, records and blocks. Most peers are WebAssembly or native code, so matching them
+ * is a good result.
+ */
 import { createHash } from 'node:crypto';
 import * as native from '@node-rs/crc32';
 import { SHA256 as nodeSha256 } from '@quorate/env/node';
@@ -20,14 +23,14 @@ type Size = (typeof SIZES)[number];
 const inputs = ({ bytes, count }: Size): Uint8Array[] =>
   Array.from({ length: count }, (_, i) => Uint8Array.from({ length: bytes }, (_, at) => (at * 31 + i * 17) & 255));
 
-/** Xor of unsigned 32-bit results. */
+/** Describes an implementation that hashes bytes to a 32-bit word. `wordRow` combines the results with XOR. */
 const words = (name: string, of: (bytes: Uint8Array) => number, kind?: TimedSide['kind']) => ({ name, of, kind });
 
-function wordRow(what: string, size: Size, sides: readonly ReturnType<typeof words>[]): Row {
+function wordRow(label: string, size: Size, sides: readonly ReturnType<typeof words>[]): Row {
   const all = inputs(size);
   return {
     measures: 'time',
-    what: `${what}, ${size.name}`,
+    label: `${label}, ${size.name}`,
     ops: size.count,
     sides: sides.map(({ name, of, kind }) => ({
       name,
@@ -80,7 +83,7 @@ const keys = async (): Promise<Row> => {
   const texts = Array.from({ length: 4_000 }, (_, i) => `user:${i}:session`);
   return {
     measures: 'time',
-    what: 'xxHash64 of a key, text of 15 characters',
+    label: 'xxHash64 of a key, text of 15 characters',
     ops: texts.length,
     sides: [
       {
@@ -107,10 +110,10 @@ const keys = async (): Promise<Row> => {
   };
 };
 
-/** Once with ours, once with what `env/node` puts in its place. */
-const sha256s = async (what: string, own: Digest, size: Size): Promise<Row> => {
+/** Builds a SHA-256 row for `own`, which is either the portable implementation or the one from `env/node`. */
+const sha256s = async (label: string, own: Digest, size: Size): Promise<Row> => {
   const hasher = await createSHA256();
-  return wordRow(what, size, [
+  return wordRow(label, size, [
     words('SHA256', (bytes) => firstWord(own.of(bytes))),
     words('hash-wasm', (bytes) => firstWord(hasher.init().update(bytes).digest('binary')), 'WebAssembly'),
     words('node:crypto', (bytes) => firstWord(createHash('sha256').update(bytes).digest()), 'native'),

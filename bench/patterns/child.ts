@@ -1,11 +1,13 @@
 /**
- * One group of rows in a process of its own, so that no group meets the garbage, the optimised code or the type feedback of another. Memory is measured
- * in a process per side. Called by `main.ts` only: `node --expose-gc child.js '{"group":…}'`; the last line of its output is the result.
+ * Runs one group of rows in a separate process, so that garbage, optimised code and type feedback from other groups
+ * cannot affect it. Each memory measurement gets a further process.
+ *
+ * Started by `spawn.ts` as `node --expose-gc child.js '{"group":…}'`. The last line of output is the result as JSON.
  */
 import { GROUPS, READY_GROUPS } from './groups.ts';
 import { measure } from './measure.ts';
 import { memoryOf } from './memory.ts';
-import { AIM, type Result, type Row, type RowResult, type Rows } from './row.ts';
+import { TARGET, type Result, type Row, type RowResult, type Rows } from './row.ts';
 import { runChild } from './spawn.ts';
 import type { Task } from './task.ts';
 
@@ -18,8 +20,8 @@ async function all(rows: Rows): Promise<RowResult[]> {
   const results: RowResult[] = [];
   for (const [at, make] of rows.entries()) {
     const row = await make();
-    const { what, measures, aim = AIM } = row;
-    results.push({ what, measures, aim, results: await resultsOf(row, at) });
+    const { label, measures, target = TARGET } = row;
+    results.push({ label, measures, target, results: await resultsOf(row, at) });
   }
   return results;
 }

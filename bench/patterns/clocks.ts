@@ -1,4 +1,7 @@
-/** Hybrid logical clocks beside `@consento/hlc` (which counts nanoseconds in bigints), vector clocks beside `vectorclock`. */
+/**
+ * Compares hybrid logical clocks with `@consento/hlc` (which uses bigint nanoseconds), and vector clocks with
+ * `vectorclock`.
+ */
 import { deepStrictEqual, ok } from 'node:assert';
 import Hlc from '@consento/hlc';
 import { HybridClock, type HybridTimestamp, packHybrid, unpackHybrid, VectorClock } from '@quorate/patterns/time';
@@ -9,8 +12,8 @@ const TICKS = 2_000;
 const ACTORS = 5;
 const MERGES = 500;
 
-const given = (timestamp: ReturnType<HybridClock['tick']>): HybridTimestamp => {
-  if (timestamp.kind !== 'timestamp') throw new Error(`the clock refuses: ${timestamp.why}`);
+const expectTimestamp = (timestamp: ReturnType<HybridClock['tick']>): HybridTimestamp => {
+  if (timestamp.kind !== 'timestamp') throw new Error(`the hybrid clock issued no timestamp: ${timestamp.why}`);
   return timestamp;
 };
 
@@ -19,14 +22,14 @@ const ticks = (): Row => {
   const theirs = new Hlc();
   return {
     measures: 'time',
-    what: 'hybrid clock: timestamp of an event',
+    label: 'hybrid clock: timestamp of an event',
     ops: TICKS,
     sides: [
       {
         name: 'HybridClock',
         run: () => {
           let sum = 0;
-          for (let i = 0; i < TICKS; i++) sum += given(own.tick(Date.now())).logical;
+          for (let i = 0; i < TICKS; i++) sum += expectTimestamp(own.tick(Date.now())).logical;
           return sum;
         },
       },
@@ -40,7 +43,7 @@ const ticks = (): Row => {
       },
     ],
     verify: () => {
-      const [a, b] = [given(own.tick(Date.now())), given(own.tick(Date.now()))];
+      const [a, b] = [expectTimestamp(own.tick(Date.now())), expectTimestamp(own.tick(Date.now()))];
       ok(a.wallMs < b.wallMs || (a.wallMs === b.wallMs && a.logical < b.logical));
       const [c, d] = [theirs.now(), theirs.now()];
       ok(c.compare(d) < 0);
@@ -54,15 +57,15 @@ const receipts = (): Row => {
   const theirs = new Hlc();
   return {
     measures: 'time',
-    what: 'hybrid clock: receive a timestamp, give one',
+    label: 'hybrid clock: receive and issue a timestamp',
     ops: TICKS,
     sides: [
       {
         name: 'HybridClock',
         run: () => {
           const sender = new HybridClock();
-          let remote = given(sender.tick(Date.now()));
-          for (let i = 0; i < TICKS; i++) remote = given(own.receive(remote, Date.now()));
+          let remote = expectTimestamp(sender.tick(Date.now()));
+          for (let i = 0; i < TICKS; i++) remote = expectTimestamp(own.receive(remote, Date.now()));
           return remote.logical >= 0;
         },
       },
@@ -82,11 +85,11 @@ const receipts = (): Row => {
 };
 
 const codecs = (): Row => {
-  const own = given(new HybridClock().tick(Date.now()));
+  const own = expectTimestamp(new HybridClock().tick(Date.now()));
   const theirs = new Hlc().now();
   return {
     measures: 'time',
-    what: 'hybrid clock: to bytes and back',
+    label: 'hybrid clock: encode and decode',
     ops: TICKS,
     sides: [
       {
@@ -119,7 +122,7 @@ const codecs = (): Row => {
 
 type PlainClock = Record<string, number>;
 
-/** Clocks of the same actors that differ in some counters: most pairs are concurrent, some equal, some ordered. */
+/** Creates clocks over the same actors. Most pairs are concurrent, and some are equal or ordered. */
 const plainClocks = (count: number): PlainClock[] =>
   Array.from({ length: count }, (_, i) =>
     Object.fromEntries(
@@ -129,7 +132,7 @@ const plainClocks = (count: number): PlainClock[] =>
 
 const advances = (): Row => ({
   measures: 'time',
-  what: `vector clock of ${ACTORS} actors: advance`,
+  label: `vector clock of ${ACTORS} actors: advance`,
   ops: MERGES,
   sides: [
     {
@@ -141,7 +144,7 @@ const advances = (): Row => ({
       },
     },
     {
-      // Theirs changes the clock it is given; who sends or keeps a clock has to copy it, as the other side does by itself.
+      // `vectorclock` mutates its argument. Copy the clock first, to match the immutable `VectorClock`.
       name: 'vectorclock, copied',
       run: () => {
         let clock = plainClocks(1)[0]!;
@@ -157,7 +160,7 @@ const merges = (): Row => {
   const own = plain.map((clock) => VectorClock.of(Object.entries(clock)));
   return {
     measures: 'time',
-    what: `vector clock of ${ACTORS} actors: merge`,
+    label: `vector clock of ${ACTORS} actors: merge`,
     ops: MERGES,
     sides: [
       {
@@ -179,7 +182,7 @@ const compares = (): Row => {
   const signs = { before: -1, after: 1, equal: 0, concurrent: 0 } as const;
   return {
     measures: 'time',
-    what: `vector clock of ${ACTORS} actors: compare`,
+    label: `vector clock of ${ACTORS} actors: compare`,
     ops: MERGES,
     sides: [
       {

@@ -1,4 +1,4 @@
-/** Policies together, as they are used: retry around a breaker around a timeout around a bulkhead. */
+/** Policies composed in their usual order, from the outside in: retry, circuit breaker, timeout, bulkhead. */
 import { createNodeEnv } from '@quorate/env/node';
 import {
   Bulkhead,
@@ -25,10 +25,10 @@ import Opossum from 'opossum';
 import pRetry from 'p-retry';
 import type { Row, Rows, TimedSide } from './row.ts';
 
-const AIM = 10;
+const TARGET = 10;
 const CALLS = 500;
 const TIMEOUT_MS = 1_000;
-const PLACES = 500;
+const CONCURRENCY = 500;
 const env = createNodeEnv();
 const random = (): number => env.random.stream('bench').float();
 
@@ -37,7 +37,7 @@ const pipeline = (): Pipeline =>
     new Retry(env, random),
     new CircuitBreaker(env),
     new Timeout(env, { timeoutMs: TIMEOUT_MS }),
-    new Bulkhead({ concurrentMax: PLACES }),
+    new Bulkhead({ concurrentMax: CONCURRENCY }),
   );
 
 type Wrapped = { execute<T>(operation: (context: IDefaultPolicyContext) => Promise<T>): Promise<T> };
@@ -49,15 +49,15 @@ const wrapped = (strategy: TimeoutStrategy): Wrapped =>
       breaker: new CountBreaker({ size: 100, threshold: 0.5 }),
     }),
     timeout(TIMEOUT_MS, strategy),
-    bulkhead(PLACES),
+    bulkhead(CONCURRENCY),
   );
-/** The other way to put this together from packages: timeout, breaker and bulkhead in one, and retries around. */
+/** The same pipeline built from other packages: p-retry around opossum's timeout, breaker and bulkhead. */
 const retried = <T>(operation: () => Promise<T>): (() => Promise<T>) => {
-  const breaker = new Opossum(operation, { timeout: TIMEOUT_MS, capacity: PLACES, errorThresholdPercentage: 50 });
+  const breaker = new Opossum(operation, { timeout: TIMEOUT_MS, capacity: CONCURRENCY, errorThresholdPercentage: 50 });
   return () => pRetry(() => breaker.fire(), { retries: 2 });
 };
 
-const inTurn = (name: string, call: () => Promise<number>): TimedSide => ({
+const sequential = (name: string, call: () => Promise<number>): TimedSide => ({
   name,
   run: async () => {
     let sum = 0;
@@ -65,29 +65,29 @@ const inTurn = (name: string, call: () => Promise<number>): TimedSide => ({
     return sum;
   },
 });
-const together = (name: string, call: () => Promise<number>): TimedSide => ({
+const concurrent = (name: string, call: () => Promise<number>): TimedSide => ({
   name,
   run: async () => (await Promise.all(Array.from({ length: CALLS }, call))).reduce((sum, one) => sum + one, 0),
 });
 
-const answer = async (): Promise<number> => 1;
-/** As one that passes its signal on: it has to be there. */
-const looking = async ({ signal }: Pick<CallContext, 'signal'>): Promise<number> => (signal.aborted ? 0 : 1);
+const operation = async (): Promise<number> => 1;
+/** An operation that reads its abort signal, which forces the signal to be created. */
+const readsSignal = async ({ signal }: Pick<CallContext, 'signal'>): Promise<number> => (signal.aborted ? 0 : 1);
 
-const calls = (what: string, side: typeof inTurn): Row => {
+const calls = (label: string, side: typeof sequential): Row => {
   const own = pipeline();
   const aggressive = wrapped(TimeoutStrategy.Aggressive);
   const cooperative = wrapped(TimeoutStrategy.Cooperative);
   return {
     measures: 'time',
-    what,
+    label,
     ops: CALLS,
-    aim: AIM,
+    target: TARGET,
     sides: [
-      side('compose', () => own.run(answer)),
-      side('cockatiel, aggressive timeout', () => aggressive.execute(answer)),
-      side('cockatiel, cooperative timeout', () => cooperative.execute(answer)),
-      side('p-retry around opossum', retried(answer)),
+      side('compose', () => own.run(operation)),
+      side('cockatiel, aggressive timeout', () => aggressive.execute(operation)),
+      side('cockatiel, cooperative timeout', () => cooperative.execute(operation)),
+      side('p-retry around opossum', retried(operation)),
     ],
   };
 };
@@ -97,18 +97,18 @@ const withSignal = (): Row => {
   const theirs = wrapped(TimeoutStrategy.Aggressive);
   return {
     measures: 'time',
-    what: 'four policies, the operation looks at its signal',
+    label: 'four policies, the operation reads its signal',
     ops: CALLS,
-    aim: AIM,
+    target: TARGET,
     sides: [
-      inTurn('compose', () => own.run(looking)),
-      inTurn('cockatiel, aggressive timeout', () => theirs.execute(looking)),
+      sequential('compose', () => own.run(readsSignal)),
+      sequential('cockatiel, aggressive timeout', () => theirs.execute(readsSignal)),
     ],
   };
 };
 
 export const rows: Rows = [
-  () => calls('retry, breaker, timeout, bulkhead; calls in turn', inTurn),
-  () => calls(`retry, breaker, timeout, bulkhead; ${CALLS} calls at once`, together),
+  () => calls('retry, breaker, timeout, bulkhead; sequential calls', sequential),
+  () => calls(`retry, breaker, timeout, bulkhead; ${CALLS} concurrent calls`, concurrent),
   withSignal,
 ];

@@ -1,18 +1,20 @@
-/** Counters, sets and maps that several replicas change at once, beside `yjs` and `@automerge/automerge`, which keep the whole history of a document. */
+/**
+ * Compares CRDT counters, sets and maps with `yjs` and `@automerge/automerge`, which keep a document's whole history.
+ */
 import { changeBytes, localChanges, memory, merged, remoteChanges, type Subject, savedBytes } from './replica-rows.ts';
 import { counters, maps, sets } from './replicas.ts';
 import type { Rows } from './row.ts';
 
 const counter = (changes: number): Subject => ({
-  what: 'counter',
+  label: 'counter',
   libraries: counters,
   changes,
   sameWhenConcurrent: true,
 });
-const set = (changes: number): Subject => ({ what: 'set', libraries: sets, changes, sameWhenConcurrent: true });
-const map = (changes: number): Subject => ({ what: 'map', libraries: maps, changes, sameWhenConcurrent: true });
+const set = (changes: number): Subject => ({ label: 'set', libraries: sets, changes, sameWhenConcurrent: true });
+const map = (changes: number): Subject => ({ label: 'map', libraries: maps, changes, sameWhenConcurrent: true });
 
-/** One after the other: a change of automerge takes milliseconds. */
+/** The number of changes in rows that apply them individually. Each takes Automerge milliseconds. */
 const FEW = 100;
 const MANY = 1_000;
 const HELD = 10_000;

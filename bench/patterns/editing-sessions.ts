@@ -1,8 +1,8 @@
-/** What people do to a text, as edits of one character or a few, from a seed. */
+/** One edit in a generated editing session. Sessions come from a fixed seed. */
 
 export interface Edit {
   readonly at: number;
-  /** Characters that are deleted; then nothing is inserted. */
+  /** The number of characters deleted. An edit either deletes or inserts. */
   readonly removed: number;
   readonly inserted: string;
 }
@@ -10,7 +10,7 @@ export interface Edit {
 const SEED = 20_250_101;
 const LETTERS = 'the quick brown fox jumps over a lazy dog ';
 
-/** A linear congruential generator: how good it is does not matter, that it is the same everywhere does. */
+/** A linear congruential generator. It only needs to be reproducible, not statistically strong. */
 function random(): (below: number) => number {
   let state = SEED;
   return (below) => {
@@ -21,19 +21,19 @@ function random(): (below: number) => number {
 
 const letter = (i: number): string => LETTERS[i % LETTERS.length]!;
 
-/** One character after the other, at the end. */
+/** Appends one character at a time. */
 export const typing = (count: number): Edit[] =>
   Array.from({ length: count }, (_, i) => ({ at: i, removed: 0, inserted: letter(i) }));
 
-/** Each character anywhere: worse than what people do. */
+/** Inserts each character at a random position, which is harder on a CRDT than real editing. */
 export function randomPlaces(count: number): Edit[] {
   const below = random();
   return Array.from({ length: count }, (_, i) => ({ at: below(i + 1), removed: 0, inserted: letter(i) }));
 }
 
 /**
- * Somebody writes: bursts of up to thirty characters, most of them where the last one ended and some elsewhere, one character in ten taken back at once,
- * and now and then up to twenty that stood there before.
+ * Imitates a person writing. Text is typed in bursts of up to 30 characters, usually continuing at the cursor. One
+ * keystroke in ten is a backspace, and occasionally up to 20 existing characters are deleted.
  */
 export function writing(count: number): Edit[] {
   const below = random();

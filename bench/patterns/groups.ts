@@ -3,14 +3,14 @@ import type { Rows } from './row.ts';
 export interface Group {
   readonly name: string;
   readonly title: string;
-  /** Loads the group's peers, and those alone. */
+  /** Imports the group's rows lazily, so that only this group's peers are loaded. */
   load(): Promise<Rows>;
 }
 
-/** The ready-made forms: `npm run bench -- ready`. */
+/** The groups of `npm run bench -- ready`. */
 export const READY_GROUPS: readonly Group[] = [
-  { name: 'calls', title: 'Ready-made: calls', load: async () => (await import('../ready/calls.ts')).rows },
-  { name: 'values', title: 'Ready-made: values', load: async () => (await import('../ready/values.ts')).rows },
+  { name: 'calls', title: 'quorate/ready: call wrappers', load: async () => (await import('../ready/calls.ts')).rows },
+  { name: 'values', title: 'quorate/ready: identifiers, hashing and filters', load: async () => (await import('../ready/values.ts')).rows },
 ];
 
 export const GROUPS: readonly Group[] = [

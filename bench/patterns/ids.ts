@@ -1,4 +1,4 @@
-/** Identifiers as text, with the clock read for each, as one makes them. */
+/** Identifier generation as in normal use: the clock is read for each ID. */
 import { deepStrictEqual, ok } from 'node:assert';
 import { webcrypto } from 'node:crypto';
 import { WallTime } from '@quorate/patterns/base';
@@ -33,7 +33,7 @@ const made = (name: string, make: () => string): TimedSide & { readonly make: ()
   },
 });
 
-/** All distinct, of this time by both sides' reading, and where promised, growing. */
+/** Checks that each side's IDs are unique, and that every decoder in `timesOf` reads the current time from them. */
 function expectGood(
   sides: readonly { make(): string }[],
   timesOf: readonly ((id: string) => number | undefined)[],
@@ -54,7 +54,7 @@ const ulids = (): Row => {
     made('ulid, monotonic', () => monotonic()),
     made('ulid', () => ulid()),
   ];
-  return { measures: 'time', what: 'ULID', ops: IDS, sides, verify: () => expectGood(sides, [ulidTime, decodeTime]) };
+  return { measures: 'time', label: 'ULID', ops: IDS, sides, verify: () => expectGood(sides, [ulidTime, decodeTime]) };
 };
 
 const uuids = (): Row => {
@@ -62,7 +62,7 @@ const uuids = (): Row => {
   const sides = [made('UuidV7Generator', () => own.next(now())), made('uuid', () => v7())];
   return {
     measures: 'time',
-    what: 'UUID version 7',
+    label: 'UUID version 7',
     ops: IDS,
     sides,
     verify: () => {
@@ -76,17 +76,19 @@ const ksuids = (): Row => {
   const own = new KsuidGenerator({ random });
   const sides = [made('KsuidGenerator', () => own.next(now())), made('ksuid', () => Ksuid.randomSync().string)];
   const timesOf = [ksuidTime, (id: string) => Ksuid.parse(id).date.getTime()];
-  return { measures: 'time', what: 'KSUID', ops: IDS, sides, verify: () => expectGood(sides, timesOf) };
+  return { measures: 'time', label: 'KSUID', ops: IDS, sides, verify: () => expectGood(sides, timesOf) };
 };
 
 const WORKER = 5;
 const EPOCH_MS = 1_288_834_974_657;
-/** Theirs makes ids without regard to how many there were in a millisecond; ours borrows from the next ones. */
+/**
+ * Creates a generator that borrows from future milliseconds when a sequence overflows. The peer repeats IDs instead.
+ */
 const borrowing = (): (() => SnowflakeId) => {
   const own = new Snowflake({ worker: WORKER, clock: { kind: 'borrow', maxMs: 3_600_000 } });
   return () => {
     const id = own.next(now());
-    if (id.kind !== 'id') throw new Error(`no id: ${id.kind}`);
+    if (id.kind !== 'id') throw new Error(`the Snowflake generator issued no ID: ${id.kind}`);
     return id;
   };
 };
@@ -97,7 +99,7 @@ const snowflakes = (): Row => {
   const options = { workerId: 0n, processId: BigInt(WORKER) };
   return {
     measures: 'time',
-    what: 'Snowflake, as decimal text',
+    label: 'Snowflake, as decimal text',
     ops: IDS,
     sides: [
       made('Snowflake', () => next().toString()),
@@ -128,7 +130,7 @@ const snowflakesAsBigint = (): Row => {
   ];
   return {
     measures: 'time',
-    what: 'Snowflake, as a bigint',
+    label: 'Snowflake, as a bigint',
     ops: IDS,
     sides: sides.map(({ name, make }) => ({
       name,
@@ -154,7 +156,7 @@ const reading = (): Row => {
   };
   return {
     measures: 'time',
-    what: 'UUID from text to bytes',
+    label: 'UUID from text to bytes',
     ops: IDS,
     sides: [
       { name: 'uuidToBytes', run: bytesOf((id) => uuidToBytes(id)!) },
@@ -168,7 +170,7 @@ const ulidTimes = (): Row => {
   const ids = Array.from({ length: IDS }, () => own.next(now()));
   return {
     measures: 'time',
-    what: 'time of a ULID',
+    label: 'read the time from a ULID',
     ops: IDS,
     sides: [
       { name: 'ulidTime', run: () => ids.reduce((sum, id) => sum + ulidTime(id)!, 0) },

@@ -1,14 +1,16 @@
 /**
- * Times the sides of a row against each other. All are warmed up in turn before any is timed; then come rounds, in each of which every side runs once for
- * about as long, in an order that turns: what the machine does besides hits all of them alike. What counts is the CPU time of the process, so
- * waiting for a core does not; what the collector and the compiler do in other threads counts for the side that made them do it.
+ * Times the implementations (sides) of a row.
+ *
+ * All sides are warmed up first. In each round, every side then runs for about the same time, in rotating order, so
+ * that background load affects all equally. The metric is process CPU time: it excludes waiting for a core, and
+ * includes the garbage collector and compiler threads.
  */
 import { deepStrictEqual } from 'node:assert';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Effort, Result, TimedRow, TimedSide } from './row.ts';
 
 const CALIBRATION_RUNS = 2;
-/** The clock of CPU time counts microseconds. */
+/** The resolution of `process.cpuUsage()`, one microsecond. */
 const SHORTEST_MS = 0.001;
 
 export async function measure(row: TimedRow, effort: Effort): Promise<Result[]> {
@@ -32,10 +34,10 @@ async function verify(row: TimedRow): Promise<void> {
   const [ours, ...peers] = row.sides;
   const expected = await ours!.run();
   for (const peer of peers)
-    deepStrictEqual(await peer.run(), expected, `${row.what}: ${peer.name} gives another result than ${ours!.name}`);
+    deepStrictEqual(await peer.run(), expected, `${row.label}: the result of ${peer.name} differs from that of ${ours!.name}`);
 }
 
-/** How often a side is run in a round. A side that takes longer than a round is warm after a single run. */
+/** Warms up a side and returns how many runs fill one round. A side slower than a round runs once per round. */
 async function warmUp(side: TimedSide, { warmUpMs, roundMs }: Effort): Promise<number> {
   let spentMs = 0;
   let lastMs = 0;
@@ -47,7 +49,7 @@ async function warmUp(side: TimedSide, { warmUpMs, roundMs }: Effort): Promise<n
   return Math.max(1, Math.round(roundMs / Math.max(onceMs, SHORTEST_MS)));
 }
 
-/** Where results go, so that the compiler cannot know that nobody wants them. */
+/** Holds the last result, so that the compiler cannot eliminate the measured code. */
 let consumed: unknown;
 
 async function time(side: TimedSide, runs: number): Promise<number> {
@@ -55,7 +57,7 @@ async function time(side: TimedSide, runs: number): Promise<number> {
   for (let i = 0; i < runs; i++) {
     const result = side.run();
     consumed = result;
-    // A turn of the event loop, as between the batches of a real program: what was abandoned is cleaned up then, at the cost of who abandoned it.
+    // Yield to the event loop, as a real program would, so that each side pays for its own deferred cleanup.
     if (result instanceof Promise) {
       consumed = await result;
       await turn();
@@ -68,10 +70,10 @@ async function time(side: TimedSide, runs: number): Promise<number> {
 export const lastResult = (): unknown => consumed;
 
 /**
- * So that no side pays for another one's garbage. Only the young: a full collection takes the hidden classes of objects of which none is alive just then,
- * and with them the code that was optimised for them.
+ * Runs a minor garbage collection, so that no side pays for another's garbage. A full collection would also discard
+ * hidden classes without live instances, and the code optimised for them.
  */
 function collectYoung(): void {
-  // Its types do not know that it takes options.
+  // The type declaration of `gc` lacks the options parameter.
   (globalThis.gc as ((options: { type: 'minor' }) => void) | undefined)?.({ type: 'minor' });
 }

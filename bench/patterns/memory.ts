@@ -1,14 +1,15 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import type { HeldSide } from './row.ts';
+import type { MemorySide } from './row.ts';
 
-/** Collections until nothing more is freed: some things go only with the one after the one that found them dead, buffers in a turn of their own. */
+/** Limit on repeated garbage collections. Some objects need two collections, and buffers an extra event loop turn. */
 const COLLECTIONS_MAX = 30;
-/** Held until it was measured. */
+/** Keeps the measured objects alive. */
 const held: unknown[] = [];
 
-/** Bytes that stay after `hold`: of the heap, and what it keeps outside of it. */
-export async function memoryOf(side: HeldSide): Promise<number> {
-  // Once before, so that code that is compiled on the way is not taken for what is held. It stays, so that nothing goes while the other is measured.
+/** Returns the bytes retained by the result of `side.hold()`, on the heap and in external buffers. */
+export async function memoryOf(side: MemorySide): Promise<number> {
+  // Warm up, so that compiled code is not counted. Keep this result too, so that it is not freed during the
+  // measurement.
   held.push(await side.hold());
   const before = await settled();
   held.push(await side.hold());

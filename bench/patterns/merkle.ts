@@ -1,6 +1,6 @@
 /**
- * Hash trees over a key space, as replicas use them. `merkletreejs` is a binary tree over a list of leaves and has no comparison of two trees; its side of
- * that row walks down its layers, as a user would write it. Both hash with the platform's SHA-256.
+ * Merkle trees over a key space, as used for anti-entropy. `merkletreejs` cannot compare two trees, so that row walks
+ * its layers as a user would have to. Both sides use the platform's SHA-256.
  */
 import { deepStrictEqual } from 'node:assert';
 import { createHash } from 'node:crypto';
@@ -14,7 +14,7 @@ const CHANGES = 10;
 const sha256 = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes).digest();
 const digest = platformDigest(SHA256, sha256);
 
-/** Item i in version v, as its hash. */
+/** Returns the hash of item `i` at the given version. */
 const leaf = (i: number, version = 0): Buffer => sha256(Buffer.from(`key:${i}=value:${version}`));
 const leaves = Array.from({ length: ITEMS }, (_, i) => leaf(i));
 const fingerprints = leaves.map((hash) => hash.subarray(0, 16));
@@ -36,7 +36,7 @@ function change(tree: MerkleTree, i: number, from: number, to: number): void {
 
 const builds = (): Row => ({
   measures: 'time',
-  what: `Merkle tree of ${ITEMS} items: build, and its root`,
+  label: `Merkle tree of ${ITEMS} items: build and compute the root`,
   ops: 1,
   sides: [
     { name: 'MerkleTree', run: () => ownTree().hash(0, 0).length > 0 },
@@ -50,7 +50,7 @@ const updates = (): Row => {
   let [ownVersion, theirVersion] = [0, 0];
   return {
     measures: 'time',
-    what: `Merkle tree of ${ITEMS} items: an item changes, and its root`,
+    label: `Merkle tree of ${ITEMS} items: update one item and the root`,
     ops: CHANGES,
     sides: [
       {
@@ -75,7 +75,7 @@ const updates = (): Row => {
       },
     ],
     verify: () => {
-      // A tree that items were changed in is the one that is built from them.
+      // After changing items and changing them back, the root must equal that of a fresh tree.
       const again = ownTree();
       for (const i of changed) change(again, i, 0, 1);
       for (const i of changed) change(again, i, 1, 0);
@@ -88,7 +88,7 @@ const updates = (): Row => {
   };
 };
 
-/** Leaves in which the layers of two trees of one shape differ, from the root down. */
+/** Returns the indexes of the leaves that differ between two trees of the same shape, descending from the root. */
 function differing(a: Buffer[][], b: Buffer[][]): number[] {
   let nodes = [0];
   for (let layer = a.length - 1; layer >= 0; layer--) {
@@ -113,7 +113,7 @@ const diffs = (): Row => {
   const walk = (): number[] => differing(theirHere.getLayers(), theirThere.getLayers());
   return {
     measures: 'time',
-    what: `two trees of ${ITEMS} items compared, ${CHANGES} differ (ours with its messages)`,
+    label: `two trees of ${ITEMS} items compared, ${CHANGES} differ (including our messages)`,
     ops: 1,
     sides: [
       { name: 'MerkleDiff', run: ask },
@@ -131,7 +131,7 @@ const diffs = (): Row => {
 
 const COPIES = 10;
 const several = (make: () => unknown) => (): unknown[] => Array.from({ length: COPIES }, make);
-/** With the hashes of its nodes. */
+/** Builds a tree and computes all its node hashes, which are otherwise lazy. */
 const rooted = (): MerkleTree => {
   const tree = ownTree();
   tree.hash(0, 0);
@@ -140,7 +140,7 @@ const rooted = (): MerkleTree => {
 
 const memory = (): Row => ({
   measures: 'memory',
-  what: `Merkle tree of ${ITEMS} items: memory besides the items`,
+  label: `Merkle tree of ${ITEMS} items: memory besides the items`,
   sides: [
     { name: 'MerkleTree', copies: COPIES, hold: several(rooted) },
     { name: 'merkletreejs', copies: COPIES, hold: several(theirTree) },

@@ -1,4 +1,4 @@
-/** Resilience policies alone, around an operation that does nothing: what is timed is the policy, and one await per call. */
+/** Single resilience policies around an empty operation. The time covers the policy and one `await` per call. */
 import { deepStrictEqual } from 'node:assert';
 import { createNodeEnv } from '@quorate/env/node';
 import { Bulkhead, CircuitBreaker, compose, Fallback, type Policy, Retry, Timeout } from '@quorate/patterns/resilience';
@@ -21,9 +21,9 @@ import pRetry from 'p-retry';
 import type { Row, Rows, TimedSide } from './row.ts';
 
 const CALLS = 2_000;
-/** Refusals are slow where they carry a stack. */
-const REFUSALS = 500;
-const AT_ONCE = 10;
+/** Fewer calls for the open circuit breaker, because rejections that capture a stack trace are slow. */
+const REJECTIONS = 500;
+const CONCURRENCY = 10;
 const env = createNodeEnv();
 const random = (): number => env.random.stream('bench').float();
 
@@ -34,8 +34,8 @@ const ours = (...policies: Policy[]): Guarded => {
   return () => pipeline.run(answer);
 };
 
-/** Calls one after the other; the sum of what they answer. */
-const inTurn = (name: string, call: Guarded, calls = CALLS): TimedSide => ({
+/** Creates a side that makes its calls sequentially and returns the sum of their results. */
+const sequential = (name: string, call: Guarded, calls = CALLS): TimedSide => ({
   name,
   run: async () => {
     let sum = 0;
@@ -44,28 +44,28 @@ const inTurn = (name: string, call: Guarded, calls = CALLS): TimedSide => ({
   },
 });
 
-const timed = (what: string, sides: readonly TimedSide[], ops = CALLS): Row => ({ measures: 'time', what, ops, sides });
+const timed = (label: string, sides: readonly TimedSide[], ops = CALLS): Row => ({ measures: 'time', label, ops, sides });
 
 const breakers = (): Row => {
   const theirs = circuitBreaker(handleAll, {
     halfOpenAfter: 30_000,
     breaker: new CountBreaker({ size: 100, threshold: 0.5 }),
   });
-  // Its own timeout is off: that is another pattern.
+  // Disable opossum's timeout, which is measured in a separate row.
   const opossum = new Opossum(answer, { timeout: false });
   return timed('circuit breaker, closed', [
-    inTurn('CircuitBreaker', ours(new CircuitBreaker(env))),
-    inTurn('cockatiel', () => theirs.execute(answer)),
-    inTurn('opossum', () => opossum.fire()),
+    sequential('CircuitBreaker', ours(new CircuitBreaker(env))),
+    sequential('cockatiel', () => theirs.execute(answer)),
+    sequential('opossum', () => opossum.fire()),
   ]);
 };
 
-/** How many of the calls were refused. */
-const refusals = (name: string, call: Guarded): TimedSide => ({
+/** Creates a side that returns the number of rejected calls. */
+const rejections = (name: string, call: Guarded): TimedSide => ({
   name,
   run: async () => {
     let refused = 0;
-    for (let i = 0; i < REFUSALS; i++)
+    for (let i = 0; i < REJECTIONS; i++)
       await call().catch(() => {
         refused += 1;
       });
@@ -73,7 +73,7 @@ const refusals = (name: string, call: Guarded): TimedSide => ({
   },
 });
 
-const refusing = async (): Promise<Row> => {
+const openBreakers = async (): Promise<Row> => {
   const failing = async (): Promise<number> => {
     throw new Error('down');
   };
@@ -90,13 +90,13 @@ const refusing = async (): Promise<Row> => {
     return asked;
   };
   const row = timed(
-    'circuit breaker, open: a refusal',
+    'circuit breaker, open',
     [
-      refusals('CircuitBreaker', () => own.run(count)),
-      refusals('cockatiel', () => theirs.execute(count)),
-      refusals('opossum', () => opossum.fire()),
+      rejections('CircuitBreaker', () => own.run(count)),
+      rejections('cockatiel', () => theirs.execute(count)),
+      rejections('opossum', () => opossum.fire()),
     ],
-    REFUSALS,
+    REJECTIONS,
   );
   deepStrictEqual(asked, 0);
   return row;
@@ -107,23 +107,23 @@ const timeouts = (): Row => {
   const cooperative = timeout(1_000, TimeoutStrategy.Cooperative);
   const opossum = new Opossum(answer, { timeout: 1_000 });
   return timed('timeout that does not expire', [
-    inTurn('Timeout', ours(new Timeout(env, { timeoutMs: 1_000 }))),
-    inTurn('cockatiel, aggressive', () => aggressive.execute(answer)),
-    inTurn('cockatiel, cooperative', () => cooperative.execute(answer)),
-    inTurn('opossum, with its breaker', () => opossum.fire()),
+    sequential('Timeout', ours(new Timeout(env, { timeoutMs: 1_000 }))),
+    sequential('cockatiel, aggressive', () => aggressive.execute(answer)),
+    sequential('cockatiel, cooperative', () => cooperative.execute(answer)),
+    sequential('opossum, with its breaker', () => opossum.fire()),
   ]);
 };
 
 const retries = (): Row => {
   const theirs = retry(handleAll, { maxAttempts: 2, backoff: new ExponentialBackoff() });
   return timed('retry, first attempt succeeds', [
-    inTurn('Retry', ours(new Retry(env, random))),
-    inTurn('cockatiel', () => theirs.execute(answer)),
-    inTurn('p-retry', () => pRetry(answer, { retries: 2 })),
+    sequential('Retry', ours(new Retry(env, random))),
+    sequential('cockatiel', () => theirs.execute(answer)),
+    sequential('p-retry', () => pRetry(answer, { retries: 2 })),
   ]);
 };
 
-/** Every call fails once. Without a delay, so that waiting is no part of it; they all run at once. */
+/** Concurrent calls that each fail once. The backoff is zero, so that no waiting is measured. */
 const failingOnce = (): Row => {
   const theirs = retry(handleAll, { maxAttempts: 2, backoff: new ConstantBackoff(0) });
   const own = compose(new Retry(env, random, { backoff: { baseMs: 0 } }));
@@ -143,7 +143,7 @@ const failingOnce = (): Row => {
       return answers.reduce((sum, one) => sum + one, 0);
     },
   });
-  return timed(`retry, first attempt fails, ${CALLS} at once, no delay`, [
+  return timed(`retry, first attempt fails, ${CALLS} concurrent, no delay`, [
     together('Retry', (operation) => own.run(operation)),
     together('cockatiel', (operation) => theirs.execute(operation)),
     together('p-retry', (operation) => pRetry(operation, { retries: 2, minTimeout: 0, maxTimeout: 0 })),
@@ -151,10 +151,10 @@ const failingOnce = (): Row => {
 };
 
 const bulkheads = (): Row => {
-  const own = compose(new Bulkhead({ concurrentMax: AT_ONCE, waitersMax: CALLS }));
-  const theirs = bulkhead(AT_ONCE, CALLS);
-  const limit = pLimit(AT_ONCE);
-  const queue = new PQueue({ concurrency: AT_ONCE });
+  const own = compose(new Bulkhead({ concurrentMax: CONCURRENCY, waitersMax: CALLS }));
+  const theirs = bulkhead(CONCURRENCY, CALLS);
+  const limit = pLimit(CONCURRENCY);
+  const queue = new PQueue({ concurrency: CONCURRENCY });
   let running = 0;
   let most = 0;
   const watched = async (): Promise<number> => {
@@ -172,7 +172,7 @@ const bulkheads = (): Row => {
       return [answers.length, most];
     },
   });
-  return timed(`bulkhead, ${CALLS} calls, ${AT_ONCE} at a time`, [
+  return timed(`bulkhead, ${CALLS} calls, ${CONCURRENCY} at a time`, [
     crowd('Bulkhead', (operation) => own.run(operation)),
     crowd('cockatiel', (operation) => theirs.execute(operation)),
     crowd('p-limit', (operation) => limit(operation)),
@@ -181,12 +181,12 @@ const bulkheads = (): Row => {
 };
 
 const freeBulkheads = (): Row => {
-  const theirs = bulkhead(AT_ONCE, 0);
-  const limit = pLimit(AT_ONCE);
-  return timed('bulkhead with a free place', [
-    inTurn('Bulkhead', ours(new Bulkhead({ concurrentMax: AT_ONCE }))),
-    inTurn('cockatiel', () => theirs.execute(answer)),
-    inTurn('p-limit', () => limit(answer)),
+  const theirs = bulkhead(CONCURRENCY, 0);
+  const limit = pLimit(CONCURRENCY);
+  return timed('bulkhead with free capacity', [
+    sequential('Bulkhead', ours(new Bulkhead({ concurrentMax: CONCURRENCY }))),
+    sequential('cockatiel', () => theirs.execute(answer)),
+    sequential('p-limit', () => limit(answer)),
   ]);
 };
 
@@ -197,10 +197,10 @@ const fallbacks = (): Row => {
   };
   const own = compose(new Fallback({ answer: () => 1 }));
   const theirs = fallback(handleAll, 1);
-  return timed('fallback that is needed', [
-    inTurn('Fallback', () => own.run(failing)),
-    inTurn('cockatiel', () => theirs.execute(failing)),
+  return timed('fallback after a failure', [
+    sequential('Fallback', () => own.run(failing)),
+    sequential('cockatiel', () => theirs.execute(failing)),
   ]);
 };
 
-export const rows: Rows = [breakers, refusing, timeouts, retries, failingOnce, freeBulkheads, bulkheads, fallbacks];
+export const rows: Rows = [breakers, openBreakers, timeouts, retries, failingOnce, freeBulkheads, bulkheads, fallbacks];

@@ -1,4 +1,4 @@
-/** Token buckets beside `limiter`, and stale-while-revalidate beside `lru-cache`, whose `fetch` does the same. */
+/** Compares token buckets with `limiter`, and stale-while-revalidate with the `fetch` method of `lru-cache`. */
 import { createNodeEnv } from '@quorate/env/node';
 import { compose, RateLimit, StaleWhileRevalidate, TokenBucket } from '@quorate/patterns/resilience';
 import { RateLimiter, TokenBucket as TheirBucket } from 'limiter';
@@ -11,10 +11,10 @@ const CALLS = 2_000;
 const KEYS = 1_000;
 const env = createNodeEnv();
 
-/** Half of the tokens are there, and as good as none come. */
+/** The bucket holds tokens for half of the calls, and its refill rate is negligible. */
 const buckets = (): Row => ({
   measures: 'time',
-  what: 'token bucket, half of the tries are refused',
+  label: 'token bucket, half of the calls denied',
   ops: TAKES,
   sides: [
     {
@@ -45,7 +45,7 @@ const limits = (): Row => {
   const answer = async (): Promise<number> => 1;
   return {
     measures: 'time',
-    what: 'a call under a rate limit that is far away',
+    label: 'call well below the rate limit',
     ops: CALLS,
     sides: [
       {
@@ -71,7 +71,7 @@ const limits = (): Row => {
   };
 };
 
-/** `fetch` of a key that is there and fresh. */
+/** Reads keys that are cached and fresh. */
 const hits = (): Row => {
   const keys = Array.from({ length: KEYS }, (_, i) => `user:${i}`);
   const own = new StaleWhileRevalidate<number>(env, { freshMs: 3_600_000, entriesMax: KEYS });
@@ -83,7 +83,7 @@ const hits = (): Row => {
   });
   return {
     measures: 'time',
-    what: 'cached answer that is fresh',
+    label: 'cache hit',
     ops: KEYS,
     sides: [
       {
@@ -110,7 +110,7 @@ const misses = (): Row => {
   const keys = Array.from({ length: KEYS }, (_, i) => `user:${i}`);
   return {
     measures: 'time',
-    what: 'answer that has to be fetched, asked for twice at once',
+    label: 'cache miss with two concurrent callers',
     ops: KEYS,
     sides: [
       {

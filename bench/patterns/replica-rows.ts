@@ -1,13 +1,13 @@
-/** The questions that are asked of every replicated type. */
+/** A CRDT workload. The functions in this file each build one benchmark row from it. */
 import type { Library, Replica } from './replicas.ts';
 import type { Row, TimedSide } from './row.ts';
 
 export interface Subject {
-  readonly what: string;
+  readonly label: string;
   readonly libraries: readonly Library[];
-  /** Changes of each replica. */
+  /** The number of changes per replica. */
   readonly changes: number;
-  /** Whether all agree on the value when two actors changed at once. They need not where an order between them is arbitrary. */
+  /** Whether all libraries produce the same value after concurrent changes. False if they break ties differently. */
   readonly sameWhenConcurrent: boolean;
 }
 
@@ -17,21 +17,21 @@ function changed({ create }: Library, actor: number, changes: number): { replica
   return { replica, sent };
 }
 
-const changedAtOnce = ({ create }: Library, actor: number, changes: number): Replica => {
+const changedInBulk = ({ create }: Library, actor: number, changes: number): Replica => {
   const replica = create(actor);
   replica.changeAll(changes);
   return replica;
 };
 
-/** What a run does, and the value that comes of it. */
+/** Frees the replica and returns `value`. */
 const finish = (replica: Replica, value: unknown = undefined): unknown => {
   replica.free?.();
   return value;
 };
 
-/** `of` prepares a side: all that is not to be timed. Values are compared before. */
+/** Builds a timed row. `of` does the untimed setup for a library and returns the function to time. */
 function row(
-  { what, libraries, changes }: Subject,
+  { label, libraries, changes }: Subject,
   name: string,
   of: (library: Library) => () => Replica,
   options: { readonly ops?: number; readonly reads?: boolean; readonly same?: boolean } = {},
@@ -51,23 +51,23 @@ function row(
   });
   return {
     measures: 'time',
-    what: `${what}: ${name}`,
+    label: `${label}: ${name}`,
     ops: options.ops ?? changes,
     sides,
     verify: () => {
       const values = sides.map(({ make }) => JSON.stringify(make().value()));
       const differing = sides.filter((_, at) => options.same !== false && values[at] !== values[0]);
       if (differing.length > 0)
-        throw new Error(`${what}: ${name}: ${differing[0]!.name} has another value than ${sides[0]!.name}`);
+        throw new Error(`${label}: ${name}: the value of ${differing[0]!.name} differs from that of ${sides[0]!.name}`);
     },
   };
 }
 
 export const localChanges = (subject: Subject): Row =>
-  row(subject, 'change here, and its bytes', (library) => () => changed(library, 1, subject.changes).replica);
+  row(subject, 'local change, encoded', (library) => () => changed(library, 1, subject.changes).replica);
 
 export const remoteChanges = (subject: Subject): Row =>
-  row(subject, 'a change from elsewhere', (library) => {
+  row(subject, 'remote change', (library) => {
     const { sent } = changed(library, 1, subject.changes);
     return () => {
       const replica = library.create(2);
@@ -79,9 +79,9 @@ export const remoteChanges = (subject: Subject): Row =>
 export const merged = (subject: Subject): Row =>
   row(
     subject,
-    `two states of ${subject.changes} changes become one, and are read`,
+    `merge and read two states of ${subject.changes} changes`,
     (library) => {
-      const [here, there] = [1, 2].map((actor) => changedAtOnce(library, actor, subject.changes).save());
+      const [here, there] = [1, 2].map((actor) => changedInBulk(library, actor, subject.changes).save());
       return () => {
         const replica = library.create(3);
         replica.apply(here!);
@@ -92,31 +92,34 @@ export const merged = (subject: Subject): Row =>
     { ops: 1, reads: true, same: subject.sameWhenConcurrent },
   );
 
-export const savedBytes = ({ what, libraries, changes }: Subject): Row => ({
+export const savedBytes = ({ label, libraries, changes }: Subject): Row => ({
   measures: 'bytes',
-  what: `${what}: bytes of the state after ${changes} changes`,
-  aim: 1,
+  label: `${label}: state size after ${changes} changes`,
+  target: 1,
   sides: libraries.map((library) => ({
     ...library,
-    bytes: () => changedAtOnce(library, 1, changes).save().length,
+    bytes: () => changedInBulk(library, 1, changes).save().length,
   })),
 });
 
-export const changeBytes = ({ what, libraries, changes }: Subject): Row => ({
+export const changeBytes = ({ label, libraries, changes }: Subject): Row => ({
   measures: 'bytes',
-  what: `${what}: bytes of a change, the last of ${changes}`,
-  aim: 1,
+  label: `${label}: size of the ${changes}th change`,
+  target: 1,
   sides: libraries.map((library) => ({ ...library, bytes: () => changed(library, 1, changes).sent.at(-1)!.length })),
 });
 
-/** Without WebAssembly: its memory grows in large steps that nobody counts, so that what one document takes cannot be told. */
-export const memory = ({ what, libraries, changes }: Subject): Row => ({
+/**
+ * Builds a memory row. WebAssembly libraries are excluded: their memory grows in steps too large to measure one
+ * document.
+ */
+export const memory = ({ label, libraries, changes }: Subject): Row => ({
   measures: 'memory',
-  what: `${what}: memory after ${changes} changes`,
+  label: `${label}: memory after ${changes} changes`,
   sides: libraries
     .filter(({ kind }) => kind === undefined)
     .map((library) => ({
       ...library,
-      hold: () => changedAtOnce(library, 1, changes),
+      hold: () => changedInBulk(library, 1, changes),
     })),
 });

@@ -1,4 +1,4 @@
-/** One face for the replicated types of three libraries: a replica makes a change and gives the bytes that others need, and takes those of others. */
+/** A common interface to the CRDTs of Quorate, Yjs and Automerge. */
 import * as Automerge from '@automerge/automerge';
 import {
   type Crdt,
@@ -17,27 +17,27 @@ import * as Y from 'yjs';
 import type { PeerName } from './row.ts';
 
 export interface Replica {
-  /** The i-th change of this replica. What others need of it. */
+  /** Makes this replica's i-th change and returns the encoded update for other replicas. */
   change(i: number): Uint8Array;
-  /** The first `count` changes at once, as one transaction where there are such. */
+  /** Makes the first `count` changes, in one transaction if the library supports that. */
   changeAll(count: number): void;
-  /** A change, or everything, of another one. */
+  /** Applies another replica's encoded update or saved state. */
   apply(bytes: Uint8Array): void;
   save(): Uint8Array;
-  /** As plain data, in the order that equal values have. */
+  /** Returns the value as plain, sorted data that can be compared across libraries. */
   value(): unknown;
-  /** How much there is, after reading all of it: what an application does to show it. */
+  /** Reads the whole value, as an application would to display it, and returns its size. */
   read(): number;
-  /** WebAssembly frees nothing by itself. */
+  /** Frees WebAssembly memory, which is not garbage collected. */
   free?(): void;
 }
 
 export interface Library extends PeerName {
-  /** `actor`: from 1 on. */
+  /** Creates a replica. Actors are numbered from 1. */
   readonly create: (actor: number) => Replica;
 }
 
-/** What is in a replica: a count, a text, a set of keys, or a map. */
+/** The value of a replica: a counter, a text, a set of keys or a map. */
 type Content = number | string | Iterable<string> | ReadonlyMap<string, string>;
 
 function plain(content: Content): unknown {
@@ -55,10 +55,10 @@ function amount(content: Content): number {
   return length;
 }
 
-/** What a change does: the same for all. Keys of different actors overlap by half. */
+/** Returns the key of an actor's i-th change. With 1,000 changes each, consecutive actors share half of their keys. */
 export const keyOf = (actor: number, i: number): string => `key-${actor * 500 + i}`;
 
-/** A replica of one of our types. */
+/** Creates a replica of a Quorate CRDT. */
 export function ownReplica<S>(
   crdt: Crdt<S>,
   delta: (state: S, i: number) => S,
@@ -110,18 +110,18 @@ export function yjsReplica(
   };
 }
 
-/** Documents must have a common beginning. */
-const beginnings = new Map<string, Uint8Array>();
+/** Saved initial documents by name. Automerge replicas must start from a common ancestor. */
+const initialDocuments = new Map<string, Uint8Array>();
 
 export function automergeReplica<T>(
   actor: number,
-  beginning: { readonly name: string; readonly of: T & Record<string, unknown> },
+  initial: { readonly name: string; readonly of: T & Record<string, unknown> },
   change: (doc: T, i: number) => void,
   valueOf: (doc: T) => Content,
 ): Replica {
-  const { name } = beginning;
-  if (!beginnings.has(name)) beginnings.set(name, Automerge.save(Automerge.from(beginning.of, { actor: '00' })));
-  let doc = Automerge.load<T>(beginnings.get(name)!, { actor: actor.toString(16).padStart(2, '0') });
+  const { name } = initial;
+  if (!initialDocuments.has(name)) initialDocuments.set(name, Automerge.save(Automerge.from(initial.of, { actor: '00' })));
+  let doc = Automerge.load<T>(initialDocuments.get(name)!, { actor: actor.toString(16).padStart(2, '0') });
   return {
     change: (i) => {
       doc = Automerge.change(doc, (draft) => change(draft as T, i));
@@ -132,7 +132,7 @@ export function automergeReplica<T>(
         for (let i = 0; i < count; i++) change(draft as T, i);
       });
     },
-    // Also takes what `save` gives.
+    // `loadIncremental` also accepts the output of `save`.
     apply: (bytes) => {
       doc = Automerge.loadIncremental(doc, bytes);
     },
@@ -157,7 +157,7 @@ export const counters: readonly Library[] = [
       ownReplica(sharedCounter, (state) => sharedCounter.increment(state, `n${actor}`), sharedCounter.value),
   },
   {
-    // It has no counter; the usual way to have one is a key per client, and their sum.
+    // Yjs has no counter. The usual substitute is the sum of one map entry per client.
     name: 'yjs, a key per client',
     create: (actor) =>
       yjsReplica(
@@ -216,7 +216,7 @@ const cellOf = (state: Table, key: string): string => {
   return cell === undefined ? '' : (register.inner(cell)?.value ?? '');
 };
 
-/** The value of a key does not depend on who wrote it, so that all agree whichever write wins. */
+/** The value depends only on the key, so that all libraries agree whichever write wins. */
 const valueFor = (key: string): string => `value of ${key}`;
 
 export const maps: readonly Library[] = [

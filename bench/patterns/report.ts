@@ -1,15 +1,15 @@
 import { median } from '../core/report.ts';
 import type { Result, RowResult } from './row.ts';
 
-/** A line of the table: one peer of one row. */
+/** The comparison of Quorate with one peer in one row. */
 export interface Line {
-  readonly what: string;
+  readonly label: string;
   readonly peer: string;
   readonly ours: string;
   readonly theirs: string;
-  /** The peer's median over ours: how many times less we take. */
+  /** The peer's median cost divided by ours. Above 1 means that Quorate is cheaper. */
   readonly ratio: number;
-  readonly aim: number;
+  readonly target: number;
   readonly isReached: boolean;
 }
 
@@ -18,29 +18,29 @@ export function linesOf(row: RowResult): Line[] {
   return peers.map((peer) => {
     const ratio = median(peer.samples) / median(ours.samples);
     return {
-      what: row.what,
+      label: row.label,
       peer: peer.kind === undefined ? peer.name : `${peer.name} (${peer.kind})`,
       ours: shown(row, ours),
       theirs: shown(row, peer),
       ratio,
-      aim: row.aim,
-      isReached: ratio >= row.aim,
+      target: row.target,
+      isReached: ratio >= row.target,
     };
   });
 }
 
-/** A Markdown table with a line for each row, whatever its peers are; a star marks what stays below its aim. */
+/** Formats a Markdown table with one line per row. An asterisk marks a comparison that misses its target. */
 export function tableOf(rows: readonly RowResult[]): string {
   const lines = rows.map((row) => {
     const peers = linesOf(row).map(
       ({ peer, theirs, ratio, isReached }) => `${peer} ${theirs}, ${times(ratio)}${isReached ? '' : '\\*'}`,
     );
-    return `| ${row.what} | ${shown(row, row.results[0]!)} | ${peers.join('; ')} |`;
+    return `| ${row.label} | ${shown(row, row.results[0]!)} | ${peers.join('; ')} |`;
   });
-  return ['| what | Quorate | others, and how many times ours that is |', '|---|---|---|', ...lines].join('\n');
+  return ['| Operation | Quorate | Peers, and their cost relative to Quorate |', '|---|---|---|', ...lines].join('\n');
 }
 
-/** How far rounds lie from the median of their side: half of the sides have none beyond these shares of it. */
+/** Returns the typical spread: for half of the sides, all rounds lie within these fractions of the side's median. */
 export function spreadOf(rows: readonly RowResult[]): { readonly below: number; readonly above: number } {
   const repeated = rows.flatMap(({ results }) => results).filter(({ samples }) => samples.length > 1);
   const ofMedian = (pick: (...samples: number[]) => number): number =>

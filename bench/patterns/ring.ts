@@ -1,18 +1,23 @@
-/** Consistent hashing beside `hashring`, which places as libketama does: our `Ketama` must agree with it for every key; our ring has its own hash. */
+/**
+ * Compares consistent hashing with `hashring`, which is compatible with libketama. `Ketama` must agree with it on every
+ * key. `HashRing` uses a different hash.
+ */
 import { deepStrictEqual } from 'node:assert';
 import { HashRing, Ketama, OwnerCache } from '@quorate/patterns/partitioning';
 import Peer from 'hashring';
 import type { Row, Rows } from './row.ts';
 
 const POINTS = 160;
-/** With 50 or 100 libmemcached's single precision gives each server four points fewer; ours copies that, theirs does not. */
+/**
+ * Not 50 or 100: at those sizes libmemcached's rounding drops four points per server, which only `Ketama` reproduces.
+ */
 const NODES = 90;
 const hosts = (count: number): string[] => Array.from({ length: count }, (_, i) => `10.0.${i >> 8}.${i & 255}`);
 const nodesOf = (count: number): { id: string }[] => hosts(count).map((id) => ({ id }));
 const keysOf = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `user:${(i * 7919) % 1_000_003}:profile`);
 
-/** `default port`: ours leaves libketama's out of the names, and so does theirs when told. */
+/** Creates the peer's ring. `default port` makes it omit the port from server names, as `Ketama` does. */
 const peerOf = (count: number): Peer =>
   new Peer(
     hosts(count).map((host) => `${host}:11211`),
@@ -20,8 +25,10 @@ const peerOf = (count: number): Peer =>
     { 'default port': 11211, 'max cache size': 5000 },
   );
 
-/** They keep the last 5,000 answers; of these keys all are found there, or none is. */
-const lookups = (what: string, distinct: number): Row => {
+/**
+ * Builds a lookup row. `hashring` caches its last 5,000 results, so `distinct` decides whether lookups hit that cache.
+ */
+const lookups = (label: string, distinct: number): Row => {
   const keys = keysOf(distinct);
   const ring = HashRing.of(nodesOf(NODES), { pointsPerWeight: POINTS });
   const ketama = Ketama.of(hosts(NODES).map((host) => ({ host })));
@@ -32,7 +39,7 @@ const lookups = (what: string, distinct: number): Row => {
   ];
   return {
     measures: 'time',
-    what,
+    label,
     ops: keys.length,
     sides: sides.map(({ name, ownerOf }) => ({
       name,
@@ -51,13 +58,13 @@ const lookups = (what: string, distinct: number): Row => {
   };
 };
 
-/** Ours places every key as `hashring` does. */
-const ketamaLookups = (what: string, name: string, distinct: number, hostOf: (key: string) => string): Row => {
+/** Builds a lookup row in which both sides must place every key on the same server. */
+const ketamaLookups = (label: string, name: string, distinct: number, hostOf: (key: string) => string): Row => {
   const keys = keysOf(distinct);
   const peer = peerOf(NODES);
   return {
     measures: 'time',
-    what: `lookup placed as libketama places it, ${what}`,
+    label: `lookup compatible with libketama, ${label}`,
     ops: keys.length,
     sides: [
       {
@@ -88,17 +95,17 @@ const freshLookups = (): Row => {
   return ketamaLookups('20,000 keys', 'Ketama', 20_000, (key) => ketama.serverOf(key).host);
 };
 
-/** Both keep the last 5,000 answers. */
-const keptLookups = (): Row => {
+/** Both sides cache their last 5,000 results. */
+const cachedLookups = (): Row => {
   const ketama = Ketama.of(hosts(NODES).map((host) => ({ host })));
   const cache = new OwnerCache((key) => ketama.serverOf(key), { keysMax: 5_000 });
-  const what = 'the last 5,000 answers kept, 1,000 keys again and again';
-  return ketamaLookups(what, 'OwnerCache of a Ketama', 1_000, (key) => cache.ownerOf(key).host);
+  const label = 'with a cache of 5,000 results, 1,000 keys, repeated';
+  return ketamaLookups(label, 'OwnerCache of a Ketama', 1_000, (key) => cache.ownerOf(key).host);
 };
 
 const builds = (count: number): Row => ({
   measures: 'time',
-  what: `build a ring of ${count} nodes, ${POINTS} points each`,
+  label: `build a ring of ${count} nodes, ${POINTS} points each`,
   ops: 1,
   sides: [
     { name: 'HashRing', run: () => HashRing.of(nodesOf(count), { pointsPerWeight: POINTS }).pointCount },
@@ -112,7 +119,7 @@ const grows = (): Row => {
   const points = (): number => (peer as unknown as { size: number }).size;
   return {
     measures: 'time',
-    what: `a node comes and goes, ring of ${NODES}`,
+    label: `add and remove a node, ring of ${NODES}`,
     ops: 2,
     sides: [
       {
@@ -141,7 +148,7 @@ const replicas = (): Row => {
   const peer = peerOf(NODES);
   return {
     measures: 'time',
-    what: 'three distinct nodes for a key',
+    label: 'three distinct nodes for a key',
     ops: keys.length,
     sides: [
       { name: 'HashRing', run: () => keys.reduce((sum, key) => sum + new Set(ring.preferenceList(key, 3)).size, 0) },
@@ -155,7 +162,7 @@ const several = (make: () => unknown) => (): unknown[] => Array.from({ length: C
 
 const memory = (): Row => ({
   measures: 'memory',
-  what: `memory of a ring of ${NODES} nodes, ${POINTS} points each`,
+  label: `memory of a ring of ${NODES} nodes, ${POINTS} points each`,
   sides: [
     { name: 'HashRing', copies: COPIES, hold: several(() => HashRing.of(nodesOf(NODES), { pointsPerWeight: POINTS })) },
     { name: 'hashring', copies: COPIES, hold: several(() => peerOf(NODES)) },
@@ -163,10 +170,10 @@ const memory = (): Row => ({
 });
 
 export const rows: Rows = [
-  () => lookups('lookup, 1,000 keys again and again', 1_000),
-  () => lookups('lookup, 20,000 keys again and again', 20_000),
+  () => lookups('lookup, 1,000 keys, repeated', 1_000),
+  () => lookups('lookup, 20,000 keys, repeated', 20_000),
   freshLookups,
-  keptLookups,
+  cachedLookups,
   replicas,
   () => builds(10),
   () => builds(NODES),

@@ -1,6 +1,8 @@
-/** What is compared. In every row the first side is ours, the others are peers, and all do the same work. */
+/**
+ * Types of benchmark rows. A row compares several implementations (sides) doing the same work. The first is Quorate.
+ */
 
-/** What a peer is made of, where it is not JavaScript: its speed is then that of another machine than ours. */
+/** Marks a peer that is not written in JavaScript, whose speed is therefore not directly comparable. */
 export type PeerKind = 'WebAssembly' | 'native';
 
 export interface PeerName {
@@ -8,47 +10,47 @@ export interface PeerName {
   readonly kind?: PeerKind;
 }
 
-/** Time: the CPU that so many operations take. */
+/** A row that measures CPU time per operation. */
 export interface TimedRow {
   readonly measures: 'time';
-  readonly what: string;
+  readonly label: string;
   /** Operations in one `run`. */
   readonly ops: number;
-  /** The least ratio that is aimed at. Default 2. */
-  readonly aim?: number;
+  /** The target for the peer's cost divided by ours. Default: 2. */
+  readonly target?: number;
   readonly sides: readonly TimedSide[];
   /**
-   * Called once before anything is timed. Without it, every side's first `run` must have the same result as ours; with it, results may differ (ids are
-   * random, other rings place keys elsewhere), and it throws unless each side's is right.
+   * Checks the sides' results once, before timing, and throws if one is wrong. Use it when results legitimately differ,
+   * as random IDs do. By default, every side's first `run` must return the same result as ours.
    */
   readonly verify?: () => void | Promise<void>;
 }
 
 export interface TimedSide extends PeerName {
-  /** Does the operations, all of them, and returns something that depends on each, so that none can be left out. */
+  /** Performs all operations. The result should depend on each of them, so that none can be optimised away. */
   readonly run: () => unknown;
 }
 
-/** Memory: what is held after `hold`, in a process of its own. */
+/** A row that measures retained memory, in a separate process for each side. */
 export interface MemoryRow {
   readonly measures: 'memory';
-  readonly what: string;
-  readonly aim?: number;
-  readonly sides: readonly HeldSide[];
+  readonly label: string;
+  readonly target?: number;
+  readonly sides: readonly MemorySide[];
 }
 
-export interface HeldSide extends PeerName {
-  /** Builds something; its memory is what it keeps alive. */
+export interface MemorySide extends PeerName {
+  /** Builds the object whose retained memory is measured. */
   readonly hold: () => unknown;
-  /** How many of what is asked for it builds: more than one where one is little beside what else moves in a heap. Default 1. */
+  /** How many instances `hold` builds. Use several if one is small compared with heap noise. Default: 1. */
   readonly copies?: number;
 }
 
-/** Bytes on the wire or on disk. */
+/** A row that measures encoded size in bytes. */
 export interface BytesRow {
   readonly measures: 'bytes';
-  readonly what: string;
-  readonly aim?: number;
+  readonly label: string;
+  readonly target?: number;
   readonly sides: readonly EncodedSide[];
 }
 
@@ -58,24 +60,24 @@ export interface EncodedSide extends PeerName {
 
 export type Row = TimedRow | MemoryRow | BytesRow;
 
-/** Rows of one pattern, each made when its turn comes, so that only one row's data is in memory. */
+/** The rows of one group. They are built lazily, so that only one row's data is in memory at a time. */
 export type Rows = readonly (() => Row | Promise<Row>)[];
 
-export const AIM = 2;
+export const TARGET = 2;
 
-/** Of one side of a row. For time, nanoseconds per operation, one sample per round; else bytes, one sample. */
+/** The samples of one side: nanoseconds per operation for each round, or a single size in bytes. */
 export interface Result extends PeerName {
   readonly samples: readonly number[];
 }
 
 export interface RowResult {
-  readonly what: string;
+  readonly label: string;
   readonly measures: Row['measures'];
-  readonly aim: number;
+  readonly target: number;
   readonly results: readonly Result[];
 }
 
-/** How long it may take: see `measure.ts`. */
+/** The time spent on warm-up and measurement. See `measure.ts`. */
 export interface Effort {
   readonly warmUpMs: number;
   readonly rounds: number;

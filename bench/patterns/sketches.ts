@@ -1,4 +1,4 @@
-/** Filters and heavy hitters. A filter has no right answer but never to forget, and to be wrong as seldom as it promised: that is verified for each. */
+/** Membership filters and top-k. Each filter is checked for false negatives and for its false positive rate. */
 import { deepStrictEqual, ok } from 'node:assert';
 import {
   BloomFilter,
@@ -13,14 +13,14 @@ import {
 } from '@quorate/patterns/sketches';
 import peers from 'bloom-filters';
 import { BloomFilter as Mnemonist } from 'mnemonist';
-import { AIM, type HeldSide, type PeerName, type Row, type Rows } from './row.ts';
+import { TARGET, type MemorySide, type PeerName, type Row, type Rows } from './row.ts';
 
 const RATE = 0.01;
 const KEYS = 2_000;
-/** Of the filters whose memory is measured. */
+/** The capacity of the filters whose memory is measured. */
 const MANY = 100_000;
 const COPIES = 10;
-/** By chance more than the promise; by a wrong filter much more. */
+/** The highest accepted false positive rate. It allows for sampling noise but still catches a broken filter. */
 const RATE_MAX = 2.5 * RATE;
 
 interface Filter {
@@ -60,7 +60,7 @@ const counting: FilterKind = {
   name: 'CountingBloomFilter',
   create: (items) => new CountingBloomFilter(bloomSize(items, RATE)),
 };
-/** Their cuckoo filter would be the nearer relative of the quotient filter, but in small tables it forgets keys that were added. */
+/** The peer's cuckoo filter would be a closer match for the quotient filter, but it loses keys in small tables. */
 const theirCounting: FilterKind = {
   name: 'bloom-filters, counting',
   create: (items) => peers.CountingBloomFilter.create(items, RATE),
@@ -70,9 +70,9 @@ const quotient: FilterKind = {
   create: (items) => new QuotientFilter(quotientSize(items, RATE)),
 };
 function expectGood(filter: Filter, name: string): void {
-  for (const key of PRESENT) ok(filter.has(key), `${name} has forgotten ${key}`);
+  for (const key of PRESENT) ok(filter.has(key), `${name} has a false negative for ${key}`);
   const wrong = ABSENT.filter((key) => filter.has(key)).length / ABSENT.length;
-  ok(wrong <= RATE_MAX, `${name} says yes to ${wrong} of what it has not`);
+  ok(wrong <= RATE_MAX, `${name} has a false positive rate of ${wrong}`);
 }
 
 const filled = (kind: FilterKind): Filter => {
@@ -85,18 +85,18 @@ const verified = (kinds: readonly FilterKind[]) => (): void => {
   for (const kind of kinds) expectGood(filled(kind), kind.name);
 };
 
-const fills = (what: string, kinds: readonly FilterKind[]): Row => ({
+const fills = (label: string, kinds: readonly FilterKind[]): Row => ({
   measures: 'time',
-  what: `${what}: add`,
+  label: `${label}: add`,
   ops: KEYS,
   sides: kinds.map((kind) => ({ ...kind, run: () => filled(kind) })),
   verify: verified(kinds),
 });
 
-/** Half of the keys are there. */
-const asks = (what: string, kinds: readonly FilterKind[]): Row => ({
+/** Builds a lookup row in which half of the keys are present. */
+const lookups = (label: string, kinds: readonly FilterKind[]): Row => ({
   measures: 'time',
-  what: `${what}: has`,
+  label: `${label}: has`,
   ops: 2 * KEYS,
   sides: kinds.map((kind) => {
     const filter = filled(kind);
@@ -113,16 +113,16 @@ const asks = (what: string, kinds: readonly FilterKind[]): Row => ({
   verify: verified(kinds),
 });
 
-/** `aim`: where both keep the same bits by the same formula, nobody can have twice as few. */
-const memory = (what: string, kinds: readonly FilterKind[], aim: number): Row => ({
+/** Builds a memory row. `target` is about 1 where both sides size their bit arrays by the same formula. */
+const memory = (label: string, kinds: readonly FilterKind[], target: number): Row => ({
   measures: 'memory',
-  aim,
-  what: `${what}: memory for ${MANY} keys at ${RATE * 100} %`,
+  target,
+  label: `${label}: memory for ${MANY} keys at ${RATE * 100} %`,
   sides: kinds.map(
-    (kind): HeldSide => ({
+    (kind): MemorySide => ({
       ...kind,
       copies: COPIES,
-      // All of them take their memory when they are made.
+      // All these filters allocate their memory on construction, so no keys need to be added.
       hold: () => Array.from({ length: COPIES }, () => kind.create(MANY)),
     }),
   ),
@@ -133,8 +133,8 @@ const encoded = (): Row => {
   const theirs = filled(theirBloom) as peers.BloomFilter;
   return {
     measures: 'bytes',
-    aim: 1,
-    what: `Bloom filter: ${KEYS} keys, saved`,
+    target: 1,
+    label: `Bloom filter: ${KEYS} keys, serialized`,
     sides: [
       { name: 'encode', bytes: () => own.encode().length },
       { name: 'bloom-filters, JSON', bytes: () => JSON.stringify(theirs.saveAsJSON()).length },
@@ -142,7 +142,7 @@ const encoded = (): Row => {
   };
 };
 
-/** The i-th key comes about 1/i as often as the first. */
+/** Generates a Zipf-like stream: the i-th key occurs about 1/i as often as the first. */
 function skewed(length: number, distinct: number): string[] {
   let state = 1;
   return Array.from({ length }, () => {
@@ -165,13 +165,13 @@ const hitters = (): Row => {
   };
   return {
     measures: 'time',
-    what: 'heavy hitters: add, error 0.5 %',
+    label: 'top-k: add, error 0.5 %',
     ops: stream.length,
     sides: [
       { name: 'SpaceSaving', run: own },
       { name: 'bloom-filters, TopK', run: theirs },
     ],
-    // Theirs lets chance put rare keys among the frequent ones, but must have the frequent ones as well.
+    // The peer may also report rare keys, but it must include the three most frequent.
     verify: () => {
       deepStrictEqual(own(), ['item:1', 'item:2', 'item:3']);
       const found = new Set(theirs());
@@ -182,16 +182,16 @@ const hitters = (): Row => {
 
 export const rows: Rows = [
   () => fills('Bloom filter', [bloom, theirBloom, mnemonist]),
-  () => asks('Bloom filter', [bloom, theirBloom, mnemonist]),
+  () => lookups('Bloom filter', [bloom, theirBloom, mnemonist]),
   () => memory('Bloom filter', [bloom, theirBloom, mnemonist], 0.95),
   encoded,
   () => fills('split-block Bloom filter', [splitBlock, theirBloom, mnemonist]),
-  () => asks('split-block Bloom filter', [splitBlock, theirBloom, mnemonist]),
+  () => lookups('split-block Bloom filter', [splitBlock, theirBloom, mnemonist]),
   () => fills('counting Bloom filter', [counting, theirCounting]),
-  () => asks('counting Bloom filter', [counting, theirCounting]),
-  () => memory('counting Bloom filter', [counting, theirCounting], AIM),
-  () => fills('set that can forget: quotient filter', [quotient, theirCounting]),
-  () => asks('set that can forget: quotient filter', [quotient, theirCounting]),
-  () => memory('set that can forget: quotient filter', [quotient, theirCounting], AIM),
+  () => lookups('counting Bloom filter', [counting, theirCounting]),
+  () => memory('counting Bloom filter', [counting, theirCounting], TARGET),
+  () => fills('quotient filter', [quotient, theirCounting]),
+  () => lookups('quotient filter', [quotient, theirCounting]),
+  () => memory('quotient filter', [quotient, theirCounting], TARGET),
   hitters,
 ];

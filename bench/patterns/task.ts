@@ -1,6 +1,6 @@
 import type { Effort } from './row.ts';
 
-/** `memory`: only that side of that row. */
+/** The work of one child process. If `memory` is set, the child measures only that side of that row. */
 export interface Task {
   readonly group: string;
   readonly effort: Effort;

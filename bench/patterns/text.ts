@@ -1,4 +1,4 @@
-/** Text that several edit, beside `yjs` and `@automerge/automerge`. Sessions are made here, from a seed, and the same for all. */
+/** Compares the text CRDT with `yjs` and `@automerge/automerge`. All replay the same generated editing sessions. */
 import * as Automerge from '@automerge/automerge';
 import { type TextState, text } from '@quorate/patterns/crdt';
 import { type Edit, randomPlaces, typing, writing } from './editing-sessions.ts';
@@ -47,8 +47,8 @@ const editors = (edits: readonly Edit[]): readonly Library[] => [
   },
 ];
 
-const subject = (what: string, edits: readonly Edit[]): Subject => ({
-  what,
+const subject = (label: string, edits: readonly Edit[]): Subject => ({
+  label,
   libraries: editors(edits),
   changes: edits.length,
   sameWhenConcurrent: false,
@@ -56,18 +56,18 @@ const subject = (what: string, edits: readonly Edit[]): Subject => ({
 
 const withoutAutomerge = (all: Subject): Subject => ({
   ...all,
-  what: `${all.what}, ${all.changes} edits`,
+  label: `${all.label}, ${all.changes} edits`,
   libraries: all.libraries.filter(({ name }) => name !== 'automerge'),
 });
 
-const WRITTEN = 'text written and corrected';
-const SCATTERED = 'text typed at random places';
-/** One after the other: a change of automerge takes milliseconds. */
+const WRITTEN = 'text, typed with corrections';
+const SCATTERED = 'text, random inserts';
+/** The number of edits in rows where Automerge applies them individually. Each takes it milliseconds. */
 const FEW = 100;
 const MANY = 4_000;
 
 export const rows: Rows = [
-  () => localChanges(subject('text typed at its end', typing(FEW))),
+  () => localChanges(subject('text, appended', typing(FEW))),
   () => localChanges(subject(WRITTEN, writing(FEW))),
   () => remoteChanges(subject(WRITTEN, writing(FEW))),
   () => localChanges(withoutAutomerge(subject(WRITTEN, writing(MANY)))),

@@ -1,4 +1,4 @@
-/** The part that is used of packages without types of their own. */
+/** Minimal type declarations for peers that ship none. */
 declare module 'vectorclock' {
   type Clock = Record<string, number>;
   const vectorclock: {

@@ -1,4 +1,6 @@
-/** Forms that guard a call, each beside the package that people import for it, and beside its own kernel, which it should cost no more than. */
+/**
+ * Compares each call wrapper of `quorate/ready` with its npm peers, and with the policy it wraps, to show its overhead.
+ */
 import { createNodeEnv } from '@quorate/env/node';
 import {
   Bulkhead,
@@ -20,8 +22,8 @@ import type { Row, Rows, TimedSide } from '../patterns/row.ts';
 const CALLS = 2_000;
 const env = createNodeEnv();
 const answer = async (): Promise<number> => 1;
-/** As one that passes its signal on: it has to be there. */
-const looking = async ({ signal }: Pick<CallContext, 'signal'>): Promise<number> => (signal.aborted ? 0 : 1);
+/** An operation that reads its abort signal, which forces the signal to be created. */
+const readsSignal = async ({ signal }: Pick<CallContext, 'signal'>): Promise<number> => (signal.aborted ? 0 : 1);
 
 const side = (name: string, call: () => Promise<number>): TimedSide => ({
   name,
@@ -32,27 +34,27 @@ const side = (name: string, call: () => Promise<number>): TimedSide => ({
   },
 });
 
-/** As much as its kernel, or as what has least to do, but for what a machine does besides. */
-const AS_MUCH = 0.8;
+/** The target ratio for "no slower", with an allowance for measurement noise. */
+const PARITY = 0.8;
 const rowsOf = (
-  what: string,
+  label: string,
   ours: () => Promise<number>,
-  kernel: () => Promise<number>,
+  policy: () => Promise<number>,
   peers: readonly TimedSide[],
-  aim = 2,
+  target = 2,
 ): Row[] => [
-  { measures: 'time', what, ops: CALLS, aim, sides: [side('ready', ours), ...peers] },
+  { measures: 'time', label, ops: CALLS, target, sides: [side('ready', ours), ...peers] },
   {
     measures: 'time',
-    what: `${what}: the form beside its kernel`,
+    label: `${label}: wrapper compared with the bare policy`,
     ops: CALLS,
-    aim: AS_MUCH,
-    sides: [side('ready', ours), side('kernel', kernel)],
+    target: PARITY,
+    sides: [side('ready', ours), side('policy', policy)],
   },
 ];
 
 const retries = (): Row[] => {
-  const kernel = compose(new Retry(env, Math.random, { attemptsMax: 5 }));
+  const policy = compose(new Retry(env, Math.random, { attemptsMax: 5 }));
   const theirs = cockatiel.retry(cockatiel.handleAll, {
     maxAttempts: 4,
     backoff: new cockatiel.ExponentialBackoff(),
@@ -60,27 +62,27 @@ const retries = (): Row[] => {
   return rowsOf(
     'retry, first attempt succeeds',
     () => retry(answer, { attemptsMax: 5 }),
-    () => kernel.run(answer),
+    () => policy.run(answer),
     [side('p-retry', () => pRetry(answer, { retries: 4 })), side('cockatiel', () => theirs.execute(answer))],
-    AS_MUCH,
+    PARITY,
   );
 };
 
 const timeouts = (): Row[] => {
-  const kernel = compose(new Timeout(env, { timeoutMs: 1_000 }));
+  const policy = compose(new Timeout(env, { timeoutMs: 1_000 }));
   const theirs = cockatiel.timeout(1_000, cockatiel.TimeoutStrategy.Aggressive);
   return rowsOf(
     'timeout that does not expire',
     () => timeout(answer, 1_000),
-    () => kernel.run(answer),
+    () => policy.run(answer),
     [side('cockatiel', () => theirs.execute(answer))],
   );
 };
 
 const breakers = (): Row[] => {
   const own = circuitBreaker();
-  const kernel = compose(new CircuitBreaker(env));
-  // Its own timeout is off: that is another pattern.
+  const policy = compose(new CircuitBreaker(env));
+  // Disable opossum's timeout, which is measured in a separate row.
   const opossum = new Opossum(answer, { timeout: false });
   const theirs = cockatiel.circuitBreaker(cockatiel.handleAll, {
     halfOpenAfter: 30_000,
@@ -89,35 +91,35 @@ const breakers = (): Row[] => {
   return rowsOf(
     'circuit breaker, closed',
     () => own(answer),
-    () => kernel.run(answer),
+    () => policy.run(answer),
     [side('opossum', () => opossum.fire()), side('cockatiel', () => theirs.execute(answer))],
-    AS_MUCH,
+    PARITY,
   );
 };
 
 const bulkheads = (): Row[] => {
   const own = bulkhead({ concurrentMax: 10 });
-  const kernel = compose(new Bulkhead({ concurrentMax: 10, waitersMax: 1_000 }));
+  const policy = compose(new Bulkhead({ concurrentMax: 10, waitersMax: 1_000 }));
   const limit = pLimit(10);
   return rowsOf(
-    'bulkhead with a free place',
+    'bulkhead with free capacity',
     () => own(answer),
-    () => kernel.run(answer),
+    () => policy.run(answer),
     [side('p-limit', () => limit(answer))],
   );
 };
 
 const TIMEOUT_MS = 1_000;
-const PLACES = 500;
+const CONCURRENCY = 500;
 
-/** Retry, breaker, timeout and bulkhead on all sides. */
-const composed = (what: string, call: (context: Pick<CallContext, 'signal'>) => Promise<number>): Row[] => {
-  const own = resilient({ timeoutMs: Number.POSITIVE_INFINITY, attemptTimeoutMs: TIMEOUT_MS, concurrentMax: PLACES });
-  const kernel = compose(
+/** Builds rows in which every side combines retry, circuit breaker, timeout and bulkhead. */
+const composed = (label: string, call: (context: Pick<CallContext, 'signal'>) => Promise<number>): Row[] => {
+  const own = resilient({ timeoutMs: Number.POSITIVE_INFINITY, attemptTimeoutMs: TIMEOUT_MS, concurrentMax: CONCURRENCY });
+  const policy = compose(
     new Retry(env, Math.random, { budget: new RetryBudget() }),
     new CircuitBreaker(env),
     new Timeout(env, { timeoutMs: TIMEOUT_MS }),
-    new Bulkhead({ concurrentMax: PLACES }),
+    new Bulkhead({ concurrentMax: CONCURRENCY }),
   );
   const theirs = cockatiel.wrap(
     cockatiel.retry(cockatiel.handleAll, { maxAttempts: 2, backoff: new cockatiel.ExponentialBackoff() }),
@@ -126,12 +128,12 @@ const composed = (what: string, call: (context: Pick<CallContext, 'signal'>) => 
       breaker: new cockatiel.CountBreaker({ size: 100, threshold: 0.5 }),
     }),
     cockatiel.timeout(TIMEOUT_MS, cockatiel.TimeoutStrategy.Aggressive),
-    cockatiel.bulkhead(PLACES),
+    cockatiel.bulkhead(CONCURRENCY),
   );
   return rowsOf(
-    what,
+    label,
     () => own(call),
-    () => kernel.run(call),
+    () => policy.run(call),
     [side('cockatiel', () => theirs.execute(call))],
     10,
   );
@@ -146,9 +148,9 @@ const caches = (): Row => {
   });
   return {
     measures: 'time',
-    what: 'cached answer',
+    label: 'cache hit',
     ops: CALLS,
-    aim: AS_MUCH,
+    target: PARITY,
     sides: [side('ready', () => own('user:7')), side('lru-cache', async () => (await theirs.fetch('user:7'))!)],
   };
 };
@@ -159,7 +161,7 @@ export const rows: Rows = [
   ...twoOf(breakers),
   ...twoOf(bulkheads),
   ...twoOf(() => composed('four policies', answer)),
-  ...twoOf(() => composed('four policies, the call looks at its signal', looking)),
+  ...twoOf(() => composed('four policies, the operation reads its signal', readsSignal)),
   caches,
 ];
 

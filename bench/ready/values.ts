@@ -1,4 +1,4 @@
-/** Forms that give a value at once, each beside the package that people import for it. */
+/** Compares the synchronous functions of `quorate/ready` with their npm peers. */
 import { deepStrictEqual, ok } from 'node:assert';
 import { bloomFilter, hashRing, ulid, uuidv7 } from '@quorate/ready';
 import BloomFilters from 'bloom-filters';
@@ -10,14 +10,14 @@ import type { Row, Rows } from '../patterns/row.ts';
 const OPS = 5_000;
 const keys: readonly string[] = Array.from({ length: OPS }, (_, i) => `user:${(i * 7919) % 1_000_003}`);
 
-const idsOf = (what: string, ours: () => string, peer: string, theirs: () => string): Row => {
+const idsOf = (label: string, ours: () => string, peer: string, theirs: () => string): Row => {
   const sides = [
     { name: 'ready', make: ours },
     { name: peer, make: theirs },
   ];
   return {
     measures: 'time',
-    what,
+    label,
     ops: OPS,
     sides: sides.map(({ name, make }) => ({
       name,
@@ -44,7 +44,7 @@ const rings = (): Row => {
   };
   return {
     measures: 'time',
-    what: 'owner of a key, ten nodes',
+    label: 'owner of a key, ten nodes',
     ops: OPS,
     sides: [
       { name: 'ready', run: run((key) => own.owner(key)) },
@@ -63,7 +63,7 @@ const filters = (): Row => {
   const run = (has: (key: string) => boolean) => () => keys.reduce((found, key) => found + (has(key) ? 1 : 0), 0);
   return {
     measures: 'time',
-    what: 'Bloom filter, a key that is there',
+    label: 'Bloom filter: has, key present',
     ops: OPS,
     sides: [
       { name: 'ready', run: run((key) => own.has(key)) },

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- shuffle-sharding`: how much hands have in common, measured against the closed form; how many customers are hit; how many hands a
- * promise leaves room for. As the tables of docs/tables/shuffle-sharding.md.
+ * `npm run bench -- shuffle-sharding`: prints the tables of docs/tables/shuffle-sharding.md. They show shard overlap,
+ * blast radius, and how many shards fit under an overlap limit. The API calls a customer's shard a "hand".
  */
 import {
   AssignedShards,
@@ -14,23 +14,23 @@ import {
 } from '@quorate/patterns/cells';
 
 export interface ShuffleShardingSize {
-  /** Hands that are dealt, and pairs of them that are compared. */
+  /** The number of shards to generate. `pairs` is the number of pairs of them to compare. */
   readonly hands: number;
   readonly pairs: number;
-  /** Customers that a promise is tried with. */
+  /** The number of customers to assign under each overlap limit. */
   readonly customers: number;
 }
 
 const DECKS: readonly { readonly name: string; readonly deck: Deck }[] = [
-  { name: '8 workers, 2 in a hand', deck: { zones: [8], perZone: 2 } },
-  { name: '8 workers, 4 in a hand', deck: { zones: [8], perZone: 4 } },
-  { name: '100 workers, 5 in a hand', deck: { zones: [100], perZone: 5 } },
-  { name: '3 zones of 10 workers, 1 of each in a hand', deck: { zones: [10, 10, 10], perZone: 1 } },
-  { name: '3 zones of 10 workers, 2 of each in a hand', deck: { zones: [10, 10, 10], perZone: 2 } },
-  { name: '2,048 workers, 4 in a hand', deck: { zones: [2_048], perZone: 4 } },
+  { name: '8 workers, 2 per shard', deck: { zones: [8], perZone: 2 } },
+  { name: '8 workers, 4 per shard', deck: { zones: [8], perZone: 4 } },
+  { name: '100 workers, 5 per shard', deck: { zones: [100], perZone: 5 } },
+  { name: '3 zones of 10 workers, 1 per zone', deck: { zones: [10, 10, 10], perZone: 1 } },
+  { name: '3 zones of 10 workers, 2 per zone', deck: { zones: [10, 10, 10], perZone: 2 } },
+  { name: '2,048 workers, 4 per shard', deck: { zones: [2_048], perZone: 4 } },
 ];
 
-const PROMISES: readonly { readonly workers: number; readonly size: number; readonly overlapMax: number }[] = [
+const OVERLAP_LIMITS: readonly { readonly workers: number; readonly size: number; readonly overlapMax: number }[] = [
   { workers: 8, size: 2, overlapMax: 1 },
   { workers: 16, size: 4, overlapMax: 1 },
   { workers: 16, size: 4, overlapMax: 2 },
@@ -40,11 +40,11 @@ const PROMISES: readonly { readonly workers: number; readonly size: number; read
   { workers: 100, size: 5, overlapMax: 2 },
 ];
 
-/** Prints the tables. The exit code: 0. */
-export function benchShuffleSharding(size: ShuffleShardingSize, say: (text: string) => void): number {
-  sayOverlaps(size, say);
-  sayBlastRadius(say);
-  sayPromises(size, say);
+/** Prints the tables and returns exit status 0. */
+export function benchShuffleSharding(size: ShuffleShardingSize, print: (text: string) => void): number {
+  printOverlaps(size, print);
+  printBlastRadius(print);
+  printAssignments(size, print);
   return 0;
 }
 
@@ -54,25 +54,25 @@ function workersOf({ zones }: Deck): ShardWorker[] {
   );
 }
 
-function sayOverlaps({ hands, pairs }: ShuffleShardingSize, say: (text: string) => void): void {
-  say(
-    `## Overlap: closed form, and measured on ${pairs.toLocaleString('en')} pairs of ${hands.toLocaleString('en')} customers`,
+function printOverlaps({ hands, pairs }: ShuffleShardingSize, print: (text: string) => void): void {
+  print(
+    `## Overlap, calculated and measured on ${pairs.toLocaleString('en')} pairs of ${hands.toLocaleString('en')} customers`,
   );
-  say('');
-  say('| deck | hands | shared | of all pairs | measured |');
-  say('|---|---|---|---|---|');
+  print('');
+  print('| Configuration | Possible shards | Shared workers | Expected | Measured |');
+  print('|---|---|---|---|---|');
   for (const { name, deck } of DECKS) {
     const expected = overlapShares(deck);
     const measured = measure(ShuffleShards.of(workersOf(deck), deck), hands, pairs, expected.length);
     expected.forEach((share, j) => {
       const first = j === 0 ? `${name} | ${handCount(deck).toLocaleString('en')}` : ' | ';
-      say(`| ${first} | ${j} | ${percent(share)} | ${percent(measured[j]! / pairs)} |`);
+      print(`| ${first} | ${j} | ${percent(share)} | ${percent(measured[j]! / pairs)} |`);
     });
   }
-  say('');
+  print('');
 }
 
-/** How many pairs share so many workers. Pairs of customers that are next to each other, then one further apart, and so on. */
+/** Counts pairs of customers by their number of shared workers. Pairs are taken at distance 1, then 2, and so on. */
 function measure(shards: ShuffleShards, count: number, pairs: number, kinds: number): number[] {
   const hands = Array.from({ length: count }, (_, i) => shards.handOf(`customer-${i}`));
   const shared = new Array<number>(kinds).fill(0);
@@ -86,44 +86,44 @@ function measure(shards: ShuffleShards, count: number, pairs: number, kinds: num
   return shared;
 }
 
-function sayBlastRadius(say: (text: string) => void): void {
-  say('## Blast radius: one customer takes down all workers of its hand, beside 10,000 others');
-  say('');
-  say(
-    '| deck | without shards | plain shards | shuffled | customers hit | any at all | customers hit that need half of their hand |',
+function printBlastRadius(print: (text: string) => void): void {
+  print('## Blast radius when one customer takes down its shard, with 10,000 other customers');
+  print('');
+  print(
+    '| Configuration | No sharding | Disjoint shards | Shuffle sharding | Customers down | Chance that any is down | Customers losing over half their shard |',
   );
-  say('|---|---|---|---|---|---|---|');
+  print('|---|---|---|---|---|---|---|');
   for (const { name, deck } of DECKS) {
     const workers = deck.zones.reduce((sum, zone) => sum + zone, 0);
     const size = deck.zones.length * deck.perZone;
     const { share, customers, any } = blastRadius(deck, 10_000);
     const half = blastRadius(deck, 10_000, Math.ceil(size / 2)).customers;
-    say(
+    print(
       `| ${name} | 100 % | ${percent(size / workers)} | ${percent(share)} | ${amount(customers)} | ${percent(any)} | ${amount(half)} |`,
     );
   }
-  say('');
+  print('');
 }
 
-function sayPromises({ customers }: ShuffleShardingSize, say: (text: string) => void): void {
-  say(`## Hands with a promise: of ${customers.toLocaleString('en')} customers, how many get one`);
-  say('');
-  say('| workers | in a hand | shared at most | cannot be more than | dealt | until | one hand took |');
-  say('|---|---|---|---|---|---|---|');
-  for (const { workers, size, overlapMax } of PROMISES) {
+function printAssignments({ customers }: ShuffleShardingSize, print: (text: string) => void): void {
+  print(`## Assignment with an overlap limit, for ${customers.toLocaleString('en')} customers`);
+  print('');
+  print('| Workers | Shard size | Overlap limit | Upper bound | Assigned | Outcome | Time per shard |');
+  print('|---|---|---|---|---|---|---|');
+  for (const { workers, size, overlapMax } of OVERLAP_LIMITS) {
     const assigned = new AssignedShards(workersOf({ zones: [workers], perZone: size }), { perZone: size, overlapMax });
     const started = performance.now();
-    let end = 'all have one';
+    let end = 'all assigned';
     let asked = 0;
     for (; asked < customers; asked++) {
       const { kind } = assigned.assign(`customer-${asked}`);
       if (kind === 'assigned') continue;
-      end = kind === 'exhausted' ? 'there are no more' : 'the search was given up';
+      end = kind === 'exhausted' ? 'no shards left' : 'search limit reached';
       break;
     }
     const ms = (performance.now() - started) / Math.max(1, asked);
     const bound = handsAtMost(workers, size, overlapMax).toLocaleString('en');
-    say(
+    print(
       `| ${workers} | ${size} | ${overlapMax} | ${bound} | ${assigned.size.toLocaleString('en')} | ${end} | ${ms.toFixed(2)} ms |`,
     );
   }

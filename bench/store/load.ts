@@ -1,22 +1,25 @@
-/** Clients that cost little beside what they measure: what they send is made before, and of the answers they only count the lines. */
+/**
+ * A low-overhead load generator for the Redis protocol. Requests are encoded in advance, and replies are counted by
+ * line.
+ */
 import { connect, type Socket } from 'node:net';
 import type { Servers } from './servers.ts';
 
 const CLIENTS = 50;
 const KEY_DIGITS = 7;
-/** Stands where the number of a key is to be. */
+/** Placeholder for a key's number in the encoded request. */
 const NUMBER = '#'.repeat(KEY_DIGITS);
 const LINE_END = 10;
 const MINUS = 0x2d;
-/** How Quorate begins when a write is here, and nowhere else yet. */
+/** The start of Quorate's error reply for a write that was applied locally but not yet confirmed by a second node. */
 const UNCONFIRMED = '-ERR 1 of 2 ';
 
 export interface Load {
-  /** The words of a command, with `KEY` for the key. */
+  /** The command and its arguments, with `KEY` in place of the key. */
   readonly operation: readonly string[];
-  /** So many leave together. */
+  /** The number of operations sent in one batch. */
   readonly pipeline: number;
-  /** A command after every operation, or after all that leave together. */
+  /** An extra command to send after each operation or after each batch. */
   readonly wait?: { readonly words: readonly string[]; readonly after: 'each' | 'all' } | undefined;
 }
 
@@ -24,15 +27,15 @@ export interface Rate {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Of all servers, for each operation. */
+  /** CPU microseconds per operation, summed over all servers. */
   readonly cpuMicros: number;
-  /** Writes that a second node may lack: its answer took longer than the first one waits. */
+  /** Writes that timed out waiting for a second node's confirmation. */
   readonly unconfirmed: number;
 }
 
 export const KEY: string = `key:${NUMBER}`;
 
-/** `keyOf` gives the number of the next key. */
+/** Runs the load until `isOver` returns true. `keyOf` returns the number of the next key. */
 export async function drive(
   servers: Servers,
   load: Load,
@@ -48,7 +51,7 @@ export async function drive(
       while (!isOver(operations, performance.now() - startedAt)) {
         operations += load.pipeline;
         const sentAt = performance.now();
-        await client.ask(keyOf);
+        await client.send(keyOf);
         times.push(performance.now() - sentAt);
       }
     }),
@@ -82,9 +85,9 @@ class Client {
     this.#request = Buffer.from(request, 'latin1');
     this.#numbersAt = [...request.matchAll(new RegExp(NUMBER, 'g'))].map(({ index }) => index);
     this.#answerLines = all.reduce((sum, [name]) => sum + (name === 'GET' ? 2 : 1), 0);
-    socket.on('data', (chunk: Buffer) => this.#hear(chunk));
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('error', (error) => this.#failed(error));
-    socket.on('close', () => this.#failed(new Error('the server has closed the connection')));
+    socket.on('close', () => this.#failed(new Error('the server closed the connection')));
   }
 
   static connect(port: number, load: Load): Promise<Client> {
@@ -94,7 +97,7 @@ class Client {
     });
   }
 
-  ask(keyOf: () => number): Promise<void> {
+  send(keyOf: () => number): Promise<void> {
     for (const at of this.#numbersAt)
       for (let digit = KEY_DIGITS - 1, number = keyOf(); digit >= 0; digit--, number = Math.floor(number / 10))
         this.#request[at + digit] = 48 + (number % 10);
@@ -111,12 +114,12 @@ class Client {
     this.#socket.destroy();
   }
 
-  #hear(chunk: Buffer): void {
+  #onData(chunk: Buffer): void {
     for (let at = 0; at < chunk.length; at = chunk.indexOf(LINE_END, at) + 1 || chunk.length) {
-      // An error, or no value where one must be.
+      // A minus sign in either position marks an error (`-ERR`) or a missing value (`$-1`).
       if (chunk[at] !== MINUS && chunk[at + 1] !== MINUS) continue;
       if (chunk.toString('latin1', at, at + UNCONFIRMED.length) === UNCONFIRMED) this.unconfirmed += 1;
-      else return this.#failed(new Error(`unexpected answer: ${chunk.toString('latin1', at, at + 200)}`));
+      else return this.#failed(new Error(`unexpected reply: ${chunk.toString('latin1', at, at + 200)}`));
     }
     for (let at = chunk.indexOf(LINE_END); at >= 0; at = chunk.indexOf(LINE_END, at + 1)) this.#missing -= 1;
     if (this.#missing === 0) this.#answered();

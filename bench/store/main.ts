@@ -1,7 +1,7 @@
-/** Shared data behind Redis's protocol beside Redis: with as many copies and the same promise, and alone. */
+/** Compares Quorate's Redis gateway with a replicated Redis of equal durability, and with a standalone Redis. */
 import type { Figure } from '../core/report.ts';
 import { table } from '../core/report.ts';
-import { inTurns, type Measure } from '../engines/in-turns.ts';
+import { measureAlternating, type Measure } from '../engines/measure.ts';
 import { drive, KEY, type Load } from './load.ts';
 import { redisProgram, type Servers, startQuorate, startRedis } from './servers.ts';
 
@@ -9,71 +9,71 @@ export interface StoreBenchOptions {
   readonly runs: number;
   readonly keys: number;
   readonly forMs: number;
-  /** How many nodes come at the end. */
+  /** The number of nodes to add in the final scale-out measurement. */
   readonly more: number;
 }
 
 interface Side {
   readonly name: string;
   readonly servers: Servers;
-  /** What clients ask besides, so that a write is on two disks when it is answered. */
+  /** The extra command that clients send to ensure that a write is on two disks. */
   readonly wait?: Load['wait'];
 }
 
 const SET = ['SET', KEY, 'x'.repeat(100)];
 const GET = ['GET', KEY];
 const WAIT = ['WAIT', '1', '0'];
-const PROMISE = `Writes are on two disks when they are answered: with Redis by appendfsync always and WAIT 1, with Quorate by itself.
-Redis alone syncs once a second. Every side has the same clients, which ask its first node.`;
-/** Before anything is measured, the compiler learns what it needs. */
-const FIRST_WRITES = 50_000;
+const DURABILITY_NOTE = `Acknowledged writes are on two disks: Redis uses appendfsync always and WAIT 1, and Quorate needs no extra command.
+Standalone Redis syncs once per second. All sides use the same clients, connected to the first node.`;
+/** Minimum number of writes before timing starts, to warm up the JIT compiler. */
+const WARM_UP_WRITES = 50_000;
 
-export async function benchStore(options: StoreBenchOptions, say: (text: string) => void): Promise<number> {
+export async function benchStore(options: StoreBenchOptions, print: (text: string) => void): Promise<number> {
   if (redisProgram() === undefined) {
-    say('bench: there is nothing to measure with: install redis-server or valkey-server');
+    print('bench: Redis is not installed; install redis-server or valkey-server');
     return 2;
   }
-  say(PROMISE);
+  print(DURABILITY_NOTE);
   const redis: Side = {
     name: 'Redis, two replicas',
     servers: await startRedis(3, 'always'),
     wait: { words: WAIT, after: 'all' },
   };
   const quorate: Side = { name: 'Quorate, three nodes', servers: await startQuorate(3) };
-  const alone: Side = { name: 'Redis alone', servers: await startRedis(1, 'everysec') };
+  const alone: Side = { name: 'Redis, standalone', servers: await startRedis(1, 'everysec') };
   const sides = [redis, quorate, alone];
   const each: Side = { ...redis, name: '… WAIT after each write', wait: { words: WAIT, after: 'each' } };
   const figures = [
-    ...(await space(sides, options.keys, say)),
-    ...(await rates('writes', SET, 1, sides, options, say)),
-    ...(await rates('writes', SET, 16, [...sides, each], options, say)),
-    ...(await rates('reads', GET, 1, sides, options, say)),
-    ...(await rates('reads', GET, 16, sides, options, say)),
-    ...(await returns(sides, options.runs, say)),
-    ...(options.more === 0 ? [] : await growth([redis, quorate], options.more, say)),
+    ...(await space(sides, options.keys, print)),
+    ...(await rates('writes', SET, 1, sides, options, print)),
+    ...(await rates('writes', SET, 16, [...sides, each], options, print)),
+    ...(await rates('reads', GET, 1, sides, options, print)),
+    ...(await rates('reads', GET, 16, sides, options, print)),
+    ...(await restarts(sides, options.runs, print)),
+    ...(options.more === 0 ? [] : await growth([redis, quorate], options.more, print)),
   ];
-  say(`\n${table(figures)}`);
+  print(`\n${table(figures)}`);
   for (const { servers } of sides) await servers.stop();
   return 0;
 }
 
-/** Fills all sides. */
-function space(sides: readonly Side[], keys: number, say: (text: string) => void): Promise<readonly Figure[]> {
+/** Writes all keys to every side, and measures memory and disk use per key. */
+function space(sides: readonly Side[], keys: number, print: (text: string) => void): Promise<readonly Figure[]> {
   const measures: readonly Measure[] = [
-    { what: `memory of a node for each of ${keys.toLocaleString('en-US')} keys`, unit: 'bytes', better: 'lower' },
-    { what: '… on its disk', unit: 'bytes', better: 'lower' },
+    { label: `memory per key and node, ${keys.toLocaleString('en-US')} keys`, unit: 'bytes', better: 'lower' },
+    { label: 'disk per key and node', unit: 'bytes', better: 'lower' },
   ];
   const fill = async ({ servers }: Side): Promise<readonly number[]> => {
     const [memory, disk] = [servers.memoryBytes, servers.diskBytes];
     await write(servers, keys, keys);
     const taken = [(servers.memoryBytes - memory) / keys, (servers.diskBytes - disk) / keys];
-    await write(servers, keys, FIRST_WRITES - keys);
+    await write(servers, keys, WARM_UP_WRITES - keys);
     return taken;
   };
-  return inTurns(1, measures, sides, fill, say);
+  return measureAlternating(1, measures, sides, fill, print);
 }
 
-/** One key after the other. */
+/** Performs `times` writes, cycling through the keys in order. */
 async function write(servers: Servers, keys: number, times: number): Promise<void> {
   const load: Load = { operation: SET, pipeline: 16 };
   let next = 0;
@@ -87,18 +87,18 @@ async function write(servers: Servers, keys: number, times: number): Promise<voi
 }
 
 function rates(
-  what: string,
+  label: string,
   operation: readonly string[],
   pipeline: number,
   sides: readonly Side[],
   { runs, keys, forMs }: StoreBenchOptions,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<readonly Figure[]> {
   const measures: readonly Measure[] = [
-    { what: `${what}, pipeline ${pipeline}`, unit: '/s', better: 'higher' },
-    { what: '… half of them within', unit: 'ms', better: 'lower' },
-    { what: '… 99 % within', unit: 'ms', better: 'lower' },
-    { what: '… processor time of all nodes for each', unit: 'µs', better: 'lower' },
+    { label: `${label}, pipeline ${pipeline}`, unit: '/s', better: 'higher' },
+    { label: '… p50 latency', unit: 'ms', better: 'lower' },
+    { label: '… p99 latency', unit: 'ms', better: 'lower' },
+    { label: '… CPU per operation, all nodes', unit: 'µs', better: 'lower' },
   ];
   const measure = async ({ servers, wait }: Side): Promise<readonly number[]> => {
     const { perSecond, p50Ms, p99Ms, cpuMicros, unconfirmed } = await drive(
@@ -107,20 +107,20 @@ function rates(
       () => Math.floor(Math.random() * keys),
       (_operations, ms) => ms >= forMs,
     );
-    if (unconfirmed > 0) say(`${unconfirmed} writes were not confirmed in time: this machine does too much else`);
+    if (unconfirmed > 0) print(`${unconfirmed} writes were not confirmed in time; the machine is probably overloaded`);
     return [perSecond, p50Ms, p99Ms, cpuMicros];
   };
-  return inTurns(runs, measures, sides, measure, say);
+  return measureAlternating(runs, measures, sides, measure, print);
 }
 
-function returns(sides: readonly Side[], runs: number, say: (text: string) => void): Promise<readonly Figure[]> {
-  const measure: Measure = { what: 'killed and started: answers with all keys after', unit: 's', better: 'lower' };
-  return inTurns(runs, [measure], sides, async ({ servers }) => [await seconds(() => servers.restart())], say);
+function restarts(sides: readonly Side[], runs: number, print: (text: string) => void): Promise<readonly Figure[]> {
+  const measure: Measure = { label: 'restart until all keys are served', unit: 's', better: 'lower' };
+  return measureAlternating(runs, [measure], sides, async ({ servers }) => [await seconds(() => servers.restart())], print);
 }
 
-function growth(sides: readonly Side[], more: number, say: (text: string) => void): Promise<readonly Figure[]> {
-  const measure: Measure = { what: `${more} more nodes have all keys after`, unit: 's', better: 'lower' };
-  return inTurns(1, [measure], sides, async ({ servers }) => [await seconds(() => servers.grow(more))], say);
+function growth(sides: readonly Side[], more: number, print: (text: string) => void): Promise<readonly Figure[]> {
+  const measure: Measure = { label: `growth by ${more} nodes`, unit: 's', better: 'lower' };
+  return measureAlternating(1, [measure], sides, async ({ servers }) => [await seconds(() => servers.grow(more))], print);
 }
 
 async function seconds(work: () => Promise<void>): Promise<number> {

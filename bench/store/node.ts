@@ -1,5 +1,7 @@
 /**
- * A node as `quorate serve` has it, without the consistent core beside it: shared data on disk, and a port for clients of Redis. `node node.js DIRECTORY REDIS-PORT PORT SEEDS…`
+ * Runs a disk-backed storage node with a Redis gateway, like `quorate serve` but without Raft.
+ *
+ * Usage: `node node.js DIRECTORY REDIS-PORT PORT SEEDS…`
  */
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';

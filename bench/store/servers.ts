@@ -1,4 +1,4 @@
-/** Nodes that hold the same data and speak Redis's protocol. */
+/** Manages a group of servers that replicate the same data and speak the Redis protocol. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,13 +6,13 @@ import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { freePorts } from '../core/free-ports.ts';
 import { findProgram, Process, pause, residentBytes } from '../core/processes.ts';
-import { removeDirectory, temporaryDirectory } from '../leftovers.ts';
+import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 
-/** How to start the node that has this directory, beside those that are there. */
+/** Returns the command line for a new node. `others` are the nodes already running. */
 type Command = (directory: string, port: number, others: readonly Running[]) => Promise<readonly [string, ...string[]]>;
 
 interface Running {
-  /** For clients. */
+  /** The client port. */
   readonly port: number;
   readonly directory: string;
   readonly process: Process;
@@ -33,12 +33,12 @@ export class Servers {
     return servers;
   }
 
-  /** Of the first one, which takes what the clients write. */
+  /** The client port of the first node, which receives all requests. */
   get port(): number {
     return this.#running[0]!.port;
   }
 
-  /** Processor time of all of them so far, to the nanosecond: a short look has only some ticks of the system's clock. */
+  /** Total CPU microseconds of all nodes. Read from schedstat, because clock ticks are too coarse for short runs. */
   get cpuMicros(): number {
     const threads = this.#running.flatMap(({ process: { pid } }) =>
       readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
@@ -46,17 +46,17 @@ export class Servers {
     return threads.reduce((sum, path) => sum + Number(readFileSync(path, 'utf8').split(' ')[0]) / 1000, 0);
   }
 
-  /** Of the first one. */
+  /** The resident memory of the first node. */
   get memoryBytes(): number {
     return residentBytes([this.#running[0]!.process.pid!]);
   }
 
-  /** That the first one has on its disk. */
+  /** The disk usage of the first node. */
   get diskBytes(): number {
     return Number(execFileSync('du', ['-sB1', this.#running[0]!.directory], { encoding: 'utf8' }).split('\t')[0]);
   }
 
-  /** Resolves once all have what the first one has. */
+  /** Adds `count` nodes and waits until each has all keys of the first node. */
   async grow(count: number): Promise<void> {
     const ports = await freePorts(count);
     for (const port of ports) {
@@ -67,18 +67,18 @@ export class Servers {
       process.start();
       this.#running.push({ port, directory, process });
     }
-    await ask(this.port, (client) => client.set('grown', this.#running.length));
-    const keys = await ask(this.port, (client) => client.dbsize());
-    await Promise.all(ports.map((port) => untilThere(port, keys)));
+    await queryWithRetry(this.port, (client) => client.set('grown', this.#running.length));
+    const keys = await queryWithRetry(this.port, (client) => client.dbsize());
+    await Promise.all(ports.map((port) => waitForKeys(port, keys)));
   }
 
-  /** The first one dies, and is started again. Resolves once it answers with all that it had. */
+  /** Kills and restarts the first node, and waits until it serves all its keys again. */
   async restart(): Promise<void> {
     const { port, process } = this.#running[0]!;
-    const keys = await ask(port, (client) => client.dbsize());
+    const keys = await queryWithRetry(port, (client) => client.dbsize());
     await process.end('SIGKILL');
     process.start();
-    await untilThere(port, keys);
+    await waitForKeys(port, keys);
   }
 
   async stop(): Promise<void> {
@@ -87,7 +87,7 @@ export class Servers {
   }
 }
 
-/** The first is the master. `sync`: Redis's `appendfsync`. */
+/** Starts a Redis primary and `count - 1` replicas. `sync` is the `appendfsync` setting. */
 export function startRedis(count: number, sync: 'always' | 'everysec'): Promise<Servers> {
   const program = redisProgram()!;
   return Servers.start(count, async (directory, port, [master]) => [
@@ -109,17 +109,17 @@ export function startQuorate(count: number): Promise<Servers> {
   });
 }
 
-async function untilThere(port: number, keys: number): Promise<void> {
-  while ((await ask(port, (client) => client.dbsize())) < keys) await pause(20);
+async function waitForKeys(port: number, keys: number): Promise<void> {
+  while ((await queryWithRetry(port, (client) => client.dbsize())) < keys) await pause(20);
 }
 
-/** As often as it takes until it is answered: a server that begins cannot be reached, or says that it is loading. */
-async function ask<T>(port: number, question: (client: Redis) => Promise<T>): Promise<T> {
+/** Retries a query until it succeeds. A starting server is unreachable or replies that it is loading. */
+async function queryWithRetry<T>(port: number, query: (client: Redis) => Promise<T>): Promise<T> {
   const client = new Redis({ port, retryStrategy: () => 20, maxRetriesPerRequest: null });
   client.on('error', () => {});
   try {
     for (;;) {
-      const answer = await question(client).catch(() => undefined);
+      const answer = await query(client).catch(() => undefined);
       if (answer !== undefined) return answer;
       await pause(20);
     }

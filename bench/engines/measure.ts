@@ -1,21 +1,21 @@
 import { type Figure, median } from '../core/report.ts';
 import { requestsSent } from './requests.ts';
 
-/** Of an application, where several want the same. */
+/** The number of application instances in the contended workloads. */
 export const INSTANCES = 10;
 
-export interface Measure extends Omit<Figure, 'samples' | 'aims'> {
-  /** How many times as good as the first side Quorate should be. */
-  readonly aim?: number;
+export interface Measure extends Omit<Figure, 'samples' | 'targets'> {
+  /** Quorate's target ratio to the first contender. */
+  readonly target?: number;
 }
 
-/** All sides one after another, `runs` times. `measure` gives a number for each of `measures`. */
-export async function inTurns<C extends { readonly name: string }>(
+/** Measures the contenders in alternation, `runs` times. `measure` returns one value for each of `measures`. */
+export async function measureAlternating<C extends { readonly name: string }>(
   runs: number,
   measures: readonly Measure[],
   contenders: readonly C[],
   measure: (contender: C) => Promise<readonly number[]>,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<readonly Figure[]> {
   const samples = measures.map(() => new Map<string, number[]>(contenders.map(({ name }) => [name, []])));
   for (let turn = 0; turn < runs; turn++) {
@@ -24,16 +24,16 @@ export async function inTurns<C extends { readonly name: string }>(
       for (const [i, value] of values.entries()) samples[i]!.get(contender.name)!.push(value);
     }
   }
-  return measures.map(({ aim, ...measure }, i) => {
+  return measures.map(({ target, ...measure }, i) => {
     const medians = [...samples[i]!].map(([name, values]) => `${name} ${median(values).toPrecision(3)}`);
-    say(`${measure.what}: ${medians.join(', ')}${measure.unit}`);
+    print(`${measure.label}: ${medians.join(', ')}${measure.unit}`);
     const own = contenders.filter(({ name }) => name.startsWith('Quorate'));
-    const aims = aim === undefined ? {} : Object.fromEntries(own.map(({ name }) => [name, aim]));
-    return { ...measure, samples: samples[i]!, aims };
+    const targets = target === undefined ? {} : Object.fromEntries(own.map(({ name }) => [name, target]));
+    return { ...measure, samples: samples[i]!, targets };
   });
 }
 
-/** So many `callers` do `work` again and again. Gives how often a second, and the requests for each time. */
+/** Runs `work` in `callers` concurrent loops. Returns the calls per second and the server requests per call. */
 export async function perSecond(
   callers: number,
   forMs: number,
@@ -46,7 +46,7 @@ export async function perSecond(
     };
     await Promise.all(Array.from({ length: callers }, (_, caller) => call(caller)));
   };
-  // The compiler learns what it needs.
+  // Warm up the JIT compiler.
   await until(performance.now() + forMs / 4);
   done = 0;
   const [startedAt, requests] = [performance.now(), requestsSent()];

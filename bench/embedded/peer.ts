@@ -1,4 +1,4 @@
-/** Another process of the application: it has all data too. `node other.js PORT SEEDS…` */
+/** An additional application process that holds a full replica. Usage: `node peer.js PORT SEEDS…` */
 import { startNode } from 'quorate';
 
 const [port, ...seeds] = process.argv.slice(2);

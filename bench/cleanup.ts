@@ -1,4 +1,4 @@
-/** What must be gone when this process is, however it ends: its children, and directories full of data. */
+/** Kills child processes and removes temporary directories when this process exits or receives a termination signal. */
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
@@ -7,14 +7,14 @@ import { join } from 'node:path';
 const children = new Set<ChildProcess>();
 const directories = new Set<string>();
 
-/** `child`, killed when this process ends before it does. */
-export function attached<Child extends ChildProcess>(child: Child): Child {
+/** Registers `child` to be killed when this process exits, and returns it. */
+export function killOnExit<Child extends ChildProcess>(child: Child): Child {
   children.add(child);
   child.once('close', () => children.delete(child));
   return child;
 }
 
-/** A new directory under the system's temporary one. `prefix` says whose it is. */
+/** Creates a temporary directory whose name starts with `prefix`. It is removed when this process exits. */
 export function temporaryDirectory(prefix: string): string {
   const directory = mkdtempSync(join(tmpdir(), prefix));
   directories.add(directory);
