@@ -1,4 +1,4 @@
-// A log that is written in batches, a connection with many requests under way, and a write that waits for two of three replicas.
+// Write batching, request pipelining on one connection, and waiting for a quorum of responses.
 // `node main.mjs` prints:
 //
 //   301 records in batches of 1, …; the last is at 300
@@ -20,7 +20,7 @@ import {
 const encode = (text) => new TextEncoder().encode(text);
 const decode = (bytes) => new TextDecoder().decode(bytes);
 
-// What comes during one write is the next one: no timer, no number to tune.
+// Records submitted during one write form the next batch, so there is no timer or batch size to tune.
 const batches = [];
 const log = [];
 const queue = new SingularUpdateQueue(async (records) => {
@@ -36,7 +36,7 @@ for (let turn = 0; turn < 3; turn++) {
 const indexes = await Promise.all(writes);
 console.log(`${indexes.length} records in batches of ${batches.join(', ')}; the last is at ${indexes.at(-1)}`);
 
-// Three requests leave as one chunk; the answers are ready in another order, and leave in the right one.
+// Three requests are sent in one chunk. Their responses complete in reverse order but are delivered in request order.
 const asking = new AskingChannel();
 const answering = new AnsweringChannel();
 for (const name of ['a', 'b', 'c']) asking.ask(name, encode(`value of ${name}?`));
@@ -48,7 +48,7 @@ const answers = [];
 asking.receive(answering.flush(), answers);
 for (const effect of answers) if (effect.kind === 'answered') console.log(`${effect.tag}: ${decode(effect.payload)}`);
 
-// A write is done when two of three have it.
+// A write succeeds once two of three replicas have acknowledged it.
 const waiting = new RequestWaitingList();
 const ends = [];
 waiting.add(1, QuorumOf.majority(['n1', 'n2', 'n3']), 100, Instant.of(0));

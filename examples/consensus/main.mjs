@@ -1,13 +1,14 @@
-// Three nodes agree on a log with Raft; their leader is cut off, and the other two go on without losing what was committed.
+// Three nodes replicate a log with Raft. A network partition isolates the leader, and the other two continue
+// without losing committed entries.
 // `node main.mjs` prints:
 //
 //   node 1 leads in term 1
-//   node 1 is cut off
+//   node 1 is isolated
 //   node 2 leads in term 2
 //   node 1 has x = 1
 //   node 2 has x = 1, y = 2
 //   node 3 has x = 1, y = 2
-//   together again: x = 1, y = 2 | x = 1, y = 2 | x = 1, y = 2
+//   after the partition heals: x = 1, y = 2 | x = 1, y = 2 | x = 1, y = 2
 
 import { Instant } from 'quorate/patterns/base';
 import { NodeId, Raft } from 'quorate/patterns/consensus/raft';
@@ -25,16 +26,18 @@ const restart = {
 let now = Instant.of(0);
 const nodes = new Map(ids.map((id) => [id, new Raft({ id, random: () => id * 1_000_000_000 }, restart, now)]));
 const logs = new Map(ids.map((id) => [id, []]));
-let cutOff;
+let isolated;
 const queue = [];
 
-/** The driver's part: disks here answer at once, and messages arrive in the order in which they were sent. */
+/**
+ * Passes an input to a node and executes its effects. Disk writes complete immediately, and messages arrive in order.
+ */
 function step(id, input) {
   const effects = [];
   nodes.get(id).step(input, now, effects);
   for (const effect of effects) {
     if (effect.kind === 'persist') queue.push({ to: id, input: { kind: 'persisted', ticket: effect.ticket } });
-    if (effect.kind === 'send' && id !== cutOff && effect.to !== cutOff)
+    if (effect.kind === 'send' && id !== isolated && effect.to !== isolated)
       queue.push({ to: effect.to, input: { kind: 'message', from: id, message: effect.message } });
     if (effect.kind !== 'commit') continue;
     for (const entry of effect.entries)
@@ -46,7 +49,7 @@ function deliver() {
   for (let next = queue.shift(); next !== undefined; next = queue.shift()) step(next.to, next.input);
 }
 
-/** Time passes, to the next deadline each time. */
+/** Advances simulated time by `forMs`, jumping from one timer deadline to the next. */
 function run(forMs) {
   const end = now + forMs;
   for (;;) {
@@ -59,24 +62,24 @@ function run(forMs) {
   now = Instant.of(end);
 }
 
-const leader = () => ids.find((id) => id !== cutOff && nodes.get(id).status.role === 'leader');
+const leader = () => ids.find((id) => id !== isolated && nodes.get(id).status.role === 'leader');
 let proposals = 0;
 function propose(command) {
   step(leader(), { kind: 'propose', id: ++proposals, data: [new TextEncoder().encode(command)] });
   deliver();
-  // The followers learn with the next heartbeat what has been committed.
+  // Followers learn the new commit index from the next heartbeat.
   run(200);
 }
 
 run(5000);
 console.log(`node ${leader()} leads in term ${nodes.get(leader()).status.term}`);
 propose('x = 1');
-cutOff = leader();
-console.log(`node ${cutOff} is cut off`);
+isolated = leader();
+console.log(`node ${isolated} is isolated`);
 run(5000);
 console.log(`node ${leader()} leads in term ${nodes.get(leader()).status.term}`);
 propose('y = 2');
 for (const [id, log] of logs) console.log(`node ${id} has ${log.join(', ')}`);
-cutOff = undefined;
+isolated = undefined;
 run(5000);
-console.log(`together again: ${[...logs.values()].map((log) => log.join(', ')).join(' | ')}`);
+console.log(`after the partition heals: ${[...logs.values()].map((log) => log.join(', ')).join(' | ')}`);

@@ -1,15 +1,16 @@
-// Registers without a leader: two programs change the same values, kept by three nodes of which one may be away; and one value is deleted for good.
+// Leaderless registers: two proposers update values stored on three acceptors, one of which becomes unreachable.
+// One value is then deleted and its tombstone collected.
 // `node registers.mjs` prints:
 //
-//   one decides on the seed: 4711 (… messages)
-//   two would have another, and hears: 4711 (… messages)
-//   one counts, in two round trips: 1 (… messages)
-//   one counts again, in one: 2 (… messages)
-//   a keeper is away, and two counts as well: 3 (… messages)
-//   one reads: 3 (… messages)
-//   both count five times at once: 13 (… messages)
-//   deleted; the keepers still know of seed, visits
-//   erased visits; they know of seed
+//   A sets the seed once: 4711 (… messages)
+//   B proposes another seed and gets: 4711 (… messages)
+//   A increments in two round trips: 1 (… messages)
+//   A increments again in one round trip: 2 (… messages)
+//   B increments with one acceptor unreachable: 3 (… messages)
+//   A reads: 3 (… messages)
+//   both increment five times concurrently: 13 (… messages)
+//   deleted; the acceptors still store seed, visits
+//   erased visits; the acceptors now store seed
 
 import { Instant } from 'quorate/patterns/base';
 import {
@@ -21,17 +22,17 @@ import {
   Registers,
 } from 'quorate/patterns/consensus/paxos';
 
-const keepers = [11, 12, 13].map(NodeId.of);
-const programs = [1, 2].map(NodeId.of);
+const acceptors = [11, 12, 13].map(NodeId.of);
+const proposers = [1, 2].map(NodeId.of);
 const operator = NodeId.of(50);
 
-// A network that takes its time, and a keeper that may be away. Disks here answer at once.
+// A simulated network with 1 ms of latency, in which one acceptor can be unreachable. Disk writes complete immediately.
 const receivers = new Map();
-let away;
+let unreachable;
 let messages = 0;
 const sender = (from) => (to, message) => {
   messages += 1;
-  if (to !== away && from !== away) setTimeout(() => receivers.get(to)?.(from, message), 1);
+  if (to !== unreachable && from !== unreachable) setTimeout(() => receivers.get(to)?.(from, message), 1);
 };
 const time = {
   clock: { monotonic: () => Instant.of(performance.now()) },
@@ -43,14 +44,14 @@ const time = {
   },
 };
 
-const servers = keepers.map((id) => {
-  const failed = (reason) => void console.log(`keeper ${id}: ${reason}`);
+const servers = acceptors.map((id) => {
+  const failed = (reason) => void console.log(`acceptor ${id}: ${reason}`);
   const server = new RegisterServer({ write: async () => {}, send: sender(id), failed });
   receivers.set(id, (from, message) => server.receive(from, message));
   return server;
 });
-const [one, two] = programs.map((self) => {
-  const record = newRegisterProposer(majorityConfiguration(1, keepers));
+const [a, b] = proposers.map((self) => {
+  const record = newRegisterProposer(majorityConfiguration(1, acceptors));
   const registers = new Registers({
     self,
     record,
@@ -62,7 +63,7 @@ const [one, two] = programs.map((self) => {
   receivers.set(self, (from, message) => registers.receive(from, message));
   return registers;
 });
-const administrator = new RegisterAdministrator({ proposers: programs, time, send: sender(operator) });
+const administrator = new RegisterAdministrator({ proposers, time, send: sender(operator) });
 receivers.set(operator, (from, message) => administrator.receive(from, message));
 
 const counted = async (what, call) => {
@@ -72,22 +73,22 @@ const counted = async (what, call) => {
 };
 const increment = (visits) => (visits ?? 0) + 1;
 
-await counted('one decides on the seed', () => one.decideOnce('seed', 4711));
-await counted('two would have another, and hears', () => two.decideOnce('seed', 1234));
+await counted('A sets the seed once', () => a.decideOnce('seed', 4711));
+await counted('B proposes another seed and gets', () => b.decideOnce('seed', 1234));
 
-await counted('one counts, in two round trips', () => one.change('visits', increment));
-await counted('one counts again, in one', () => one.change('visits', increment));
-away = keepers[2];
-await counted('a keeper is away, and two counts as well', () => two.change('visits', increment));
-await counted('one reads', () => one.read('visits'));
-away = undefined;
+await counted('A increments in two round trips', () => a.change('visits', increment));
+await counted('A increments again in one round trip', () => a.change('visits', increment));
+unreachable = acceptors[2];
+await counted('B increments with one acceptor unreachable', () => b.change('visits', increment));
+await counted('A reads', () => a.read('visits'));
+unreachable = undefined;
 
-const both = Array.from({ length: 10 }, (_, at) => (at % 2 === 0 ? one : two).change('visits', increment));
-await counted('both count five times at once', async () =>
+const both = Array.from({ length: 10 }, (_, at) => (at % 2 === 0 ? a : b).change('visits', increment));
+await counted('both increment five times concurrently', async () =>
   Math.max(...(await Promise.all(both)).map((visits) => visits ?? 0)),
 );
 
-const tombstone = await one.delete('visits');
-console.log(`deleted; the keepers still know of ${[...servers[0].keys()].join(', ')}`);
-const { erased } = await administrator.collect([tombstone], keepers, (key) => one.rewrite(key, 'everywhere'));
-console.log(`erased ${erased.join()}; they know of ${[...servers[0].keys()].join(', ')}`);
+const tombstone = await a.delete('visits');
+console.log(`deleted; the acceptors still store ${[...servers[0].keys()].join(', ')}`);
+const { erased } = await administrator.collect([tombstone], acceptors, (key) => a.rewrite(key, 'everywhere'));
+console.log(`erased ${erased.join()}; the acceptors now store ${[...servers[0].keys()].join(', ')}`);

@@ -1,4 +1,4 @@
-// Two devices edit a shared shopping list and a note while they cannot talk, then agree.
+// Two devices edit a shopping list, a note and counters while offline. Merging their CRDTs gives both the same state.
 // `node main.mjs` prints:
 //
 //   the list: milk, tea
@@ -9,7 +9,7 @@
 
 import { boundedCounter, decodeCrdt, embedded, encodeCrdt, gCounter, orMap, orSet, text } from 'quorate/patterns/crdt';
 
-// A set: adding wins over a removal that did not know of it.
+// An observed-remove set: an add wins over a concurrent remove.
 let phone = orSet.merge(orSet.empty, orSet.add(orSet.empty, 'milk', 'phone~1'));
 let laptop = orSet.merge(orSet.empty, phone);
 phone = orSet.merge(phone, orSet.remove(phone, 'milk'));
@@ -17,7 +17,7 @@ laptop = orSet.merge(laptop, orSet.add(laptop, 'milk', 'laptop~1'));
 laptop = orSet.merge(laptop, orSet.add(laptop, 'tea', 'laptop~1'));
 console.log(`the list: ${orSet.value(orSet.merge(phone, laptop)).sort().join(', ')}`);
 
-// A note: what each typed stays in one piece.
+// Text: concurrent insertions at the same position are not interleaved.
 let note = text.merge(text.empty, text.insert(text.empty, 0, 'Buy: .', 'phone~1'));
 const onPhone = text.insert(note, 5, 'apples ', 'phone~1');
 const onLaptop = text.insert(note, 5, 'pears ', 'laptop~1');
@@ -25,7 +25,7 @@ note = text.merge(text.merge(note, onLaptop), onPhone);
 console.log(`the note: ${text.value(note)}`);
 console.log(`one change takes ${encodeCrdt(text, onPhone).length} bytes, the note ${encodeCrdt(text, note).length}`);
 
-// A map of counters that can be removed and begin anew.
+// A map of counters. A counter that is removed starts again from zero.
 const likes = embedded(gCounter);
 const posts = orMap(likes);
 const like = (state, actor) =>
@@ -36,7 +36,7 @@ here = posts.merge(here, decodeCrdt(posts, encodeCrdt(posts, like(here, 'laptop~
 const found = posts.get(here, 'post');
 console.log(`likes since the post was removed: ${found === undefined ? 0 : gCounter.value(likes.inner(found))}`);
 
-// Stock that two shops sell without asking each other, and never oversell.
+// A bounded counter: two shops sell from one stock without coordination, and never oversell.
 let stock = boundedCounter.merge(boundedCounter.empty, boundedCounter.increment(boundedCounter.empty, 'north', 3));
 stock = boundedCounter.merge(stock, boundedCounter.transfer(stock, 'north', 'south', 1) ?? boundedCounter.empty);
 const sold = boundedCounter.decrement(stock, 'south', 2);

@@ -1,11 +1,12 @@
-// A service of three instances: found by name, balanced by latency, one of them slow, one failing, and the registry away.
+// Service discovery over DNS with latency-aware load balancing. Of three instances, one is slow and one fails.
+// Finally the registry becomes unreachable.
 // `node main.mjs` prints:
 //
 //   SRV: NOERROR w1.web.node.quorate:8080, w2.web.node.quorate:8080, w3.web.node.quorate:8080
 //   no such service: NXDOMAIN
 //   w3 is ejected: consecutive-5xx, for 30 s
 //   of 300 requests w1 got 294, the slow w2 1, the failing w3 5
-//   all leases ran out: NOERROR 10.0.0.1, 10.0.0.2, 10.0.0.3, in panic: true
+//   all leases expired: NOERROR 10.0.0.1, 10.0.0.2, 10.0.0.3, panic mode: true
 //   a minute later: NOERROR 10.0.0.1, 10.0.0.2, 10.0.0.3 (stale, 60 s old)
 
 import { Instant } from 'quorate/patterns/base';
@@ -24,7 +25,7 @@ import {
 
 const at = Instant.of;
 
-// Three instances register for ten seconds at a time; a copy of the catalog follows.
+// Three instances register with a ten-second TTL. A replica of the catalog watches the registry.
 const registry = new ServiceRegistry();
 const copy = new CatalogCopy();
 let now = 0;
@@ -42,7 +43,7 @@ for (const [id, address] of [
 registry.flush();
 
 const zone = dnsZone();
-const ask = (name, type, catalog, freshness) =>
+const resolve = (name, type, catalog, freshness) =>
   answerDns({ name, type }, { catalog, freshness }, zone, Math.random, { kind: 'udp' });
 const show = ({ rcode, answers, isStale, ageMs }) => {
   const data = answers.map((answer) =>
@@ -50,10 +51,10 @@ const show = ({ rcode, answers, isStale, ageMs }) => {
   );
   return `${rcode} ${data.map(String).sort().join(', ')}${isStale ? ` (stale, ${ageMs / 1000} s old)` : ''}`;
 };
-console.log(`SRV: ${show(ask('_http._tcp.web.service.quorate', 'SRV', registry.catalog, FRESH))}`);
-console.log(`no such service: ${show(ask('api.service.quorate', 'A', registry.catalog, FRESH))}`);
+console.log(`SRV: ${show(resolve('_http._tcp.web.service.quorate', 'SRV', registry.catalog, FRESH))}`);
+console.log(`no such service: ${show(resolve('api.service.quorate', 'A', registry.catalog, FRESH))}`);
 
-// Requests: w1 answers in 5 ms, w2 in 500 ms, w3 fails at once.
+// Send requests. w1 responds in 5 ms, w2 in 500 ms, and w3 fails immediately.
 const endpoints = new Endpoints();
 const { joined } = followInstances(endpoints, copy.catalog.instancesOf('web'), at(now));
 const metric = new PeakEwma(endpoints);
@@ -91,11 +92,12 @@ for (let request = 0; request < 300; request++) {
 }
 console.log(`of 300 requests w1 got ${sent['w1']}, the slow w2 ${sent['w2']}, the failing w3 ${sent['w3']}`);
 
-// The instances fall silent: first lost, which is not gone, and then the copy is cut off too.
+// The instances stop renewing. With no healthy instance left, DNS returns all of them (panic mode). Later the replica
+// loses contact with the registry and serves stale records.
 now = 20_000;
 registry.step({ kind: 'tick' }, at(now), []);
 registry.flush();
-const lost = ask('web.service.quorate', 'A', copy.catalog, copy.freshness(at(now)));
-console.log(`all leases ran out: ${show(lost)}, in panic: ${lost.isPanic}`);
+const lost = resolve('web.service.quorate', 'A', copy.catalog, copy.freshness(at(now)));
+console.log(`all leases expired: ${show(lost)}, panic mode: ${lost.isPanic}`);
 now = 80_000;
-console.log(`a minute later: ${show(ask('web.service.quorate', 'A', copy.catalog, copy.freshness(at(now))))}`);
+console.log(`a minute later: ${show(resolve('web.service.quorate', 'A', copy.catalog, copy.freshness(at(now))))}`);

@@ -1,2 +1,5 @@
-/** @deprecated The program is `app.mjs`, which needs no build. This starts it as `examples/dist/embedded/app.js`, its former place. */
+/**
+ * @deprecated Run `app.mjs`, which needs no build. This file keeps the old path `examples/dist/embedded/app.js`
+ * working.
+ */
 await import(new URL('../../embedded/app.mjs', import.meta.url).href);

@@ -1,5 +1,5 @@
-// An application of three ordinary Node processes. `node run.mjs` starts them. You will see one of them say that it leads, all three say the same
-// greeting, and then fifteen turns under a lock, each with the next number; then all are done.
+// `node run.mjs` starts an application of three Node.js processes. One reports that it is the leader, and all three
+// print the same greeting. They then take fifteen consecutively numbered turns under a lock, and exit.
 
 import { fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -13,7 +13,7 @@ const children = ['a', 'b', 'c'].map((name) => fork(app, [name, directory, ...pr
 const ended = children.map((child) => new Promise((resolve) => child.once('exit', (status) => resolve(status ?? 1))));
 const done = children.map((child) => new Promise((resolve) => child.once('message', () => resolve())));
 
-// All are done, or one has ended without being so.
+// Wait until all processes have finished, or one exits early.
 await Promise.race([Promise.all(done), ...ended]);
 for (const child of children) child.kill('SIGTERM');
 const statuses = await Promise.all(ended);

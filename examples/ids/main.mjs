@@ -1,11 +1,11 @@
-// Ids of four kinds, and a worker's number under a lease.
+// Four kinds of time-ordered IDs, and a leased Snowflake worker ID.
 // `node main.mjs` prints:
 //
 //   ULID      …
 //             …
 //   UUIDv7    …
 //   KSUID     …
-//   Snowflake must wait 3 ms: the number's last holder may have used that time
+//   Snowflake must wait 3 ms: the worker ID's previous holder may have used these timestamps
 //   Snowflake … of worker 1
 
 import { Instant, WallTime } from 'quorate/patterns/base';
@@ -27,7 +27,8 @@ console.log(`          ${ulids.next(now)}`);
 console.log(`UUIDv7    ${new UuidV7Generator({ random }).next(now)}`);
 console.log(`KSUID     ${new KsuidGenerator({ random }).next(now)}`);
 
-// A registry in memory stands for the core: number 0 is taken, by somebody who has reserved the next few milliseconds of number 1, too.
+// Lease a Snowflake worker ID from a simulated registry. ID 0 is in use, and the previous holder of ID 1 reserved
+// timestamps up to 3 ms from now.
 const lease = new WorkerIdLease({ workers: 1024, first: 0, ttlMs: 10_000 });
 const effects = [];
 lease.step({ kind: 'start', wall: now }, Instant.of(0), effects);
@@ -41,6 +42,6 @@ const { worker, notBefore, notAfter } = lease.grant(Instant.of(3));
 const snowflake = new Snowflake({ worker, notAfter, ...(notBefore === undefined ? {} : { notBefore }) });
 const early = snowflake.next(now);
 if (early.kind === 'wait')
-  console.log(`Snowflake must wait ${early.ms} ms: the number's last holder may have used that time`);
+  console.log(`Snowflake must wait ${early.ms} ms: the worker ID's previous holder may have used these timestamps`);
 const id = snowflake.next(WallTime.of(now + 4));
 if (id.kind === 'id') console.log(`Snowflake ${id} of worker ${snowflakeParts(id).worker}`);

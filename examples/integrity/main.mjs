@@ -1,8 +1,8 @@
-// Two replicas: one has a damaged copy, and each lacks something of the other.
+// Read repair of a corrupt replica, and two set reconciliation protocols.
 // `node main.mjs` prints:
 //
-//   read from far: the truth
-//   mended near
+//   read from far: intact data
+//   repaired near
 //   by ranges: 3 missing, 2 surplus, 3870 bytes
 //   rateless: 2 missing, 3 surplus, after 6 symbols
 
@@ -22,10 +22,10 @@ import {
 
 const bytes = (text) => new TextEncoder().encode(text);
 
-// A read that falls back to a good copy, and mends the bad one.
+// A read falls back to an intact replica and repairs the corrupt one.
 const copies = new Map([
-  ['near', seal(CRC32C, bytes('the truth'))],
-  ['far', seal(CRC32C, bytes('the truth'))],
+  ['near', seal(CRC32C, bytes('intact data'))],
+  ['far', seal(CRC32C, bytes('intact data'))],
 ]);
 copies.get('near')[4] ^= 1;
 const read = new VerifiedRead({
@@ -42,11 +42,11 @@ for (let effect = effects.shift(); effect !== undefined; effect = effects.shift(
     console.log(`read from ${effect.source}: ${new TextDecoder().decode(unseal(CRC32C, effect.bytes))}`);
   if (effect.kind === 'repair') {
     copies.set(effect.source, effect.bytes);
-    console.log(`mended ${effect.source}`);
+    console.log(`repaired ${effect.source}`);
   }
 }
 
-// What do two sets of ten thousand differ in? By ranges, both sides learn it.
+// Find the difference between two sets of about 10,000 items. With range-based reconciliation, both sides learn it.
 const items = Array.from({ length: 10_000 }, (_, n) => SHA256.of(bytes(String(n))));
 const [left, right] = [new RangeSet(32, SHA256), new RangeSet(32, SHA256)];
 for (const item of items.slice(3)) left.add(item);
@@ -63,7 +63,7 @@ for (let turn = 0; message !== undefined; turn++) {
 }
 console.log(`by ranges: ${asker.missing.length} missing, ${asker.surplus.length} surplus, ${sent} bytes`);
 
-// By rateless symbols, the receiver learns it, and says stop.
+// With rateless reconciliation, the sender streams symbols until the receiver has decoded the difference.
 const options = { itemBytes: 32, key: sipKey(bytes('sixteen bytes :)')) };
 const [encoder, decoder] = [new RatelessEncoder(options), new RatelessDecoder(options)];
 for (const item of items.slice(3)) encoder.add(item);

@@ -1,16 +1,16 @@
-// A lock under a lease, its queue, the token that guards the resource, and a watch that misses nothing though it was away.
+// A lock backed by leases: its wait queue, fencing tokens, and a watch that catches up after a disconnection.
 // `node main.mjs` prints:
 //
 //   ann has the lock, token 1
 //   ben waits, behind 0 others
 //   cat waits, behind 1 others
-//   the watcher hears, up to revision 1: ann
-//   at 10 s the lease of ann ends
+//   the watcher receives events up to revision 1: ann
+//   at 10 s the lease of ann expires
 //   ben has the lock, token 2
-//   the printer takes a page from ben: true; and then one from ann, who woke up: false
+//   the printer accepts a page from ben: true; from ann, after her pause: false
 //   cat has the lock, token 3
-//   the watcher is back
-//   the watcher hears, up to revision 3: ben, cat
+//   the watcher reconnects
+//   the watcher receives events up to revision 3: ben, cat
 
 import { Instant } from 'quorate/patterns/base';
 import { FencedResource } from 'quorate/patterns/election';
@@ -18,7 +18,7 @@ import { LeaseTable, LockTable, RevisionLog, StateWatch } from 'quorate/patterns
 
 const at = Instant.of;
 
-/** The replicated state, here of one: locks, and the log of who got which. */
+/** The state that a cluster would replicate: the locks, and a log of every grant. */
 const locks = new LockTable();
 const changes = { revision: 0, compactRevision: -1, log: new RevisionLog() };
 const watches = new StateWatch(changes, { keyOf: ({ key }) => key });
@@ -38,12 +38,12 @@ function apply(input) {
 const watcher = watches.watch({ low: 'printer', high: undefined, single: true }, 0, (notice) => {
   if (notice.kind !== 'events') return;
   console.log(
-    `the watcher hears, up to revision ${notice.revision}: ${notice.events.map(({ holder }) => holder).join(', ')}`,
+    `the watcher receives events up to revision ${notice.revision}: ${notice.events.map(({ holder }) => holder).join(', ')}`,
   );
 });
 watches.flush();
 
-// Three workers with leases of ten seconds. The timekeeper spreads nothing here: there are only three.
+// Three workers, each with a ten-second lease.
 const workers = ['ann', 'ben', 'cat'];
 const leases = new LeaseTable();
 leases.step(
@@ -54,7 +54,7 @@ leases.step(
 for (const owner of workers) apply({ kind: 'acquire', key: 'printer', owner, mode: 'exclusive', waits: true });
 watches.flush();
 
-// The watcher goes away; Ben and Cat renew; Ann is paused in the middle of a job.
+// The watcher disconnects. Ben and Cat renew their leases, but Ann is paused in the middle of a job.
 watcher.pause();
 const printer = new FencedResource();
 const anns = locks.tokenOf('printer', 'ann');
@@ -63,17 +63,17 @@ const due = [];
 leases.step({ kind: 'tick' }, at(10_000), due);
 for (const effect of due)
   if (effect.kind === 'expire') {
-    console.log(`at 10 s the lease of ${workers[effect.id]} ends`);
+    console.log(`at 10 s the lease of ${workers[effect.id]} expires`);
     apply({ kind: 'ended', owner: workers[effect.id] });
   }
 const bens = locks.tokenOf('printer', 'ben');
 if (anns !== undefined && bens !== undefined)
   console.log(
-    `the printer takes a page from ben: ${printer.admit(bens)}; and then one from ann, who woke up: ${printer.admit(anns)}`,
+    `the printer accepts a page from ben: ${printer.admit(bens)}; from ann, after her pause: ${printer.admit(anns)}`,
   );
 apply({ kind: 'release', key: 'printer', owner: 'ben' });
 
 watches.flush();
-console.log('the watcher is back');
+console.log('the watcher reconnects');
 watcher.resume();
 while (watches.flush()) {}

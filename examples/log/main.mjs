@@ -1,4 +1,4 @@
-// A log that is kept for readers who come later: found into by offset and by time, cut by age, and compacted to the last value of each key.
+// A segmented log with lookup by offset and time, retention by age, and compaction to the last value of each key.
 // `node main.mjs` prints:
 //
 //   written:   offsets 0 to 561, 562 records, 8 segments, 14841 bytes
@@ -6,8 +6,8 @@
 //   compacted: offsets 0 to 561, 43 records, 8 segments, 1159 bytes; 100 % was dirty, up to offset 529
 //   the tombstone of lorry 3 is still there
 //   eleven seconds later, because of its horizon, it is gone
-//   retention takes 0 segments while somebody needs offset 300,
-//   and 1 when nobody does: offsets 529 to 561, 33 records, 1 segments, 891 bytes
+//   retention deletes 0 segments while a reader holds offset 300,
+//   and 1 once it is released: offsets 529 to 561, 33 records, 1 segments, 891 bytes
 
 import { WallTime } from 'quorate/patterns/base';
 import { MemoryLog } from 'quorate/patterns/log';
@@ -23,7 +23,7 @@ const shown = () =>
   `offsets ${log.startOffset} to ${log.endOffset - 1}, ${log.read(0, 1e6).length} records, ${log.segments.length} segments, ` +
   `${log.segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)} bytes`;
 
-// Where ten lorries are, each second; one is taken off the road.
+// Ten lorries report their position every second. Lorry 3 is deleted after 20 seconds.
 for (let second = 0; second < 60; second++) {
   for (let lorry = 0; lorry < 10; lorry++) {
     const key = `lorry-${lorry}`;
@@ -44,8 +44,8 @@ const deleted = () => (log.read(0, 1e6).some(({ value }) => value === undefined)
 console.log(`the tombstone of lorry 3 is ${deleted()}`);
 console.log(`eleven seconds later, because of its ${log.compact(at(72_000)).why}, it is ${deleted()}`);
 
-// A reader that is slow holds what it needs.
+// A slow reader can prevent retention from deleting the records it still needs.
 log.hold(300);
-console.log(`retention takes ${log.retain(at(200_000)).length} segments while somebody needs offset 300,`);
+console.log(`retention deletes ${log.retain(at(200_000)).length} segments while a reader holds offset 300,`);
 log.hold(Number.POSITIVE_INFINITY);
-console.log(`and ${log.retain(at(200_000)).length} when nobody does: ${shown()}`);
+console.log(`and ${log.retain(at(200_000)).length} once it is released: ${shown()}`);

@@ -1,4 +1,4 @@
-// How many copies must answer, and what that buys.
+// Quorum arithmetic: guarantees, staleness and availability for different read and write quorums.
 // `node main.mjs` prints:
 //
 //   N = 3, R = 2, W = 2:
@@ -16,11 +16,11 @@
 //
 //   with R = W = 1 of 3, 70 % of reads return one of the three latest versions
 //   if writes take 10 ms, 99 % of reads see one that was acknowledged 42 ms ago
-//   majority of 9: reads are up 99.997 % of the time, writes 99.997 %; any 4 may fail before writes stop
-//   grid of 9: reads are up 99.963 % of the time, writes 99.673 %; any 2 may fail before writes stop
-//   flexible of 9: reads are up 99.164 % of the time, writes 100.000 %; any 6 may fail before writes stop
+//   majority of 9: reads are available 99.997 % of the time, writes 99.997 %; any 4 may fail before writes stop
+//   grid of 9: reads are available 99.963 % of the time, writes 99.673 %; any 2 may fail before writes stop
+//   flexible of 9: reads are available 99.164 % of the time, writes 100.000 %; any 6 may fail before writes stop
 //
-//   R = W = 2 of 4 is not: c and d can be read while a and b were written
+//   R = W = 2 of 4 is unsafe: c and d can be read while a and b were written
 //   a, c, d with a hint for b
 
 import {
@@ -37,7 +37,7 @@ import {
   sloppyQuorum,
 } from 'quorate/patterns/quorum';
 
-// What do three numbers mean?
+// Describe the guarantees of N replicas with read quorum R and write quorum W.
 for (const [copies, read, write] of [
   [3, 2, 2],
   [3, 1, 1],
@@ -46,7 +46,7 @@ for (const [copies, read, write] of [
   for (const sentence of describeReadWrite(readWriteFacts(copies, read, write))) console.log(`  ${sentence}`);
 }
 
-// If reads may be stale: how stale?
+// Estimate how stale reads are when the quorums do not overlap.
 console.log(
   `\nwith R = W = 1 of 3, ${(kFreshness(3, 1, 1, 3) * 100).toFixed(0)} % of reads return one of the three latest versions`,
 );
@@ -62,7 +62,7 @@ console.log(
   `if writes take 10 ms, 99 % of reads see one that was acknowledged ${staleness.visibilityMs(0.99).toFixed(0)} ms ago`,
 );
 
-// Which members must be up?
+// Compare the availability of quorum systems when each member is up 95% of the time.
 const members = Array.from({ length: 9 }, (_, i) => `n${i + 1}`);
 for (const [name, system] of [
   ['majority', new ReadWriteQuorum(members, 5, 5)],
@@ -71,17 +71,17 @@ for (const [name, system] of [
 ]) {
   const up = (kind) => (availability(system, kind, 0.95) * 100).toFixed(3);
   console.log(
-    `${name} of 9: reads are up ${up('read')} % of the time, writes ${up('write')} %; any ${failuresTolerated(system, 'write')} may fail before writes stop`,
+    `${name} of 9: reads are available ${up('read')} % of the time, writes ${up('write')} %; any ${failuresTolerated(system, 'write')} may fail before writes stop`,
   );
 }
 
-// Somebody configured this by hand. Is it safe?
+// Check whether a configuration's read and write quorums always intersect.
 const { counterexample } = checkIntersection(new ReadWriteQuorum(['a', 'b', 'c', 'd'], 2, 2));
 console.log(
-  `\nR = W = 2 of 4 is not: ${counterexample?.[0].join(' and ')} can be read while ${counterexample?.[1].join(' and ')} were written`,
+  `\nR = W = 2 of 4 is unsafe: ${counterexample?.[0].join(' and ')} can be read while ${counterexample?.[1].join(' and ')} were written`,
 );
 
-// A home node is down. Who stands in?
+// Sloppy quorum: b is down, so another node accepts its writes as hints.
 const { targets } = sloppyQuorum(['a', 'b', 'c', 'd', 'e'], 3, (node) => node !== 'b');
 console.log(
   targets

@@ -1,14 +1,14 @@
-// One crash in three modes: the leader has acknowledged what it could and is gone. Who leads next, and what of that is lost?
+// The same leader crash under three replication modes, showing the new leader and any acknowledged records lost.
 // `node main.mjs` prints:
 //
 //   asynchronous: A record is acknowledged as soon as one replica, normally the leader, has it on disk.
-//     acknowledged 4 of 4; ben leads next with 3
+//     acknowledged 4 of 4; ben becomes leader with 3
 //     1 acknowledged records lost (acknowledged records may be lost: …, 3 needed)
 //   semi-synchronous: A record is acknowledged when 2 of 3 replicas have it on disk: normally the leader and 1 follower.
-//     acknowledged 3 of 4; ben leads next with 3
+//     acknowledged 3 of 4; ben becomes leader with 3
 //     0 acknowledged records lost (no acknowledged record is lost: 2 of 3 replicas that could have every acknowledged record have answered, 2 needed)
 //   synchronous: A record is acknowledged when every replica of the in-sync set has it on disk.
-//     acknowledged 2 of 4; ben leads next with 3
+//     acknowledged 2 of 4; ben becomes leader with 3
 //     0 acknowledged records lost (no acknowledged record is lost: 2 of 3 replicas that could have every acknowledged record have answered, 1 needed)
 
 import { Instant } from 'quorate/patterns/base';
@@ -16,12 +16,12 @@ import { describeReplication, Failover, LogReplica } from 'quorate/patterns/repl
 
 const names = ['ann', 'ben', 'cat'];
 
-/** Three replicas whose disks write at once, and a network that `blocked` can be cut out of. */
+/** Three replicas whose disk writes complete immediately. Replicas in `blocked` are cut off from the network. */
 class Group {
   replicas;
   blocked = new Set();
   acknowledged = 0;
-  #mail = [];
+  #messages = [];
 
   constructor(mode) {
     this.replicas = new Map(names.map((self) => [self, new LogReplica({ self, mode })]));
@@ -33,14 +33,14 @@ class Group {
     for (const effect of out) {
       if (effect.kind === 'persist') this.step(name, { kind: 'persisted', ticket: effect.ticket });
       if (effect.kind === 'send')
-        this.#mail.push({ from: name, to: effect.to, input: { kind: 'message', from: name, message: effect.message } });
+        this.#messages.push({ from: name, to: effect.to, input: { kind: 'message', from: name, message: effect.message } });
       if (effect.kind === 'acknowledged') this.acknowledged = Math.max(this.acknowledged, effect.position.index);
     }
   }
 
   deliver() {
-    for (let letter = this.#mail.shift(); letter !== undefined; letter = this.#mail.shift())
-      if (!this.blocked.has(letter.from) && !this.blocked.has(letter.to)) this.step(letter.to, letter.input);
+    for (let envelope = this.#messages.shift(); envelope !== undefined; envelope = this.#messages.shift())
+      if (!this.blocked.has(envelope.from) && !this.blocked.has(envelope.to)) this.step(envelope.to, envelope.input);
   }
 
   lead(leader, generation, inSync) {
@@ -49,7 +49,7 @@ class Group {
     this.deliver();
   }
 
-  /** Fences those that are left, and lets one of them lead. */
+  /** Fences the reachable replicas and chooses a new leader among them. */
   failOver(mode, inSync) {
     const options = { generation: 2, mode, replicas: names, inSync: inSync.members, gatherMs: 100, retryMs: 200 };
     const failover = new Failover({ ...options, lossAfterMs: 1000 });
@@ -80,9 +80,9 @@ for (const mode of modes) {
   const inSync = { version: 1, members: names };
   const group = new Group(mode);
   group.lead('ann', 1, inSync);
-  // Two records reach everybody, one reaches ben only, one nobody; then ann is gone.
-  for (const [id, away] of [[], [], ['cat'], ['ben', 'cat']].entries()) {
-    for (const name of away) group.blocked.add(name);
+  // Two records reach every replica, one reaches only ben, and one stays on the leader. Then the leader, ann, crashes.
+  for (const [id, unreachable] of [[], [], ['cat'], ['ben', 'cat']].entries()) {
+    for (const name of unreachable) group.blocked.add(name);
     group.step('ann', { kind: 'append', id, count: 1 });
     group.deliver();
   }
@@ -92,6 +92,6 @@ for (const mode of modes) {
   if (chosen?.kind !== 'chosen') continue;
   group.lead(chosen.leader, 2, inSync);
   const kept = group.replicas.get(chosen.leader)?.status.end ?? 0;
-  console.log(`  acknowledged ${group.acknowledged} of 4; ${chosen.leader} leads next with ${kept}`);
+  console.log(`  acknowledged ${group.acknowledged} of 4; ${chosen.leader} becomes leader with ${kept}`);
   console.log(`  ${Math.max(0, group.acknowledged - kept)} acknowledged records lost (${chosen.why})`);
 }

@@ -1,4 +1,4 @@
-// A service that fails a third of its calls and is sometimes slow, seen through policies.
+// Resilience policies around a service that fails a third of its calls and is sometimes slow.
 // `node main.mjs` prints:
 //
 //   … of 60 calls succeeded, with … attempts; retry: …
@@ -30,10 +30,10 @@ const pause = (ms) =>
   });
 
 const events = channel('quorate.example');
-const told = new Map();
+const eventCounts = new Map();
 events.subscribe((event) => {
   const { kind } = event;
-  told.set(kind, (told.get(kind) ?? 0) + 1);
+  eventCounts.set(kind, (eventCounts.get(kind) ?? 0) + 1);
 });
 
 let calls = 0;
@@ -53,13 +53,13 @@ const guarded = compose(
 const answers = await Promise.allSettled(Array.from({ length: 60 }, () => guarded.run(stock)));
 const good = answers.filter(({ status }) => status === 'fulfilled').length;
 console.log(
-  `${good} of 60 calls succeeded, with ${calls} attempts; ${[...told].map(([k, n]) => `${k}: ${n}`).join(', ')}`,
+  `${good} of 60 calls succeeded, with ${calls} attempts; ${[...eventCounts].map(([k, n]) => `${k}: ${n}`).join(', ')}`,
 );
 
-// When everything fails, the circuit opens, and the fallback answers without asking.
+// After three consecutive failures the circuit opens, and the fallback responds without calling the service.
 let asked = 0;
 const breaker = new CircuitBreaker(env, { failuresInARow: 3 });
-const safe = compose(new Fallback({ answer: () => 'the catalogue of yesterday' }), breaker);
+const safe = compose(new Fallback({ answer: () => 'cached catalogue' }), breaker);
 for (let i = 0; i < 20; i++)
   await safe.run(() => {
     asked += 1;
@@ -67,7 +67,7 @@ for (let i = 0; i < 20; i++)
   });
 console.log(`the circuit is ${breaker.state}; of 20 calls ${asked} were sent, all were answered`);
 
-// The first attempt hangs, the second does not.
+// Hedging: the first attempt is slow, so a second one starts after 10 ms and wins.
 const hedged = compose(new Hedge(env, { after: { ms: 10 } }));
 console.log(
   `attempt ${await hedged.run(async ({ attempt }) => (attempt === 1 ? pause(300).then(() => 1) : 2))} answered first`,

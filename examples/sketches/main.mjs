@@ -1,10 +1,10 @@
-// Small answers about a large set of keys.
+// Probabilistic data structures: compact membership filters and top-k counting.
 // `node main.mjs` prints:
 //
-//   Bloom: 9.6 bits per key, 1.01 % wrong
-//   split-block Bloom: 10.5 bits per key, 1.08 % wrong
-//   quotient: 21.0 bits per key, 0.01 % wrong
-//   user-7 is certainly not in
+//   Bloom: 9.6 bits per key, 1.01 % false positives
+//   split-block Bloom: 10.5 bits per key, 1.08 % false positives
+//   quotient: 21.0 bits per key, 0.01 % false positives
+//   user-7 is definitely absent
 //   checkout: 10000 to 10000 of 50000
 //   home: 5714 to 5714 of 50000
 
@@ -31,14 +31,14 @@ for (const [name, filter] of Object.entries(filters)) {
   let wrong = 0;
   for (let i = ITEMS; i < 3 * ITEMS; i++) if (filter.has(`user-${i}`)) wrong += 1;
   const percent = ((100 * wrong) / (2 * ITEMS)).toFixed(2);
-  console.log(`${name}: ${((8 * filter.sizeBytes) / ITEMS).toFixed(1)} bits per key, ${percent} % wrong`);
+  console.log(`${name}: ${((8 * filter.sizeBytes) / ITEMS).toFixed(1)} bits per key, ${percent} % false positives`);
 }
 
-// Of these, only the quotient filter can forget.
+// Of these three, only the quotient filter supports removal.
 filters.quotient.remove('user-7');
-console.log(`user-7 is ${filters.quotient.has('user-7') ? 'perhaps' : 'certainly not'} in`);
+console.log(`user-7 is ${filters.quotient.has('user-7') ? 'possibly present' : 'definitely absent'}`);
 
-// Which keys are hot?
+// Find the most frequent keys. Each count is reported as a lower and an upper bound.
 const requests = new SpaceSaving(spaceSavingCounters(0.02));
 for (let i = 1; i <= ITEMS; i++) requests.add(i % 5 === 0 ? 'checkout' : i % 7 === 0 ? 'home' : `page-${i % 997}`);
 for (const { key, count, error } of requests.top(2))

@@ -1,5 +1,4 @@
-// Things that happen together or not at all: two banks by two-phase commit, a journey by a saga, and a message
-// that is neither lost nor sent for nothing.
+// Distributed transactions: two-phase commit between two banks, a travel booking saga, and a transactional outbox.
 // `node main.mjs` prints:
 //
 //   the transfer: commit
@@ -28,53 +27,53 @@ import {
 
 const at = Instant.of;
 
-// Two-phase commit. Disks and network are loops here, and the second bank's commit is lost at first.
+// Two-phase commit, with simulated disks and network. The first commit message to the south bank is lost.
 const coordinator = new CommitCoordinator({ votesMs: 1_000, retryMs: 200 });
 const banks = new Map(
   ['north', 'south'].map((self) => [self, new CommitParticipant({ self, activeMs: 5_000, inquiryMs: 300 })]),
 );
 let losses = 1;
 
-function tell(input, now) {
+function stepCoordinator(input, now) {
   const out = [];
   coordinator.step(input, at(now), out);
   for (const effect of out) {
     if (effect.kind === 'outcome') console.log(`the transfer: ${effect.outcome}`);
-    else if (effect.kind === 'record' && effect.forced) tell({ kind: 'recorded', ticket: effect.ticket }, now);
+    else if (effect.kind === 'record' && effect.forced) stepCoordinator({ kind: 'recorded', ticket: effect.ticket }, now);
     else if (effect.kind === 'send') {
       if (effect.to === 'south' && effect.message.kind === 'commit' && losses-- > 0) continue;
-      ask(effect.to, { kind: 'message', from: 'coordinator', message: effect.message }, now);
+      stepBank(effect.to, { kind: 'message', from: 'coordinator', message: effect.message }, now);
     }
   }
 }
 
-function ask(name, input, now) {
+function stepBank(name, input, now) {
   const out = [];
   banks.get(name)?.step(input, at(now), out);
   for (const effect of out) {
     if (effect.kind === 'prepare')
-      ask(
+      stepBank(
         name,
         { kind: 'voted', transaction: effect.transaction, vote: 'yes', work: name === 'north' ? -10 : 10 },
         now,
       );
-    else if (effect.kind === 'record' && effect.forced) ask(name, { kind: 'recorded', ticket: effect.ticket }, now);
+    else if (effect.kind === 'record' && effect.forced) stepBank(name, { kind: 'recorded', ticket: effect.ticket }, now);
     else if (effect.kind === 'commit') console.log(`${name}: ${effect.work} at ${now} ms`);
     else if (effect.kind === 'send' && effect.to === 'coordinator' && effect.message.kind !== 'answer')
-      tell({ kind: 'message', from: name, message: effect.message }, now);
+      stepCoordinator({ kind: 'message', from: name, message: effect.message }, now);
   }
 }
 
-tell({ kind: 'recover', records: [] }, 0);
+stepCoordinator({ kind: 'recover', records: [] }, 0);
 for (const name of banks.keys()) {
-  ask(name, { kind: 'recover', records: [] }, 0);
-  ask(name, { kind: 'enlist', transaction: 't1', coordinator: 'coordinator' }, 0);
+  stepBank(name, { kind: 'recover', records: [] }, 0);
+  stepBank(name, { kind: 'enlist', transaction: 't1', coordinator: 'coordinator' }, 0);
 }
-tell({ kind: 'commit', transaction: 't1', participants: [...banks.keys()], hasUpdates: false }, 0);
+stepCoordinator({ kind: 'commit', transaction: 't1', participants: [...banks.keys()], hasUpdates: false }, 0);
 console.log(`south is ${banks.get('south')?.transactions.get('t1')?.phase}`);
-tell({ kind: 'tick' }, 200);
+stepCoordinator({ kind: 'tick' }, 200);
 
-// A saga whose last step is refused. Its log would be a table, or a topic.
+// A saga whose last step fails. In production its log would be a database table or a topic.
 const log = [];
 const book = (name, fails = false) => ({
   kind: 'compensatable',
@@ -86,19 +85,20 @@ const book = (name, fails = false) => ({
   compensate: async () => void console.log(`${name} cancelled`),
 });
 const plan = new SagaPlan([book('flight'), book('hotel'), book('car', true)]);
-const world = {
+const context = {
   log: {
     read: async () => log,
     append: async (_saga, position, record) => position === log.length && log.push(record) > 0,
   },
   pause: async () => {},
 };
-const end = await runSaga(plan, world, { id: 'journey-1', input: 'Ann' });
+const end = await runSaga(plan, context, { id: 'journey-1', input: 'Ann' });
 console.log(
   `the journey: ${end.kind}${end.kind === 'compensated' ? `, because ${end.why}` : ''}; ${log.length} records`,
 );
 
-// An outbox. The relay dies after its first message was delivered and before it knew; the receiver tells.
+// An outbox. The relay crashes after delivering its first message but before recording the delivery. The receiver
+// detects the duplicate by its idempotency key.
 const outbox = new Outbox();
 outbox.append('ann', 'ann paid');
 outbox.append('ann', 'ann left');

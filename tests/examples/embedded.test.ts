@@ -6,22 +6,22 @@ import { freePorts } from '../free-ports.ts';
 const script = fileURLToPath(new URL('../../examples/embedded/run.mjs', import.meta.url));
 
 test('three ordinary processes elect a leader, share configuration and take fifteen turns under a lock', async () => {
-  // The application's nodes listen ten ports apart from here on.
+  // The nodes use this base port plus 10, 20 and 30.
   const [port] = await freePorts(35);
   const child = fork(script, [String(port)], {
     execArgv: [],
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   });
-  let said = '';
+  let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on('data', (chunk: Buffer) => {
-      said += chunk.toString();
+      output += chunk.toString();
     });
   }
   const status = await new Promise((resolve) => child.once('exit', resolve));
-  expect(said.match(/leads, with token/g)).toHaveLength(1);
-  expect(said.match(/the greeting is "hello from [abc]"/g)).toHaveLength(3);
-  const turns = [...said.matchAll(/takes turn (\d+)/g)].map(([, turn]) => Number(turn)).sort((a, b) => a - b);
+  expect(output.match(/leads, with token/g)).toHaveLength(1);
+  expect(output.match(/the greeting is "hello from [abc]"/g)).toHaveLength(3);
+  const turns = [...output.matchAll(/takes turn (\d+)/g)].map(([, turn]) => Number(turn)).sort((a, b) => a - b);
   expect(turns).toEqual(Array.from({ length: 15 }, (_, i) => i + 1));
   expect(status).toBe(0);
 });

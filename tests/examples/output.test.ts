@@ -5,25 +5,25 @@ import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 
 const examples = fileURLToPath(new URL('../../examples/', import.meta.url));
-/** Each is a folder that can be copied. What `embedded` prints comes from three processes in any order: it has a test of its own. */
+/** The example programs. `embedded` has a separate test, because its three processes print in no fixed order. */
 const programs = readdirSync(examples, { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.mjs') && !path.startsWith('embedded'))
   .sort();
 
-/** The lines that the head of a program says it prints, where … stands for anything. */
+/** Builds a pattern from the expected output in a program's header comment, where `…` matches any text on a line. */
 function printed(source: string): RegExp {
   const lines = /^\/\/ `node \S+` prints:\n\/\/\n((?:\/\/.*\n)+)/m.exec(source)?.[1]?.trimEnd().split('\n') ?? [];
   const text = lines.map((line) => line.replace(/^\/\/ {0,3}/, '')).join('\n');
   return new RegExp(`^${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll('…', '.*')}\n$`);
 }
 
-describe('an example prints what its first lines say', () => {
+describe('each example prints the output given in its header comment', () => {
   test.each(programs)('%s', async (path) => {
     const { stdout } = await promisify(execFile)(process.execPath, [examples + path]);
     expect(stdout.replace(/ +$/gm, '')).toMatch(printed(readFileSync(examples + path, 'utf8')));
   });
 
-  test('and nothing else', () => {
+  test('the comparison rejects different, extra or undocumented output', () => {
     const head = printed('// A sum.\n// `node main.mjs` prints:\n//\n//   1 + … = 3\n//     (so)\n\nrun();\n');
     expect('1 + 2 = 3\n  (so)\n').toMatch(head);
     expect('1 + 2 = 4\n  (so)\n').not.toMatch(head);

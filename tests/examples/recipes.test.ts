@@ -8,9 +8,9 @@ const PAGE = 'docs/start/recipes.md';
 const examples = examplesIn(PAGE, openRepo(fileURLToPath(new URL('../..', import.meta.url))).text(PAGE));
 const [importing, rest] = [/^import \{ .+ \} from 'quorate';$/, /\S/];
 
-// The test of the manual's examples runs each recipe, checks its types and compares its values.
+// readme-examples.integration.test.ts runs and type-checks each recipe. This test checks only its length.
 test.each(examples.map((example) => [`${PAGE}:${example.line}`, example.code.split('\n')] as const))(
-  '%s takes one import and at most five lines',
+  '%s has one import and at most five further lines',
   (_place, [first = '', ...lines]) => {
     expect(first).toMatch(importing);
     expect(lines.filter((line) => rest.test(line)).length).toBeLessThanOrEqual(5);

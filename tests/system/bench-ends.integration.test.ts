@@ -1,4 +1,4 @@
-/** A benchmark that is stopped leaves nothing behind. */
+/** An interrupted benchmark leaves no processes or files behind. */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ const canSee = existsSync(`/proc/self/task/${process.pid}/children`);
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   test.skipIf(!canSee)(
-    `after ${signal} no child of a benchmark runs on (skipped where there is no /proc)`,
+    `${signal} also stops the child processes of a benchmark (requires /proc)`,
     async () => {
       const bench = spawn(process.execPath, [BENCH, 'patterns', '--only', 'ids'], { stdio: 'ignore' });
       const ended = new Promise((resolve) => bench.once('exit', (status) => resolve(status)));
@@ -35,7 +35,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   );
 }
 
-test('nor is there any of its data', async () => {
+test('SIGTERM removes the temporary directories of a benchmark', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-test-'));
   try {
     const env = { ...process.env, TMPDIR: directory };
