@@ -45,7 +45,9 @@ const TEXT_MAX = 2000;
 function figureIn(text: string, pattern: RegExp): number {
   const found = pattern.exec(text)?.[1];
   if (found === undefined) {
-    throw new Error(`the output of etcdctl does not match ${pattern}; its last line is: ${text.trimEnd().split('\n').at(-1)}`);
+    throw new Error(
+      `the output of etcdctl does not match ${pattern}; its last line is: ${text.trimEnd().split('\n').at(-1)}`,
+    );
   }
   return Number(found);
 }

@@ -17,7 +17,8 @@ let lastCall: Promise<unknown> = Promise.resolve();
 
 /** Returns `count` consecutive free ports. */
 export function freePorts(count: number): Promise<number[]> {
-  if (count >= BLOCK_PORTS) throw new RangeError(`cannot allocate ${count} ports in one call; the maximum is ${BLOCK_PORTS - 1}`);
+  if (count >= BLOCK_PORTS)
+    throw new RangeError(`cannot allocate ${count} ports in one call; the maximum is ${BLOCK_PORTS - 1}`);
   const ports = lastCall.then(() => take(count));
   lastCall = ports;
   return ports;

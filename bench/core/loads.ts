@@ -91,7 +91,10 @@ export async function watchFanOut(contender: Contender, watchers: number, rounds
 }
 
 /** Kills the leader and returns the milliseconds until a surviving member acknowledges a write. */
-export async function leaderDowntime(cluster: Cluster, connect: (survivor: number) => Promise<Contender>): Promise<number> {
+export async function leaderDowntime(
+  cluster: Cluster,
+  connect: (survivor: number) => Promise<Contender>,
+): Promise<number> {
   const leader = await cluster.leader();
   const survivors = await Promise.all([1, 2].map((step) => connect((leader + step) % 3)));
   const killedAt = performance.now();

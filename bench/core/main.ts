@@ -32,9 +32,7 @@ const NATIVE = 'Quorate, native';
 export async function benchCore(options: CoreBenchOptions, print: (text: string) => void): Promise<number> {
   const program = findProgram('etcd');
   if (program === undefined) {
-    print(
-      'bench core: etcd is not installed (on Debian: apt-get install etcd-server)',
-    );
+    print('bench core: etcd is not installed (on Debian: apt-get install etcd-server)');
     return 2;
   }
   const figures: Figure[] = [];
@@ -107,7 +105,11 @@ async function measure(
   return [...figures, ...perf, memory, await gaps(etcd, quorate, options, print)];
 }
 
-async function etcdctlLoad(etcd: EtcdCluster, quorate: QuorateCluster, print: (text: string) => void): Promise<Figure[]> {
+async function etcdctlLoad(
+  etcd: EtcdCluster,
+  quorate: QuorateCluster,
+  print: (text: string) => void,
+): Promise<Figure[]> {
   const results = new Map<string, CheckPerf>();
   for (const [name, addresses] of [
     [ETCD, etcd.addresses],
@@ -136,7 +138,11 @@ async function etcdctlLoad(etcd: EtcdCluster, quorate: QuorateCluster, print: (t
   ];
 }
 
-async function fanOut(sides: readonly Side[], options: CoreBenchOptions, print: (text: string) => void): Promise<Figure> {
+async function fanOut(
+  sides: readonly Side[],
+  options: CoreBenchOptions,
+  print: (text: string) => void,
+): Promise<Figure> {
   const samples = new Map<string, number[]>(sides.map(({ name }) => [name, []]));
   for (let run = 0; run < options.runs; run++) {
     for (const { name, contender } of sides) {

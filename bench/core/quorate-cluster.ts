@@ -5,7 +5,7 @@ import type { Credentials } from '@quorate/env/node';
 import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import type { Certificates } from './certificates.ts';
 import type { Cluster } from './contender.ts';
-import { waitUntilResponsive, leaderByStatus } from './etcd-cluster.ts';
+import { leaderByStatus, waitUntilResponsive } from './etcd-cluster.ts';
 import { freePorts } from './free-ports.ts';
 import { Process, quorateScript } from './processes.ts';
 

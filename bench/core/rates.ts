@@ -37,7 +37,12 @@ export async function rates(
   return [
     targets === undefined ? rate : { ...rate, targets },
     { label: '… p99 latency', unit: 'ms', better: 'lower', samples: pick(({ p99Ms }) => p99Ms) },
-    { label: '… server CPU per 10,000 operations', unit: 's', better: 'lower', samples: pick(({ serverCpu }) => serverCpu) },
+    {
+      label: '… server CPU per 10,000 operations',
+      unit: 's',
+      better: 'lower',
+      samples: pick(({ serverCpu }) => serverCpu),
+    },
   ];
 }
 

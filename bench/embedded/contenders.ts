@@ -2,8 +2,8 @@ import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { startNode } from 'quorate';
-import { freePorts } from '../core/free-ports.ts';
 import { killOnExit } from '../cleanup.ts';
+import { freePorts } from '../core/free-ports.ts';
 
 export interface Cart {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** Compares the in-process store, whose reads need no network round trip, with a local Redis. */
 import { table } from '../core/report.ts';
-import { measureAlternating, type Measure } from '../engines/measure.ts';
+import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { startRedis } from '../engines/servers.ts';
 import { type Cart, type Contender, contenders } from './contenders.ts';
 
@@ -30,8 +30,20 @@ export async function benchEmbedded(options: EmbeddedBenchOptions, print: (text:
   const { runs, forMs } = options;
   // Reads do not depend on how many replicas a write waits for, so one Quorate configuration is enough.
   const toRead = sides.filter(({ copies }) => copies === 1);
-  const reads = await measureAlternating(runs, measuresOf('reads', 10), toRead, ({ read }) => measureBothConcurrencies(read, forMs), print);
-  const writes = await measureAlternating(runs, measuresOf('writes'), sides, ({ write }) => measureBothConcurrencies(write, forMs), print);
+  const reads = await measureAlternating(
+    runs,
+    measuresOf('reads', 10),
+    toRead,
+    ({ read }) => measureBothConcurrencies(read, forMs),
+    print,
+  );
+  const writes = await measureAlternating(
+    runs,
+    measuresOf('writes'),
+    sides,
+    ({ write }) => measureBothConcurrencies(write, forMs),
+    print,
+  );
   for (const { close } of sides) await close();
   print(`\n${table([...reads, ...writes])}`);
   await server.stop();
@@ -50,11 +62,15 @@ async function prepared({ name, copies, open }: Contender, keys: number): Promis
   const names = Array.from({ length: keys }, (_, i) => `cart:${i}`);
   const read = (i: number): Promise<unknown> => carts.get(names[i % keys]!);
   const write = (i: number): Promise<unknown> => carts.set(names[i % keys]!, cartOf(i));
-  for (let i = 0; i < keys; i += CONCURRENCY) await Promise.all(names.slice(i, i + CONCURRENCY).map((_, at) => write(i + at)));
+  for (let i = 0; i < keys; i += CONCURRENCY)
+    await Promise.all(names.slice(i, i + CONCURRENCY).map((_, at) => write(i + at)));
   return { name, copies, read, write, close: () => carts.close() };
 }
 
-async function measureBothConcurrencies(work: (i: number) => Promise<unknown>, forMs: number): Promise<readonly number[]> {
+async function measureBothConcurrencies(
+  work: (i: number) => Promise<unknown>,
+  forMs: number,
+): Promise<readonly number[]> {
   return [...(await measureRate(work, 1, forMs)), ...(await measureRate(work, CONCURRENCY, forMs))];
 }
 
@@ -67,7 +83,11 @@ const cartOf = (id: number): Cart => ({
 });
 
 /** Returns the operations per second and this process's CPU time per operation, in microseconds. */
-async function measureRate(work: (i: number) => Promise<unknown>, concurrency: number, forMs: number): Promise<readonly number[]> {
+async function measureRate(
+  work: (i: number) => Promise<unknown>,
+  concurrency: number,
+  forMs: number,
+): Promise<readonly number[]> {
   let done = 0;
   const until = async (end: number): Promise<void> => {
     // Read the clock once per batch, so that it does not dominate the measurement.

@@ -4,8 +4,8 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import { median } from '../core/report.ts';
-import type { Measure } from './measure.ts';
 import type { JobContender } from './job-contenders.ts';
+import type { Measure } from './measure.ts';
 import { requestsSent } from './requests.ts';
 
 const JOBS = 20;
@@ -34,7 +34,8 @@ export async function measureJobs({ start }: JobContender): Promise<readonly num
   const cron = `${new Date(dueAt).getUTCMinutes()} * * * *`;
   const stops: (() => Promise<unknown>)[] = [];
   for (let i = 0; i < INSTANCES; i++) stops.push(await start([...begun.keys()], cron, work));
-  if (Date.now() > dueAt) throw new Error(`the instances took more than ${START_MS} ms to start; try again on an idle machine`);
+  if (Date.now() > dueAt)
+    throw new Error(`the instances took more than ${START_MS} ms to start; try again on an idle machine`);
   // Start counting 100 ms early, because the contenders' timers may fire just before this one.
   await setTimeout(Math.max(0, dueAt - Date.now() - 100));
   const before = requestsSent();

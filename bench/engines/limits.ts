@@ -1,5 +1,5 @@
-import { INSTANCES, type Measure, perSecond } from './measure.ts';
 import type { LimitContender, Limiter } from './limit-contenders.ts';
+import { INSTANCES, type Measure, perSecond } from './measure.ts';
 
 /** Concurrent calls per instance. */
 const CALLS = 10;

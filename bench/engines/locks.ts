@@ -1,6 +1,6 @@
 import { pause } from '../core/processes.ts';
-import { INSTANCES, type Measure, perSecond } from './measure.ts';
 import type { LockContender, Locker } from './lock-contenders.ts';
+import { INSTANCES, type Measure, perSecond } from './measure.ts';
 import { requestsSent } from './requests.ts';
 
 /** How long each instance holds the contended lock. */

@@ -4,13 +4,13 @@
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { type Figure, table } from '../core/report.ts';
-import { measureAlternating } from './measure.ts';
 import { JOB_CONTENDERS } from './job-contenders.ts';
 import { JOB_MEASURES, measureJobs } from './jobs.ts';
 import { POSTGRES_LIMITS, redisLimits } from './limit-contenders.ts';
 import { limitMeasures, measureLimits } from './limits.ts';
 import { POSTGRES_LOCKS, redisLocks } from './lock-contenders.ts';
 import { lockMeasures, measureLocks } from './locks.ts';
+import { measureAlternating } from './measure.ts';
 import { measureOutbox, type OutboxSize, outboxMeasures } from './outbox.ts';
 import { CONTENDERS } from './outbox-contenders.ts';
 import { type Server, startPostgres, startRedis } from './servers.ts';
@@ -46,7 +46,13 @@ async function onRedis({ runs, forMs }: EnginesBenchOptions, print: Print): Prom
   const version = /redis_version:(\S+)/.exec(await client.info('server'))?.[1];
   await client.quit();
   print(`Redis ${version}, appendfsync everysec`);
-  const locks = await measureAlternating(runs, lockMeasures('Redis'), redisLocks(port), (side) => measureLocks(side, forMs), print);
+  const locks = await measureAlternating(
+    runs,
+    lockMeasures('Redis'),
+    redisLocks(port),
+    (side) => measureLocks(side, forMs),
+    print,
+  );
   const limits = await measureAlternating(
     runs,
     limitMeasures('Redis'),

@@ -2,9 +2,9 @@
 import { execFileSync, type SpawnOptions, spawn } from 'node:child_process';
 import { chownSync, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
+import { killOnExit, removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import { freePorts } from '../core/free-ports.ts';
 import { findProgram } from '../core/processes.ts';
-import { killOnExit, removeDirectory, temporaryDirectory } from '../cleanup.ts';
 
 export interface Server {
   readonly port: number;

@@ -7,7 +7,7 @@
 import { GROUPS, READY_GROUPS } from './groups.ts';
 import { measure } from './measure.ts';
 import { memoryOf } from './memory.ts';
-import { TARGET, type Result, type Row, type RowResult, type Rows } from './row.ts';
+import { type Result, type Row, type RowResult, type Rows, TARGET } from './row.ts';
 import { runChild } from './spawn.ts';
 import type { Task } from './task.ts';
 

@@ -10,7 +10,11 @@ export interface Group {
 /** The groups of `npm run bench -- ready`. */
 export const READY_GROUPS: readonly Group[] = [
   { name: 'calls', title: 'quorate/ready: call wrappers', load: async () => (await import('../ready/calls.ts')).rows },
-  { name: 'values', title: 'quorate/ready: identifiers, hashing and filters', load: async () => (await import('../ready/values.ts')).rows },
+  {
+    name: 'values',
+    title: 'quorate/ready: identifiers, hashing and filters',
+    load: async () => (await import('../ready/values.ts')).rows,
+  },
 ];
 
 export const GROUPS: readonly Group[] = [

@@ -19,7 +19,9 @@ export async function benchPatterns(
 ): Promise<number> {
   const unknown = only.filter((name) => !groups.some((group) => group.name === name));
   if (unknown.length > 0) {
-    print(`bench patterns: unknown group ${unknown.join(', ')}; choose from ${groups.map(({ name }) => name).join(', ')}`);
+    print(
+      `bench patterns: unknown group ${unknown.join(', ')}; choose from ${groups.map(({ name }) => name).join(', ')}`,
+    );
     return 2;
   }
   print(`Node.js ${process.version}. CPU time per operation, median of ${effort.rounds} rounds.`);
@@ -31,11 +33,14 @@ export async function benchPatterns(
     print(`\n### ${title} (\`--only ${name}\`)\n\n${tableOf(rows)}`);
   }
   const { below, above } = spreadOf(all);
-  print(`\nFor half of the implementations, all rounds lie within -${percent(below)} and +${percent(above)} of the median.`);
+  print(
+    `\nFor half of the implementations, all rounds lie within -${percent(below)} and +${percent(above)} of the median.`,
+  );
   const lines = all.flatMap(linesOf);
   const missed = lines.filter(({ isReached }) => !isReached);
   print(`\n${lines.length - missed.length} of ${lines.length} comparisons reach their target.`);
-  for (const { label, peer, ratio, target } of missed) print(`below ${target}×: ${label}, compared with ${peer}: ${times(ratio)}`);
+  for (const { label, peer, ratio, target } of missed)
+    print(`below ${target}×: ${label}, compared with ${peer}: ${times(ratio)}`);
   return 0;
 }
 

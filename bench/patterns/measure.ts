@@ -34,7 +34,11 @@ async function verify(row: TimedRow): Promise<void> {
   const [ours, ...peers] = row.sides;
   const expected = await ours!.run();
   for (const peer of peers)
-    deepStrictEqual(await peer.run(), expected, `${row.label}: the result of ${peer.name} differs from that of ${ours!.name}`);
+    deepStrictEqual(
+      await peer.run(),
+      expected,
+      `${row.label}: the result of ${peer.name} differs from that of ${ours!.name}`,
+    );
 }
 
 /** Warms up a side and returns how many runs fill one round. A side slower than a round runs once per round. */

@@ -44,7 +44,12 @@ const sequential = (name: string, call: Guarded, calls = CALLS): TimedSide => ({
   },
 });
 
-const timed = (label: string, sides: readonly TimedSide[], ops = CALLS): Row => ({ measures: 'time', label, ops, sides });
+const timed = (label: string, sides: readonly TimedSide[], ops = CALLS): Row => ({
+  measures: 'time',
+  label,
+  ops,
+  sides,
+});
 
 const breakers = (): Row => {
   const theirs = circuitBreaker(handleAll, {

@@ -120,7 +120,8 @@ export function automergeReplica<T>(
   valueOf: (doc: T) => Content,
 ): Replica {
   const { name } = initial;
-  if (!initialDocuments.has(name)) initialDocuments.set(name, Automerge.save(Automerge.from(initial.of, { actor: '00' })));
+  if (!initialDocuments.has(name))
+    initialDocuments.set(name, Automerge.save(Automerge.from(initial.of, { actor: '00' })));
   let doc = Automerge.load<T>(initialDocuments.get(name)!, { actor: actor.toString(16).padStart(2, '0') });
   return {
     change: (i) => {

@@ -13,7 +13,7 @@ import {
 } from '@quorate/patterns/sketches';
 import peers from 'bloom-filters';
 import { BloomFilter as Mnemonist } from 'mnemonist';
-import { TARGET, type MemorySide, type PeerName, type Row, type Rows } from './row.ts';
+import { type MemorySide, type PeerName, type Row, type Rows, TARGET } from './row.ts';
 
 const RATE = 0.01;
 const KEYS = 2_000;

@@ -19,7 +19,8 @@ export function runChild(task: Task): Promise<unknown> {
     child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
     child.on('error', reject);
     child.on('close', (status) => {
-      if (status !== 0) return reject(new Error(`bench patterns: the process for group ${task.group} exited with status ${status}`));
+      if (status !== 0)
+        return reject(new Error(`bench patterns: the process for group ${task.group} exited with status ${status}`));
       const lines = Buffer.concat(chunks).toString().trimEnd().split('\n');
       resolve(JSON.parse(lines[lines.length - 1]!));
     });

@@ -114,7 +114,11 @@ const CONCURRENCY = 500;
 
 /** Builds rows in which every side combines retry, circuit breaker, timeout and bulkhead. */
 const composed = (label: string, call: (context: Pick<CallContext, 'signal'>) => Promise<number>): Row[] => {
-  const own = resilient({ timeoutMs: Number.POSITIVE_INFINITY, attemptTimeoutMs: TIMEOUT_MS, concurrentMax: CONCURRENCY });
+  const own = resilient({
+    timeoutMs: Number.POSITIVE_INFINITY,
+    attemptTimeoutMs: TIMEOUT_MS,
+    concurrentMax: CONCURRENCY,
+  });
   const policy = compose(
     new Retry(env, Math.random, { budget: new RetryBudget() }),
     new CircuitBreaker(env),

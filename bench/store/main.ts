@@ -1,7 +1,7 @@
 /** Compares Quorate's Redis gateway with a replicated Redis of equal durability, and with a standalone Redis. */
 import type { Figure } from '../core/report.ts';
 import { table } from '../core/report.ts';
-import { measureAlternating, type Measure } from '../engines/measure.ts';
+import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { drive, KEY, type Load } from './load.ts';
 import { redisProgram, type Servers, startQuorate, startRedis } from './servers.ts';
 
@@ -115,12 +115,24 @@ function rates(
 
 function restarts(sides: readonly Side[], runs: number, print: (text: string) => void): Promise<readonly Figure[]> {
   const measure: Measure = { label: 'restart until all keys are served', unit: 's', better: 'lower' };
-  return measureAlternating(runs, [measure], sides, async ({ servers }) => [await seconds(() => servers.restart())], print);
+  return measureAlternating(
+    runs,
+    [measure],
+    sides,
+    async ({ servers }) => [await seconds(() => servers.restart())],
+    print,
+  );
 }
 
 function growth(sides: readonly Side[], more: number, print: (text: string) => void): Promise<readonly Figure[]> {
   const measure: Measure = { label: `growth by ${more} nodes`, unit: 's', better: 'lower' };
-  return measureAlternating(1, [measure], sides, async ({ servers }) => [await seconds(() => servers.grow(more))], print);
+  return measureAlternating(
+    1,
+    [measure],
+    sides,
+    async ({ servers }) => [await seconds(() => servers.grow(more))],
+    print,
+  );
 }
 
 async function seconds(work: () => Promise<void>): Promise<number> {

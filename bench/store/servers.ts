@@ -4,9 +4,9 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
+import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import { freePorts } from '../core/free-ports.ts';
 import { findProgram, Process, pause, residentBytes } from '../core/processes.ts';
-import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 
 /** Returns the command line for a new node. `others` are the nodes already running. */
 type Command = (directory: string, port: number, others: readonly Running[]) => Promise<readonly [string, ...string[]]>;

@@ -3,6 +3,7 @@
  * loopback and fsync before every acknowledgement. The same load generator alternates between them.
  */
 
+import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import { type Certificates, makeCertificates } from '../core/certificates.ts';
 import { EtcdCluster } from '../core/etcd-cluster.ts';
 import { EtcdContender } from '../core/etcd-contender.ts';
@@ -12,7 +13,6 @@ import { findProgram } from '../core/processes.ts';
 import { QuorateCluster } from '../core/quorate-cluster.ts';
 import { rates, type Side } from '../core/rates.ts';
 import { type Figure, table } from '../core/report.ts';
-import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 
 export interface TlsBenchOptions {
   readonly runs: number;

@@ -33,7 +33,8 @@ const informed = () => [...nodes.values()].filter((node) => node.knows('1')).len
 for (let round = 1; informed() < members.length && round < 30; round++) {
   const messages = [];
   const collect = (from, out) => {
-    for (const effect of out) if (effect.kind === 'send') messages.push({ from, to: effect.to, message: effect.message });
+    for (const effect of out)
+      if (effect.kind === 'send') messages.push({ from, to: effect.to, message: effect.message });
   };
   for (const [name, node] of nodes) {
     const out = [];

@@ -45,9 +45,7 @@ const keys = Array.from({ length: 10_000 }, (_, i) => `user:${i}`);
 const grown = ring.with({ id: 'cache-4', zone: 'west' });
 const moved = keys.filter((key) => ring.ownerOf(key) !== grown.ownerOf(key)).length;
 console.log(`user:7 is stored on ${ring.preferenceList('user:7', 2).join(' and ')}, in two zones`);
-console.log(
-  `a fourth cache takes ${((moved / keys.length) * 100).toFixed(1)} % of the keys, and no other keys move`,
-);
+console.log(`a fourth cache takes ${((moved / keys.length) * 100).toFixed(1)} % of the keys, and no other keys move`);
 
 // Ketama picks the same memcached server as other libmemcached-compatible clients.
 const ketama = Ketama.of([

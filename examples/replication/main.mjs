@@ -33,7 +33,11 @@ class Group {
     for (const effect of out) {
       if (effect.kind === 'persist') this.step(name, { kind: 'persisted', ticket: effect.ticket });
       if (effect.kind === 'send')
-        this.#messages.push({ from: name, to: effect.to, input: { kind: 'message', from: name, message: effect.message } });
+        this.#messages.push({
+          from: name,
+          to: effect.to,
+          input: { kind: 'message', from: name, message: effect.message },
+        });
       if (effect.kind === 'acknowledged') this.acknowledged = Math.max(this.acknowledged, effect.position.index);
     }
   }

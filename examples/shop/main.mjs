@@ -43,7 +43,9 @@ async function serve(cluster) {
   app.get('/price/:item', async ({ params: { item } }, response) => {
     const known = await prices.get(item);
     if (known === undefined) await prices.set(item, 3);
-    response.send(known === undefined ? `computes the price of ${item}: 3` : `has cached the price of ${item}: ${known}`);
+    response.send(
+      known === undefined ? `computes the price of ${item}: 3` : `has cached the price of ${item}: ${known}`,
+    );
   });
   app.post('/news/:text', ({ params }, response) => response.send(String(io.emit('news', params.text))));
 

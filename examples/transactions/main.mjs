@@ -39,7 +39,8 @@ function stepCoordinator(input, now) {
   coordinator.step(input, at(now), out);
   for (const effect of out) {
     if (effect.kind === 'outcome') console.log(`the transfer: ${effect.outcome}`);
-    else if (effect.kind === 'record' && effect.forced) stepCoordinator({ kind: 'recorded', ticket: effect.ticket }, now);
+    else if (effect.kind === 'record' && effect.forced)
+      stepCoordinator({ kind: 'recorded', ticket: effect.ticket }, now);
     else if (effect.kind === 'send') {
       if (effect.to === 'south' && effect.message.kind === 'commit' && losses-- > 0) continue;
       stepBank(effect.to, { kind: 'message', from: 'coordinator', message: effect.message }, now);
@@ -57,7 +58,8 @@ function stepBank(name, input, now) {
         { kind: 'voted', transaction: effect.transaction, vote: 'yes', work: name === 'north' ? -10 : 10 },
         now,
       );
-    else if (effect.kind === 'record' && effect.forced) stepBank(name, { kind: 'recorded', ticket: effect.ticket }, now);
+    else if (effect.kind === 'record' && effect.forced)
+      stepBank(name, { kind: 'recorded', ticket: effect.ticket }, now);
     else if (effect.kind === 'commit') console.log(`${name}: ${effect.work} at ${now} ms`);
     else if (effect.kind === 'send' && effect.to === 'coordinator' && effect.message.kind !== 'answer')
       stepCoordinator({ kind: 'message', from: name, message: effect.message }, now);

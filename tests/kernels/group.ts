@@ -1,6 +1,6 @@
 import { Instant, type Kernel } from '@quorate/patterns/base';
 
-/** Something that happens at one member; without one, the time is told to all that wait for it. */
+/** An input for the member `to`. Without `to`, it is a tick for every member whose deadline has passed. */
 export interface AtMember<I> {
   readonly to?: string;
   readonly input: I;
@@ -11,7 +11,9 @@ export interface FromMember<E> {
   readonly effect: E;
 }
 
-/** Members that talk to each other, tried as one kernel. Each of them may stand still while the others go on, or die. */
+/**
+ * Combines several communicating members into one kernel. Each member can be paused or removed while the others run.
+ */
 export class Group<I, E> implements Kernel<AtMember<I>, FromMember<E>> {
   readonly #members = new Map<string, Kernel<I, E>>();
   readonly #tick: I;
@@ -22,7 +24,7 @@ export class Group<I, E> implements Kernel<AtMember<I>, FromMember<E>> {
     this.#tick = tick;
   }
 
-  /** A member that was there under that name is dead. */
+  /** Adds a member. An existing member with the same name is replaced, as in a crash and restart. */
   add(name: string, kernel: Kernel<I, E>): void {
     this.#members.set(name, kernel);
     this.#paused.delete(name);
@@ -37,12 +39,12 @@ export class Group<I, E> implements Kernel<AtMember<I>, FromMember<E>> {
     return this.#members.has(name);
   }
 
-  /** What is due and what is sent to it waits until then. */
+  /** Pauses a member. Its timers and inputs are held back until the time `until`. */
   pause(name: string, until: number): void {
     if (this.has(name) && !this.#paused.has(name)) this.#paused.set(name, { until, unread: [] });
   }
 
-  /** Nobody stands still any more. */
+  /** Ends all pauses at `now`. */
   resume(now: number): void {
     for (const [name, { unread }] of this.#paused) this.#paused.set(name, { until: now, unread });
   }
@@ -55,18 +57,18 @@ export class Group<I, E> implements Kernel<AtMember<I>, FromMember<E>> {
   }
 
   step({ to, input }: AtMember<I>, now: Instant, out: FromMember<E>[]): void {
-    if (to !== undefined) return this.#hand(to, input, now, out);
+    if (to !== undefined) return this.#deliver(to, input, now, out);
     for (const [name, kernel] of this.#members) {
       const paused = this.#paused.get(name);
       if (paused !== undefined && !(now >= paused.until)) continue;
       this.#paused.delete(name);
-      // Written so that each member sees a time that is none. The late timer goes first, and then what waits unread.
-      if (kernel.deadline !== undefined && !(now < kernel.deadline)) this.#hand(name, this.#tick, now, out);
-      for (const unread of paused?.unread ?? []) this.#hand(name, unread, now, out);
+      // The negated comparison lets a NaN time reach every member. An overdue timer fires before the queued inputs.
+      if (kernel.deadline !== undefined && !(now < kernel.deadline)) this.#deliver(name, this.#tick, now, out);
+      for (const unread of paused?.unread ?? []) this.#deliver(name, unread, now, out);
     }
   }
 
-  #hand(name: string, input: I, now: Instant, out: FromMember<E>[]): void {
+  #deliver(name: string, input: I, now: Instant, out: FromMember<E>[]): void {
     const paused = this.#paused.get(name);
     if (paused !== undefined) return void paused.unread.push(input);
     this.#members.get(name)?.step(input, now, this.#out);
@@ -74,33 +76,33 @@ export class Group<I, E> implements Kernel<AtMember<I>, FromMember<E>> {
   }
 }
 
-/** A network that is cut in two now and then, until `heal`. */
+/** A network that can be partitioned into two sides until `heal` is called. */
 export class Network {
-  #cut: ReadonlySet<string> = new Set();
+  #partition: ReadonlySet<string> = new Set();
 
-  cut(members: readonly string[]): void {
-    this.#cut = new Set(members);
+  partition(members: readonly string[]): void {
+    this.#partition = new Set(members);
   }
 
   heal(): void {
-    this.#cut = new Set();
+    this.#partition = new Set();
   }
 
   connects(one: string, other: string): boolean {
-    return this.#cut.has(one) === this.#cut.has(other);
+    return this.#partition.has(one) === this.#partition.has(other);
   }
 }
 
-/** Cuts, heals, or lets a member stand still. */
-export function disturb(
+/** Injects one random fault event: partitions the network, heals it, or pauses a member. */
+export function injectFault(
   group: Group<never, unknown> | Group<unknown, unknown>,
   network: Network,
   names: readonly string[],
   now: number,
   random: (bound: number) => number,
 ): void {
-  const fate = random(3);
-  if (fate === 0) network.cut(names.filter(() => random(2) === 0));
-  else if (fate === 1) network.heal();
+  const choice = random(3);
+  if (choice === 0) network.partition(names.filter(() => random(2) === 0));
+  else if (choice === 1) network.heal();
   else group.pause(names[random(names.length)]!, now + random(60_000));
 }

@@ -1,6 +1,7 @@
 /**
- * Calls under policies, in trouble and then in peace. While there is trouble, the service answers late, badly or not at all, callers give up, the process is busy
- * for up to ten seconds, and its clock is set back. Then the service is well, and a call has to succeed.
+ * Tests resilience policies in two phases. In the fault phase, the service responds late, fails or hangs, callers
+ * abort, the event loop blocks for up to ten seconds, and the clock is set back. In the recovery phase, the service is
+ * healthy and a call must succeed.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Operation } from '@quorate/patterns/resilience';
@@ -9,12 +10,12 @@ import type { Trial } from './trial.ts';
 
 type Random = (bound: number) => number;
 
-/** A request as the service sees it. */
+/** One request as received by the service. */
 export interface Attempt {
   readonly at: number;
-  /** When its answer arrives, whether or not anybody looks at it then. */
+  /** When the response arrives, even if the process is too busy to handle it then. */
   answersAt: number;
-  /** When that was looked at. */
+  /** When the process handled the response. */
   endedAt: number | undefined;
   /** Undefined for a success. */
   error: unknown;
@@ -22,46 +23,46 @@ export interface Attempt {
 
 export interface Call {
   readonly madeAt: number;
-  /** For how long the process had been busy by then. */
+  /** The process's total blocked time when the call was made. */
   readonly busyMsBefore: number;
   readonly attempts: Attempt[];
   readonly caller: AbortController;
-  heardAt: number | undefined;
-  /** What its caller got; undefined for a success. */
+  settledAt: number | undefined;
+  /** The error that the caller received, or undefined on success. */
   error: unknown;
   value: unknown;
 }
 
 export interface PolicyRun {
   run(operation: Operation<unknown>, options: { readonly signal: AbortSignal }): Promise<unknown>;
-  /** An attempt of this call, the last one, has just reached the service. What must not be, in words. */
-  sent?(call: Call, now: number, calls: readonly Call[]): string | undefined;
-  /** Its caller has an answer. What must not be, in words. */
-  heard?(call: Call, now: number): string | undefined;
-  /** Asked between events. */
+  /** Called when the call's latest attempt reaches the service. Returns a description of any violation. */
+  onSent?(call: Call, now: number, calls: readonly Call[]): string | undefined;
+  /** Called when the call settles. Returns a description of any violation. */
+  onSettled?(call: Call, now: number): string | undefined;
+  /** Checks invariants between events. Returns a description of any violation. */
   broken?(now: number): string | undefined;
-  /** For so long calls may still fail once all is well. Default 0. */
+  /** How long calls may still fail after the faults end. Default: 0. */
   readonly recoversMs?: number;
-  /** So long a call takes at most after that. Default 20. */
+  /** The maximum duration of a call after recovery. Default: 20 ms. */
   readonly callMs?: number;
-  /** What the service may ask for, when it fails: so long nobody is to ask again. Default: 300 ms, or a month. */
-  readonly pushbacksMs?: readonly number[];
-  /** Requests without an answer never get one. Default: once all is well they do. */
-  readonly hangsForEver?: boolean;
+  /** The `retryAfterMs` values that a failing service may return. Default: 300 ms and one month. */
+  readonly retryAfterChoicesMs?: readonly number[];
+  /** Whether hung requests stay unanswered. By default, they complete when the faults end. */
+  readonly hangsForever?: boolean;
 }
 
 const MOVES = 25;
 const BUSY_MAX_MS = 10_000;
 const MONTH_MS = 30 * 24 * 3_600_000;
-/** A caller's patience, once all is well. */
-const PATIENCE_MS = 1_000;
+/** How long a caller waits during the recovery phase before aborting. */
+const CALLER_TIMEOUT_MS = 1_000;
 
 export const policyTrial =
   (open: (time: SimulatedProcess, random: Random) => PolicyRun): Trial =>
   (random) =>
     new PolicyTrial(open, random).run();
 
-/** Whose call runs now. */
+/** The call whose async context is active. */
 const current = new AsyncLocalStorage<Call>();
 
 class PolicyTrial {
@@ -70,7 +71,7 @@ class PolicyTrial {
   readonly #policy: PolicyRun;
   readonly #calls: Call[] = [];
   #hanging: (() => void)[] = [];
-  #isCalm = false;
+  #isRecovering = false;
   #broken: string | undefined;
 
   constructor(open: (time: SimulatedProcess, random: Random) => PolicyRun, random: Random) {
@@ -79,17 +80,17 @@ class PolicyTrial {
   }
 
   async run(): Promise<string | undefined> {
-    for (let i = 0; i < MOVES && this.#broken === undefined; i++) await this.#trouble();
-    this.#isCalm = true;
-    if (this.#policy.hangsForEver !== true) for (const answer of this.#hanging) this.#process.arrive(1, answer);
-    this.#process.hurry();
-    // Those who still wait are served first, or have lost their patience all at once.
-    if (this.#policy.hangsForEver !== true && this.#random(2) === 0)
-      await this.#until(() => this.#calls.every(({ heardAt }) => heardAt !== undefined), 3 * MONTH_MS);
+    for (let i = 0; i < MOVES && this.#broken === undefined; i++) await this.#injectFault();
+    this.#isRecovering = true;
+    if (this.#policy.hangsForever !== true) for (const answer of this.#hanging) this.#process.arrive(1, answer);
+    this.#process.flushArrivals();
+    // Either let the pending calls finish, or abort them all.
+    if (this.#policy.hangsForever !== true && this.#random(2) === 0)
+      await this.#until(() => this.#calls.every(({ settledAt }) => settledAt !== undefined), 3 * MONTH_MS);
     else for (const { caller } of this.#calls) caller.abort();
     await this.#pass(20);
-    const unheard = this.#calls.filter(({ heardAt }) => heardAt === undefined).length;
-    if (unheard > 0) this.#broken ??= `all is well again, and ${unheard} callers have no answer`;
+    const pending = this.#calls.filter(({ settledAt }) => settledAt === undefined).length;
+    if (pending > 0) this.#broken ??= `${pending} calls are still pending after the faults ended`;
     const failed = this.#broken === undefined ? await this.#recover() : undefined;
     return this.#broken ?? failed;
   }
@@ -99,30 +100,30 @@ class PolicyTrial {
     const end = this.#process.now + recoversMs;
     while (this.#process.now < end && this.#broken === undefined) {
       const call = this.#call();
-      await this.#until(() => call.heardAt !== undefined, PATIENCE_MS);
+      await this.#until(() => call.settledAt !== undefined, CALLER_TIMEOUT_MS);
       call.caller.abort();
       await this.#pass(recoversMs / 20);
     }
     const last = this.#call();
-    await this.#until(() => last.heardAt !== undefined, callMs);
-    if (last.heardAt === undefined) return `all is well again, and a call has no answer after ${callMs} ms`;
-    return last.error === undefined ? undefined : `all is well again, and a call fails with ${last.error}`;
+    await this.#until(() => last.settledAt !== undefined, callMs);
+    if (last.settledAt === undefined) return `after recovery, a call is still pending after ${callMs} ms`;
+    return last.error === undefined ? undefined : `after recovery, a call failed with ${last.error}`;
   }
 
-  async #trouble(): Promise<void> {
+  async #injectFault(): Promise<void> {
     const process = this.#process;
     switch (this.#random(12)) {
       case 0:
-        process.beBusy(this.#random(BUSY_MAX_MS));
-        // What it was busy with is over: the loop goes round.
+        process.block(this.#random(BUSY_MAX_MS));
+        // Let the event loop run again after the blocking work.
         await this.#pass(100);
         break;
       case 1: {
         const call = this.#calls[this.#random(this.#calls.length)];
         call?.caller.abort();
         await settled();
-        if (call !== undefined && call.heardAt === undefined)
-          this.#broken ??= 'a caller who gives up has to wait all the same';
+        if (call !== undefined && call.settledAt === undefined)
+          this.#broken ??= 'an aborted call did not settle immediately';
         break;
       }
       case 2:
@@ -134,7 +135,7 @@ class PolicyTrial {
       case 4:
       case 5:
       case 6:
-        await process.goOn(process.now + this.#random(100));
+        await process.advance(process.now + this.#random(100));
         break;
       default:
         this.#call();
@@ -151,7 +152,7 @@ class PolicyTrial {
     const end = this.#process.now + ms;
     await settled();
     while (!isDone() && this.#broken === undefined && this.#process.next <= end) {
-      await this.#process.goOn(end);
+      await this.#process.advance(end);
       this.#broken ??= this.#policy.broken?.(this.#process.now);
     }
     if (!isDone()) this.#process.now = Math.max(this.#process.now, end);
@@ -163,38 +164,38 @@ class PolicyTrial {
       busyMsBefore: this.#process.busyMs,
       attempts: [],
       caller: new AbortController(),
-      heardAt: undefined,
+      settledAt: undefined,
       error: undefined,
       value: undefined,
     };
     this.#calls.push(call);
-    const hear = (value: unknown, error: unknown): void => {
-      call.heardAt = this.#process.now;
+    const settle = (value: unknown, error: unknown): void => {
+      call.settledAt = this.#process.now;
       call.value = value;
       call.error = error;
-      this.#broken ??= this.#policy.heard?.(call, this.#process.now);
+      this.#broken ??= this.#policy.onSettled?.(call, this.#process.now);
     };
     const { signal } = call.caller;
     current.run(call, () => {
       this.#policy
         .run(() => this.#serve(call), { signal })
         .then(
-          (value) => hear(value, undefined),
-          (error) => hear(undefined, error ?? 'nothing'),
+          (value) => settle(value, undefined),
+          (error) => settle(undefined, error ?? 'nothing'),
         );
     });
     return call;
   }
 
-  /** What the service does with a request. */
+  /** Simulates the service's handling of one request. */
   #serve(call: Call): unknown {
     const { now } = this.#process;
     const attempt: Attempt = { at: now, answersAt: Number.POSITIVE_INFINITY, endedAt: undefined, error: undefined };
     call.attempts.push(attempt);
-    if (call.caller.signal.aborted) this.#broken ??= 'a request is sent for a caller who has given up';
-    if (current.getStore() !== call) this.#broken ??= 'a request is sent as that of another caller';
-    this.#broken ??= this.#policy.sent?.(call, now, this.#calls);
-    if (this.#isCalm) return this.#answer(attempt, this.#random(10), undefined);
+    if (call.caller.signal.aborted) this.#broken ??= 'a request was sent for an aborted call';
+    if (current.getStore() !== call) this.#broken ??= 'a request was sent in the async context of another call';
+    this.#broken ??= this.#policy.onSent?.(call, now, this.#calls);
+    if (this.#isRecovering) return this.#answer(attempt, this.#random(10), undefined);
     const error = this.#random(2) === 0 ? undefined : this.#failure();
     switch (this.#random(8)) {
       case 0:
@@ -212,7 +213,7 @@ class PolicyTrial {
       case 2:
         return this.#answer(attempt, this.#random(BUSY_MAX_MS), error);
       case 3: {
-        // A stub of a remote object: a function that is a promise, too.
+        // A callable thenable, like the proxies of some RPC libraries.
         const answer = this.#answer(attempt, this.#random(200), error);
         return Object.assign(() => {}, { then: answer.then.bind(answer) });
       }
@@ -234,8 +235,8 @@ class PolicyTrial {
   }
 
   #failure(): Error {
-    const { pushbacksMs = [300, MONTH_MS] } = this.#policy;
-    const retryAfterMs = pushbacksMs[this.#random(5)];
+    const { retryAfterChoicesMs = [300, MONTH_MS] } = this.#policy;
+    const retryAfterMs = retryAfterChoicesMs[this.#random(5)];
     return Object.assign(new Error('503'), retryAfterMs === undefined ? {} : { retryAfterMs });
   }
 }

@@ -1,11 +1,12 @@
 /**
- * A process as policies see it: a clock, timers, and what arrives from outside. Each round of its event loop calls the timers that are due, and then looks at
- * what has arrived. It may be busy for any time, its clock may be set back, and its timers are as simple as `setTimeout`.
+ * A simulated process for testing policies, with a clock, timers and I/O events. Each event loop iteration runs the due
+ * timers and then the I/O events. The loop can be blocked, the clock can be set back, and timers have the limits of
+ * `setTimeout`.
  */
 import { Instant } from '@quorate/patterns/base';
 import type { Time } from '@quorate/patterns/resilience';
 
-/** `setTimeout` counts in 31 bits, and calls at once for what is further away. */
+/** The longest delay of `setTimeout`. Longer delays overflow and fire after 1 ms. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 interface Event {
@@ -14,9 +15,9 @@ interface Event {
 }
 
 export class SimulatedProcess implements Time {
-  /** By a clock that nobody sets. */
+  /** The true time, which `setClockBack` does not affect. */
   now = 0;
-  /** For so long in all it was busy. */
+  /** The total time for which the event loop was blocked. */
   busyMs = 0;
   #timers: Event[] = [];
   #arrivals: Event[] = [];
@@ -42,8 +43,8 @@ export class SimulatedProcess implements Time {
     this.#arrivals.push({ at: this.now + delayMs, fn });
   }
 
-  /** Time passes, and nothing is looked at. */
-  beBusy(ms: number): void {
+  /** Blocks the event loop: time advances, but no timer or event runs. */
+  block(ms: number): void {
     this.now += ms;
     this.busyMs += ms;
   }
@@ -52,12 +53,12 @@ export class SimulatedProcess implements Time {
     this.#clockAheadMs -= ms;
   }
 
-  /** Whatever is on its way arrives now. */
-  hurry(): void {
+  /** Makes all pending I/O events arrive within a millisecond. */
+  flushArrivals(): void {
     this.#arrivals = this.#arrivals.map(({ at, fn }) => ({ at: Math.min(at, this.now + 1), fn }));
   }
 
-  /** When something happens next. */
+  /** The time of the next timer or I/O event. */
   get next(): number {
     let next = Number.POSITIVE_INFINITY;
     for (const { at } of this.#timers) if (at < next) next = at;
@@ -65,8 +66,8 @@ export class SimulatedProcess implements Time {
     return next;
   }
 
-  /** Goes on to what happens next, but no further than `until`. */
-  async goOn(until: number): Promise<void> {
+  /** Advances to the next timer or event, but not past `until`, and runs everything that is due. */
+  async advance(until: number): Promise<void> {
     this.now = Math.max(this.now, Math.min(until, this.next));
     const due = this.#timers.filter(({ at }) => at <= this.now).sort((a, b) => a.at - b.at);
     for (const timer of due) {
@@ -84,7 +85,7 @@ export class SimulatedProcess implements Time {
   }
 }
 
-/** All has run that waits for nothing but promises. */
+/** Resolves once all pending promise callbacks have run. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

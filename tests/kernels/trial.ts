@@ -1,9 +1,9 @@
 import { type KernelSubject, tryKernel } from '@quorate/patterns/base';
 
-/** One try with a kernel, or with what needs promises to go on. Returns what is broken, in words. */
+/** One randomized test run. Returns a description of the first violation, or undefined if the run passed. */
 export type Trial = (random: (bound: number) => number) => string | undefined | Promise<string | undefined>;
 
-/** Each kernel speaks of inputs and effects of its own; whoever tries them all need not know them. */
+/** Wraps a subject as a `Trial`, hiding its input and effect types so that all kernels fit in one table. */
 export const trial =
   <I extends object, E>(subject: KernelSubject<I, E>, moves?: number): Trial =>
   (random) =>

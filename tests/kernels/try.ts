@@ -1,6 +1,8 @@
 import { subjects } from './subjects/index.ts';
 
-/** Tries one kernel from that seed on, until something is broken. Returns it, with its seed. */
+/**
+ * Runs a kernel's trial with `seeds` consecutive seeds, starting at `first`. Returns the first violation and its seed.
+ */
 export async function trySeeds(
   family: string,
   kernel: string,
@@ -8,20 +10,20 @@ export async function trySeeds(
   seeds: number,
 ): Promise<string | undefined> {
   const trial = subjects[family]?.[kernel];
-  if (trial === undefined) throw new RangeError(`there is no kernel "${kernel}" in family "${family}"`);
+  if (trial === undefined) throw new RangeError(`unknown kernel "${kernel}" in family "${family}"`);
   for (let seed = first; seed < first + seeds; seed++) {
     try {
       const tried = trial(randomFrom(seed));
       const broken = tried instanceof Promise ? await tried : tried;
       if (broken !== undefined) return `seed ${seed}: ${broken}`;
     } catch (error) {
-      return `seed ${seed}: it throws ${error instanceof Error ? error.stack : error}`;
+      return `seed ${seed}: the trial threw ${error instanceof Error ? error.stack : error}`;
     }
   }
   return undefined;
 }
 
-/** Mulberry32: numbers that follow from the seed alone. */
+/** Creates a seeded Mulberry32 generator of integers below `bound`. */
 function randomFrom(seed: number): (bound: number) => number {
   let state = seed >>> 0;
   return (bound) => {

@@ -21,18 +21,15 @@ const isRunning = (pid: number): boolean => {
 const canSee = existsSync(`/proc/self/task/${process.pid}/children`);
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  test.skipIf(!canSee)(
-    `${signal} also stops the child processes of a benchmark (requires /proc)`,
-    async () => {
-      const bench = spawn(process.execPath, [BENCH, 'patterns', '--only', 'ids'], { stdio: 'ignore' });
-      const ended = new Promise((resolve) => bench.once('exit', (status) => resolve(status)));
-      await expect.poll(() => childrenOf(bench.pid!), { timeout: 20_000 }).toHaveLength(1);
-      const [child] = childrenOf(bench.pid!);
-      bench.kill(signal);
-      expect(await ended).toBe(signal === 'SIGINT' ? 130 : 143);
-      await expect.poll(() => isRunning(child!), { timeout: 5000 }).toBe(false);
-    },
-  );
+  test.skipIf(!canSee)(`${signal} also stops the child processes of a benchmark (requires /proc)`, async () => {
+    const bench = spawn(process.execPath, [BENCH, 'patterns', '--only', 'ids'], { stdio: 'ignore' });
+    const ended = new Promise((resolve) => bench.once('exit', (status) => resolve(status)));
+    await expect.poll(() => childrenOf(bench.pid!), { timeout: 20_000 }).toHaveLength(1);
+    const [child] = childrenOf(bench.pid!);
+    bench.kill(signal);
+    expect(await ended).toBe(signal === 'SIGINT' ? 130 : 143);
+    await expect.poll(() => isRunning(child!), { timeout: 5000 }).toBe(false);
+  });
 }
 
 test('SIGTERM removes the temporary directories of a benchmark', async () => {

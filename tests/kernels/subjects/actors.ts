@@ -19,12 +19,12 @@ import {
   type WaitForInput,
 } from '@quorate/patterns/actors';
 import { Instant, type Kernel, type KernelSubject } from '@quorate/patterns/base';
+import { KernelWithWork, type Work } from '../local-work.ts';
 import { trial } from '../trial.ts';
-import { type Work, Working } from '../working.ts';
 
 const TICK = { kind: 'tick' } as const;
 
-/** Handlers that end at once, or wait for something; some fail, and some put their message aside. */
+/** Message handlers that finish immediately or after a wait. Some fail, and some stash their message. */
 const turns: KernelSubject<TurnInput<number>, TurnEffect<number>> = {
   tick: TICK,
   open(random) {
@@ -42,28 +42,27 @@ const turns: KernelSubject<TurnInput<number>, TurnEffect<number>> = {
     let broken: string | undefined;
     const work = (effect: TurnEffect<number>, now: number): Work<TurnInput<number>>[] => {
       if (effect.kind === 'rejected') {
-        if (!waiting.delete(effect.message))
-          broken ??= `message ${effect.message} is rejected when it has been handled`;
+        if (!waiting.delete(effect.message)) broken ??= `message ${effect.message} was rejected after it was handled`;
         return [];
       }
       if (effect.kind !== 'turn') return [];
       const { turn, actor, message } = effect;
       const other = busy.get(actor);
-      if (other !== undefined) broken ??= `${actor} begins turn ${turn} before ${other} is over`;
+      if (other !== undefined) broken ??= `${actor} began turn ${turn} before turn ${other} ended`;
       if (!waiting.has(message)) broken ??= `message ${message} is handled twice`;
-      else if (now >= waiting.get(message)!.deadline) broken ??= `message ${message} is handled too late`;
+      else if (now >= waiting.get(message)!.deadline) broken ??= `message ${message} was handled after its deadline`;
       busy.set(actor, turn);
       const ms = random(2) * random(2_000);
       const waits: Work<TurnInput<number>>[] = ms === 0 ? [] : [{ ms: 0, input: { kind: 'waits', turn } }];
-      const fate = random(8);
-      const input: TurnInput<number> = { kind: fate === 0 ? 'failed' : fate === 1 ? 'stash' : 'finished', turn };
-      if (fate !== 1) waiting.delete(message);
+      const choice = random(8);
+      const input: TurnInput<number> = { kind: choice === 0 ? 'failed' : choice === 1 ? 'stash' : 'finished', turn };
+      if (choice !== 1) waiting.delete(message);
       const then: TurnInput<number>[] =
-        fate === 0 ? [{ kind: 'resume', actor }] : fate === 1 ? [{ kind: 'unstash', actor }] : [];
+        choice === 0 ? [{ kind: 'resume', actor }] : choice === 1 ? [{ kind: 'unstash', actor }] : [];
       return [...waits, { ms, input }, ...then.map((after) => ({ ms: ms + 1, input: after }))];
     };
-    // The turn is over when the scheduler has heard so; what it gives out then is looked at later.
-    const heard: Kernel<TurnInput<number>, TurnEffect<number>> = {
+    // Mark the turn as over when the scheduler receives its end, before `work` sees the effects of that step.
+    const observed: Kernel<TurnInput<number>, TurnEffect<number>> = {
       get deadline() {
         return scheduler.deadline;
       },
@@ -74,7 +73,7 @@ const turns: KernelSubject<TurnInput<number>, TurnEffect<number>> = {
       },
     };
     return {
-      kernel: new Working(heard, TICK, work),
+      kernel: new KernelWithWork(observed, TICK, work),
       move(now) {
         const actor = actors[random(3)]!;
         count += 1;
@@ -90,7 +89,7 @@ const turns: KernelSubject<TurnInput<number>, TurnEffect<number>> = {
   },
 };
 
-/** Questions to somebody who answers, refuses, or is silent. */
+/** Requests to an actor that replies, rejects them or stays silent. */
 const asks: KernelSubject<AskInput<number, number, number>, AskEffect<number, number, number>> = {
   open(random) {
     const kernel = new Asks<number, number, number>({ waitingMax: 5 });
@@ -114,25 +113,25 @@ const asks: KernelSubject<AskInput<number, number, number>, AskEffect<number, nu
           return [{ kind: 'reply', id: effect.id, reply: effect.message }];
         }
         const { tag } = effect;
-        if (!open.delete(tag)) broken ??= `question ${tag} ends twice`;
+        if (!open.delete(tag)) broken ??= `request ${tag} completed twice`;
         if (effect.kind === 'answered' && effect.reply !== tag)
-          broken ??= `question ${tag} gets the answer to ${effect.reply}`;
+          broken ??= `request ${tag} received the reply to request ${effect.reply}`;
         if (
           effect.kind === 'failed' &&
           effect.failure.outcome === 'not-applied' &&
           effect.failure.why !== 'refused' &&
           carriedOut.has(tag)
         )
-          broken ??= `question ${tag} was carried out, and is said not to have been`;
+          broken ??= `request ${tag} was executed but reported as not applied`;
         return [];
       },
       broken: () => broken,
-      unfinished: () => (open.size === 0 ? undefined : `questions ${[...open.keys()]} have not ended`),
+      unfinished: () => (open.size === 0 ? undefined : `requests ${[...open.keys()]} did not complete`),
     };
   },
 };
 
-/** Turns that wait for each other. Who is told of a circle gives up the request. */
+/** Turns that wait for each other. When a deadlock is reported, the request that caused it is abandoned. */
 const waitForGraph: KernelSubject<WaitForInput, WaitForEffect> = {
   calmMs: 20_000,
   open(random) {
@@ -170,13 +169,12 @@ const waitForGraph: KernelSubject<WaitForInput, WaitForEffect> = {
         const request = requests.get(probe.request);
         return [{ kind: 'probe', probe, blockers: request === undefined ? [] : [request.by] }];
       },
-      unfinished: () =>
-        [1, 2, 3, 4, 5].some((turn) => waitsFor(turn)) ? 'turns wait for each other in a circle' : undefined,
+      unfinished: () => ([1, 2, 3, 4, 5].some((turn) => waitsFor(turn)) ? 'a deadlock was not detected' : undefined),
     };
   },
 };
 
-/** Children that start slowly, fail, and take longer to stop than they may. */
+/** Children that start slowly, fail, and exceed their stop timeout. */
 const supervisor: KernelSubject<SupervisorInput, SupervisorEffect> = {
   tick: TICK,
   open(random) {
@@ -189,14 +187,14 @@ const supervisor: KernelSubject<SupervisorInput, SupervisorEffect> = {
     let broken: string | undefined;
     let isStarted = false;
     let isDown = false;
-    const heard: Kernel<SupervisorInput, SupervisorEffect> = {
+    const observed: Kernel<SupervisorInput, SupervisorEffect> = {
       get deadline() {
         return kernel.deadline;
       },
       step(input, now, out) {
         if (!('generation' in input)) return kernel.step(input, now, out);
         const run = alive.get(input.child);
-        // It ended by itself meanwhile.
+        // Ignore events from a run of the child that has already exited.
         if (run?.generation !== input.generation) return;
         kernel.step(input, now, out);
         if (input.kind === 'started') run.isUp = true;
@@ -207,7 +205,7 @@ const supervisor: KernelSubject<SupervisorInput, SupervisorEffect> = {
       switch (effect.kind) {
         case 'start': {
           const { child, generation } = effect;
-          if (alive.has(child)) broken ??= `${child} is started when another run of it is alive`;
+          if (alive.has(child)) broken ??= `${child} was started while its previous run was alive`;
           alive.set(child, { generation, isUp: false });
           return [{ ms: random(300), input: { kind: 'started', child, generation } }];
         }
@@ -219,8 +217,8 @@ const supervisor: KernelSubject<SupervisorInput, SupervisorEffect> = {
           ];
         }
         case 'down':
-          if (alive.size > 0) broken ??= `it says that it is down, and ${[...alive.keys()]} run`;
-          if (isDown) broken ??= 'it is down twice';
+          if (alive.size > 0) broken ??= `the supervisor reported down while ${[...alive.keys()]} were running`;
+          if (isDown) broken ??= 'the supervisor reported down twice';
           isDown = true;
           return [];
         default:
@@ -228,7 +226,7 @@ const supervisor: KernelSubject<SupervisorInput, SupervisorEffect> = {
       }
     };
     return {
-      kernel: new Working(heard, TICK, work),
+      kernel: new KernelWithWork(observed, TICK, work),
       move() {
         if (!isStarted) {
           isStarted = true;
@@ -244,7 +242,9 @@ const supervisor: KernelSubject<SupervisorInput, SupervisorEffect> = {
       unfinished() {
         if (!isStarted || (isDown && alive.size === 0)) return undefined;
         const up = ids.filter((id) => alive.get(id)?.isUp === true);
-        return up.length === ids.length && !isDown ? undefined : `it is ${kernel.phase}, and of its children ${up} run`;
+        return up.length === ids.length && !isDown
+          ? undefined
+          : `the supervisor is ${kernel.phase}, and only these children run: ${up}`;
       },
     };
   },
@@ -253,7 +253,7 @@ const supervisor: KernelSubject<SupervisorInput, SupervisorEffect> = {
 type AtHost = (DirectoryInput | HostInput<number>) & { readonly at?: string };
 type FromHost = (DirectoryEffect | HostEffect<number>) & { readonly at: string };
 
-/** A directory and three hosts. A host that was excluded comes back under another name. */
+/** A directory and three hosts. An excluded host rejoins under a new name. */
 const virtualActors: KernelSubject<AtHost, FromHost> = {
   tick: TICK,
   pauseMaxMs: 2_000,
@@ -276,13 +276,13 @@ const virtualActors: KernelSubject<AtHost, FromHost> = {
         return next === Number.POSITIVE_INFINITY ? undefined : Instant.of(next);
       },
       step(input, now, out) {
-        const hand = (at: string, member: Kernel<never, DirectoryEffect | HostEffect<number>>): void => {
+        const deliver = (at: string, member: Kernel<never, DirectoryEffect | HostEffect<number>>): void => {
           const effects: (DirectoryEffect | HostEffect<number>)[] = [];
           member.step(input as never, now, effects);
           for (const effect of effects) out.push({ ...effect, at });
         };
-        if (input.at === undefined || input.at === 'directory') hand('directory', directory);
-        for (const [name, host] of [...hosts]) if (input.at === undefined || input.at === name) hand(name, host);
+        if (input.at === undefined || input.at === 'directory') deliver('directory', directory);
+        for (const [name, host] of [...hosts]) if (input.at === undefined || input.at === name) deliver(name, host);
         for (const { actor, host, activation } of activations.values())
           for (const other of activations.values())
             if (other.actor === actor && other.host < host)
@@ -290,7 +290,7 @@ const virtualActors: KernelSubject<AtHost, FromHost> = {
                 hosts.get(host)?.isHeld(actor, activation, now) &&
                 hosts.get(other.host)?.isHeld(actor, other.activation, now)
               )
-                broken ??= `${actor} may act at ${host} and at ${other.host}`;
+                broken ??= `${actor} is active on both ${host} and ${other.host}`;
       },
     };
     const join = (now: number, out: AtHost[]): void => {
@@ -339,7 +339,7 @@ const virtualActors: KernelSubject<AtHost, FromHost> = {
     };
     for (let i = 0; i < 3; i++) join(0, coming);
     return {
-      kernel: new Working(kernel, TICK, work),
+      kernel: new KernelWithWork(kernel, TICK, work),
       move() {
         const next = coming.shift();
         if (next !== undefined) return next;
@@ -378,9 +378,9 @@ const virtualActors: KernelSubject<AtHost, FromHost> = {
       },
       broken: () => broken,
       unfinished() {
-        if (directory.misplaced > 0) return `${directory.misplaced} partitions are not where they should be`;
+        if (directory.misplaced > 0) return `${directory.misplaced} partitions are misplaced`;
         for (let partition = 0; partition < options.partitions; partition++)
-          if (!hosts.has(directory.ownerOf(partition)?.host ?? '')) return `nobody runs partition ${partition}`;
+          if (!hosts.has(directory.ownerOf(partition)?.host ?? '')) return `partition ${partition} has no live owner`;
         return undefined;
       },
     };

@@ -12,9 +12,9 @@ import {
 } from '@quorate/patterns/cells';
 import { type Trial, trial } from '../trial.ts';
 
-const places = ['a', 'b', 'c'];
+const CELLS = ['a', 'b', 'c'];
 
-/** `at`: a cell; without one it is for the migration. */
+/** `at` names the cell that receives the input. Without `at`, the input goes to the migration. */
 type Input = MigrationInput | (GateInput & { readonly at: string }) | { readonly kind: 'restart'; readonly at: string };
 
 interface Copying {
@@ -25,8 +25,8 @@ interface Copying {
 }
 
 /**
- * One customer who writes all the time, and is moved about between three cells. A copy puts what the source had when it began in the place of what is there when
- * it ends, which may take longer than it takes to ask for it again.
+ * One continuously writing customer is migrated among three cells. A copy reads the source when it starts and
+ * overwrites the target when it ends. It may take longer than the interval at which its command is resent.
  */
 const migration: KernelSubject<Input, MigrationEffect | (GateEffect & { readonly at: string })> = {
   pauseMaxMs: 8_000,
@@ -34,9 +34,9 @@ const migration: KernelSubject<Input, MigrationEffect | (GateEffect & { readonly
     const options = { resendMs: 1_000, redirectMs: 2_000, fencedMaxMs: 8_000 };
     const first = CellTable.of(['a']);
     const router = new CellRouter(first);
-    const gates = new Map(places.map((cell) => [cell, CellGate.first(cell, first)]));
-    /** How many of all writes each cell has: they are made one after the other. */
-    const data = new Map(places.map((cell) => [cell, 0]));
+    const gates = new Map(CELLS.map((cell) => [cell, CellGate.first(cell, first)]));
+    /** The number of writes that each cell holds. Writes are sequential, so a count identifies them. */
+    const data = new Map(CELLS.map((cell) => [cell, 0]));
     let moving = new Migration(options, Instant.of(0), { table: first.data, lastMove: 0, moves: [] });
     let copying: Copying[] = [];
     let accepted = 0;
@@ -46,7 +46,7 @@ const migration: KernelSubject<Input, MigrationEffect | (GateEffect & { readonly
         const admission = gate.admit({ key: 'k', epoch: moving.table.epoch });
         if (admission.kind !== 'accept') continue;
         const has = data.get(cell)!;
-        if (has < accepted) broken ??= `${cell} serves without ${accepted - has} of ${accepted} writes`;
+        if (has < accepted) broken ??= `${cell} serves requests but lacks ${accepted - has} of ${accepted} writes`;
         accepted += 1;
         data.set(cell, accepted);
         gate.step({ kind: 'finished', unit: admission.unit, key: 'k' }, []);
@@ -70,7 +70,7 @@ const migration: KernelSubject<Input, MigrationEffect | (GateEffect & { readonly
           return next === Number.POSITIVE_INFINITY ? undefined : Instant.of(next);
         },
         step(input, now, out) {
-          // Gates know no time: it is the migration that has to refuse one that is none.
+          // Gates take no time argument, so only the migration can reject a NaN time.
           if (Number.isNaN(now)) return moving.step({ kind: 'tick' }, now, []);
           const atCell = (at: string, what: GateInput): void => {
             const effects: GateEffect[] = [];
@@ -106,10 +106,10 @@ const migration: KernelSubject<Input, MigrationEffect | (GateEffect & { readonly
         },
       },
       move(now) {
-        const fate = random(12);
-        if (fate === 0) return { kind: 'roll-back', move: moving.snapshot.lastMove };
-        if (fate === 1 && now > 0) return { kind: 'restart', at: ['migration', ...places][random(4)]! };
-        return fate < 6 ? { kind: 'move', unit: '#0', to: places[random(3)]! } : undefined;
+        const choice = random(12);
+        if (choice === 0) return { kind: 'roll-back', move: moving.snapshot.lastMove };
+        if (choice === 1 && now > 0) return { kind: 'restart', at: ['migration', ...CELLS][random(4)]! };
+        return choice < 6 ? { kind: 'move', unit: '#0', to: CELLS[random(3)]! } : undefined;
       },
       answer(effect) {
         if (effect.kind === 'command') return [{ ...effect.command, at: effect.cell }];
@@ -119,14 +119,14 @@ const migration: KernelSubject<Input, MigrationEffect | (GateEffect & { readonly
       broken: () => broken,
       unfinished() {
         const [left] = moving.moves;
-        if (left !== undefined) return `move ${left.move} has not ended: it is ${left.step}`;
-        return isServed() ? undefined : 'nobody serves the customer';
+        if (left !== undefined) return `move ${left.move} is stuck at step ${left.step}`;
+        return isServed() ? undefined : 'no cell serves the customer';
       },
     };
   },
 };
 
-/** Customers that come and go, each with a hand of workers. */
+/** Customers are assigned shards (hands) of workers and release them again. */
 const assignedShards: Trial = (random) => {
   const overlapMax = random(2);
   const workers = Array.from({ length: 6 + random(4) }, (_, i) => ({ id: `w${i}`, zone: 'z' }));
@@ -141,16 +141,16 @@ const assignedShards: Trial = (random) => {
     } else {
       const given = shards.assign(customer);
       if (before !== undefined && (given.kind !== 'known' || given.hand.join() !== before.join()))
-        return `${customer} has ${before}, and is given ${JSON.stringify(given)}`;
+        return `${customer} already has ${before} but was assigned ${JSON.stringify(given)}`;
       if (before === undefined && (given.kind === 'full') !== (hands.size === 5))
-        return `there are ${hands.size} hands of 5, and it says ${given.kind}`;
+        return `assign returned ${given.kind} with ${hands.size} of 5 hands in use`;
       if (given.kind === 'assigned') hands.set(customer, given.hand);
     }
     for (const [one, hand] of hands)
       for (const [other, others] of hands)
         if (one < other && hand.filter((worker) => others.includes(worker)).length > overlapMax)
           return `${one} and ${other} share more than ${overlapMax} workers: ${hand} and ${others}`;
-    if (shards.size !== hands.size) return `there are ${hands.size} hands, and it says ${shards.size}`;
+    if (shards.size !== hands.size) return `size is ${shards.size}, expected ${hands.size}`;
   }
   return undefined;
 };

@@ -9,8 +9,8 @@ import {
   RequestWaitingList,
   type WaitEnd,
 } from '@quorate/patterns/channels';
+import { KernelWithWork } from '../local-work.ts';
 import { type Trial, trial } from '../trial.ts';
-import { Working } from '../working.ts';
 
 const TICK = { kind: 'tick' } as const;
 type BatchInput =
@@ -18,7 +18,7 @@ type BatchInput =
   | { readonly kind: 'answered' }
   | typeof TICK;
 
-/** Items that leave in batches, each of which takes its time. */
+/** Items are sent in batches, each of which takes a random time to complete. */
 const requestBatch: KernelSubject<BatchInput, readonly number[]> = {
   tick: TICK,
   open(random) {
@@ -39,13 +39,13 @@ const requestBatch: KernelSubject<BatchInput, readonly number[]> = {
       },
     };
     return {
-      kernel: new Working(kernel, TICK, (items: readonly number[]) => {
+      kernel: new KernelWithWork(kernel, TICK, (items: readonly number[]) => {
         const bytes = items.reduce((sum, item) => sum + (sizes.get(item) ?? 0), 0);
         if (items.length > itemsMax || (bytes > bytesMax && items.length > 1))
           broken ??= `a batch has ${items.length} items of ${bytes} bytes`;
-        if (batch.inFlight > inFlightMax) broken ??= `${batch.inFlight} batches are under way`;
+        if (batch.inFlight > inFlightMax) broken ??= `${batch.inFlight} batches are in flight`;
         for (const item of items) {
-          if (item <= last) broken ??= `item ${item} leaves after ${last}`;
+          if (item <= last) broken ??= `item ${item} was sent after item ${last}`;
           last = item;
           sizes.delete(item);
         }
@@ -58,7 +58,7 @@ const requestBatch: KernelSubject<BatchInput, readonly number[]> = {
       isLocal: () => true,
       broken: () => broken,
       unfinished: () =>
-        sizes.size === 0 && batch.inFlight === 0 ? undefined : `items ${[...sizes.keys()]} have not left`,
+        sizes.size === 0 && batch.inFlight === 0 ? undefined : `items ${[...sizes.keys()]} were never sent`,
     };
   },
 };
@@ -70,7 +70,7 @@ type WaitInput =
   | typeof TICK;
 type WaitEffect = WaitEnd<number, string, string> | { readonly kind: 'asked'; readonly id: number };
 
-/** Requests that two of three nodes have to answer. */
+/** Requests that need responses from two of three nodes. */
 const requestWaitingList: KernelSubject<WaitInput, WaitEffect> = {
   open(random) {
     const nodes = ['a', 'b', 'c'];
@@ -94,12 +94,13 @@ const requestWaitingList: KernelSubject<WaitInput, WaitEffect> = {
           else list.tick(now, ends);
           for (const { kind, id, answers } of ends) {
             const until = waiting.get(id);
-            if (!waiting.delete(id)) broken ??= `request ${id} ends twice`;
+            if (!waiting.delete(id)) broken ??= `request ${id} completed twice`;
             const good = new Set(answers.filter(({ isGood }) => isGood).map(({ from }) => from)).size;
             const bad = new Set(answers.filter(({ isGood }) => !isGood).map(({ from }) => from)).size;
             const isRight =
               kind === 'met' ? good === 2 : kind === 'impossible' ? bad === 2 : until !== undefined && now >= until;
-            if (!isRight) broken ??= `request ${id} ends as ${kind} after ${good} good and ${bad} bad answers`;
+            if (!isRight)
+              broken ??= `request ${id} completed as ${kind} after ${good} positive and ${bad} negative responses`;
           }
         },
       },
@@ -111,12 +112,14 @@ const requestWaitingList: KernelSubject<WaitInput, WaitEffect> = {
       answer: ({ kind, id }) =>
         kind === 'asked' ? nodes.map((from) => ({ kind: 'answer', id, from, isGood: random(3) > 0 })) : [],
       broken: () => broken,
-      unfinished: () => (waiting.size === 0 ? undefined : `requests ${[...waiting.keys()]} have not ended`),
+      unfinished: () => (waiting.size === 0 ? undefined : `requests ${[...waiting.keys()]} did not complete`),
     };
   },
 };
 
-/** One connection after the other: bytes come in pieces, answers in any order, and now and then the line breaks. */
+/**
+ * Three consecutive connections. Bytes arrive in fragments, responses complete in any order, and some connections drop.
+ */
 const singleSocketChannel: Trial = (random) => {
   const ends = new Map<number, string>();
   let count = 0;
@@ -131,16 +134,16 @@ const singleSocketChannel: Trial = (random) => {
       for (const effect of effects) {
         if (effect.kind === 'broken') broken ??= `the channel is broken: ${effect.why}`;
         else {
-          if (!open.delete(effect.tag)) broken ??= `request ${effect.tag} ends twice`;
+          if (!open.delete(effect.tag)) broken ??= `request ${effect.tag} completed twice`;
           if (effect.kind === 'answered' && new TextDecoder().decode(effect.payload) !== `answer ${effect.tag}`)
-            broken ??= `request ${effect.tag} gets "${new TextDecoder().decode(effect.payload)}"`;
+            broken ??= `request ${effect.tag} received the wrong response "${new TextDecoder().decode(effect.payload)}"`;
           ends.set(effect.tag, effect.kind === 'lost' ? effect.outcome : 'answered');
           if (
             effect.kind === 'lost' &&
             effect.outcome === 'not-applied' &&
             requests.some(({ payload }) => `${payload}` === `${effect.tag}`)
           )
-            broken ??= `request ${effect.tag} had arrived, and is said not to have`;
+            broken ??= `request ${effect.tag} was delivered but reported as not applied`;
         }
       }
     };
@@ -185,7 +188,7 @@ const singleSocketChannel: Trial = (random) => {
     asking.closed(lost);
     asking.closed(lost);
     end(lost);
-    if (open.size > 0) broken ??= `requests ${[...open]} have not ended with their connection`;
+    if (open.size > 0) broken ??= `requests ${[...open]} did not complete when their connection closed`;
   }
   return broken;
 };

@@ -17,7 +17,7 @@ type Effect = CommitCoordinatorEffect | CommitParticipantEffect<string>;
 type LogRecord = CoordinatorRecord | ParticipantRecord<string>;
 type Member = Kernel<Input, Effect> & { checkpoint(): LogRecord[]; transactions: ReadonlyMap<string, unknown> };
 
-/** `life`: an answer of its own log or resource comes only to who asked, not to who started again since. */
+/** `life` identifies a run of the member. Results from its log or resource are dropped if it has restarted since. */
 type At = { readonly at?: string; readonly life?: string } & (Input | { readonly kind: 'crash' | 'checkpoint' });
 interface From {
   readonly from: Process;
@@ -27,7 +27,7 @@ interface From {
 
 const names = ['coordinator', 'p', 'q'];
 
-/** A member, the log that it writes, and the resource behind it. */
+/** A coordinator or participant, with its log and its resource. */
 class Process {
   readonly name: string;
   readonly #make: () => Member;
@@ -47,7 +47,7 @@ class Process {
     this.member = this.#make();
   }
 
-  /** Loses any part of what it was not told to be durable. */
+  /** Restarts the member, losing a random suffix of the log records that were not yet durable. */
   restart(now: Instant, out: Effect[], random: (bound: number) => number): void {
     const log = this.log.slice(0, this.durable + random(this.log.length - this.durable + 1));
     const member = this.#make();
@@ -56,7 +56,7 @@ class Process {
     this.log = log.map(({ record }) => ({ ticket: 0, record }));
     this.durable = log.length;
     this.lives += 1;
-    // What was not prepared is forgotten; of the rest the resource is told again.
+    // The resource forgets its votes. Recovery reports the prepared transactions again.
     this.votes.clear();
   }
 
@@ -106,9 +106,9 @@ class Processes implements Kernel<At, From> {
   }
 }
 
-/** A coordinator and two participants; any of them starts again now and then, from its log or from what that was shortened to. */
+/** A coordinator and two participants, each of which may restart from its log or from a checkpoint. */
 export const commit: KernelSubject<At, From> = {
-  // Mostly short enough for a transaction to get through.
+  // Keep most pauses short enough for a transaction to complete.
   pauseMaxMs: 6_000,
   open(random) {
     const kernel = new Processes(random);
@@ -119,7 +119,7 @@ export const commit: KernelSubject<At, From> = {
       ends.set(transaction, ends.get(transaction) ?? outcome);
       for (const other of kernel.all.values())
         if ((other.ends.get(transaction) ?? outcome) !== outcome)
-          broken ??= `${name} has ${transaction} end in ${outcome}, and ${other.name} not`;
+          broken ??= `${name} decided ${outcome} for ${transaction}, but ${other.name} did not`;
     };
     return {
       kernel,
@@ -166,7 +166,7 @@ export const commit: KernelSubject<At, From> = {
             return [];
           case 'commit':
             if (effect.work !== `of ${effect.transaction}`)
-              broken ??= `${at} is told to commit ${effect.transaction}, and as its work: ${effect.work}`;
+              broken ??= `${at} was told to commit ${effect.transaction} with the wrong work: ${effect.work}`;
             ended(from, effect.transaction, 'commit');
             return [];
           case 'abort':
@@ -180,9 +180,9 @@ export const commit: KernelSubject<At, From> = {
       unfinished() {
         for (const { name, member, votes, ends } of kernel.all.values()) {
           const [open] = member.transactions.keys();
-          if (open !== undefined) return `${name} has not ended ${open}`;
+          if (open !== undefined) return `${name} did not finish ${open}`;
           for (const [transaction, vote] of votes)
-            if (vote === 'yes' && !ends.has(transaction)) return `${name} has never heard how ${transaction} ended`;
+            if (vote === 'yes' && !ends.has(transaction)) return `${name} never learned the outcome of ${transaction}`;
         }
         return undefined;
       },

@@ -2,7 +2,7 @@ import { Instant, type KernelSubject } from '@quorate/patterns/base';
 import { NodeId, Raft, type RaftEffect, type RaftInput, type RaftMessage } from '@quorate/patterns/consensus/raft';
 import { trial } from '../trial.ts';
 
-/** What happens to one member; the time is told to all. */
+/** An input for one member, or a tick for all members. */
 type GroupInput =
   | { readonly kind: 'tick' }
   | { readonly kind: 'propose'; readonly at: Member }
@@ -17,7 +17,7 @@ const MEMBERS = ['1', '2', '3'] as const;
 
 type Send = Extract<RaftEffect, { readonly kind: 'send' }>;
 
-/** A member with its disk and its state machine, which is the list of what was committed. */
+/** A Raft member with its disk. Its state machine is the list of committed entries. */
 class Replica {
   readonly name: Member;
   readonly raft: Raft;
@@ -51,14 +51,17 @@ class Replica {
       else if (effect.kind === 'role') this.isLeader = effect.role === 'leader';
       else if (effect.kind === 'commit') for (const entry of effect.entries) this.committed.push(JSON.stringify(entry));
     }
-    // No message leaves before that is durable which it speaks of.
+    // Hold each message until the state it depends on is durable.
     for (const { after, to, message } of this.#waiting)
       if (after <= this.#durable) out.push({ kind: 'send', from: this.name, to: String(to) as Member, message });
     this.#waiting = this.#waiting.filter(({ after }) => after > this.#durable);
   }
 }
 
-/** Three members that draw fractions, as `Math.random` gives them. All commit the same, and in peace one leads. */
+/**
+ * Three members whose random source returns fractions, like `Math.random`. They must commit the same entries, and have
+ * one leader after the faults end.
+ */
 const raftGroup: KernelSubject<GroupInput, GroupEffect> = {
   pauseMaxMs: 2_000,
   calmMs: 2_000,
@@ -95,7 +98,7 @@ const raftGroup: KernelSubject<GroupInput, GroupEffect> = {
         return differs ? 'members have committed different entries' : undefined;
       },
       unfinished() {
-        if (electionsAt.size === 1) return 'all members stood for election at the same moment';
+        if (electionsAt.size === 1) return 'all members drew the same election timeout';
         const leaders = replicas.filter(({ isLeader }) => isLeader).length;
         if (leaders !== 1) return `${leaders} of 3 lead`;
         const lengths = new Set(replicas.map(({ committed }) => committed.length));

@@ -12,11 +12,11 @@ import {
   textCodec,
 } from '@quorate/patterns/crdt';
 import type { Trial } from '../trial.ts';
-import { isCut, type Random, someText } from './odd-keys.ts';
+import { hasLoneSurrogate, type Random, someText } from './odd-keys.ts';
 
 const ACTORS = ['a', 'b', 'c'];
 
-/** Three replicas that send each other what they change: late, never, or twice. In the end they exchange all they know. */
+/** Three replicas exchange deltas that may be delayed, lost or duplicated. Finally their full states are merged. */
 function boundedCounterTrial(random: Random): string | undefined {
   const states: BoundedCounter[] = ACTORS.map(() => boundedCounter.empty);
   const deltas: BoundedCounter[] = [];
@@ -42,11 +42,11 @@ function boundedCounterTrial(random: Random): string | undefined {
       deltas.push(delta);
     }
     const value = boundedCounter.value(states[at]!);
-    if (value < 0) return `its value is ${value} at ${actor}`;
+    if (value < 0) return `the value at ${actor} is negative: ${value}`;
   }
   const all = states.reduce(boundedCounter.merge);
   const value = boundedCounter.value(all);
-  return value === right ? undefined : `its value is ${value} when everybody has heard of everything, not ${right}`;
+  return value === right ? undefined : `the merged value is ${value}, expected ${right}`;
 }
 
 interface Written<S> {
@@ -65,14 +65,16 @@ const WRITTEN: readonly Written<unknown>[] = [
   written({ crdt: gSet, write: (_, value) => gSet.add(value) }),
   written({ crdt: orSet, write: (state, value) => orSet.add(state, value, 'a') }),
   written({ crdt: orSet, write: (state, value) => orSet.add(state, 'milk', value) }),
-  // Actors that are numbers, in whose order their texts are not.
+  // Numeric actor IDs, which sort differently as numbers and as strings.
   written({ crdt: orSet, write: (state, value) => orSet.add(state, 'milk', value.length as unknown as string) }),
   written({ crdt: names, write: (state, value) => names.update(state, 'ann', (of) => register.set(of, value, 'a')) }),
   written({ crdt: carts, write: (state, value) => carts.update(state, value, (cart) => orSet.add(cart, 'milk', 'a')) }),
   written({ crdt: text, write: (state, value) => text.insert(state, text.length(state), value, 'a') }),
 ];
 
-/** What was taken can be sent: text that cannot be written is refused when it is set, and changes nothing. */
+/**
+ * Every accepted value must be encodable. Malformed Unicode must be rejected on write and leave the state unchanged.
+ */
 function writtenTrial(random: Random): string | undefined {
   const { crdt, write } = WRITTEN[random(WRITTEN.length)]!;
   let state = crdt.empty;
@@ -82,15 +84,15 @@ function writtenTrial(random: Random): string | undefined {
     try {
       delta = write(state, value);
     } catch {
-      if (!isCut(value)) return `${crdt.name} refuses ${JSON.stringify(value)}`;
+      if (!hasLoneSurrogate(value)) return `${crdt.name} refuses ${JSON.stringify(value)}`;
       continue;
     }
     state = crdt.merge(state, delta);
     try {
       if (!crdt.equals(decodeCrdt(crdt, encodeCrdt(crdt, state)), state))
-        return `${crdt.name} is another one when it has been sent`;
+        return `${crdt.name} changed when it was encoded and decoded`;
     } catch (error) {
-      return `${crdt.name} has taken ${JSON.stringify(value)}, and cannot be sent any more: ${error}`;
+      return `${crdt.name} accepted ${JSON.stringify(value)} and can no longer be encoded: ${error}`;
     }
   }
   return undefined;
@@ -98,5 +100,5 @@ function writtenTrial(random: Random): string | undefined {
 
 export const crdt: Readonly<Record<string, Trial>> = {
   'bounded counter': boundedCounterTrial,
-  'what can be sent': writtenTrial,
+  'accepted values can be encoded': writtenTrial,
 };

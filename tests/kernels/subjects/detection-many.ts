@@ -15,12 +15,12 @@ import {
   type SwimInput,
   TimeoutDetector,
 } from '@quorate/patterns/detection';
-import { type AtMember, disturb, type FromMember, Group, Network } from '../group.ts';
+import { type AtMember, type FromMember, Group, injectFault, Network } from '../group.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const TICK = { input: { kind: 'tick' } } as const;
 
-/** Members that watch each other over fixed links; some die. */
+/** Members that monitor each other over a fixed topology. Some of them crash. */
 export const heartbeats = (
   open: (options: HeartbeatOptions, now: Instant) => HeartbeatExchange,
 ): KernelSubject<AtMember<HeartbeatInput>, FromMember<HeartbeatEffect>> => ({
@@ -44,7 +44,7 @@ export const heartbeats = (
         if (random(30) === 0) {
           members.delete(name);
           group.remove(name);
-        } else disturb(group, network, NAMES, now, random);
+        } else injectFault(group, network, NAMES, now, random);
         return undefined;
       },
       calm(now) {
@@ -63,7 +63,7 @@ export const heartbeats = (
         for (const [name, { watching }] of members)
           for (const other of watching)
             if ((verdicts.get(`${name} of ${other}`) ?? true) !== members.has(other))
-              return `${name} is wrong about ${other}`;
+              return `${name} has the wrong verdict on ${other}`;
         return undefined;
       },
     };
@@ -76,7 +76,7 @@ export const central = heartbeats((options, now) => new CentralHeartbeat({ ...op
 
 const fraction = (random: (bound: number) => number) => () => random(2 ** 20) / 2 ** 20;
 
-/** Members that know two of them at first, and start again now and then. */
+/** Members that start with two seeds and restart occasionally. */
 export const gossipHeartbeat: KernelSubject<AtMember<GossipHeartbeatInput>, FromMember<GossipHeartbeatEffect>> = {
   tick: TICK,
   calmMs: 80_000,
@@ -98,7 +98,7 @@ export const gossipHeartbeat: KernelSubject<AtMember<GossipHeartbeatInput>, From
       kernel: group,
       move(now) {
         if (random(10) === 0) start(NAMES[random(NAMES.length)]!, now);
-        else disturb(group, network, NAMES, now, random);
+        else injectFault(group, network, NAMES, now, random);
         return undefined;
       },
       calm(now) {
@@ -119,7 +119,10 @@ export const gossipHeartbeat: KernelSubject<AtMember<GossipHeartbeatInput>, From
   },
 };
 
-/** Pods that come under new names, and leave or die, in tables that have no room for all that ever were. */
+/**
+ * Pods that join under new names and then leave or crash. The membership tables are too small to hold every past
+ * member.
+ */
 export const swim: KernelSubject<AtMember<SwimInput>, FromMember<SwimEffect>> = {
   tick: TICK,
   calmMs: 60_000,
@@ -128,7 +131,7 @@ export const swim: KernelSubject<AtMember<SwimInput>, FromMember<SwimEffect>> = 
     const network = new Network();
     const members = new Map<string, Swim>();
     let pods = 0;
-    let wrong: string | undefined;
+    let violation: string | undefined;
     const start = (now: number): AtMember<SwimInput> => {
       pods += 1;
       const self = `pod ${pods}`;
@@ -157,7 +160,7 @@ export const swim: KernelSubject<AtMember<SwimInput>, FromMember<SwimEffect>> = 
         if (members.size < 4) return start(now);
         const name = [...members.keys()][random(members.size)]!;
         if (random(6) > 0) {
-          disturb(group, network, [...members.keys()], now, random);
+          injectFault(group, network, [...members.keys()], now, random);
           return undefined;
         }
         if (random(2) === 0) group.step({ to: name, input: { kind: 'leave' } }, Instant.of(now), []);
@@ -167,7 +170,7 @@ export const swim: KernelSubject<AtMember<SwimInput>, FromMember<SwimEffect>> = 
       calm(now) {
         group.resume(now);
         network.heal();
-        // Whoever joined when all that it knew were cut off asks again.
+        // Join again, because a member's seeds may all have been unreachable when it started.
         const seeds = [...members.keys()];
         return seeds.map((to) => ({ to, input: { kind: 'join', seeds } }));
       },
@@ -177,19 +180,19 @@ export const swim: KernelSubject<AtMember<SwimInput>, FromMember<SwimEffect>> = 
           return network.connects(from, effect.to)
             ? [{ to: effect.to, input: { kind: 'message', from, message: effect.message } }]
             : [];
-        // Also when others say that it is dead, it is asked first.
+        // A member must be suspected before it is declared dead, even if others report it dead.
         if (effect.kind === 'member' && effect.state.rank === 'dead' && effect.before?.rank === 'alive')
-          wrong = `${from} declares ${effect.member} dead, which it did not suspect`;
+          violation = `${from} declared ${effect.member} dead without suspecting it first`;
         return [];
       },
-      broken: () => wrong,
+      broken: () => violation,
       unfinished() {
         for (const [name, { members: table }] of members)
           for (const [other, state] of [...members.keys()].map((known) => [known, table.get(known)] as const))
-            if (state?.rank !== 'alive') return `${name} holds ${other} for ${state?.rank}`;
+            if (state?.rank !== 'alive') return `${name} considers the live member ${other} ${state?.rank}`;
         for (const [name, { members: table }] of members)
           for (const [other, { rank }] of table.entries())
-            if (rank === 'alive' && !members.has(other)) return `${name} holds ${other} for alive, which is gone`;
+            if (rank === 'alive' && !members.has(other)) return `${name} considers the removed member ${other} alive`;
         return undefined;
       },
     };

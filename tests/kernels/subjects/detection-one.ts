@@ -13,15 +13,15 @@ import {
 
 type ListenerInput = { readonly kind: 'heartbeat' | 'tick' } | { readonly kind: 'stalled'; readonly delayMs: number };
 
-/** A detector, and a peer that it asks for a heartbeat from time to time. */
+/** Wraps a failure detector and requests a heartbeat from its peer at a fixed interval. */
 class Listener implements Kernel<ListenerInput, 'ask'> {
   readonly detector: FailureDetector;
   readonly #intervalMs: number;
   #askAt = Instant.of(0);
-  /** When the peer was last found to be silent. */
+  /** When the peer was last suspected. */
   suspectedAt = Number.NEGATIVE_INFINITY;
-  /** What may lower the suspicion: heartbeats, and pauses of our own. */
-  excuses = 0;
+  /** Counts the events that may lower the suspicion level: heartbeats and local stalls. */
+  resets = 0;
 
   constructor(detector: FailureDetector, intervalMs: number) {
     this.detector = detector;
@@ -34,7 +34,7 @@ class Listener implements Kernel<ListenerInput, 'ask'> {
   }
 
   step(input: ListenerInput, now: Instant, out: 'ask'[]): void {
-    if (input.kind !== 'tick') this.excuses += 1;
+    if (input.kind !== 'tick') this.resets += 1;
     if (input.kind === 'heartbeat') this.detector.heartbeat(now);
     else if (input.kind === 'stalled') this.detector.stalled(input.delayMs, now);
     if (!this.detector.available(now)) this.suspectedAt = now;
@@ -44,16 +44,16 @@ class Listener implements Kernel<ListenerInput, 'ask'> {
   }
 }
 
-/** Who answers is not suspected once it has done so for long; who does not is. */
+/** A peer that has responded for a long time must not be suspected. A dead peer must be. */
 export const detector = (open: () => FailureDetector, intervalMs: number): KernelSubject<ListenerInput, 'ask'> => ({
   calmMs: 100 * intervalMs,
-  // A pause of an hour between two heartbeats could not be told from one between two deaths.
+  // Limit pauses, because a very long gap between heartbeats is indistinguishable from a crash and restart.
   pauseMaxMs: 10 * intervalMs,
   open(random) {
     const kernel = new Listener(open(), intervalMs);
     const isMortal = random(4) === 0;
     let isDead = false;
-    let last = { excuses: 0, suspicion: 0 };
+    let last = { resets: 0, suspicion: 0 };
     return {
       kernel,
       move: () => (random(8) === 0 ? { kind: 'stalled', delayMs: random(2 * intervalMs) } : undefined),
@@ -65,20 +65,20 @@ export const detector = (open: () => FailureDetector, intervalMs: number): Kerne
       broken(now) {
         const at = Instant.of(now);
         const suspicion = kernel.detector.suspicion(at);
-        if (!(suspicion >= 0 && suspicion < Number.POSITIVE_INFINITY)) return `its suspicion is ${suspicion}`;
+        if (!(suspicion >= 0 && suspicion < Number.POSITIVE_INFINITY)) return `the suspicion level is ${suspicion}`;
         const { deadline } = kernel.detector;
         if (kernel.detector.available(at) !== (deadline === undefined || now < deadline))
-          return `it is wrong about its deadline, ${deadline}`;
+          return `available() disagrees with the deadline ${deadline}`;
         const before = last;
-        last = { excuses: kernel.excuses, suspicion };
-        return before.excuses === last.excuses && suspicion < before.suspicion
-          ? `its suspicion falls from ${before.suspicion} to ${suspicion} while nothing is heard`
+        last = { resets: kernel.resets, suspicion };
+        return before.resets === last.resets && suspicion < before.suspicion
+          ? `the suspicion level fell from ${before.suspicion} to ${suspicion} without a heartbeat`
           : undefined;
       },
       unfinished(now) {
         if (isDead) return kernel.detector.available(Instant.of(now)) ? 'a dead peer is not suspected' : undefined;
         const { suspectedAt } = kernel;
-        return suspectedAt > now - 50 * intervalMs ? `a peer that answers was suspected at ${suspectedAt}` : undefined;
+        return suspectedAt > now - 50 * intervalMs ? `a responsive peer was suspected at ${suspectedAt}` : undefined;
       },
     };
   },
@@ -86,17 +86,17 @@ export const detector = (open: () => FailureDetector, intervalMs: number): Kerne
 
 export const timeoutDetector = detector(() => new TimeoutDetector(3_000), 1_000);
 export const phiDetector = detector(() => new PhiAccrualDetector(), 1_000);
-/** Slower than the detector's first guess. */
+/** Heartbeats are slower than the detector's initial estimate. */
 export const slowPhiDetector = detector(() => new PhiAccrualDetector(), 5_000);
 
-/** One probe after the other, of peers that answer by themselves or through relays. */
+/** Consecutive probes of peers that respond directly or through relays. */
 export const probe: KernelSubject<ProbeInput, ProbeEffect> = {
   open(random) {
     const kernel = new Probe({ directTimeoutMs: 500, periodMs: 1_000 });
     const targets = new Map<number, string>();
     let asked = 0;
     let judged = 0;
-    let wrong: string | undefined;
+    let violation: string | undefined;
     let isCalm = false;
     const start = (): ProbeInput => {
       asked += 1;
@@ -113,27 +113,28 @@ export const probe: KernelSubject<ProbeInput, ProbeEffect> = {
             ? [{ kind: 'nack', seq: effect.seq, from: effect.via }]
             : [{ kind: 'ack', seq: effect.seq }];
         judged += 1;
-        if (effect.target !== targets.get(asked)) wrong = `a verdict on ${effect.target} comes when ${asked} is probed`;
-        if (isCalm && !effect.alive) wrong = `${effect.target} answers in time, and is judged dead`;
+        if (effect.target !== targets.get(asked))
+          violation = `a verdict on ${effect.target} arrived during the probe of peer ${asked}`;
+        if (isCalm && !effect.alive) violation = `${effect.target} responded in time but was declared dead`;
         return [];
       },
       calm() {
         isCalm = kernel.idle;
         return kernel.idle ? [start()] : [];
       },
-      broken: () => wrong,
+      broken: () => violation,
       unfinished: () => (judged === asked ? undefined : `${judged} of ${asked} probes came to a verdict`),
     };
   },
 };
 
-/** Others ask it to probe somebody: each has an answer in the end, and one only. */
+/** Every indirect probe request must be answered exactly once. */
 export const probeRelay: KernelSubject<ProbeRelayInput, ProbeRelayEffect> = {
   open(random) {
     const kernel = new ProbeRelay({ nackAfterMs: 400, maxPending: 5 });
     const answered = new Set<number>();
     let asked = 0;
-    let wrong: string | undefined;
+    let violation: string | undefined;
     return {
       kernel,
       move() {
@@ -144,11 +145,11 @@ export const probeRelay: KernelSubject<ProbeRelayInput, ProbeRelayEffect> = {
       isLocal: ({ kind }) => kind !== 'ping',
       answer(effect) {
         if (effect.kind === 'ping') return [{ kind: 'ack', seq: effect.seq }];
-        if (answered.has(effect.seq)) wrong = `${effect.seq} is answered twice`;
+        if (answered.has(effect.seq)) violation = `${effect.seq} is answered twice`;
         answered.add(effect.seq);
         return [];
       },
-      broken: () => wrong,
+      broken: () => violation,
       unfinished: () => (answered.size === asked ? undefined : `${answered.size} of ${asked} were answered`),
     };
   },

@@ -11,6 +11,6 @@ export const detection = {
   'all to all': trial(allToAll),
   ring: trial(ringHeartbeat),
   central: trial(central),
-  'gossip of counters': trial(gossipHeartbeat),
+  'gossip heartbeat': trial(gossipHeartbeat),
   swim: trial(swim),
 };

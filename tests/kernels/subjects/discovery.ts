@@ -20,11 +20,11 @@ type Random = (bound: number) => number;
 
 const fraction = (random: Random) => (): number => random(1_000) / 1_000;
 
-/** Two instances that are asked, of which any may be ill, and one that has to report by itself. */
+/** Two actively checked instances that may become unhealthy, and one with a TTL check. */
 const healthChecker: KernelSubject<HealthCheckerInput, HealthCheckerEffect> = {
   open(random) {
     const kernel = new HealthChecker(fraction(random));
-    const isIll = { a: false, b: false };
+    const isUnhealthy = { a: false, b: false };
     const checked = new Set<string>();
     return {
       kernel,
@@ -32,7 +32,7 @@ const healthChecker: KernelSubject<HealthCheckerInput, HealthCheckerEffect> = {
         const key = (['a', 'b'] as const)[random(2)]!;
         switch (random(5)) {
           case 0:
-            isIll[key] = !isIll[key];
+            isUnhealthy[key] = !isUnhealthy[key];
             return undefined;
           case 1:
             checked.delete(key);
@@ -50,15 +50,17 @@ const healthChecker: KernelSubject<HealthCheckerInput, HealthCheckerEffect> = {
       answer(effect) {
         if (effect.kind !== 'probe') return [];
         const { key, probe } = effect;
-        const status = isIll[key as 'a' | 'b'] ? 'critical' : 'passing';
+        const status = isUnhealthy[key as 'a' | 'b'] ? 'critical' : 'passing';
         return [{ kind: 'result', key, probe, status, output: '' }];
       },
       unfinished() {
         for (const key of checked) {
-          const right = key === 'c' || isIll[key as 'a' | 'b'] ? 'critical' : 'passing';
-          if (kernel.statusOf(key) !== right) return `${key} is ${right}, and is said to be ${kernel.statusOf(key)}`;
+          const right = key === 'c' || isUnhealthy[key as 'a' | 'b'] ? 'critical' : 'passing';
+          if (kernel.statusOf(key) !== right) return `${key} is reported as ${kernel.statusOf(key)}, expected ${right}`;
         }
-        return kernel.size === checked.size ? undefined : `${kernel.size} are checked of ${checked.size}`;
+        return kernel.size === checked.size
+          ? undefined
+          : `the checker has ${kernel.size} checks, expected ${checked.size}`;
       },
     };
   },
@@ -66,7 +68,10 @@ const healthChecker: KernelSubject<HealthCheckerInput, HealthCheckerEffect> = {
 
 const TTL_MS = 10_000;
 
-/** Instances come, renew and fall silent; a copy of the catalog follows by a watch. Who is silent is lost, and in the end removed. */
+/**
+ * Instances register, renew and stop renewing, while a catalog replica watches. Silent instances must eventually be
+ * removed.
+ */
 const serviceRegistry: KernelSubject<ServiceRegistryInput, ServiceRegistryEffect> = {
   open(random) {
     const registry = new ServiceRegistry({ removeCriticalMs: 60_000, changesMax: 5 });
@@ -90,7 +95,7 @@ const serviceRegistry: KernelSubject<ServiceRegistryInput, ServiceRegistryEffect
           for (const effect of out) {
             if (effect.kind === 'registered' || effect.kind === 'renewed') heardAt.set(effect.id, now);
             if (effect.kind === 'lost' && now < heardAt.get(effect.id)! + TTL_MS)
-              early = `${effect.id} is lost ${now - heardAt.get(effect.id)!} ms after it was heard of`;
+              early = `${effect.id} was marked lost only ${now - heardAt.get(effect.id)!} ms after its last renewal`;
           }
         },
       },
@@ -124,10 +129,10 @@ const serviceRegistry: KernelSubject<ServiceRegistryInput, ServiceRegistryEffect
         const [here, there] = [registry.catalog, copy.catalog].map((catalog) =>
           JSON.stringify(catalog.instancesOf('web')),
         );
-        return early ?? (here === there ? undefined : `the copy holds ${there}, and the registry ${here}`);
+        return early ?? (here === there ? undefined : `the replica holds ${there}, but the registry holds ${here}`);
       },
       unfinished: () =>
-        registry.catalog.size === 0 ? undefined : `${registry.catalog.size} instances are there that have been silent`,
+        registry.catalog.size === 0 ? undefined : `${registry.catalog.size} silent instances were not removed`,
     };
   },
 };
@@ -136,7 +141,7 @@ type OutlierInput =
   | { readonly kind: 'tick' }
   | { readonly kind: 'record'; readonly slot: number; readonly isWell: boolean };
 
-/** Four endpoints, of which half may be out at a time; in the end all get another chance. */
+/** At most two of four endpoints may be ejected at a time, and all must eventually return. */
 const outlierDetector: KernelSubject<OutlierInput, OutlierEffect> = {
   open(random) {
     const detector = new OutlierDetector(fraction(random), 4, Instant.of(0), {
@@ -147,7 +152,7 @@ const outlierDetector: KernelSubject<OutlierInput, OutlierEffect> = {
     return {
       kernel: {
         get deadline() {
-          // Only who is out waits for a time.
+          // Report a deadline only while an endpoint is ejected.
           return detector.ejected > 0 ? detector.deadline : undefined;
         },
         step(input, now, out) {
@@ -156,14 +161,13 @@ const outlierDetector: KernelSubject<OutlierInput, OutlierEffect> = {
         },
       },
       move: () => ({ kind: 'record', slot: random(4), isWell: random(2) === 0 }),
-      broken: () => (detector.ejected <= 2 ? undefined : `${detector.ejected} of 4 are out`),
-      unfinished: () =>
-        detector.ejected === 0 ? undefined : `${detector.ejected} are out, and nothing happens to them any more`,
+      broken: () => (detector.ejected <= 2 ? undefined : `${detector.ejected} of 4 endpoints are ejected`),
+      unfinished: () => (detector.ejected === 0 ? undefined : `${detector.ejected} endpoints stay ejected`),
     };
   },
 };
 
-/** Endpoints that are always there get equal shares, whoever else comes and goes. */
+/** Healthy endpoints must get equal shares of requests while another endpoint flaps. */
 function turnsTrial(random: Random): string | undefined {
   const endpoints = new Endpoints({ panicShare: 0 });
   const size = 4 + random(6);
@@ -175,20 +179,20 @@ function turnsTrial(random: Random): string | undefined {
   ];
   const at = random(3);
   const counts = new Map(slots.map((slot) => [slot, 0]));
-  const restless = slots[random(size)]!;
-  // Least request gives turns where weights differ; where not, chance has its part.
-  endpoints.add({ id: endpoints.idOf(restless), weight: 2 }, Instant.of(0));
+  const flapping = slots[random(size)]!;
+  // With unequal weights, `LeastRequest` schedules deterministically. With equal weights it picks at random.
+  endpoints.add({ id: endpoints.idOf(flapping), weight: 2 }, Instant.of(0));
   const every = 1 + random(4);
   for (let now = 0; now < 40 * size; now++) {
-    if (now % every === 0) endpoints.setHealthy(restless, (now / every) % 2 === 1, Instant.of(now));
+    if (now % every === 0) endpoints.setHealthy(flapping, (now / every) % 2 === 1, Instant.of(now));
     const slot = pickers[at]!.pick(Instant.of(now));
     counts.set(slot, counts.get(slot)! + 1);
   }
-  // One after the other, it may always be away when its turn comes.
-  if (at !== 1 && counts.get(restless) === 0) return 'one that comes and goes gets no request at all';
-  counts.delete(restless);
+  // Plain round robin is exempt: the flapping endpoint may be unhealthy on each of its turns.
+  if (at !== 1 && counts.get(flapping) === 0) return 'the flapping endpoint received no requests';
+  counts.delete(flapping);
   const [least, most] = [Math.min(...counts.values()), Math.max(...counts.values())];
-  return least < 0.5 * most ? `of equal endpoints one got ${least} requests and another one ${most}` : undefined;
+  return least < 0.5 * most ? `equal endpoints received between ${least} and ${most} requests` : undefined;
 }
 
 export const discovery: Readonly<Record<string, Trial>> = {

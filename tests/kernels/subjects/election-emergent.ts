@@ -1,11 +1,11 @@
 import { Instant, type KernelSubject } from '@quorate/patterns/base';
 import { EmergentLeader, type EmergentLeaderEffect, type EmergentLeaderInput } from '@quorate/patterns/election';
-import { type AtMember, disturb, type FromMember, Group, Network } from '../group.ts';
+import { type AtMember, type FromMember, Group, injectFault, Network } from '../group.ts';
 
 const FOUNDERS = ['a', 'b', 'c'];
 const TICK = { input: { kind: 'tick' } } as const;
 
-/** Three founders that suspect each other now and then, and one that joins. */
+/** Three founding members that occasionally suspect each other, and a fourth that joins. */
 export const emergentLeader: KernelSubject<AtMember<EmergentLeaderInput>, FromMember<EmergentLeaderEffect>> = {
   tick: TICK,
   calmMs: 15_000,
@@ -27,11 +27,11 @@ export const emergentLeader: KernelSubject<AtMember<EmergentLeaderInput>, FromMe
         const to = one();
         const member = one();
         if (members.size === FOUNDERS.length && random(10) === 0) add('d');
-        const fate = random(6);
-        if (fate <= 1) return { to, input: { kind: 'suspect', member } };
-        if (fate <= 3) return { to, input: { kind: 'trust', member } };
-        if (fate === 4 && members.has('d')) return { to, input: { kind: 'join', member: 'd' } };
-        disturb(group, network, [...members.keys()], now, random);
+        const choice = random(6);
+        if (choice <= 1) return { to, input: { kind: 'suspect', member } };
+        if (choice <= 3) return { to, input: { kind: 'trust', member } };
+        if (choice === 4 && members.has('d')) return { to, input: { kind: 'join', member: 'd' } };
+        injectFault(group, network, [...members.keys()], now, random);
         return undefined;
       },
       calm(now) {
@@ -52,7 +52,7 @@ export const emergentLeader: KernelSubject<AtMember<EmergentLeaderInput>, FromMe
           const held = member.held(Instant.of(now));
           if (held === undefined) continue;
           const before = leaders.get(held.token);
-          if (before !== undefined && before !== name) return `${before} and ${name} lead under token ${held.token}`;
+          if (before !== undefined && before !== name) return `${before} and ${name} both led with token ${held.token}`;
           leaders.set(held.token, name);
         }
         return undefined;
@@ -62,7 +62,7 @@ export const emergentLeader: KernelSubject<AtMember<EmergentLeaderInput>, FromMe
         if (held.length !== 1) return `${held.length} lead`;
         const [leader, { view }] = held[0]!;
         for (const [name, member] of members) {
-          if (!view.members.includes(name)) return `${name} is no member`;
+          if (!view.members.includes(name)) return `${name} is missing from the leader's view`;
           if (member.known?.leader !== leader) return `${name} follows ${member.known?.leader}, not ${leader}`;
         }
         return undefined;

@@ -4,16 +4,16 @@ import { ExternalLeader, type ExternalLeaderEffect, type ExternalLeaderInput } f
 const SESSION_MS = 10_000;
 const ASK_MS = 1_000;
 
-/** What a driver asks of the service besides. */
-type Question = { readonly kind: 'keep-alive' | 'observe'; readonly session: number; readonly sentAt: Instant };
+/** The requests that the driver sends to the coordination service, in addition to the kernel's effects. */
+type ServiceRequest = { readonly kind: 'keep-alive' | 'observe'; readonly session: number; readonly sentAt: Instant };
 type Effect =
-  | Question
+  | ServiceRequest
   | { readonly kind: 'campaign' | 'withdraw'; readonly session: number }
   | Exclude<ExternalLeaderEffect, { kind: 'campaign' | 'withdraw' }>;
-/** `session`: of whose question this is the answer. */
+/** `session` is the session that made the request to which this input responds. */
 type Input = ExternalLeaderInput & { readonly session?: number };
 
-/** The kernel with a driver that keeps its session alive, and asks who leads. */
+/** The kernel with a driver that keeps its session alive and polls for the leader. */
 class Candidate implements Kernel<Input, Effect> {
   readonly leader = new ExternalLeader({ self: 'a', sessionMs: SESSION_MS, marginMs: 1_000 });
   readonly #out: ExternalLeaderEffect[] = [];
@@ -25,7 +25,7 @@ class Candidate implements Kernel<Input, Effect> {
   }
 
   step(input: Input, now: Instant, out: Effect[]): void {
-    // A client knows which session it is that has ended, and which candidacy was taken.
+    // Drop responses for an earlier session, as a real client would.
     if (input.session !== undefined && input.session !== this.#session) return;
     this.leader.step(input, now, this.#out);
     if (input.kind === 'session-expired') this.#session += 1;
@@ -38,7 +38,7 @@ class Candidate implements Kernel<Input, Effect> {
   }
 }
 
-/** A service whose sessions end when they are not kept alive; the candidate with the lowest token leads. */
+/** A coordination service whose sessions expire without keep-alives. The candidate with the lowest token leads. */
 export const externalLeader: KernelSubject<Input, Effect> = {
   calmMs: 60_000,
   open(random) {
@@ -56,7 +56,7 @@ export const externalLeader: KernelSubject<Input, Effect> = {
       candidates.push({ member, session, token, until });
       return token;
     };
-    // Of the run before this one, under the same name.
+    // A candidacy left over from this member's previous run.
     if (random(2) === 0) enter('a', 0, random(20_000));
     return {
       kernel,
@@ -66,7 +66,7 @@ export const externalLeader: KernelSubject<Input, Effect> = {
         stands = !stands;
         return { kind: stands ? 'stand' : 'resign' };
       },
-      // Whoever enters or leaves does so until the service has heard it.
+      // Campaign and withdraw requests are never lost, because a real driver retries them.
       isLocal: ({ kind }) => kind !== 'keep-alive' && kind !== 'observe',
       answer(effect, now) {
         if (effect.kind === 'leader' || effect.kind === 'lost') return [];
@@ -100,7 +100,7 @@ export const externalLeader: KernelSubject<Input, Effect> = {
         const held = kernel.leader.held(Instant.of(now));
         const leader = leaderAt(now);
         if (held === undefined || leader?.token === held.token) return undefined;
-        return `it leads under ${held.token} when ${leader?.member} leads under ${leader?.token}`;
+        return `the member leads with token ${held.token} while ${leader?.member} leads with token ${leader?.token}`;
       },
       unfinished: (now) =>
         stands && kernel.leader.held(Instant.of(now)) === undefined ? 'the only candidate does not lead' : undefined,

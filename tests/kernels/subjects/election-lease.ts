@@ -1,7 +1,10 @@
 import { Instant, type KernelSubject } from '@quorate/patterns/base';
 import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from '@quorate/patterns/election';
 
-/** One candidate and a store, which gives the lease to another now and then. The candidate's last run may have left a lease under its name. */
+/**
+ * One candidate, and a store that sometimes grants the lease to a rival. The store may still hold a lease from the
+ * candidate's previous run.
+ */
 export const leaseElection: KernelSubject<LeaseElectionInput, LeaseElectionEffect> = {
   open(random) {
     const kernel = new LeaseElection({ self: 'a', ttlMs: 10_000, marginMs: 1_000, renewMs: 3_000, retryMs: 2_000 });
@@ -41,9 +44,9 @@ export const leaseElection: KernelSubject<LeaseElectionInput, LeaseElectionEffec
       broken(now) {
         const held = kernel.held(Instant.of(now));
         if (held === undefined)
-          return kernel.known?.leader === 'a' ? 'it is said to lead, and holds nothing' : undefined;
+          return kernel.known?.leader === 'a' ? 'the candidate is reported as leader but holds no lease' : undefined;
         if (held.token === store.token && now < store.until) return undefined;
-        return `it leads under token ${held.token} when the store has given the lease to ${store.holder} under ${store.token}`;
+        return `the candidate leads with token ${held.token} after the store granted token ${store.token} to ${store.holder}`;
       },
       unfinished: (now) =>
         stands && kernel.held(Instant.of(now)) === undefined ? 'the only candidate does not lead' : undefined,
@@ -51,5 +54,5 @@ export const leaseElection: KernelSubject<LeaseElectionInput, LeaseElectionEffec
   },
 };
 
-/** The same, with a store that may answer after more than `retryMs`. */
+/** Like `leaseElection`, but the store may take longer than `retryMs` to respond. */
 export const slowStore: typeof leaseElection = { ...leaseElection, answerMs: 6_000 };

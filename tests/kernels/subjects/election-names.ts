@@ -9,12 +9,12 @@ import {
   type RingElectionEffect,
   type RingElectionInput,
 } from '@quorate/patterns/election';
-import { type AtMember, disturb, type FromMember, Group, Network } from '../group.ts';
+import { type AtMember, type FromMember, Group, injectFault, Network } from '../group.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const TICK = { input: { kind: 'tick' } } as const;
 
-/** Among members that are cut off, stand still or die, the highest that lives leads in the end, and all know it. */
+/** After partitions, pauses and crashes, all members must agree that the live member with the highest name leads. */
 function highestLeads<I, E>(
   random: (bound: number) => number,
   start: (self: string) => Election<AdvisoryLeadership, I | { kind: 'elect' | 'tick' }, E>,
@@ -40,7 +40,7 @@ function highestLeads<I, E>(
         members.delete(name);
         group.remove(name);
       } else if (random(4) === 0 && members.has(name)) return { to: name, input: { kind: 'elect' } };
-      disturb(group, network, NAMES, now, random);
+      injectFault(group, network, NAMES, now, random);
       return undefined;
     },
     calm(now) {
@@ -54,7 +54,8 @@ function highestLeads<I, E>(
       const highest = [...members.keys()].sort().at(-1);
       for (const [name, member] of members) {
         if (member.known?.leader !== highest) return `${name} follows ${member.known?.leader}, not ${highest}`;
-        if ((member.held(now as Instant) !== undefined) !== (name === highest)) return `${name} is wrong about itself`;
+        if ((member.held(now as Instant) !== undefined) !== (name === highest))
+          return `${name} is wrong about whether it leads`;
       }
       return undefined;
     },

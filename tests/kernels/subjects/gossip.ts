@@ -12,7 +12,7 @@ import {
   type RumourInput,
   RumourMonger,
 } from '@quorate/patterns/gossip';
-import { type AtMember, disturb, type FromMember, Group, Network } from '../group.ts';
+import { type AtMember, type FromMember, Group, injectFault, Network } from '../group.ts';
 import { type Trial, trial } from '../trial.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
@@ -23,51 +23,51 @@ type Random = (bound: number) => number;
 const fraction = (random: Random) => () => random(2 ** 20) / 2 ** 20;
 const oneOf = <T>(random: Random, all: readonly T[]): T => all[random(all.length)]!;
 
-/** Members that are cut off and stand still now and then. `ask`: what somebody wants of one of them. */
-interface World<I, E> {
+/** A gossip protocol to test under partitions and pauses. `ask` generates an application request for one member. */
+interface GossipCase<I, E> {
   readonly members: ReadonlyMap<string, Kernel<I, E>>;
   ask(now: number): AtMember<I>;
-  /** Once all is well. */
+  /** Inputs to send after the faults end. */
   readonly last?: (now: number) => readonly AtMember<I>[];
   readonly unfinished: () => string | undefined;
-  /** Something that is told to the one who uses a member. */
-  readonly told?: (member: string, effect: E) => string | undefined;
+  /** Checks an effect addressed to the application. Returns a description of any violation. */
+  readonly check?: (member: string, effect: E) => string | undefined;
 }
 
 type Sent = { readonly kind: string; readonly to?: string; readonly message?: unknown };
 
 const spread = <I extends object, E extends Sent>(
-  open: (random: Random) => World<I, E>,
+  open: (random: Random) => GossipCase<I, E>,
 ): KernelSubject<AtMember<I>, FromMember<E>> => ({
   tick: TICK as unknown as AtMember<I>,
   calmMs: 60_000,
   open(random) {
-    const world = open(random);
+    const testCase = open(random);
     const group = new Group<I, E>(TICK.input as unknown as I);
     const network = new Network();
-    let wrong: string | undefined;
-    for (const [name, member] of world.members) group.add(name, member);
+    let violation: string | undefined;
+    for (const [name, member] of testCase.members) group.add(name, member);
     return {
       kernel: group,
       move(now) {
-        if (random(2) === 0) return world.ask(now);
-        disturb(group, network, NAMES, now, random);
+        if (random(2) === 0) return testCase.ask(now);
+        injectFault(group, network, NAMES, now, random);
         return undefined;
       },
       calm(now) {
         group.resume(now);
         network.heal();
-        return world.last?.(now) ?? [];
+        return testCase.last?.(now) ?? [];
       },
       isLocal: ({ effect }) => effect.kind !== 'send',
       answer({ from, effect }) {
         const { to, message } = effect;
-        if (to === undefined) wrong ??= world.told?.(from, effect);
+        if (to === undefined) violation ??= testCase.check?.(from, effect);
         else if (network.connects(from, to)) return [{ to, input: { kind: 'message', from, message } as unknown as I }];
         return [];
       },
-      broken: () => wrong,
-      unfinished: world.unfinished,
+      broken: () => violation,
+      unfinished: testCase.unfinished,
     };
   },
 });
@@ -98,7 +98,7 @@ const antiEntropy = spread<AntiEntropyInput<string>, AntiEntropyEffect<string>>(
   };
 });
 
-/** Each hears of it once, and interest is lost in the end. */
+/** Each member must report a rumour only once, and must eventually stop spreading it. */
 const rumour = spread<RumourInput<number>, RumourEffect<number>>((random) => {
   const options = { members: NAMES, random: fraction(random), intervalMs: 1_000, feedback: random(2) === 0 };
   const members = new Map(
@@ -114,21 +114,21 @@ const rumour = spread<RumourInput<number>, RumourEffect<number>>((random) => {
       heard.add(`${to} of ${rumours}`);
       return { to, input: { kind: 'spread', rumour: { id: `${rumours}`, body: rumours } } };
     },
-    told(name, effect) {
+    check(name, effect) {
       if (effect.kind !== 'heard') return undefined;
       const news = `${name} of ${effect.rumour.id}`;
-      if (heard.has(news)) return `heard for the first time twice: ${news}`;
+      if (heard.has(news)) return `a rumour was reported twice: ${news}`;
       heard.add(news);
       return undefined;
     },
     unfinished() {
-      for (const [name, { hot }] of members) if (hot > 0) return `${name} still passes on ${hot} rumours`;
+      for (const [name, { hot }] of members) if (hot > 0) return `${name} still spreads ${hot} rumours`;
       return undefined;
     },
   };
 });
 
-/** All are linked with all. Whatever the tree looks like after the trouble, what is broadcast then reaches everybody, once. */
+/** A full mesh. Whatever shape the faults leave the tree in, a later broadcast must reach every member exactly once. */
 const plumtree = spread<PlumtreeInput<number>, PlumtreeEffect<number>>((random) => {
   const members = new Map(
     NAMES.map((self) => [self, new Plumtree<number>({ graftAfterMs: 200, regraftAfterMs: 100 })] as const),
@@ -147,7 +147,7 @@ const plumtree = spread<PlumtreeInput<number>, PlumtreeEffect<number>>((random) 
     members,
     ask: broadcast,
     last: () => [broadcast()],
-    told(name, effect) {
+    check(name, effect) {
       if (effect.kind !== 'deliver') return undefined;
       const news = `${name} has ${effect.id}`;
       if (delivered.has(news)) return `delivered twice: ${news}`;
@@ -156,12 +156,15 @@ const plumtree = spread<PlumtreeInput<number>, PlumtreeEffect<number>>((random) 
     },
     unfinished() {
       const missing = NAMES.filter((name) => !delivered.has(`${name} has ${bodies}`));
-      return missing.length === 0 ? undefined : `${missing} did not get the last body`;
+      return missing.length === 0 ? undefined : `${missing} did not receive the last broadcast`;
     },
   };
 });
 
-/** Shares that are returned, or come after an epoch is over, while the values change; and then enough rounds. */
+/**
+ * Values change while shares are returned to their sender or arrive after their epoch. The estimates must still
+ * converge.
+ */
 const pushSum: Trial = (random) => {
   const values = NAMES.map(() => random(1_000) - 500);
   const members = values.map((value) => new PushSum(pushSumStart.mean(value)));
@@ -196,14 +199,14 @@ const pushSum: Trial = (random) => {
   for (let step = 0; step < 1_000; step++) exchange(false);
   for (const { to, share } of late) give(to, share);
   const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
-  const wrong = members.find(({ estimate }) => !(Math.abs((estimate ?? Number.NaN) - mean) < 1e-3));
-  if (wrong !== undefined) return `it makes ${wrong.estimate} of a mean of ${mean}`;
-  // Cut off: nobody takes its halves, nor gives it any.
+  const violation = members.find(({ estimate }) => !(Math.abs((estimate ?? Number.NaN) - mean) < 1e-3));
+  if (violation !== undefined) return `the estimate is ${violation.estimate}, expected ${mean}`;
+  // An isolated member keeps halving its weight and receives nothing. Its estimate must survive that.
   const alone = members[random(members.length)]!;
   for (let round = 0; round < 1_200; round++) alone.share();
   return Math.abs((alone.estimate ?? Number.NaN) - mean) < 1e-3
     ? undefined
-    : `alone it makes ${alone.estimate} of ${mean}`;
+    : `an isolated member estimates ${alone.estimate}, expected ${mean}`;
 };
 
 export const gossip = {

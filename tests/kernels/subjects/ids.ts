@@ -11,15 +11,15 @@ import {
 } from '@quorate/patterns/ids';
 import { type Trial, trial } from '../trial.ts';
 
-/** Where wall time is when monotonic time begins. */
+/** The wall time at monotonic time 0. */
 const WALL = 1_700_000_000_000;
 const TTL_MS = 30_000;
 const WORKERS = 2;
 
-/** `sentAt`: when it was asked, as a driver notes it. */
+/** `sentAt` is when the request was sent, as recorded by the driver. */
 type Asked = WorkerIdLeaseEffect & { readonly sentAt: Instant };
 
-/** The kernel with a driver that looks at the wall clock. */
+/** The kernel with a driver that supplies the wall time. */
 class Worker implements Kernel<WorkerIdLeaseInput, Asked> {
   readonly lease = new WorkerIdLease({ workers: WORKERS, first: 0, ttlMs: TTL_MS });
 
@@ -35,13 +35,13 @@ class Worker implements Kernel<WorkerIdLeaseInput, Asked> {
   }
 }
 
-/** Two numbers, of which others take one now and then. `saysWhen`: answers name their question. */
-const workerIdLease = (saysWhen: boolean): KernelSubject<WorkerIdLeaseInput, Asked> => ({
-  repeats: saysWhen,
+/** Two worker IDs, which other processes sometimes claim. With `echoesSentAt`, responses identify their request. */
+const workerIdLease = (echoesSentAt: boolean): KernelSubject<WorkerIdLeaseInput, Asked> => ({
+  repeats: echoesSentAt,
   open(random) {
     const kernel = new Worker();
     const rows = Array.from({ length: WORKERS }, () => ({ token: 0, until: 0, reserved: 0 }));
-    /** The latest time in an id of each number, and under which token it was made. */
+    /** For each worker ID, the latest timestamp used in an ID and the token it was issued under. */
     const used = rows.map(() => ({ token: 0, time: 0 }));
     let token = 0;
     let isStarted = false;
@@ -74,7 +74,7 @@ const workerIdLease = (saysWhen: boolean): KernelSubject<WorkerIdLeaseInput, Ask
           if (now < row.until) return [{ kind: 'taken', worker, wall: WallTime.of(WALL + now) }];
           const notBefore = claim(worker, now, effect.ttlMs, effect.reservedUntil);
           const claimed = { kind: 'claimed', worker, fencingToken: token, notBefore: WallTime.of(notBefore) } as const;
-          return [saysWhen ? { ...claimed, sentAt: effect.sentAt } : claimed];
+          return [echoesSentAt ? { ...claimed, sentAt: effect.sentAt } : claimed];
         }
         const { fencingToken } = effect;
         if (fencingToken !== row.token || now >= row.until) return [{ kind: 'lost', fencingToken }];
@@ -83,7 +83,7 @@ const workerIdLease = (saysWhen: boolean): KernelSubject<WorkerIdLeaseInput, Ask
           return [];
         }
         rows[worker] = { ...row, until: now + TTL_MS, reserved: Math.max(row.reserved, effect.reservedUntil) };
-        return [{ kind: 'renewed', fencingToken, ...(saysWhen && { sentAt: effect.sentAt }) }];
+        return [{ kind: 'renewed', fencingToken, ...(echoesSentAt && { sentAt: effect.sentAt }) }];
       },
       broken(now) {
         const grant = kernel.lease.grant(now as Instant);
@@ -91,25 +91,29 @@ const workerIdLease = (saysWhen: boolean): KernelSubject<WorkerIdLeaseInput, Ask
         const { worker, fencingToken, notBefore = 0, notAfter } = grant;
         const row = rows[worker]!;
         if (row.token !== fencingToken || now >= row.until)
-          return `number ${worker} is used under token ${fencingToken} when the registry has given it away under ${row.token}`;
+          return `worker ID ${worker} is used with token ${fencingToken} after it expired or was reassigned (token ${row.token})`;
         const before = used[worker]!;
         if (before.token !== fencingToken && notBefore < before.time)
-          return `number ${worker} may make ids from ${notBefore} on, and another has used it up to ${before.time}`;
-        if (notAfter > row.reserved) return `ids are made up to ${notAfter}, and only ${row.reserved} is reserved`;
-        // A generator that borrows from the future uses all that it may.
+          return `worker ID ${worker} may issue IDs from ${notBefore}, but its previous holder used it until ${before.time}`;
+        if (notAfter > row.reserved)
+          return `IDs may be issued until ${notAfter}, but the reservation ends at ${row.reserved}`;
+        // Assume the worst case: a generator that borrows future timestamps uses the whole reservation.
         used[worker] = { token: fencingToken, time: notAfter };
         return undefined;
       },
       unfinished: (now) =>
-        isStarted && kernel.lease.grant(now as Instant) === undefined ? 'it has no number' : undefined,
+        isStarted && kernel.lease.grant(now as Instant) === undefined ? 'no worker ID was acquired' : undefined,
     };
   },
 });
 
-/** What `next` gives, as text that sorts as the ids are meant to; undefined when there is none now. */
+/** Returns the next ID as sortable text, or undefined if none can be issued at this time. */
 type Next = (now: WallTime) => string | undefined;
 
-/** Ids at times that stand still, run and go back a little; and at times that are none, which are refused by name and change nothing. */
+/**
+ * Generates IDs while the clock stalls, advances and steps back. An invalid time must be rejected with an error that
+ * names `now`.
+ */
 const generator =
   (open: (fill: (target: Uint8Array) => void) => Next, isSorted = true): Trial =>
   (random) => {
@@ -123,24 +127,24 @@ const generator =
       if (random(4) === 0) now += random(2_000) - 900;
       if (random(8) === 0) {
         try {
-          return `it makes ${next(WallTime.of([Number.NaN, Number.POSITIVE_INFINITY, -1, 1e300][random(4)]!))} at a time that is none`;
+          return `generated ${next(WallTime.of([Number.NaN, Number.POSITIVE_INFINITY, -1, 1e300][random(4)]!))} at an invalid time`;
         } catch (error) {
-          if (!String(error).includes('now')) return `it does not name now: ${error}`;
+          if (!String(error).includes('now')) return `the error does not name the argument now: ${error}`;
         }
       }
       const id = next(WallTime.of(now));
       if (id === undefined) continue;
-      if (made.has(id)) return `it makes ${id} twice`;
-      if (isSorted && id <= last) return `it makes ${id} after ${last}`;
+      if (made.has(id)) return `generated ${id} twice`;
+      if (isSorted && id <= last) return `generated ${id} after ${last}`;
       made.add(id);
       last = id;
     }
-    return made.size > 20 ? undefined : `of 100 ids it made ${made.size}`;
+    return made.size > 20 ? undefined : `generated only ${made.size} of 100 IDs`;
   };
 
 export const ids = {
   'worker id lease': trial(workerIdLease(true)),
-  'worker id lease, answers that do not name their question': trial(workerIdLease(false)),
+  'worker id lease, responses without sentAt': trial(workerIdLease(false)),
   snowflake: generator(() => {
     const snowflake = new Snowflake({ worker: 7, clock: { kind: 'borrow', maxMs: 60_000 } });
     return (now) => {

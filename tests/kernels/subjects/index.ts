@@ -20,7 +20,7 @@ import { sketches } from './sketches.ts';
 import { time } from './time.ts';
 import { transactions } from './transactions.ts';
 
-/** By family of patterns, then by kernel. */
+/** All trials, by pattern family and then by kernel name. */
 export const subjects: Readonly<Record<string, Readonly<Record<string, Trial>>>> = {
   actors,
   cells,

@@ -5,7 +5,9 @@ import { trial } from '../trial.ts';
 const GOOD = 1;
 const BAD = 0;
 
-/** Three copies, of which any may be damaged or away. A good one is found if there is one that answers, and then mends the others. */
+/**
+ * Three replicas, each intact, corrupt or missing. The read must end once, and may return or write only intact data.
+ */
 const verifiedRead: KernelSubject<VerifiedReadInput<string>, VerifiedReadEffect<string>> = {
   open(random) {
     const sources = ['a', 'b', 'c'];
@@ -14,7 +16,7 @@ const verifiedRead: KernelSubject<VerifiedReadInput<string>, VerifiedReadEffect<
     const ends: string[] = [];
     const answered = new Set<string>();
     let hasStarted = false;
-    let wrong: string | undefined;
+    let violation: string | undefined;
     return {
       kernel: {
         get deadline() {
@@ -26,8 +28,9 @@ const verifiedRead: KernelSubject<VerifiedReadInput<string>, VerifiedReadEffect<
           for (const effect of out) {
             if (effect.kind === 'done' || effect.kind === 'failed') ends.push(effect.kind);
             if ((effect.kind === 'done' || effect.kind === 'repair') && effect.bytes[0] !== GOOD)
-              wrong = `${effect.kind} with a copy that is not good`;
-            if (effect.kind === 'repair' && copies.get(effect.source) === GOOD) wrong = 'a good copy is replaced';
+              violation = `the ${effect.kind} effect carries corrupt data`;
+            if (effect.kind === 'repair' && copies.get(effect.source) === GOOD)
+              violation = 'an intact replica was overwritten';
           }
         },
       },
@@ -43,8 +46,8 @@ const verifiedRead: KernelSubject<VerifiedReadInput<string>, VerifiedReadEffect<
         if (random(4) === 0) return [{ kind: 'error', source }];
         return [{ kind: 'copy', source, bytes: copy === undefined ? undefined : Uint8Array.of(copy) }];
       },
-      broken: () => wrong ?? (ends.length > 1 ? `it ends ${ends.length} times` : undefined),
-      unfinished: () => (hasStarted && ends.length === 0 ? 'the read has not ended' : undefined),
+      broken: () => violation ?? (ends.length > 1 ? `the read completed ${ends.length} times` : undefined),
+      unfinished: () => (hasStarted && ends.length === 0 ? 'the read did not complete' : undefined),
     };
   },
 };

@@ -1,7 +1,10 @@
 import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
 import type { Trial } from '../trial.ts';
 
-/** Callers come and leave, other processes take permits, and answers come in any order, twice, or as failures. It has no time, so there is none here. */
+/**
+ * Callers arrive and leave while other processes acquire permits. Responses are reordered, duplicated or fail. This
+ * kernel has no timers, so the trial has no clock.
+ */
 export const leaseSemaphore: Trial = (random) => {
   const size = 1 + random(3);
   const semaphore = new LeaseSemaphore<number>({ size });
@@ -15,11 +18,13 @@ export const leaseSemaphore: Trial = (random) => {
     for (const effect of out) {
       if (effect.kind === 'ask') asked.set(effect.id, { ...effect });
       else if (effect.kind === 'withdraw') asked.get(effect.id)!.isWithdrawn = true;
-      else if ('caller' in effect && !wanting.delete(effect.caller)) broken ??= `${effect.kind} for who wants nothing`;
+      else if ('caller' in effect && !wanting.delete(effect.caller))
+        broken ??= `${effect.kind} effect for a caller that is not waiting`;
     }
     const standing = [...asked.values()].filter(({ waits, isWithdrawn }) => waits && !isWithdrawn);
-    if (new Set(standing.map(({ permit }) => permit)).size < standing.length) broken ??= 'a permit is awaited twice';
-    if (wanting.size === 0 && standing.length > 0) broken ??= 'a permit is awaited for nobody';
+    if (new Set(standing.map(({ permit }) => permit)).size < standing.length)
+      broken ??= 'two requests wait for the same permit';
+    if (wanting.size === 0 && standing.length > 0) broken ??= 'a request waits for a permit although no caller does';
     return out.filter(({ kind }) => kind === 'admit' || kind === 'release').length;
   };
   const answer = (id: number, fails: boolean): void => {
@@ -28,8 +33,9 @@ export const leaseSemaphore: Trial = (random) => {
     const kind = fails ? 'failed' : taken.has(permit) ? 'refused' : 'granted';
     asked.delete(id);
     if (kind === 'granted') taken.add(permit);
-    if (step({ kind, id }) !== (kind === 'granted' ? 1 : 0)) broken ??= 'a lease goes not to one caller, or back';
-    if (random(4) === 0 && step({ kind, id }) > 0) broken ??= 'an answer counts twice';
+    if (step({ kind, id }) !== (kind === 'granted' ? 1 : 0))
+      broken ??= 'a response did not admit or release exactly the permits it granted';
+    if (random(4) === 0 && step({ kind, id }) > 0) broken ??= 'a duplicate response took effect';
   };
   for (let caller = 0; caller < 100; caller++) {
     const move = random(8);
@@ -48,5 +54,8 @@ export const leaseSemaphore: Trial = (random) => {
     taken.clear();
     answer([...asked.keys()][0]!, false);
   }
-  return broken ?? (wanting.size + asked.size > 0 ? 'all is well again, and yet somebody waits' : undefined);
+  return (
+    broken ??
+    (wanting.size + asked.size > 0 ? 'a caller or request is still waiting after the faults ended' : undefined)
+  );
 };

@@ -18,15 +18,15 @@ import { leaseSemaphore } from './lease-semaphore.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
-/** The leases of a replicated state, kept by this node in some terms. */
+/** Replicated leases, whose expiry this node tracks during the terms in which it leads. */
 const leaseTable: KernelSubject<LeaseTableInput, LeaseTableEffect> = {
   open(random) {
     const kernel = new LeaseTable();
     const leases = new Map<number, { id: number; ttlMs: number }>();
-    /** Until when each lease lives at least. */
+    /** The earliest permitted expiry of each lease. */
     const promised = new Map<number, number>();
     let term = 0;
-    let isKeeper = false;
+    let isLeader = false;
     let lastId = 0;
     const promise = (id: number, now: number): void => {
       promised.set(id, Math.max(promised.get(id) ?? 0, now + leases.get(id)!.ttlMs));
@@ -35,17 +35,17 @@ const leaseTable: KernelSubject<LeaseTableInput, LeaseTableEffect> = {
     return {
       kernel,
       move(now) {
-        const fate = random(6);
+        const choice = random(6);
         const id = 1 + random(lastId + 1);
-        if (!isKeeper || fate === 0) {
-          isKeeper = !isKeeper;
+        if (!isLeader || choice === 0) {
+          isLeader = !isLeader;
           term += 1;
           promised.clear();
-          if (!isKeeper) return { kind: 'demote' };
+          if (!isLeader) return { kind: 'demote' };
           for (const known of leases.keys()) promise(known, now);
           return { kind: 'promote', term, leases: [...leases.values()], extendMs: random(2_000) };
         }
-        if (fate > 3) return leases.has(id) ? { kind: 'renew', id } : undefined;
+        if (choice > 3) return leases.has(id) ? { kind: 'renew', id } : undefined;
         lastId += 1;
         const lease = { id: lastId, ttlMs: 1 + random(60_000) };
         leases.set(lastId, lease);
@@ -53,8 +53,8 @@ const leaseTable: KernelSubject<LeaseTableInput, LeaseTableEffect> = {
         return { kind: 'granted', ...lease };
       },
       calm: (now) => {
-        if (isKeeper) return [];
-        isKeeper = true;
+        if (isLeader) return [];
+        isLeader = true;
         term += 1;
         for (const known of leases.keys()) promise(known, now);
         return [{ kind: 'promote', term, leases: [...leases.values()], extendMs: 0 }];
@@ -62,34 +62,34 @@ const leaseTable: KernelSubject<LeaseTableInput, LeaseTableEffect> = {
       isLocal: ({ kind }) => kind !== 'expire',
       answer(effect) {
         if (effect.kind === 'renewed' && leases.has(effect.id)) promise(effect.id, steppedAt);
-        // What it asks for goes through the log, which knows the term.
-        if (effect.kind !== 'expire' || effect.term !== term || !isKeeper) return [];
+        // Expiry goes through the replicated log, which rejects requests from an earlier term.
+        if (effect.kind !== 'expire' || effect.term !== term || !isLeader) return [];
         leases.delete(effect.id);
         promised.delete(effect.id);
         return [{ kind: 'revoked', id: effect.id }];
       },
       broken(now) {
         steppedAt = now;
-        if (!isKeeper) return undefined;
+        if (!isLeader) return undefined;
         for (const [id, until] of promised) {
           const left = kernel.remainingMs(id, Instant.of(now));
           if (now < until && (left === undefined || left < until - now))
-            return `lease ${id} has ${left} ms left of ${until - now}`;
+            return `lease ${id} has ${left} ms left, expected at least ${until - now}`;
         }
         return undefined;
       },
-      unfinished: () => (leases.size === 0 ? undefined : `${leases.size} leases have not ended`),
+      unfinished: () => (leases.size === 0 ? undefined : `${leases.size} leases never expired`),
     };
   },
 };
 
-/** Owners that ask, ask again, give back and end, against a list of who came first. */
+/** Owners acquire, reacquire, release and expire. The table is compared with a FIFO queue per lock. */
 const lockTable: Trial = (random) => {
   const table = new LockTable();
   const out: LockTableEffect[] = [];
   const queues = new Map<string, { owner: string; mode: 'exclusive' | 'shared'; token: number }[]>();
   const lastTokens = new Map<string, number>();
-  /** The first, and if he shares all behind him that do, too. */
+  /** Returns the head of the queue if it is exclusive, otherwise the leading run of shared requests. */
   const holdersOf = (key: string) => {
     const queue = queues.get(key) ?? [];
     const end = queue.findIndex(({ mode }) => mode === 'exclusive');
@@ -99,13 +99,13 @@ const lockTable: Trial = (random) => {
     const key = `lock ${random(2)}`;
     const owner = NAMES[random(NAMES.length)]!;
     const queue = queues.get(key) ?? [];
-    const fate = random(8);
-    if (fate < 5) {
+    const choice = random(8);
+    if (choice < 5) {
       const mode = random(2) === 0 ? 'exclusive' : 'shared';
       table.step({ kind: 'acquire', key, owner, mode, waits: true }, out);
       if (!queue.some((one) => one.owner === owner)) queues.set(key, [...queue, { owner, mode, token: 0 }]);
     } else {
-      const isEnded = fate === 7;
+      const isEnded = choice === 7;
       table.step(isEnded ? { kind: 'ended', owner } : { kind: 'release', key, owner }, out);
       for (const [name, before] of queues)
         if (isEnded || name === key)
@@ -125,7 +125,7 @@ const lockTable: Trial = (random) => {
           return `${each} ${token === undefined ? 'does not hold' : 'holds'} ${name}, which ${holders.map((one) => one.owner)} should hold`;
         if (own === undefined || token === undefined) continue;
         if (own.token === 0 && own === first && token <= lastToken)
-          return `token ${token} of ${name} comes after ${lastToken}`;
+          return `token ${token} of ${name} is not greater than the previous token ${lastToken}`;
         if (own.token !== 0 && own.token !== token) return `the token of ${each} went from ${own.token} to ${token}`;
         own.token = token;
       }
@@ -133,7 +133,7 @@ const lockTable: Trial = (random) => {
     }
   }
   for (const owner of NAMES) table.step({ kind: 'ended', owner }, out);
-  return table.size === 0 ? undefined : `${table.size} locks are held by nobody`;
+  return table.size === 0 ? undefined : `${table.size} locks remain after all owners ended`;
 };
 
 interface Change extends Version<string, Change> {
@@ -151,14 +151,17 @@ class Listener {
     this.low = low;
     this.from = from || next;
     this.watcher = watch.watch({ low, high: undefined, single: false }, from, (notice) => {
-      if (this.ended !== undefined) this.ended = 'it hears something after its end';
+      if (this.ended !== undefined) this.ended = 'a watcher was notified after it was cancelled';
       else if (notice.kind === 'events') this.heard.push(...notice.events.map(({ revision }) => revision));
       else if (notice.kind === 'canceled') this.ended = notice.why;
     });
   }
 }
 
-/** Watchers of a store that is written, compacted and flushed in any order: each hears every change once and in order, or that some are gone. */
+/**
+ * Writes, compactions and flushes in random order. Each watcher must receive every change once and in order, or be
+ * cancelled as compacted.
+ */
 const stateWatch: Trial = (random) => {
   const store = new VersionedStore<string, Change>(new SortedArrayMap());
   const watch = new StateWatch<Change>(store, { keyOf: ({ cell }) => cell.key, noticeEventsMax: 1 + random(3) });
@@ -166,19 +169,19 @@ const stateWatch: Trial = (random) => {
   const listeners: Listener[] = [];
   const oneOf = <T>(all: readonly T[]): T => all[random(all.length)]!;
   for (let step = 0; step < 80; step++) {
-    const fate = random(8);
-    if (fate < 4) {
+    const choice = random(8);
+    if (choice < 4) {
       const cell = store.cellFor(oneOf(NAMES));
       store.write({ cell, revision: store.revision + 1, deleted: false, previous: cell.newest });
       store.commit();
       written.push({ revision: store.revision, key: cell.key });
-    } else if (fate === 4) {
+    } else if (choice === 4) {
       store.compact(Math.max(store.compactRevision, store.revision - random(3)));
       store.prune(1 + random(100));
-    } else if (fate === 5) {
+    } else if (choice === 5) {
       const from = random(2) * random(store.revision + 3);
       listeners.push(new Listener(watch, oneOf(NAMES), from, store.revision + 1));
-    } else if (fate === 6 && listeners.length > 0) {
+    } else if (choice === 6 && listeners.length > 0) {
       const { watcher } = oneOf(listeners);
       if (random(2) === 0) watcher.pause();
       else watcher.resume();
@@ -189,13 +192,13 @@ const stateWatch: Trial = (random) => {
   for (const { low, from, heard, ended } of listeners) {
     const due = written.filter(({ revision, key }) => revision >= from && key >= low).map(({ revision }) => revision);
     const expected = ended === undefined ? due : due.slice(0, heard.length);
-    if (heard.join() !== expected.join()) return `from ${from} on it heard ${heard}, not ${due}`;
+    if (heard.join() !== expected.join()) return `a watcher from revision ${from} received ${heard}, expected ${due}`;
     if (ended !== undefined && ended !== 'compacted') return ended;
   }
   return undefined;
 };
 
-/** What keeps timers, by what it is asked. */
+/** A common interface to the timer queues under test. */
 interface Timers {
   start(name: number, dueAt: number): void;
   stop(name: number): void;
@@ -203,7 +206,7 @@ interface Timers {
   deadline(): number | undefined;
 }
 
-/** Timers that are started, stopped and started again, while time jumps: none too early, none forgotten. `lateMs`: how late one may be. */
+/** Timers are started, stopped and restarted while time jumps. None may fire early or more than `lateMs` late. */
 const timers =
   (open: (now: number) => Timers, lateMs: number): Trial =>
   (random) => {
@@ -223,14 +226,14 @@ const timers =
       } else now += random(2 ** random(40));
       for (let taken = kept.takeDue(now); taken !== undefined; taken = kept.takeDue(now)) {
         const dueAt = due.get(taken.name);
-        if (dueAt === undefined) return `timer ${taken.name} comes, and was stopped`;
-        if (dueAt > now) return `timer ${taken.name} comes at ${now}, due at ${dueAt}`;
+        if (dueAt === undefined) return `timer ${taken.name} fired after it was stopped`;
+        if (dueAt > now) return `timer ${taken.name} fired at ${now} but is due at ${dueAt}`;
         due.delete(taken.name);
       }
       const first = Math.min(...due.values());
-      if (first + lateMs <= now) return `at ${now} a timer that was due at ${first} has not come`;
+      if (first + lateMs <= now) return `a timer due at ${first} has not fired at ${now}`;
       const deadline = kept.deadline();
-      if ((deadline ?? first) > first + lateMs) return `the deadline is ${deadline}, and ${first} is due`;
+      if ((deadline ?? first) > first + lateMs) return `the deadline is ${deadline}, but a timer is due at ${first}`;
     }
     return undefined;
   };

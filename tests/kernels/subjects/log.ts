@@ -4,7 +4,10 @@ import type { Trial } from '../trial.ts';
 
 const ODD = [Number.NaN, Number.POSITIVE_INFINITY, -1, 0.5, 2 ** 53];
 
-/** Records of four keys, kept, compacted and retained, beside a list of them; and numbers that are none. */
+/**
+ * Appends, compacts and expires records of four keys, and passes invalid numbers. The log is compared with a plain
+ * list.
+ */
 const memoryLog: Trial = (random) => {
   const log = new MemoryLog({
     roll: { segmentBytesMax: 60 },
@@ -34,10 +37,10 @@ const memoryLog: Trial = (random) => {
         break;
       case 3:
         if (log.retain(at).length > 0 && log.startOffset > Math.min(high, held))
-          return `records from ${log.startOffset} on are left, of which ${held} on are needed`;
+          return `retention moved the start to ${log.startOffset}, past the high-water mark or the hold at ${held}`;
         break;
       case 4: {
-        // What is odd is refused or means something; in no case is what was written lost, or one more there.
+        // An unusual number may be rejected or accepted, but must never add or remove a record.
         const tries = [
           () => log.advance(Number.NaN),
           () => log.hold(Number.NaN),
@@ -53,11 +56,12 @@ const memoryLog: Trial = (random) => {
         try {
           tries[tried]!();
         } catch (error) {
-          if (!(error instanceof Error) || error instanceof TypeError) return `it fails with ${error}`;
+          if (!(error instanceof Error) || error instanceof TypeError)
+            return `an invalid number caused an unexpected error: ${error}`;
         }
         const after = log.read(0, 1e3).map(({ offset }) => offset);
         if (after.join() !== before.join() || log.endOffset !== written.length)
-          return `after ${tries[tried]} (${odd}) it has ${after} of ${log.endOffset}, not ${before} of ${written.length}`;
+          return `after ${tries[tried]} (${odd}) the log has offsets ${after} of ${log.endOffset}, expected ${before} of ${written.length}`;
         break;
       }
       default:
@@ -67,13 +71,13 @@ const memoryLog: Trial = (random) => {
             at,
           ) !== written.length
         )
-          return `record ${written.length} has another offset`;
+          return `record ${written.length} was appended at the wrong offset`;
         written.push({ key, value, at: now });
     }
     const read = log.read(0, 1e3);
     for (const record of read) {
       const { key: of, value: is } = written[record.offset]!;
-      if (record.offset >= high) return `record ${record.offset} is read before it is on a quorum`;
+      if (record.offset >= high) return `record ${record.offset} is readable above the high-water mark`;
       if (record.key !== of || (record.value === undefined ? undefined : new TextDecoder().decode(record.value)) !== is)
         return `record ${record.offset} is not the one that was written`;
     }
@@ -86,7 +90,7 @@ const memoryLog: Trial = (random) => {
   return undefined;
 };
 
-/** Streams that share segments; none may go while it has an entry that somebody needs. */
+/** Streams share segments. A segment is removable exactly when no stream needs any of its entries. */
 const lowWaterMark: Trial = (random) => {
   const mark = new LowWaterMark();
   const segments: { readonly id: number; entries: { readonly stream: number; readonly index: number }[] }[] = [];
@@ -119,8 +123,8 @@ const lowWaterMark: Trial = (random) => {
         const { removable } = mark;
         const mayGo = segments.length > 1 && needed().length === 0;
         if (removable !== undefined && !mayGo)
-          return `segment ${removable} may go, and has ${JSON.stringify(needed())}`;
-        if (removable === undefined && mayGo) return `nobody needs segment ${segments[0]!.id}, and it may not go`;
+          return `segment ${removable} is removable but holds the needed entries ${JSON.stringify(needed())}`;
+        if (removable === undefined && mayGo) return `segment ${segments[0]!.id} is unused but not removable`;
         if (removable === undefined) break;
         mark.removed(removable);
         segments.shift();

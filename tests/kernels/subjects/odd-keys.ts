@@ -1,17 +1,17 @@
-/** Keys as programs have them: text, numbers out of a database, and text that was cut in the middle of a character. */
+/** Awkward keys that real programs pass: unusual strings, numeric database IDs and truncated Unicode. */
 const TEXTS = ['', 'a', 'ann', '7', '0', 'häuser', '\u{1F44B}', 'x'.repeat(40), 'toString', '__proto__'];
 
 export type Random = (bound: number) => number;
 
-/** Typed as text, which is what programs without types can also hand over as a number. */
+/** Returns a string or a number. It is typed as a string, because only untyped callers can pass numbers. */
 export function someKey(random: Random): string {
   return random(2) === 0 ? TEXTS[random(TEXTS.length)]! : (random(1_000) as unknown as string);
 }
 
-/** Half of them were cut in the middle of a character, and cannot be written as UTF-8. */
+/** Returns a string that, half of the time, ends in a lone surrogate and so cannot be encoded as UTF-8. */
 export function someText(random: Random): string {
   const text = `${TEXTS[random(TEXTS.length)]}\u{1F44B}`;
   return random(2) === 0 ? text : text.slice(0, -1);
 }
 
-export const isCut = (text: string): boolean => !text.endsWith('\u{1F44B}');
+export const hasLoneSurrogate = (text: string): boolean => !text.endsWith('\u{1F44B}');

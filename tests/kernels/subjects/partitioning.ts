@@ -10,7 +10,10 @@ const placements = [
   (ids: readonly string[]): Placement => Rendezvous.of(ids.map((id) => ({ id }))),
 ];
 
-/** A key has one owner, whatever its type; many keys have many; and only the keys of a node that leaves get another one. */
+/**
+ * A key has the same owner as a number and as a string, keys spread over the nodes, and only a removed node's keys
+ * move.
+ */
 function placementTrial(random: Random): string | undefined {
   const place = placements[random(placements.length)]!;
   const all = place(NODES);
@@ -22,16 +25,14 @@ function placementTrial(random: Random): string | undefined {
     const key = i % 2 === 0 ? someKey(random) : ((first + i) as unknown as string);
     const owner = all.ownerOf(key);
     owners.add(owner);
-    if (owner !== all.ownerOf(String(key))) return `${key} has one owner as a number and another one as text`;
+    if (owner !== all.ownerOf(String(key))) return `${key} has different owners as a number and as a string`;
     if (owner !== gone && rest.ownerOf(key) !== owner)
-      return `${key} moves from ${owner}, which is still there, when ${gone} leaves`;
+      return `${key} moved from ${owner} when only ${gone} was removed`;
   }
-  return owners.size < 3
-    ? `${KEYS} keys, most of them different, have ${owners.size} owners of ${NODES.length}`
-    : undefined;
+  return owners.size < 3 ? `${KEYS} keys map to only ${owners.size} of ${NODES.length} nodes` : undefined;
 }
 
-/** Keys are spread over partitions, and the same ones are found again. */
+/** Numeric keys spread over the partitions, and map to the same partition as their string form. */
 function partitionTrial(random: Random): string | undefined {
   const partitions = 16;
   const maglev = Maglev.of(
@@ -48,10 +49,10 @@ function partitionTrial(random: Random): string | undefined {
     const used = new Set<number>();
     for (let i = 0; i < KEYS; i++) {
       const key = (first + i) as unknown as string;
-      if (way(key) !== way(String(key))) return `${key} is in one partition as a number and in another one as text`;
+      if (way(key) !== way(String(key))) return `${key} has different partitions as a number and as a string`;
       used.add(way(key));
     }
-    if (used.size < 3) return `${KEYS} different keys are in ${used.size} partitions by way ${at}`;
+    if (used.size < 3) return `method ${at} maps ${KEYS} keys to only ${used.size} partitions`;
   }
   return undefined;
 }

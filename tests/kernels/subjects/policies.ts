@@ -16,7 +16,7 @@ import {
 import { type Call, type PolicyRun, policyTrial } from '../policy-trial.ts';
 import type { Trial } from '../trial.ts';
 
-function under(...policies: Policy[]): Pick<PolicyRun, 'run'> {
+function composed(...policies: Policy[]): Pick<PolicyRun, 'run'> {
   const pipeline = compose(...policies);
   return { run: (operation, options) => pipeline.run(operation, options) };
 }
@@ -25,31 +25,31 @@ const isRunning = ({ attempts }: Call): boolean => attempts.some(({ endedAt }) =
 
 const hasCode = (error: unknown, code: string): boolean => error instanceof ResilienceError && error.code === code;
 
-/** Nobody overtakes those who wait. */
+/** Checks FIFO order: reports a call that was sent while an earlier call is still queued. */
 function overtaken(call: Call, calls: readonly Call[]): string | undefined {
   const passed = calls.slice(0, calls.indexOf(call)).some((other) => other.attempts.length === 0 && waits(other));
-  return passed ? 'a call overtakes one that has waited for longer' : undefined;
+  return passed ? 'a call was sent ahead of an earlier queued call' : undefined;
 }
 
-const waits = ({ heardAt, caller }: Call): boolean => heardAt === undefined && !caller.signal.aborted;
+const waits = ({ settledAt, caller }: Call): boolean => settledAt === undefined && !caller.signal.aborted;
 
-/** Every request so far, and the last one, within any time that ends with it: the burst, and what the rate allows. */
+/** In every interval that ends at the latest request, the request count may not exceed the burst plus the refill. */
 const rateLimit = policyTrial((time, random) => {
   const ratePerSecond = 1 + random(20);
   const burst = 1 + random(4);
   const sentAt: number[] = [];
   return {
-    ...under(new RateLimit(time, { ratePerSecond, burst, waitMaxMs: 60_000 })),
-    sent(call, now, calls) {
+    ...composed(new RateLimit(time, { ratePerSecond, burst, waitMaxMs: 60_000 })),
+    onSent(call, now, calls) {
       sentAt.push(now);
       for (const [at, from] of sentAt.entries()) {
         const allowed = burst + ((now - from) * ratePerSecond) / 1000;
         if (sentAt.length - at > allowed + 0.01)
-          return `${sentAt.length - at} calls leave within ${now - from} ms, with ${ratePerSecond} a second and ${burst} at once`;
+          return `${sentAt.length - at} calls were sent within ${now - from} ms, with a rate of ${ratePerSecond}/s and a burst of ${burst}`;
       }
       return overtaken(call, calls);
     },
-    // One before it may have left with a token that was still to come.
+    // Allow two token intervals, because the previous call may have borrowed a future token.
     callMs: 2_000 / ratePerSecond + 20,
   };
 });
@@ -57,10 +57,12 @@ const rateLimit = policyTrial((time, random) => {
 const bulkhead = policyTrial((_time, random) => {
   const concurrentMax = 1 + random(3);
   return {
-    ...under(new Bulkhead({ concurrentMax, waitersMax: random(20) })),
-    sent(call, _now, calls) {
+    ...composed(new Bulkhead({ concurrentMax, waitersMax: random(20) })),
+    onSent(call, _now, calls) {
       const running = calls.filter(isRunning).length;
-      return running > concurrentMax ? `${running} calls run of ${concurrentMax}` : overtaken(call, calls);
+      return running > concurrentMax
+        ? `${running} calls are running, but the limit is ${concurrentMax}`
+        : overtaken(call, calls);
     },
   };
 });
@@ -68,9 +70,9 @@ const bulkhead = policyTrial((_time, random) => {
 const limitConcurrency = policyTrial((time) => {
   const policy = new LimitConcurrency(time, { waitersMax: 100 });
   return {
-    ...under(policy),
-    sent: (call, _now, calls) => overtaken(call, calls),
-    broken: () => (policy.limit >= 1 ? undefined : `its limit is ${policy.limit}`),
+    ...composed(policy),
+    onSent: (call, _now, calls) => overtaken(call, calls),
+    broken: () => (policy.limit >= 1 ? undefined : `the concurrency limit fell to ${policy.limit}`),
   };
 });
 
@@ -80,36 +82,40 @@ const circuitBreaker = policyTrial((time, random) => {
   let openedAt = Number.NEGATIVE_INFINITY;
   let failures = 0;
   return {
-    ...under(breaker),
-    sent: (_call, now) =>
+    ...composed(breaker),
+    onSent: (_call, now) =>
       breaker.state === 'open' || now < openedAt + openMs - 1e-3
-        ? `a call is let through ${now - openedAt} ms after it opened`
+        ? `a call was sent ${now - openedAt} ms after the circuit opened`
         : undefined,
-    heard(call, now) {
+    onSettled(call, now) {
       if (call.error instanceof Error && call.error.message === '503') failures += 1;
       if (breaker.state !== 'open') openedAt = Number.NEGATIVE_INFINITY;
       else if (openedAt === Number.NEGATIVE_INFINITY) openedAt = now;
-      return breaker.state !== 'closed' && failures < 3 ? `it opens after ${failures} failures of 3` : undefined;
+      return breaker.state !== 'closed' && failures < 3
+        ? `the circuit opened after only ${failures} of 3 failures`
+        : undefined;
     },
     recoversMs: 4 * openMs,
   };
 });
 
-/** An answer that is there in time counts, however late it is looked at. */
+/** A response that arrived in time must be accepted, even if a blocked event loop handles it late. */
 const timeout = policyTrial((time, random) => {
   const timeoutMs = 50 + random(2_000);
   return {
-    ...under(new Timeout(time, { timeoutMs })),
-    heard({ error, madeAt, busyMsBefore, attempts }, now) {
+    ...composed(new Timeout(time, { timeoutMs })),
+    onSettled({ error, madeAt, busyMsBefore, attempts }, now) {
       const waitedMs = now - madeAt;
       const [attempt] = attempts;
       if (hasCode(error, 'timed-out') && attempt!.answersAt < madeAt + timeoutMs)
-        return `a call is given up whose answer is there after ${attempt!.answersAt - madeAt} ms of ${timeoutMs}`;
+        return `a call timed out although its response arrived after ${attempt!.answersAt - madeAt} of ${timeoutMs} ms`;
       if (hasCode(error, 'timed-out') && waitedMs < timeoutMs - 1e-3)
-        return `a call is given up after ${waitedMs} ms of ${timeoutMs}`;
+        return `a call timed out after only ${waitedMs} of ${timeoutMs} ms`;
       const busyMs = time.busyMs - busyMsBefore;
-      // A timer that was late gives those that wait up to their own time once more, twice at most.
-      return waitedMs > 3 * (timeoutMs + busyMs) + 10 ? `a call took ${waitedMs} ms of ${timeoutMs}` : undefined;
+      // When its timer fires late, the policy extends a call by up to its timeout, at most twice.
+      return waitedMs > 3 * (timeoutMs + busyMs) + 10
+        ? `a call took ${waitedMs} ms with a timeout of ${timeoutMs} ms`
+        : undefined;
     },
   };
 });
@@ -118,49 +124,52 @@ const retry = policyTrial((time, random) => {
   const attemptsMax = 2 + random(3);
   const budget = random(2) === 0 ? undefined : new RetryBudget({ reservePerSecond: 1_000 });
   return {
-    ...under(
+    ...composed(
       new Retry(time, () => random(1_000) / 1_000, { attemptsMax, backoff: { baseMs: 10 }, ...(budget && { budget }) }),
     ),
-    sent({ attempts }, now) {
+    onSent({ attempts }, now) {
       const before = attempts.at(-2);
-      if (attempts.length > attemptsMax) return `there are ${attempts.length} attempts of ${attemptsMax}`;
+      if (attempts.length > attemptsMax)
+        return `a call made ${attempts.length} attempts, but the limit is ${attemptsMax}`;
       if (before === undefined) return undefined;
-      if (before.error === undefined) return 'a call is tried again that has not failed';
+      if (before.error === undefined) return 'a call was retried without having failed';
       const { retryAfterMs = 0 } = before.error as { retryAfterMs?: number };
       return now < before.endedAt! + retryAfterMs - 1e-3
-        ? `the service is asked again after ${now - before.endedAt!} ms, not before ${retryAfterMs} as it said`
+        ? `a call was retried after ${now - before.endedAt!} ms despite a retryAfterMs of ${retryAfterMs}`
         : undefined;
     },
-    heard: ({ error, attempts, caller }) =>
+    onSettled: ({ error, attempts, caller }) =>
       error !== undefined && attempts.length < attemptsMax && !caller.signal.aborted
-        ? `a call fails after ${attempts.length} attempts of ${attemptsMax}`
+        ? `a call failed after only ${attempts.length} of ${attemptsMax} attempts`
         : undefined,
   };
 });
 
-/** One attempt at a time leaves early for each that failed; all others wait for as long as is said. */
+/** Each failure may start one attempt early. All other attempts must wait for the hedging delay. */
 const hedge = policyTrial((time, random) => {
   const ms = 50 + random(500);
   const attemptsMax = 2 + random(3);
   return {
-    ...under(new Hedge(time, { after: { ms }, attemptsMax })),
-    sent({ attempts }, now) {
-      if (attempts.length > attemptsMax) return `there are ${attempts.length} attempts of ${attemptsMax}`;
+    ...composed(new Hedge(time, { after: { ms }, attemptsMax })),
+    onSent({ attempts }, now) {
+      if (attempts.length > attemptsMax)
+        return `a call made ${attempts.length} attempts, but the limit is ${attemptsMax}`;
       const early = attempts.filter(({ at }, i) => i > 0 && at < attempts[i - 1]!.at + ms - 1e-3).length;
       const failed = attempts.filter(({ error }) => error !== undefined).length;
       return early > failed
-        ? `at ${now} there are ${early} attempts sooner than ${ms} ms after the one before, and ${failed} have failed`
+        ? `at ${now}, ${early} attempts had started before the ${ms} ms delay, but only ${failed} had failed`
         : undefined;
     },
-    pushbacksMs: [300],
+    retryAfterChoicesMs: [300],
   };
 });
 
 const shedLoad = policyTrial((time, random) => {
   const isOverload = (error: unknown): boolean => error instanceof Error && error.message === '503';
   return {
-    ...under(new ShedLoad(time, () => random(1_000) / 1_000, { isOverload, windowMs: 2_000 })),
-    // It may refuse by chance as long as its window remembers refusals: so long that the calls of this time are further apart than that.
+    ...composed(new ShedLoad(time, () => random(1_000) / 1_000, { isOverload, windowMs: 2_000 })),
+    // The policy rejects at random while its window holds rejections. This value spaces the recovery calls further
+    // apart than the window, so that it empties.
     recoversMs: 60_000,
   };
 });
@@ -169,16 +178,16 @@ const staleWhileRevalidate = policyTrial((time) => {
   const cache = new StaleWhileRevalidate<unknown>(time, { freshMs: 100, staleMs: 1_000, refreshMaxMs: 5_000 });
   return {
     run: async (fetch, { signal }) => (await cache.get('key', fetch, signal)).value,
-    hangsForEver: true,
+    hangsForever: true,
     recoversMs: 10_000,
   };
 });
 
-/** In the order that the README gives. */
+/** The policies composed in the order that the README recommends. */
 const all = policyTrial((time, random) => {
   const draw = (): number => random(1_000) / 1_000;
   return {
-    ...under(
+    ...composed(
       new Timeout(time, { timeoutMs: 5_000 }),
       new Retry(time, draw, { backoff: { baseMs: 1 }, budget: new RetryBudget() }),
       new CircuitBreaker(time, { failureRate: 0.5, openMs: 2_000 }),

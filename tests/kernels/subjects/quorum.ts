@@ -15,11 +15,11 @@ type Random = (bound: number) => number;
 
 const votersOf = (random: Random): string[] => Array.from({ length: random(8) }, (_, at) => `voter ${at}`);
 
-/** More than half, counted anew for each question. */
+/** A naive reference implementation of a majority. An empty set of voters always agrees. */
 const isMajority = (voters: readonly string[], has: (voter: string) => boolean): boolean =>
   voters.length === 0 || 2 * voters.filter(has).length > voters.length;
 
-/** What a majority has reached and decided, of one group of voters and of two that overlap. */
+/** Compares commit indexes and vote results with the reference, for simple and joint configurations. */
 const majority: Trial = (random) => {
   for (let times = 0; times < 20; times++) {
     const [before, after] = [votersOf(random), votersOf(random)];
@@ -44,18 +44,19 @@ const majority: Trial = (random) => {
     ];
     const expected = [reached(before), Math.min(...groups.map(reached)), result([before]), result(groups)];
     if (found.join() !== expected.join())
-      return `of ${JSON.stringify([...values])} and ${JSON.stringify([...votes])} it makes ${found}, not ${expected}`;
+      return `indexes ${JSON.stringify([...values])} and votes ${JSON.stringify([...votes])} yield ${found}, expected ${expected}`;
   }
   return undefined;
 };
 
-/** A read always meets a write, whichever members are up. */
+/** Every read quorum must intersect every write quorum. */
 const meets =
   (open: (members: readonly string[], random: Random) => QuorumSystem<string>): Trial =>
   (random) => {
     const members = Array.from({ length: 1 + random(9) }, (_, at) => `member ${at}`);
     const system = open(members, random);
-    if (!system.isQuorum('read', () => true) || !system.isQuorum('write', () => true)) return 'all are no quorum';
+    if (!system.isQuorum('read', () => true) || !system.isQuorum('write', () => true))
+      return 'the set of all members is not a quorum';
     for (let times = 0; times < 50; times++) {
       const some = new Set(members.filter(() => random(2) === 0));
       if (

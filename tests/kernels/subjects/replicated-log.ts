@@ -11,7 +11,7 @@ import {
 const names = ['a', 'b', 'c'];
 const mode = { kind: 'semi-synchronous', followers: 1 } as const;
 
-/** `values`: the records themselves, which the kernels never see. */
+/** `values` carries the record contents, which the kernels themselves never see. */
 type Input = (LogInput | { readonly kind: 'fail-over' }) & {
   readonly at?: string;
   readonly values?: readonly number[];
@@ -37,7 +37,7 @@ class Replica {
   }
 }
 
-/** Three replicas of a log, and somebody who runs a failover whenever it suits him. */
+/** Three log replicas, with failovers at random times. */
 export const replicatedLog: KernelSubject<Input, Effect> = {
   calmMs: 30_000,
   pauseMaxMs: 4_000,
@@ -53,16 +53,17 @@ export const replicatedLog: KernelSubject<Input, Effect> = {
       const { start, records } = replicas.get(at)!;
       if (effect.kind === 'lost') broken ??= `records from ${effect.from} on are lost at ${at}`;
       if (effect.kind === 'acknowledged' || effect.kind === 'unknown' || effect.kind === 'refused') {
-        if (appended.get(effect.id) !== 'open') broken ??= `append ${effect.id} ends twice`;
+        if (appended.get(effect.id) !== 'open') broken ??= `append ${effect.id} completed twice`;
         appended.set(effect.id, effect.kind);
       }
       if (effect.kind === 'acknowledged' && records[effect.first - start] !== effect.id)
-        broken ??= `append ${effect.id} is acknowledged at ${effect.first}, where ${records[effect.first - start]} is`;
+        broken ??= `append ${effect.id} was acknowledged at index ${effect.first}, which holds ${records[effect.first - start]}`;
       if (effect.kind !== 'high-water-mark') return;
       for (let index = start; index < effect.index; index++) {
         const value = records[index - start]!;
         shown[index] ??= value;
-        if (shown[index] !== value) broken ??= `${at} shows ${value} as record ${index}, which was ${shown[index]}`;
+        if (shown[index] !== value)
+          broken ??= `${at} exposes ${value} at index ${index}, where ${shown[index]} was committed`;
       }
     };
     const kernel: Kernel<Input, Effect> = {
@@ -133,7 +134,7 @@ export const replicatedLog: KernelSubject<Input, Effect> = {
       unfinished() {
         if (generation === 0) return undefined;
         const leader = names.find((name) => replicas.get(name)!.kernel.status.role === 'leader');
-        if (leader === undefined) return 'nobody leads';
+        if (leader === undefined) return 'there is no leader';
         const { end } = replicas.get(leader)!.kernel.status;
         for (const [
           name,
@@ -142,10 +143,10 @@ export const replicatedLog: KernelSubject<Input, Effect> = {
           },
         ] of replicas)
           if (status.highWaterMark !== end)
-            return `${name} shows ${status.highWaterMark} of the ${end} records of ${leader}`;
+            return `the high-water mark of ${name} is ${status.highWaterMark}, but the log of ${leader} ends at ${end}`;
         for (const [id, how] of appended) {
-          if (how === 'open') return `append ${id} has not ended`;
-          if (how === 'acknowledged' && !shown.includes(id)) return `append ${id} was acknowledged, and is not there`;
+          if (how === 'open') return `append ${id} did not complete`;
+          if (how === 'acknowledged' && !shown.includes(id)) return `append ${id} was acknowledged but lost`;
         }
         return undefined;
       },

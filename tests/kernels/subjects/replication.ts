@@ -18,7 +18,7 @@ import {
 import { trial } from '../trial.ts';
 import { replicatedLog } from './replicated-log.ts';
 
-/** Writes for four nodes that come and go; of these two may have hints at a time. */
+/** Writes for four nodes that go up and down. Hints may be stored for at most two nodes at a time. */
 const hintedHandoff: KernelSubject<HintedHandoffInput, HintedHandoffEffect> = {
   open(random) {
     const targetsMax = 2;
@@ -54,7 +54,7 @@ const hintedHandoff: KernelSubject<HintedHandoffInput, HintedHandoffEffect> = {
           case 'refused': {
             const targets = new Set(hints.values());
             if (effect.why === 'too-many-targets' && (targets.size < targetsMax || targets.has(effect.target)))
-              broken ??= `a write for ${effect.target} is refused as one for too many, and hints are kept for ${[...targets]}`;
+              broken ??= `a hint for ${effect.target} was rejected as too-many-targets while hints exist only for ${[...targets]}`;
             return [];
           }
           case 'deliver':
@@ -65,10 +65,10 @@ const hintedHandoff: KernelSubject<HintedHandoffInput, HintedHandoffEffect> = {
           case 'discard':
             hints.delete(effect.id);
             if (effect.why === 'delivered' && lacking.has(effect.id))
-              broken ??= `hint ${effect.id} is forgotten as delivered, and was not`;
+              broken ??= `hint ${effect.id} was discarded as delivered but never arrived`;
             return [];
           case 'gap': {
-            // Anti-entropy brings all that was written before it began.
+            // Anti-entropy repairs every write made before it started.
             for (const [id, { target, storedAt }] of lacking)
               if (target === effect.target && storedAt <= now) lacking.delete(id);
             return [{ kind: 'repaired', target: effect.target, begunAt: Instant.of(now) }];
@@ -79,10 +79,10 @@ const hintedHandoff: KernelSubject<HintedHandoffInput, HintedHandoffEffect> = {
       },
       broken: () => broken,
       unfinished() {
-        if (kernel.count > 0) return `${kernel.count} hints are kept that are too old, or whose node is up`;
+        if (kernel.count > 0) return `${kernel.count} hints were neither delivered nor expired`;
         const gaps = new Set(kernel.gaps.map(({ target }) => target));
         for (const [id, { target }] of lacking)
-          if (!gaps.has(target)) return `${target} lacks write ${id}, and nobody says so`;
+          if (!gaps.has(target)) return `${target} lacks write ${id}, but no gap is reported`;
         return undefined;
       },
     };
@@ -91,7 +91,7 @@ const hintedHandoff: KernelSubject<HintedHandoffInput, HintedHandoffEffect> = {
 
 const READ = 2;
 
-/** One read of three replicas, while a write goes on. */
+/** One read from three replicas, concurrent with a write. */
 const readRepair: KernelSubject<ReadRepairInput<string, number>, ReadRepairEffect<string, number>> = {
   pauseMaxMs: 4_000,
   open(random) {
@@ -132,7 +132,7 @@ const readRepair: KernelSubject<ReadRepairInput<string, number>, ReadRepairEffec
             const { state } = effect;
             const having = nodes.filter((node) => state === undefined || (states.get(node) ?? 0) >= state);
             if (repair === 'blocking' && having.length < READ)
-              broken ??= `it answers ${state}, which a later read need not find: only ${having} has it`;
+              broken ??= `the read returned ${state}, which a later read could miss because only ${having} has it`;
             ends.push(`done with ${state}`);
             return [];
           }
@@ -140,25 +140,25 @@ const readRepair: KernelSubject<ReadRepairInput<string, number>, ReadRepairEffec
             ends.push(effect.why);
             return [];
           case 'corrupt':
-            broken ??= `equal states are taken for corrupt ones at ${effect.nodes}`;
+            broken ??= `equal states were reported as corrupt at ${effect.nodes}`;
             return [];
         }
       },
-      broken: () => broken ?? (ends.length > 1 ? `it ends more than once: ${ends}` : undefined),
-      unfinished: () => (hasStarted && ends.length === 0 ? 'the read has not ended' : undefined),
+      broken: () => broken ?? (ends.length > 1 ? `the read completed more than once: ${ends}` : undefined),
+      unfinished: () => (hasStarted && ends.length === 0 ? 'the read did not complete' : undefined),
     };
   },
 };
 
 const leaders = ['a', 'b', 'c', 'd'];
-/** `content`: of the neighbour whose whole state has been copied. */
+/** `content` is the full state copied from a neighbour. */
 type AtLeader = (MultiLeaderInput<string> | { readonly kind: 'restart' }) & {
   readonly at?: string;
   readonly content?: readonly string[];
 };
 type FromLeader = MultiLeaderEffect<string> & { readonly at: string };
 
-/** Leaders that all take writes; each starts again now and then with what it has, but without what it kept for others. */
+/** Leaders that all accept writes. A restart keeps a leader's data but loses its backlog of changes for the others. */
 const multiLeader: KernelSubject<AtLeader, FromLeader> = {
   calmMs: 60_000,
   open(random) {
@@ -190,7 +190,7 @@ const multiLeader: KernelSubject<AtLeader, FromLeader> = {
           for (const effect of effects) {
             if (effect.kind === 'apply') {
               const { payload } = effect.change;
-              if (content.get(at)!.has(payload)) broken ??= `${payload} is new at ${at} twice`;
+              if (content.get(at)!.has(payload)) broken ??= `${payload} was applied twice at ${at}`;
               content.get(at)!.add(payload);
             } else out.push({ ...effect, at });
           }
@@ -221,7 +221,7 @@ const multiLeader: KernelSubject<AtLeader, FromLeader> = {
   },
 };
 
-/** Reads at a follower that lags behind now and then, and forgets what a failover has lost. */
+/** Reads from a follower that sometimes lags, and sometimes loses positions in a failover. */
 const followerReads: KernelSubject<FollowerReadsInput<number>, FollowerReadsEffect<number>> = {
   open(random) {
     const replica = {
@@ -250,8 +250,8 @@ const followerReads: KernelSubject<FollowerReadsInput<number>, FollowerReadsEffe
     return {
       kernel,
       move(now) {
-        const fate = random(4);
-        if (fate === 0) {
+        const choice = random(4);
+        if (choice === 0) {
           replica.shown += random(3);
           replica.lost = random(4) === 0 ? replica.shown + 1 : -1;
           replica.status.leader = random(4) === 0 ? undefined : 'leader';
@@ -267,25 +267,25 @@ const followerReads: KernelSubject<FollowerReadsInput<number>, FollowerReadsEffe
           position,
           staleMaxMs,
           waitMaxMs,
-          otherwise: fate === 1 ? 'refuse' : 'forward',
+          otherwise: choice === 1 ? 'refuse' : 'forward',
         };
       },
       isLocal: () => true,
       answer(effect, now) {
         const read = waiting.get(effect.id);
         waiting.delete(effect.id);
-        if (read === undefined) broken ??= `read ${effect.id} ends twice`;
+        if (read === undefined) broken ??= `read ${effect.id} completed twice`;
         else if (effect.kind === 'serve') {
           const { freshAsOf } = replica.status;
           if (replica.relationTo(read.position) !== 'has')
-            broken ??= `read ${effect.id} is served before ${read.position} is shown`;
+            broken ??= `read ${effect.id} was served before position ${read.position} was visible`;
           if (freshAsOf === undefined || now - freshAsOf > read.staleMaxMs)
-            broken ??= `read ${effect.id} is served stale`;
+            broken ??= `read ${effect.id} exceeded its staleness bound`;
         }
         return [];
       },
       broken: () => broken,
-      unfinished: () => (waiting.size === 0 ? undefined : `reads ${[...waiting.keys()]} have not ended`),
+      unfinished: () => (waiting.size === 0 ? undefined : `reads ${[...waiting.keys()]} did not complete`),
     };
   },
 };

@@ -13,7 +13,9 @@ type Random = (bound: number) => number;
 
 const ATTEMPT_MAX_MS = 5_000;
 
-/** Work that fails half of the time, and whose answers get lost: in the end each item has succeeded, or is dead after its last attempt. */
+/**
+ * Attempts fail half of the time, and some results are lost. Every item must eventually succeed or be dead-lettered.
+ */
 const retryQueue: KernelSubject<RetryQueueInput<number>, RetryQueueEffect<number>> = {
   open(random) {
     const runningMax = 1 + random(3);
@@ -25,7 +27,7 @@ const retryQueue: KernelSubject<RetryQueueInput<number>, RetryQueueEffect<number
     });
     const ended = new Map<string, number>();
     let count = 0;
-    let wrong: string | undefined;
+    let violation: string | undefined;
     return {
       kernel: {
         get deadline() {
@@ -35,8 +37,9 @@ const retryQueue: KernelSubject<RetryQueueInput<number>, RetryQueueEffect<number
           queue.step(input, now, out);
           for (const effect of out) {
             if (effect.kind === 'attempt' && effect.attempt > attemptsMax)
-              wrong = `there is attempt ${effect.attempt} of ${attemptsMax}`;
-            if (effect.kind === 'attempt' && ended.has(effect.id)) wrong = `${effect.id} is tried again after its end`;
+              violation = `attempt ${effect.attempt} exceeds the limit of ${attemptsMax}`;
+            if (effect.kind === 'attempt' && ended.has(effect.id))
+              violation = `${effect.id} was retried after it was dead-lettered`;
             if (effect.kind === 'dead') ended.set(effect.id, (ended.get(effect.id) ?? 0) + 1);
           }
         },
@@ -52,15 +55,20 @@ const retryQueue: KernelSubject<RetryQueueInput<number>, RetryQueueEffect<number
         return [{ kind: 'failed', id, attempt, error: new Error('503') }];
       },
       broken: () =>
-        wrong ??
-        (queue.running > runningMax ? `${queue.running} run of ${runningMax}` : undefined) ??
-        ([...ended.values()].some((times) => times > 1) ? 'an item dies twice' : undefined),
+        violation ??
+        (queue.running > runningMax
+          ? `${queue.running} attempts are running, but the limit is ${runningMax}`
+          : undefined) ??
+        ([...ended.values()].some((times) => times > 1) ? 'an item was dead-lettered twice' : undefined),
       unfinished: () => (queue.size === 0 ? undefined : `${queue.size} items are left`),
     };
   },
 };
 
-/** Against its definition. Readings of the clock that are none are refused by name, and change nothing. */
+/**
+ * Compares the bucket with a reference model. A NaN time must be rejected with an error that names `now`, and change
+ * nothing.
+ */
 function tokenBucketTrial(random: Random): string | undefined {
   let [rate, burst] = [1 + random(20), 1 + random(10)];
   const bucket = new TokenBucket({ ratePerSecond: rate, burst });
@@ -73,9 +81,9 @@ function tokenBucketTrial(random: Random): string | undefined {
     if (random(4) === 0) {
       try {
         bucket.take(1, Number.NaN);
-        return 'it takes NaN for a time';
+        return 'the bucket accepted NaN as a time';
       } catch (error) {
-        if (!String(error).includes('now')) return `of a time that is none it says only: ${error}`;
+        if (!String(error).includes('now')) return `the error does not name the argument now: ${error}`;
       }
     }
     const count = 1 + random(3);
@@ -90,23 +98,23 @@ function tokenBucketTrial(random: Random): string | undefined {
         bucket.setRate(rate, now);
         break;
       case 2: {
-        // Taken from what is to come, and given back in any order.
+        // Reserve future tokens, then cancel the reservations out of order.
         const dueAt = [0, 1, 2].map(() => now + bucket.reserve(count, now));
         if (random(2) === 0) dueAt.reverse();
         for (const at of [...dueAt.slice(1), dueAt[0]!]) if (at !== NEVER) bucket.cancel(count, at, now);
         break;
       }
       default: {
-        // To a rounding error.
+        // Skip cases that rounding could decide either way.
         if (Math.abs(tokens - count) < 1e-6) break;
         const isThere = tokens >= count;
         if (bucket.take(count, now) !== isThere)
-          return `of ${tokens} tokens ${count} are ${isThere ? 'refused' : 'given'}`;
+          return `a request for ${count} of ${tokens} tokens was ${isThere ? 'denied' : 'granted'}`;
         if (isThere) tokens -= count;
       }
     }
     if (Math.abs(bucket.tokens(now) - tokens) > 1e-6)
-      return `it holds ${bucket.tokens(now)} tokens instead of ${tokens}`;
+      return `the bucket holds ${bucket.tokens(now)} tokens, expected ${tokens}`;
   }
   return undefined;
 }

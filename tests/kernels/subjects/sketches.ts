@@ -12,7 +12,7 @@ import { type Random, someKey } from './odd-keys.ts';
 interface Filter {
   add(key: string): void;
   has(key: string): boolean;
-  /** False when it was not there. */
+  /** Returns false if the key was absent. */
   remove?(key: string): boolean;
 }
 
@@ -23,7 +23,7 @@ const FILTERS: readonly (() => Filter)[] = [
   () => new QuotientFilter({ quotientBits: 8, remainderBits: 8 }),
 ];
 
-/** Against a set of the keys' texts: what was added is there, and of what was not, hardly anything is. */
+/** Compares a filter with exact counts. It may have no false negatives and few false positives. */
 function filterTrial(random: Random): string | undefined {
   const filter = FILTERS[random(FILTERS.length)]!();
   const counts = new Map<string, number>();
@@ -38,14 +38,15 @@ function filterTrial(random: Random): string | undefined {
       counts.set(String(key), count + 1);
     }
     for (const [text, times] of counts)
-      if (times > 0 && !filter.has(text)) return `${JSON.stringify(text)} was added ${times} times, and is not there`;
+      if (times > 0 && !filter.has(text))
+        return `${JSON.stringify(text)} was added ${times} times but is reported absent`;
   }
-  let wrong = 0;
-  for (let i = 0; i < 50; i++) if (filter.has((1_000_000 + i) as unknown as string)) wrong += 1;
-  return wrong > 10 ? `${wrong} of 50 numbers are there that were never added` : undefined;
+  let falsePositives = 0;
+  for (let i = 0; i < 50; i++) if (filter.has((1_000_000 + i) as unknown as string)) falsePositives += 1;
+  return falsePositives > 10 ? `${falsePositives} of 50 numeric keys are false positives` : undefined;
 }
 
-/** A count is never too low, and too high by no more than it says. */
+/** A count may never be too low, and may be too high only by its reported error. */
 function spaceSavingTrial(random: Random): string | undefined {
   const sketch = new SpaceSaving<string>(5);
   const counts = new Map<string, number>();
@@ -54,20 +55,20 @@ function spaceSavingTrial(random: Random): string | undefined {
     const weight = 1 + random(3);
     try {
       sketch.add(key, [Number.NaN, -1, Number.POSITIVE_INFINITY][random(3)]!);
-      return 'it takes a weight that is none';
+      return 'the sketch accepted an invalid weight';
     } catch (error) {
-      if (!String(error).includes('weight')) return `of a weight that is none it says only: ${error}`;
+      if (!String(error).includes('weight')) return `the error does not name the argument weight: ${error}`;
     }
     sketch.add(key, weight);
     counts.set(key, (counts.get(key) ?? 0) + weight);
     for (const { key: found, count, error } of sketch.top()) {
       const right = counts.get(found) ?? 0;
       if (count < right || count - error > right)
-        return `${found} came ${right} times, and is counted ${count} with an error of ${error}`;
+        return `${found} occurred ${right} times but has count ${count} with error ${error}`;
     }
     for (const [missing, right] of counts)
       if (sketch.get(missing) === undefined && right > sketch.floor)
-        return `${missing} came ${right} times, and is not among the most frequent`;
+        return `${missing} occurred ${right} times but is not tracked`;
   }
   return undefined;
 }

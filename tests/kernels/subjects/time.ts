@@ -21,10 +21,10 @@ import {
 } from '@quorate/patterns/time';
 import { type Trial, trial } from '../trial.ts';
 
-/** True time when monotonic time begins. */
+/** The true time at monotonic time 0. */
 const WALL = 1_700_000_000_000;
 
-/** The kernel with a wall clock that is wrong by less than its bound, which is not always known. */
+/** The kernel with a wall clock whose error is within a 100 ms bound. The bound is sometimes unavailable. */
 class Waiter implements Kernel<ClockBoundWaitInput, ClockBoundWaitEffect> {
   readonly #wait = new ClockBoundWait({ maxWaitMs: 500 });
   errorMs = 0;
@@ -48,7 +48,7 @@ const clockBoundWait: KernelSubject<ClockBoundWaitInput, ClockBoundWaitEffect> =
     const kernel = new Waiter();
     const waits = new Map<number, number>();
     let lastId = 0;
-    let wrong: string | undefined;
+    let violation: string | undefined;
     return {
       kernel,
       move(now) {
@@ -61,19 +61,19 @@ const clockBoundWait: KernelSubject<ClockBoundWaitInput, ClockBoundWaitEffect> =
       isLocal: () => true,
       answer({ kind, id }, now) {
         const timestampMs = waits.get(id);
-        if (timestampMs === undefined) wrong = `${id} is answered twice`;
+        if (timestampMs === undefined) violation = `${id} is answered twice`;
         else if (kind === 'released' && timestampMs >= WALL + now)
-          wrong = `${timestampMs} is said to be past at ${WALL + now}`;
+          violation = `a wait for ${timestampMs} was released early, at ${WALL + now}`;
         waits.delete(id);
         return [];
       },
-      broken: () => wrong,
-      unfinished: () => (waits.size === 0 ? undefined : `${waits.size} have no answer`),
+      broken: () => violation,
+      unfinished: () => (waits.size === 0 ? undefined : `${waits.size} waits did not complete`),
     };
   },
 };
 
-/** Nodes whose wall clocks jump, that tell each other the time, and start again with the bound that was on disk. */
+/** Nodes with jumping wall clocks exchange timestamps, and restart from their persisted upper bound. */
 const hybridClock: Trial = (random) => {
   const open = (persistedBoundMs: number) => new HybridClock({ maxOffsetMs: 500, reserveMs: 200, persistedBoundMs });
   const nodes = Array.from({ length: 3 }, () => ({
@@ -100,15 +100,15 @@ const hybridClock: Trial = (random) => {
     given += 1;
     for (const before of [node.last, remote])
       if (before !== undefined && compareHybrid(at, before) <= 0)
-        return `${JSON.stringify(at)} comes after ${JSON.stringify(before)}`;
-    if (at.wallMs > now + 1_000) return `it is ${at.wallMs - now} ms ahead of all wall clocks`;
+        return `${JSON.stringify(at)} is not greater than the earlier timestamp ${JSON.stringify(before)}`;
+    if (at.wallMs > now + 1_000) return `a timestamp is ${at.wallMs - now} ms ahead of the true time`;
     node.last = at;
     sent.push(at);
   }
-  return given > 50 ? undefined : `of 200 timestamps ${given} were given`;
+  return given > 50 ? undefined : `only ${given} of 200 timestamps were issued`;
 };
 
-/** A kernel that knows no time, in a process that may start again. */
+/** Adapts a kernel without timers to the `Kernel` interface. Replace `current` to simulate a restart. */
 class Restarting<I, E> implements Kernel<I, E> {
   readonly deadline = undefined;
   current: { step(input: I, out: E[]): void };
@@ -130,7 +130,7 @@ const dotSource: KernelSubject<DotSourceInput, DotSourceEffect> = {
     const kernel = new Restarting<DotSourceInput, DotSourceEffect>(source);
     const used = new Set<string>();
     let isOpen = false;
-    let wrong: string | undefined;
+    let violation: string | undefined;
     const use = (): boolean => {
       const effects: DotSourceEffect[] = [];
       const dot = source.next(effects);
@@ -140,7 +140,7 @@ const dotSource: KernelSubject<DotSourceInput, DotSourceEffect> = {
       }
       if (dot === undefined) return false;
       const name = `${dot.actor} ${dot.counter}`;
-      if (used.has(name)) wrong = `${name} is given twice`;
+      if (used.has(name)) violation = `dot ${name} was issued twice`;
       used.add(name);
       return true;
     };
@@ -167,8 +167,8 @@ const dotSource: KernelSubject<DotSourceInput, DotSourceEffect> = {
         return [{ kind: 'persisted', reservation }];
       },
       calm: () => (isOpen ? [] : [{ kind: 'opened', stored: disk.stored }]),
-      broken: () => wrong,
-      unfinished: () => (use() || use() ? wrong : 'it gives no dots'),
+      broken: () => violation,
+      unfinished: () => (use() || use() ? violation : 'no dots are issued'),
     };
   },
 };
@@ -176,7 +176,7 @@ const dotSource: KernelSubject<DotSourceInput, DotSourceEffect> = {
 const later = (a: DotReservation, b: DotReservation): DotReservation =>
   b.epoch > a.epoch || (b.epoch === a.epoch && b.limit > a.limit) ? b : a;
 
-/** Requests of any generation, with a disk that is late. */
+/** Requests with older, equal and newer generations, while disk writes are delayed. */
 const generationClock: KernelSubject<GenerationInput, GenerationEffect> = {
   tick: { kind: 'stand' },
   open(random) {
@@ -186,18 +186,18 @@ const generationClock: KernelSubject<GenerationInput, GenerationEffect> = {
     let accepted = 0;
     let lastId = 0;
     const open = new Set<number>();
-    let wrong: string | undefined;
+    let violation: string | undefined;
     return {
       kernel,
       move() {
-        const fate = random(8);
-        if (fate === 0) {
+        const choice = random(8);
+        if (choice === 0) {
           clock = new GenerationClock(durable);
           kernel.current = clock;
           open.clear();
           return undefined;
         }
-        if (fate < 3) return { kind: 'stand' };
+        if (choice < 3) return { kind: 'stand' };
         lastId += 1;
         open.add(lastId);
         return { kind: 'seen', id: lastId, generation: Math.max(0, clock.generation + random(4) - 2) };
@@ -212,29 +212,37 @@ const generationClock: KernelSubject<GenerationInput, GenerationEffect> = {
         }
         if (effect.kind === 'canvass') return [{ kind: 'won', generation }];
         if (effect.kind === 'accepted') {
-          if (generation > durable) wrong = `${generation} is accepted, and ${durable} on disk`;
-          if (generation < accepted) wrong = `${generation} is accepted after ${accepted}`;
+          if (generation > durable)
+            violation = `generation ${generation} was accepted while only ${durable} is durable`;
+          if (generation < accepted) violation = `${generation} is accepted after ${accepted}`;
           accepted = generation;
         }
         if (effect.kind === 'accepted' || effect.kind === 'refused') open.delete(effect.id);
         return [];
       },
-      broken: () => wrong,
+      broken: () => violation,
       unfinished: () =>
-        open.size > 0 ? `${open.size} have no answer` : clock.role === 'leading' ? undefined : `it is ${clock.role}`,
+        open.size > 0
+          ? `${open.size} requests did not complete`
+          : clock.role === 'leading'
+            ? undefined
+            : `the role is ${clock.role}, expected leading`,
     };
   },
 };
 
-/** What a clock of causes does at one replica. */
+/** The operations of a causal clock. */
 interface Causal<C> {
   event(clock: C, replica: number): C;
   merge(clock: C, other: C): C;
   compare(clock: C, other: C): CausalOrder;
 }
 
-/** Events and messages among three replicas, against the sets of events that each has heard of. */
-const causes =
+/**
+ * Three replicas record events and exchange messages. Clock comparisons must match the sets of events that each has
+ * seen.
+ */
+const causalClockTrial =
   <C>(first: readonly C[], { event, merge, compare }: Causal<C>): Trial =>
   (random) => {
     const replicas = first.map((clock) => ({ clock, heard: new Set<number>() }));
@@ -254,7 +262,8 @@ const causes =
       const [below, above] = [isBelow(replica.heard, message.heard), isBelow(message.heard, replica.heard)];
       const expected = below && above ? 'equal' : below ? 'before' : above ? 'after' : 'concurrent';
       const order = compare(replica.clock, message.clock);
-      if (order !== expected) return `${replica.clock} is ${order}, not ${expected}, seen from ${message.clock}`;
+      if (order !== expected)
+        return `${replica.clock} compared with ${message.clock} is ${order}, expected ${expected}`;
       sent.push({ clock: replica.clock, heard: new Set(replica.heard) });
     }
     return undefined;
@@ -268,7 +277,7 @@ export const time = {
   'hybrid clock': hybridClock,
   'dot source': trial(dotSource),
   'generation clock': trial(generationClock),
-  'vector clock': causes(
+  'vector clock': causalClockTrial(
     NAMES.map(() => VectorClock.empty),
     {
       event: (clock, replica) => clock.advance(NAMES[replica]!),
@@ -276,12 +285,12 @@ export const time = {
       compare: (clock, other) => clock.compare(other),
     },
   ),
-  'interval tree clock': causes([left, ...right.fork()], {
+  'interval tree clock': causalClockTrial([left, ...right.fork()], {
     event: (clock) => clock.event(),
     merge: (clock, other) => clock.join(other.peek()),
     compare: (clock, other) => clock.compare(other),
   }),
-  'dot context': causes(
+  'dot context': causalClockTrial(
     NAMES.map(() => DotContext.empty),
     {
       event(context, replica) {

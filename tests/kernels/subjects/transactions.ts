@@ -10,7 +10,7 @@ import {
 import { type Trial, trial } from '../trial.ts';
 import { commit } from './commit.ts';
 
-/** Messages of three customers, and a receiver that takes each but some that are poison. */
+/** Messages for three customers. The receiver accepts all but the poison messages. */
 const outboxRelay: KernelSubject<OutboxRelayInput<number>, OutboxRelayEffect<number>> = {
   open(random) {
     const outbox = new Outbox<number>();
@@ -67,7 +67,7 @@ const outboxRelay: KernelSubject<OutboxRelayInput<number>, OutboxRelayEffect<num
       unfinished: () =>
         received.size + outbox.parkedSize === count && outbox.size === 0
           ? undefined
-          : `${received.size} of ${count} messages were received, ${outbox.parkedSize} set aside, and ${outbox.size} are left`,
+          : `${received.size} of ${count} messages were received, ${outbox.parkedSize} were dead-lettered, and ${outbox.size} remain`,
     };
   },
 };
@@ -77,7 +77,7 @@ type KeyInput =
   | { readonly kind: 'done' | 'undone'; readonly key: string; readonly ticket: number }
   | { readonly kind: 'tick' };
 
-/** Senders that ask each second until they have an answer, and workers that are slow, or die. */
+/** Senders retry every second until they get a response. Workers are slow, and some fail. */
 const idempotencyKeys: KernelSubject<KeyInput, { readonly key: string; readonly ticket: number }> = {
   open(random) {
     const keepMs = 20_000;
@@ -99,7 +99,7 @@ const idempotencyKeys: KernelSubject<KeyInput, { readonly key: string; readonly 
             if (!table.record(key, ticket, `answer ${key}`, now)) return;
             const before = carriedOut.get(key);
             if (before !== undefined && now < before + keepMs)
-              broken ??= `request ${key} was carried out at ${before} and at ${now}`;
+              broken ??= `request ${key} was executed at ${before} and again at ${now}`;
             carriedOut.set(key, now);
           } else {
             table.expire(now);
@@ -111,7 +111,8 @@ const idempotencyKeys: KernelSubject<KeyInput, { readonly key: string; readonly 
               if (verdict.kind === 'new') out.push({ key, ticket: verdict.ticket });
               if (verdict.kind !== 'replay') continue;
               asking.delete(key);
-              if (verdict.reply !== `answer ${key}`) broken ??= `the answer to request ${key} is ${verdict.reply}`;
+              if (verdict.reply !== `answer ${key}`)
+                broken ??= `request ${key} received the wrong response ${verdict.reply}`;
             }
           }
         },
@@ -119,12 +120,12 @@ const idempotencyKeys: KernelSubject<KeyInput, { readonly key: string; readonly 
       move: () => ({ kind: 'request', key: `${random(5)}` }),
       answer: ({ key, ticket }) => [{ kind: random(4) === 0 ? 'undone' : 'done', key, ticket }],
       broken: () => broken,
-      unfinished: () => (asking.size === 0 ? undefined : `nobody has answered request ${[...asking]}`),
+      unfinished: () => (asking.size === 0 ? undefined : `requests ${[...asking]} received no response`),
     };
   },
 };
 
-/** Requests of two sessions, repeated and out of order; some senders number from 0, or not at all. */
+/** Requests from two sessions, duplicated and reordered. Some have invalid sequence numbers, such as 0 or NaN. */
 const idempotentReceiver: Trial = (random) => {
   const receiver = new IdempotentReceiver<{ readonly to: string }>({ windowMax: 8, sessionsMax: 3, weightMax: 20 });
   const carriedOut = new Map<string, unknown>();
@@ -139,13 +140,13 @@ const idempotentReceiver: Trial = (random) => {
     try {
       reception = receiver.receive(session, sequence, below);
     } catch (error) {
-      if (Number.isSafeInteger(sequence) && sequence >= 1) return `${id} is refused: ${error}`;
+      if (Number.isSafeInteger(sequence) && sequence >= 1) return `${id} is valid but was rejected: ${error}`;
       if (!/the number of a request|are numbered/.test(`${error}`))
-        return `what is wrong with ${id} is not said: ${error}`;
+        return `the error for ${id} does not mention the sequence number: ${error}`;
       continue;
     }
     if (reception === 'new') {
-      if (carriedOut.has(id)) return `${id} is carried out twice`;
+      if (carriedOut.has(id)) return `${id} was executed twice`;
       const reply = { to: id };
       carriedOut.set(id, reply);
       receiver.record(session, sequence, reply);
@@ -154,24 +155,24 @@ const idempotentReceiver: Trial = (random) => {
         ? reception !== carriedOut.get(id)
         : !carriedOut.has(id) && reception === 'acknowledged'
     )
-      return `${id} has never been carried out, and yet its sender is told ${JSON.stringify(reception)}`;
+      return `${id} received a response that does not match its execution: ${JSON.stringify(reception)}`;
     if (random(4) === 0 && carriedOut.has(`request ${below + 1} of session ${session}`))
       acknowledged[session - 1] = below + 1;
   }
   return undefined;
 };
 
-/** An outbox beside two lists: what waits to be sent, and what was set aside. */
+/** Compares an outbox with a model of two lists: pending messages and dead letters. */
 const outbox: Trial = (random) => {
   const options = { entriesMax: 1 + random(6), parkedMax: 1 + random(6) };
   let box = new Outbox<number>(options);
   let waiting: { key: string; message: number; position: number }[] = [];
-  const aside = new Map<string, { isHeld: boolean; later: number; messages: number[] }>();
+  const deadLetters = new Map<string, { isHeld: boolean; later: number; messages: number[] }>();
   const count = (what: 'messages' | 'later'): number =>
-    [...aside.values()].reduce((sum, each) => sum + (what === 'later' ? each.later : each.messages.length), 0);
+    [...deadLetters.values()].reduce((sum, each) => sum + (what === 'later' ? each.later : each.messages.length), 0);
   for (let i = 1; i <= 80; i++) {
     const key = 'abc'[random(3)]!;
-    const parked = aside.get(key);
+    const parked = deadLetters.get(key);
     switch (random(8)) {
       case 0: {
         const position = waiting[random(waiting.length + 1)]?.position ?? 0;
@@ -185,29 +186,28 @@ const outbox: Trial = (random) => {
         const holdsKey = random(2) === 0;
         const isRefused = count('messages') - count('later') >= options.parkedMax;
         if (box.park(poison.position, holdsKey, 'poison') === isRefused)
-          return `${isRefused ? 'there is no room' : 'there is room'} to set a message aside, and yet it says otherwise`;
+          return `park ${isRefused ? 'succeeded although the dead letters are full' : 'failed although there is room'}`;
         if (isRefused) break;
         const goes = (each: typeof poison): boolean =>
           each === poison || (holdsKey && each.key === poison.key && each.position > poison.position);
-        const { isHeld = false, later = 0, messages = [] } = aside.get(poison.key) ?? {};
+        const { isHeld = false, later = 0, messages = [] } = deadLetters.get(poison.key) ?? {};
         const more = waiting.filter(goes).map(({ message }) => message);
-        aside.set(poison.key, { isHeld: isHeld || holdsKey, later, messages: [...messages, ...more] });
+        deadLetters.set(poison.key, { isHeld: isHeld || holdsKey, later, messages: [...messages, ...more] });
         waiting = waiting.filter((each) => !goes(each));
         break;
       }
       case 2:
         if (random(2) === 0) {
           if (box.discardParked(key) !== (parked?.messages.length ?? 0))
-            return 'it says to have given up others than were set aside';
+            return 'discardParked returned the wrong count';
         } else {
-          if (box.unpark(key) !== (parked?.messages.length ?? 0))
-            return 'it says to have put back others than were set aside';
+          if (box.unpark(key) !== (parked?.messages.length ?? 0)) return 'unpark returned the wrong count';
           const after = box.after(waiting.at(-1)?.position ?? 0, 1e6);
           for (const { position, message } of after) waiting.push({ key, position, message });
           if (after.map(({ message }) => message).join() !== (parked?.messages ?? []).join())
-            return `${parked?.messages} were set aside, and ${after.map(({ message }) => message)} put back`;
+            return `${parked?.messages} were dead-lettered, but ${after.map(({ message }) => message)} were requeued`;
         }
-        aside.delete(key);
+        deadLetters.delete(key);
         break;
       case 3: {
         const frozen = structuredClone(box.freeze());
@@ -221,7 +221,7 @@ const outbox: Trial = (random) => {
           : waiting.length >= options.entriesMax;
         const entry = box.append(key, i);
         if ((entry === undefined) !== isFull)
-          return `${waiting.length} of ${options.entriesMax} messages wait to be sent, and one more is ${isFull ? 'taken' : 'refused'}`;
+          return `an append was ${isFull ? 'accepted' : 'rejected'} with ${waiting.length} of ${options.entriesMax} messages pending`;
         if (entry === undefined) break;
         if (!parked?.isHeld) waiting.push({ key, message: i, position: entry.position });
         else {
@@ -232,9 +232,8 @@ const outbox: Trial = (random) => {
     }
     const left = box.after(0, 1e6).map(({ message }) => message);
     if (left.join() !== waiting.map(({ message }) => message).join() || box.size !== left.length)
-      return `${waiting.map(({ message }) => message)} wait to be sent, and it has ${left}`;
-    if (box.parkedSize !== count('messages'))
-      return `${count('messages')} were set aside, and it says ${box.parkedSize}`;
+      return `the pending messages are ${left}, expected ${waiting.map(({ message }) => message)}`;
+    if (box.parkedSize !== count('messages')) return `parkedSize is ${box.parkedSize}, expected ${count('messages')}`;
   }
   return undefined;
 };

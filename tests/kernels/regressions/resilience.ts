@@ -1,8 +1,8 @@
-import type { TakenBack } from './fault.ts';
+import type { Regression } from './regression.ts';
 
-export const resilience: readonly TakenBack[] = [
+export const resilience: readonly Regression[] = [
   {
-    name: 'a stub that is a function with a `then` counts as a success, whatever comes of it',
+    name: 'a callable thenable counts as a success even if it rejects',
     family: 'resilience',
     kernel: 'retry',
     file: 'patterns/dist/resilience/call.js',
@@ -10,7 +10,7 @@ export const resilience: readonly TakenBack[] = [
     replace: "typeof value === 'object' && value !== null",
   },
   {
-    name: 'after an attempt that followed a failure at once, the next one does not wait',
+    name: 'the hedging delay is not reset when a failure starts an attempt early',
     family: 'resilience',
     kernel: 'hedge',
     file: 'patterns/dist/resilience/hedge.js',
@@ -18,7 +18,7 @@ export const resilience: readonly TakenBack[] = [
     replace: 'if (!this.isWaiting) this.#schedule(this.delayMs);',
   },
   {
-    name: 'callers who have given up are waited for',
+    name: 'aborted calls stay in the queue',
     family: 'resilience',
     kernel: 'rate limit',
     file: 'patterns/dist/resilience/rate-limit.js',
@@ -26,7 +26,7 @@ export const resilience: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'all who wait leave at once after the process was busy',
+    name: 'all queued calls are sent together after the event loop was blocked',
     family: 'resilience',
     kernel: 'rate limit',
     file: 'patterns/dist/resilience/rate-limit.js',
@@ -34,7 +34,7 @@ export const resilience: readonly TakenBack[] = [
     replace: 'if (this.#bucket.reserve(1, now) === NEVER)',
   },
   {
-    name: 'what is to be waited for a month is done at once',
+    name: 'a delay of one month overflows the timer and fires immediately',
     family: 'resilience',
     kernel: 'retry',
     file: 'patterns/dist/resilience/steady-time.js',
@@ -42,7 +42,7 @@ export const resilience: readonly TakenBack[] = [
     replace: 'const TIMER_MAX_MS = Number.POSITIVE_INFINITY;',
   },
   {
-    name: 'a refresh that hangs keeps everybody from fetching anew',
+    name: 'a hung background refresh blocks all later fetches',
     family: 'resilience',
     kernel: 'stale while revalidate',
     file: 'patterns/dist/resilience/stale-while-revalidate.js',
@@ -50,7 +50,7 @@ export const resilience: readonly TakenBack[] = [
     replace: 'if (true)',
   },
   {
-    name: 'answers that came while the process was busy count as time-outs',
+    name: 'responses that arrived while the event loop was blocked count as timeouts',
     family: 'resilience',
     kernel: 'timeout',
     file: 'patterns/dist/resilience/due-list.js',
@@ -58,7 +58,7 @@ export const resilience: readonly TakenBack[] = [
     replace: 'if (false)',
   },
   {
-    name: 'a call that waited goes on as that of whoever made room',
+    name: 'a queued call resumes in the async context of the call that freed its slot',
     family: 'resilience',
     kernel: 'bulkhead',
     file: 'patterns/dist/resilience/placed-call.js',

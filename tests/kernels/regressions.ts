@@ -1,22 +1,22 @@
-import type { TakenBack } from './taken-back/fault.ts';
-import { resilience } from './taken-back/resilience.ts';
-import { values } from './taken-back/values.ts';
+import type { Regression } from './regressions/regression.ts';
+import { resilience } from './regressions/resilience.ts';
+import { values } from './regressions/values.ts';
 
-export type { TakenBack } from './taken-back/fault.ts';
+export type { Regression } from './regressions/regression.ts';
 
-export const takenBack: readonly TakenBack[] = [
+export const regressions: readonly Regression[] = [
   ...resilience,
   ...values,
   {
-    name: 'a renewal is taken for the last one that was sent, whichever was answered',
+    name: 'a renewal response is always attributed to the latest request',
     family: 'ids',
-    kernel: 'worker id lease, answers that do not name their question',
+    kernel: 'worker id lease, responses without sentAt',
     file: 'patterns/dist/ids/worker-id-lease.js',
     find: 'const at = sentAt === undefined ? 0 :',
     replace: 'const at = sentAt === undefined ? asked.length - 1 :',
   },
   {
-    name: 'the answer to a claim comes twice, and a number that was given back is used again',
+    name: 'a duplicate claim response revives a released worker ID',
     family: 'ids',
     kernel: 'worker id lease',
     file: 'patterns/dist/ids/worker-id-lease.js',
@@ -27,7 +27,7 @@ export const takenBack: readonly TakenBack[] = [
     ],
   },
   {
-    name: 'a watch of a store that is compacted before all were told hears nothing any more',
+    name: 'a watch stalls when the store is compacted before all watchers were notified',
     family: 'leases',
     kernel: 'state watch',
     file: 'patterns/dist/leases/state-watch.js',
@@ -35,7 +35,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'if (false)',
   },
   {
-    name: 'an item that is changed and added again is still marked as removed, or twice in the heap',
+    name: 'a re-added item stays marked as removed, or is in the heap twice',
     family: 'leases',
     kernel: 'deadline heap',
     file: 'patterns/dist/leases/deadline-heap.js',
@@ -43,7 +43,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'item.gone = false;',
   },
   {
-    name: 'deaths that others report are believed at once, so that two halves that meet bury each other',
+    name: 'reported deaths are accepted without suspicion, so the sides of a healed partition declare each other dead',
     family: 'detection',
     kernel: 'swim',
     file: 'patterns/dist/detection/swim.js',
@@ -51,7 +51,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'const isJudged = false &&',
   },
   {
-    name: 'a table that is full of those who are gone has no room for who is new',
+    name: 'a table full of departed members rejects new members',
     family: 'detection',
     kernel: 'swim',
     file: 'patterns/dist/detection/swim.js',
@@ -59,7 +59,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'after a pause with a probe for somebody else nothing is sent any more',
+    name: 'nothing is sent after a stall during a relayed probe',
     family: 'detection',
     kernel: 'swim',
     file: 'patterns/dist/detection/swim.js',
@@ -68,15 +68,15 @@ export const takenBack: readonly TakenBack[] = [
     also: [{ find: "this.#relay.step({ kind: 'stalled' }, now, this.#relayOut);", replace: '' }],
   },
   {
-    name: 'members that lost each other gossip only with those whom they know',
+    name: 'members gossip only with known peers, so a healed partition never merges',
     family: 'detection',
-    kernel: 'gossip of counters',
+    kernel: 'gossip heartbeat',
     file: 'patterns/dist/detection/gossip-heartbeat.js',
     find: 'if (this.#beat % (partners.length + 1) === 0 || partners.length === 0)',
     replace: 'if (partners.length === 0)',
   },
   {
-    name: 'heartbeats that are slower than the first guess are never learnt',
+    name: 'the detector never adapts to heartbeats slower than its initial estimate',
     family: 'detection',
     kernel: 'phi accrual, slow heartbeats',
     file: 'patterns/dist/detection/phi-accrual.js',
@@ -84,7 +84,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'if (!isInTime)\n            return;\n        if (false)',
   },
   {
-    name: 'a pause that ends at no time makes a detector forget when it heard its peer',
+    name: 'a stall reported at a NaN time erases the time of the last heartbeat',
     family: 'detection',
     kernel: 'timeout',
     file: 'patterns/dist/detection/timeout-detector.js',
@@ -92,7 +92,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'stalled(delayMs, now) {',
   },
   {
-    name: 'a weight that has become nothing takes the answer with it',
+    name: 'the estimate is lost when the weight underflows',
     family: 'gossip',
     kernel: 'push-sum',
     file: 'patterns/dist/gossip/push-sum.js',
@@ -100,7 +100,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'if (false)',
   },
   {
-    name: 'a wait for a timestamp that is none never ends',
+    name: 'a wait for an invalid timestamp never ends',
     family: 'time',
     kernel: 'clock-bound wait',
     file: 'patterns/dist/time/clock-bound-wait.js',
@@ -108,7 +108,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'a generation that is none waits for ever',
+    name: 'a request with an invalid generation never completes',
     family: 'time',
     kernel: 'generation clock',
     file: 'patterns/dist/time/generation-clock.js',
@@ -116,7 +116,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'if (false)',
   },
   {
-    name: 'a body that is missed at a time that is none is never asked for',
+    name: 'a message announced at a NaN time is never requested',
     family: 'gossip',
     kernel: 'plumtree',
     file: 'patterns/dist/gossip/plumtree.js',
@@ -124,7 +124,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'a lease is counted from the answer, not from the question',
+    name: 'a lease is timed from the response instead of the request',
     family: 'election',
     kernel: 'lease election',
     file: 'patterns/dist/election/lease-election.js',
@@ -132,7 +132,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'now - ageMs',
   },
   {
-    name: 'only the answer to the last question counts, so that a slow store never gives a lease',
+    name: 'only the response to the latest request counts, so a slow store never grants a lease',
     family: 'election',
     kernel: 'lease election, slow store',
     file: 'patterns/dist/election/lease-election.js',
@@ -140,7 +140,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'this.#open.clear(); this.#open.set(this.#id, {',
   },
   {
-    name: 'a process that starts again is told that it leads by the lease of its last run',
+    name: 'a restarted process is reported as leader because of its previous lease',
     family: 'election',
     kernel: 'lease election',
     file: 'patterns/dist/election/lease-election.js',
@@ -148,7 +148,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'what was asked before a candidacy ended makes its member lead again',
+    name: 'a stale response restores leadership after the candidacy ended',
     family: 'election',
     kernel: 'external leader',
     file: 'patterns/dist/election/external-leader.js',
@@ -156,7 +156,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'void { token: Math.max(',
   },
   {
-    name: 'the candidacy of a dead member goes around for ever',
+    name: 'the candidacy of a dead member circulates forever',
     family: 'election',
     kernel: 'ring',
     file: 'patterns/dist/election/ring-election.js',
@@ -168,7 +168,7 @@ export const takenBack: readonly TakenBack[] = [
     ],
   },
   {
-    name: 'who was outbid claims the same generation for ever',
+    name: 'an outbid member claims the same generation forever',
     family: 'election',
     kernel: 'emergent leader',
     file: 'patterns/dist/election/emergent-leader.js',
@@ -176,7 +176,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'if (false)',
   },
   {
-    name: 'a leader that has given up is followed by those that it asks who leads',
+    name: 'members keep following a leader that has stepped down and is asking who leads',
     family: 'election',
     kernel: 'emergent leader',
     file: 'patterns/dist/election/emergent-leader.js',
@@ -184,7 +184,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'return this.#found',
   },
   {
-    name: 'a message that a late answer has settled takes the room of the next one',
+    name: 'a message settled by a late response blocks the next one',
     family: 'transactions',
     kernel: 'outbox relay',
     file: 'patterns/dist/transactions/outbox-relay.js',
@@ -192,7 +192,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: "if (item.phase !== 'ready')\n                break;",
   },
   {
-    name: 'one held key fills the outbox for all',
+    name: 'one blocked key fills the outbox for all keys',
     family: 'transactions',
     kernel: 'outbox',
     file: 'patterns/dist/transactions/outbox.js',
@@ -201,7 +201,7 @@ export const takenBack: readonly TakenBack[] = [
       '? this.#entries.size >= this.#entriesMax || this.#entries.size + this.#parkedSize >= this.#entriesMax + this.#parkedMax',
   },
   {
-    name: 'after a checkpoint a commit has lost its work',
+    name: 'a commit loses its work after a checkpoint',
     family: 'transactions',
     kernel: 'two-phase commit',
     file: 'patterns/dist/transactions/commit-participant.js',
@@ -209,7 +209,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'out.push({ kind: record.kind, transaction, work: state?.work });',
   },
   {
-    name: 'a request numbered 0 counts as answered long ago',
+    name: 'a request with sequence number 0 counts as already acknowledged',
     family: 'transactions',
     kernel: 'idempotent receiver',
     file: 'patterns/dist/transactions/idempotent-receiver.js',
@@ -217,7 +217,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'a time that is none empties the table of keys',
+    name: 'a NaN time expires all keys',
     family: 'transactions',
     kernel: 'idempotency keys',
     file: 'patterns/dist/transactions/idempotency-keys.js',
@@ -225,7 +225,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'a cell begins to copy each time it is told to, also what it then serves',
+    name: 'a duplicate command restarts a copy, which overwrites data being served',
     family: 'cells',
     kernel: 'migration',
     file: 'patterns/dist/cells/cell-gate.js',
@@ -239,7 +239,7 @@ export const takenBack: readonly TakenBack[] = [
     ],
   },
   {
-    name: 'nodes that are up take the room of those that need hints',
+    name: 'nodes without hints count towards the limit on hint targets',
     family: 'replication',
     kernel: 'hinted handoff',
     file: 'patterns/dist/replication/hinted-handoff.js',
@@ -247,7 +247,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'this.#targets.size >= targetsMax',
   },
   {
-    name: 'a supervisor that has not been started asks for the time without end',
+    name: 'a supervisor that was never started requests ticks forever',
     family: 'actors',
     kernel: 'supervisor',
     file: 'patterns/dist/actors/supervisor.js',
@@ -255,7 +255,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'a time that is none makes a directory wait for ever for hosts that are gone',
+    name: 'a NaN time makes the directory wait forever for departed hosts',
     family: 'actors',
     kernel: 'virtual actors',
     file: 'patterns/dist/actors/actor-directory.js',
@@ -263,7 +263,7 @@ export const takenBack: readonly TakenBack[] = [
     replace: 'step(input, now, out) {',
   },
   {
-    name: 'a segment is removed though a stream needs its entry numbered 0',
+    name: 'a segment is removed although a stream needs its entry 0',
     family: 'log',
     kernel: 'low-water mark',
     file: 'patterns/dist/log/low-water-mark.js',

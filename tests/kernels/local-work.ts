@@ -1,18 +1,18 @@
 import { Instant, type Kernel } from '@quorate/patterns/base';
 
-/** What comes of an effect within the process: it takes its time, but it ends, once. */
+/** Local work started by an effect. It completes after `ms` with `input`, and is never lost or duplicated. */
 export interface Work<I> {
   readonly ms: number;
   readonly input: I;
 }
 
-/** A kernel and those beside it that work for it. `work` sees every effect, and is not asked twice. */
-export class Working<I extends object, E> implements Kernel<I, E> {
+/** Wraps a kernel and simulates its local work. `work` is called exactly once for each effect. */
+export class KernelWithWork<I extends object, E> implements Kernel<I, E> {
   readonly #kernel: Kernel<I, E>;
   readonly #tick: I;
   readonly #work: (effect: E, now: number) => readonly Work<I>[];
   #now = 0;
-  #underWay: { readonly endsAt: number; readonly input: I }[] = [];
+  #pending: { readonly endsAt: number; readonly input: I }[] = [];
 
   constructor(kernel: Kernel<I, E>, tick: I, work: (effect: E, now: number) => readonly Work<I>[]) {
     this.#kernel = kernel;
@@ -22,26 +22,26 @@ export class Working<I extends object, E> implements Kernel<I, E> {
 
   get deadline(): Instant | undefined {
     const { deadline = Number.POSITIVE_INFINITY } = this.#kernel;
-    const next = this.#underWay.reduce((least, { endsAt }) => Math.min(least, endsAt), deadline);
+    const next = this.#pending.reduce((least, { endsAt }) => Math.min(least, endsAt), deadline);
     return next === Number.POSITIVE_INFINITY ? undefined : Instant.of(next);
   }
 
   step(input: I, now: Instant, out: E[]): void {
-    this.#hand(input, now, out);
+    this.#deliver(input, now, out);
     if (input !== this.#tick) return;
-    const due = this.#underWay.filter(({ endsAt }) => endsAt <= now);
-    this.#underWay = this.#underWay.filter(({ endsAt }) => endsAt > now);
-    for (const ended of due) this.#hand(ended.input, now, out);
+    const due = this.#pending.filter(({ endsAt }) => endsAt <= now);
+    this.#pending = this.#pending.filter(({ endsAt }) => endsAt > now);
+    for (const ended of due) this.#deliver(ended.input, now, out);
   }
 
-  #hand(input: I, now: Instant, out: E[]): void {
+  #deliver(input: I, now: Instant, out: E[]): void {
     const effects: E[] = [];
     this.#kernel.step(input, now, effects);
-    // A time that is none may have been let pass where it does not matter.
+    // A kernel may accept a NaN time for an input that does not use it. Keep the last valid time in that case.
     if (Number.isFinite(now)) this.#now = now;
     for (const effect of effects) {
       for (const work of this.#work(effect, this.#now))
-        this.#underWay.push({ endsAt: this.#now + work.ms, input: work.input });
+        this.#pending.push({ endsAt: this.#now + work.ms, input: work.input });
       out.push(effect);
     }
   }

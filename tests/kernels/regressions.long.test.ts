@@ -1,24 +1,24 @@
 import { describe, expect, test } from 'vitest';
 import { type Change, changeOf, runChanged } from '../system/mutants/workshop.ts';
-import { type TakenBack, takenBack } from './taken-back.ts';
+import { type Regression, regressions } from './regressions.ts';
 
 const PROGRAM = `
 const { trySeeds } = await import('./dist/kernels/try.js');
 console.log(JSON.stringify({ broken: await trySeeds(input.family, input.kernel, 1, 1_000) }));
 `;
 
-function changesOf({ also = [], ...fault }: TakenBack): Change {
+function changesOf({ also = [], ...fault }: Regression): Change {
   const { url, source } = changeOf(fault);
   const changed = also.reduce((before, { find, replace }) => {
     const parts = before.split(find);
-    expect(parts, `exactly one place that reads ${find}`).toHaveLength(2);
+    expect(parts, `expected exactly one occurrence of ${find}`).toHaveLength(2);
     return parts.join(replace);
   }, source);
   return { url, source: changed };
 }
 
-describe('a fix that is taken back is missed', () => {
-  test.each(takenBack)('$kernel: $name', async (fault) => {
+describe('the trials detect each reintroduced bug', () => {
+  test.each(regressions)('$kernel: $name', async (fault) => {
     const { broken } = (await runChanged(changesOf(fault), PROGRAM, fault)) as { broken?: string };
     expect(broken).toMatch(/^seed \d+: /);
   });

@@ -1,9 +1,9 @@
-import type { TakenBack } from './fault.ts';
+import type { Regression } from './regression.ts';
 
-/** Of kernels that look at no clock, or at little else than numbers. */
-export const values: readonly TakenBack[] = [
+/** Past bugs in data structures and in kernels that mainly compute with numbers. */
+export const values: readonly Regression[] = [
   {
-    name: 'a reading of the clock that is none stops a bucket for ever',
+    name: 'a NaN time stops a bucket permanently',
     family: 'resilience',
     kernel: 'token bucket',
     file: 'patterns/dist/resilience/token-bucket.js',
@@ -11,7 +11,7 @@ export const values: readonly TakenBack[] = [
     replace: 'if (now < this.#at)',
   },
   {
-    name: 'tokens beyond a smaller burst stay until the next reading of the clock',
+    name: 'tokens above a reduced burst remain until the next refill',
     family: 'resilience',
     kernel: 'token bucket',
     file: 'patterns/dist/resilience/token-bucket.js',
@@ -19,7 +19,7 @@ export const values: readonly TakenBack[] = [
     replace: 'this.tokens(now)',
   },
   {
-    name: 'tokens of reservations come back only when the last one is cancelled first',
+    name: 'reserved tokens are returned only if reservations are cancelled in reverse order',
     family: 'resilience',
     kernel: 'token bucket',
     file: 'patterns/dist/resilience/token-bucket.js',
@@ -27,7 +27,7 @@ export const values: readonly TakenBack[] = [
     replace: 'void ({',
   },
   {
-    name: 'an attempt whose answer is lost runs for ever',
+    name: 'an attempt whose result is lost runs forever',
     family: 'resilience',
     kernel: 'retry queue',
     file: 'patterns/dist/resilience/retry-queue.js',
@@ -35,7 +35,7 @@ export const values: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'smooth round robin begins anew with every change of health',
+    name: 'smooth round robin resets on every health change',
     family: 'discovery',
     kernel: 'round robin',
     file: 'patterns/dist/discovery/round-robin.js',
@@ -43,7 +43,7 @@ export const values: readonly TakenBack[] = [
     replace: '{}\n            credits[slot] = 0;',
   },
   {
-    name: 'weighted least request gives no turn to who is often away',
+    name: 'weighted least request starves a flapping endpoint',
     family: 'discovery',
     kernel: 'round robin',
     file: 'patterns/dist/discovery/least-request.js',
@@ -51,7 +51,7 @@ export const values: readonly TakenBack[] = [
     replace: 'undefined',
   },
   {
-    name: 'a check that is told no time is never due again',
+    name: 'a check added at a NaN time is never due',
     family: 'discovery',
     kernel: 'health checker',
     file: 'patterns/dist/discovery/health-checker.js',
@@ -59,7 +59,7 @@ export const values: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'all members read `Math.random` as one and the same election time-out',
+    name: 'all members derive the same election timeout from `Math.random`',
     family: 'consensus',
     kernel: 'raft group',
     file: 'patterns/dist/base/random-choice.js',
@@ -67,7 +67,7 @@ export const values: readonly TakenBack[] = [
     replace: 'if (false)',
   },
   {
-    name: 'a read that is told no time waits for ever',
+    name: 'a read started at a NaN time never ends',
     family: 'integrity',
     kernel: 'verified read',
     file: 'patterns/dist/integrity/verified-read.js',
@@ -75,7 +75,7 @@ export const values: readonly TakenBack[] = [
     replace: '',
   },
   {
-    name: 'a counter is below 0 where the taking was heard of first',
+    name: 'a counter is negative when a decrement arrives before its increment',
     family: 'crdt',
     kernel: 'bounded counter',
     file: 'patterns/dist/crdt/bounded-counter.js',
@@ -83,15 +83,15 @@ export const values: readonly TakenBack[] = [
     replace: 'value: (state) => total(state.added) - total(state.used)',
   },
   {
-    name: 'half a character in a register makes a whole map unsendable',
+    name: 'a lone surrogate in a register makes a whole map unencodable',
     family: 'crdt',
-    kernel: 'what can be sent',
+    kernel: 'accepted values can be encoded',
     file: 'patterns/dist/crdt/crdt.js',
     find: "keep: (value) => wellFormedKey(value, 'a value')",
     replace: 'keep: (value) => value',
   },
   {
-    name: 'all numbers are one key, and have one owner',
+    name: 'all numeric keys hash to the same owner',
     family: 'partitioning',
     kernel: 'placement',
     file: 'patterns/dist/partitioning/key-hash.js',
@@ -99,7 +99,7 @@ export const values: readonly TakenBack[] = [
     replace: 'const text = key;',
   },
   {
-    name: 'all numbers are one key, and in one partition',
+    name: 'all numeric keys hash to the same partition',
     family: 'partitioning',
     kernel: 'partitions',
     file: 'patterns/dist/partitioning/key-hash.js',
@@ -107,7 +107,7 @@ export const values: readonly TakenBack[] = [
     replace: 'const text = key;',
   },
   {
-    name: 'all numbers are in a filter as soon as one is',
+    name: 'adding one numeric key to a filter makes all numeric keys present',
     family: 'sketches',
     kernel: 'filters',
     file: 'patterns/dist/sketches/key-hash.js',
