@@ -35,18 +35,18 @@ if (etcdPath === undefined) console.warn('skipped: etcd is not installed, so the
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 
-// biome-ignore lint/suspicious/noExplicitAny: requests of all methods in one list.
+// biome-ignore lint/suspicious/noExplicitAny: one list holds requests of all methods.
 type Odd = readonly [method: MethodRef<any, any>, request: object];
 
 interface Pair {
   readonly etcd: EtcdProcess;
   readonly memory: MemoryCore;
   readonly gateway: EtcdGateway;
-  /** etcd's client and ours. */
+  /** The clients of etcd and of the gateway. */
   readonly clients: readonly [GrpcClient, GrpcClient];
 }
 
-/** A fresh etcd and a fresh gateway: both at revision 1, so that all revisions can be compared as they are. */
+/** Starts a new etcd and a new gateway. Both are at revision 1, so revisions can be compared directly. */
 async function startPair(): Promise<Pair> {
   const etcd = await EtcdProcess.start(etcdPath!);
   const memory = new MemoryCore();
@@ -62,12 +62,12 @@ async function stopPair({ etcd, memory, gateway, clients }: Pair): Promise<void>
   await etcd.stop();
 }
 
-/** Readable, comparable, and without what two clusters need not agree on. */
+/** Converts a value to a readable form, without the fields that differ between clusters. */
 function normal(value: unknown, name = ''): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('latin1');
   if (Array.isArray(value)) {
     const list = value.map((element) => normal(element));
-    // etcd orders leases by time left, and their keys not at all.
+    // etcd sorts leases by remaining TTL, and does not sort their keys.
     return name === 'leases' || name === 'keys' ? list.map((one) => JSON.stringify(one)).sort() : list;
   }
   if (typeof value !== 'object' || value === null) return value;
@@ -97,7 +97,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
   });
   afterAll(() => stopPair(pair));
 
-  test(`${OPERATIONS} random requests get the same answers (SEED=${SEED})`, { timeout: 120_000 }, async () => {
+  test(`${OPERATIONS} random requests get the same responses (SEED=${SEED})`, { timeout: 120_000 }, async () => {
     let moment: Moment = { now: 1, compacted: 0 };
     const history: string[] = [];
     for (const one of fc.sample(operation, { seed: SEED, numRuns: OPERATIONS })) {
@@ -118,7 +118,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     expect(moment.now).toBeGreaterThan(OPERATIONS / 10);
   });
 
-  test('odd requests get the same answers', async () => {
+  test('unusual requests get the same responses', async () => {
     const key = Buffer.from('odd');
     const range = (odd: object): Odd => [RANGE, { ...RANGE.request.create(), key, ...odd }];
     const put = (odd: object): Odd => [PUT, { ...PUT.request.create(), key, ...odd }];
@@ -181,7 +181,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     expect(got).toEqual(wanted);
   });
 
-  test(`${WATCH_SCRIPTS} random scripts of watches hear the same (SEED=${SEED})`, { timeout: 120_000 }, async () => {
+  test(`${WATCH_SCRIPTS} random watch scripts receive the same events (SEED=${SEED})`, { timeout: 120_000 }, async () => {
     const scripts: WatchScript[] = fc.sample(watchScript, { seed: SEED, numRuns: WATCH_SCRIPTS });
     const runners = pair.clients.map((client) => new WatchRunner(client));
     for (const script of scripts) {

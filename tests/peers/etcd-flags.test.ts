@@ -1,4 +1,4 @@
-/** A line that starts an etcd starts a node of ours. */
+/** Tests that `quorate etcd` accepts the command lines that start etcd. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -31,7 +31,7 @@ async function stop(command: ChildProcess): Promise<unknown> {
 }
 
 test.skipIf(etcdctl === undefined)(
-  'a node started by etcd’s flags and variables serves etcdctl, and finds its data again',
+  'a node started with etcd’s flags and variables serves etcdctl, and keeps its data across a restart',
   async () => {
     const [peer, client, second, metrics] = (await freePorts(4)) as [number, number, number, number];
     const url = (port: number): string => `http://127.0.0.1:${port}`;
@@ -48,7 +48,7 @@ test.skipIf(etcdctl === undefined)(
     expect(await ask(client, 'put', 'greeting', 'hello')).toBe('OK\n');
     expect(await ask(second, 'get', 'greeting', '--print-value-only')).toBe('hello\n');
     const listed = `started, a, ${url(peer)}, ${url(second)}, false`;
-    // A moment after the start: the list is replicated.
+    // The member list is replicated, so it is updated shortly after startup.
     while (!(await ask(client, 'member', 'list')).includes(listed)) await pause(50);
     const statusOf = async (path: string): Promise<number> => (await fetch(url(metrics) + path)).status;
     expect([await statusOf('/health'), await statusOf('/metrics'), await statusOf('/keys')]).toEqual([200, 200, 404]);
@@ -59,14 +59,14 @@ test.skipIf(etcdctl === undefined)(
   },
 );
 
-test('--version is that of an etcd, and a misspelt flag ends with 2', async () => {
+test('--version prints an etcd version, and a misspelt flag exits with 2', async () => {
   const run = promisify(execFile);
   expect((await run(process.execPath, [COMMAND, 'etcd', '--version'])).stdout).toMatch(/^etcd Version: 3\.\d+\.\d+\n/);
   const misspelt = run(process.execPath, [COMMAND, 'etcd', '--nmae', 'a']);
   await expect(misspelt).rejects.toMatchObject({ code: 2, stderr: expect.stringContaining('--nmae') });
 });
 
-test('the directory of an etcd is left alone', async () => {
+test('an etcd data directory is not modified', async () => {
   const theirs = join(directory, 'theirs');
   mkdirSync(join(theirs, 'member/snap'), { recursive: true });
   writeFileSync(join(theirs, 'member/snap/db'), '');

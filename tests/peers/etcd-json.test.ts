@@ -16,7 +16,7 @@ interface Answer {
   readonly body: unknown;
 }
 
-/** Without what two clusters need not agree on. */
+/** Removes the fields that differ between clusters. */
 function normal(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(normal);
   if (typeof value !== 'object' || value === null) return value;
@@ -49,7 +49,7 @@ describe.skipIf(etcdPath === undefined)('JSON and HTTP/1.1, against a real etcd'
     return { status: response.status, type, body: type === 'application/json' ? normal(JSON.parse(text)) : text };
   }
 
-  /** Both answer the same; the answer is returned. */
+  /** Asserts that both servers give the same response, and returns it. */
   async function same(path: string, body: unknown): Promise<Answer> {
     const text = typeof body === 'string' ? body : JSON.stringify(body);
     const [theirs, ours] = (await Promise.all(bases().map((base) => ask(base, path, text)))) as [Answer, Answer];
@@ -108,7 +108,7 @@ describe.skipIf(etcdPath === undefined)('JSON and HTTP/1.1, against a real etcd'
     await same('/v3/kv/range', { key: 'AA==', range_end: 'AA==' });
   });
 
-  test('authentication that is off', async () => {
+  test('requests with authentication disabled', async () => {
     const asked = await same('/v3/auth/authenticate', { name: 'root', password: 'x' });
     expect(asked).toMatchObject({ status: 412, body: { code: 9 } });
     for (const path of ['enable', 'disable', 'user/list', 'role/list']) await same(`/v3/auth/${path}`, {});
@@ -121,7 +121,7 @@ describe.skipIf(etcdPath === undefined)('JSON and HTTP/1.1, against a real etcd'
     await same('/v3/auth/role/revoke', { role: 'none', key: b64('a') });
   });
 
-  test('values and numbers as both read them', async () => {
+  test('base64 and numbers are parsed identically', async () => {
     for (const value of ['YWJjZ', 'YWJjZA=', 'YQ==YQ==', 'YW=J', '+/-_', 'YWJj YWJj', 'YWJj\nYWJjZA==\r\n', 'YR==']) {
       const answers = await Promise.all(
         bases().map((base) => ask(base, '/v3/kv/put', JSON.stringify({ key: b64('b'), value }))),
@@ -137,7 +137,7 @@ describe.skipIf(etcdPath === undefined)('JSON and HTTP/1.1, against a real etcd'
     for (const body of ['null', '{"key":"YQ=="} and more']) await same('/v3/kv/range', body);
   });
 
-  test('errors have the same status, code and words', async () => {
+  test('errors have the same status, code and message', async () => {
     const answers = [
       await same('/v3/kv/put', {}),
       await same('/v3/kv/range', { key: b64('a'), revision: '1' }),
@@ -149,7 +149,7 @@ describe.skipIf(etcdPath === undefined)('JSON and HTTP/1.1, against a real etcd'
     expect(answers.map((answer) => answer.status)).toEqual([400, 400, 400, 404, 400, 400]);
   });
 
-  test('what cannot be read is refused with 400 by both', async () => {
+  test('both reject malformed requests with 400', async () => {
     for (const body of ['{', '{"key":1}', '{"nope":1}', '{"key":"***"}', '[]']) {
       const answers = await Promise.all(bases().map((base) => ask(base, '/v3/kv/put', body)));
       expect([body, ...answers.map((answer) => answer.status)]).toEqual([body, 400, 400]);
@@ -184,14 +184,14 @@ describe.skipIf(etcdPath === undefined)('JSON and HTTP/1.1, against a real etcd'
     expect(ours!.body).toEqual({ etcdserver: ETCD_VERSION, etcdcluster: '3.5.0' });
   });
 
-  test('metrics have the names of etcd’s', async () => {
+  test('metrics have etcd’s names', async () => {
     const [theirs, ours] = (await Promise.all(bases().map((base) => ask(base, '/metrics', undefined)))) as [
       Answer,
       Answer,
     ];
     const types = (text: unknown) =>
       new Map([...String(text).matchAll(/^# TYPE (\S+) (\S+)$/gm)].map((m) => [m[1], m[2]]));
-    // An etcd has this one if it was started with `--metrics extensive`.
+    // etcd exposes this metric only with `--metrics extensive`.
     const known = types(theirs.body).set('grpc_server_handling_seconds', 'histogram');
     for (const [name, type] of types(ours.body)) expect([name, type]).toEqual([name, known.get(name)]);
     expect(types(ours.body).size).toBeGreaterThan(8);

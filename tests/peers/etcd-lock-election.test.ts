@@ -52,7 +52,7 @@ const gone = (key: string) => vi.waitFor(async () => expect(await exists(key)).t
 const failure = (promise: Promise<unknown>) => promise.catch((error) => [error.code, error.message]);
 
 describe('a lock', () => {
-  test('goes to those who wait for it in their order, by their leases', async () => {
+  test('is granted to waiting leases in request order', async () => {
     const order: number[] = [];
     expect(text((await lock('job', 7)).key)).toBe('job/7');
     const second = lock('job', 8).then(() => order.push(8));
@@ -67,7 +67,7 @@ describe('a lock', () => {
     await third;
   });
 
-  test('is not waited for by who has given up', async () => {
+  test('drops a waiter that cancels its call', async () => {
     await lock('job', 7);
     expect(await failure(lock('job', 8, 100))).toEqual([4, 'context deadline exceeded']);
     await gone('job/8');
@@ -79,7 +79,7 @@ describe('a lock', () => {
     await gone('job/8');
   });
 
-  test('asked for again by one lease keeps its place, though the first call is given up', async () => {
+  test('keeps the queue position of a lease that asks again, even if its first call is cancelled', async () => {
     await lock('job', 7);
     const first = grpc.stream(LOCK, { message() {}, ended() {} }, {});
     first.send({ name: bytes('job'), lease: 8 });
@@ -100,7 +100,7 @@ describe('a lock', () => {
     await behind;
   });
 
-  test('is waited for elsewhere when the member stops, and nobody stands in line for who was there', async () => {
+  test('fails its waiters with a retryable error when the member stops, and removes their queue entries', async () => {
     await lock('job', 7);
     const waiting = failure(lock('job', 8));
     await there('job/8');
@@ -109,13 +109,13 @@ describe('a lock', () => {
     expect((await memory.core.range({ kind: 'range', key: bytes('job/8') })).count).toBe(0);
   });
 
-  test('has nothing to do with longer names, and other keys', async () => {
+  test('is independent of longer names and unrelated keys', async () => {
     await lock('shop/nightly', 7);
     await grpc.unary(PUT, { ...PUT.request.create(), key: bytes('shop/last'), value: bytes('x') });
     expect(text((await lock('shop', 8)).key)).toBe('shop/8');
   });
 
-  test('whose place somebody deleted is waited for from the end of the line', async () => {
+  test('requeues a waiter at the end if its entry is deleted', async () => {
     await lock('job', 7);
     const waiting = lock('job', 8);
     await there('job/8');
@@ -125,13 +125,13 @@ describe('a lock', () => {
     expect(text((await waiting).key)).toBe('job/8');
   });
 
-  test('without a lease gets one, and with one that ended hears so', async () => {
+  test('grants a lease if none is given, and rejects an expired one', async () => {
     expect(text((await lock('job', 0)).key)).toMatch(/^job\/[0-9a-f]+$/);
     expect(await failure(lock('job', 77))).toEqual([2, 'etcdserver: requested lease not found']);
   });
 });
 
-test('an election tells its observers who leads and what the leader says', async () => {
+test('an election notifies observers of each leader and proclamation', async () => {
   const heard: string[] = [];
   const observing = grpc.stream(OBSERVE, { message: ({ kv }) => heard.push(text(kv!.value)), ended() {} }, {});
   observing.send({ name: bytes('office') });
@@ -152,8 +152,8 @@ test('an election tells its observers who leads and what the leader says', async
   observing.cancel();
 });
 
-describe.skipIf(etcdPath === undefined)('beside a real etcd', () => {
-  test('locks and elections answer the same as JSON', async () => {
+describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
+  test('locks and elections give the same JSON responses', async () => {
     const etcd = await EtcdProcess.start(etcdPath!);
     const ask = async (port: number, path: string, body: object): Promise<unknown> => {
       const response = await fetch(`http://127.0.0.1:${port}/v3/${path}`, {

@@ -6,7 +6,7 @@ import { GrpcClient, STATUS } from '@quorate/gateways/etcd/client';
 import { freePorts } from '../free-ports.ts';
 import { OwnServer } from './own-server.fixture.ts';
 
-/** A real etcd of one member. */
+/** A real single-member etcd. */
 export class EtcdProcess extends OwnServer {
   #launch: () => void = () => {};
 
@@ -14,7 +14,7 @@ export class EtcdProcess extends OwnServer {
     return await EtcdProcess.#begun(path, async () => {}, furtherFlags);
   }
 
-  /** One that begins with a snapshot. */
+  /** Starts an etcd restored from a snapshot. */
   static async restored(path: string, etcdctl: string, snapshot: string): Promise<EtcdProcess> {
     const env = { ...process.env, ETCDCTL_API: '3' };
     return await EtcdProcess.#begun(path, async (identity) => {
@@ -22,7 +22,7 @@ export class EtcdProcess extends OwnServer {
     });
   }
 
-  /** `prepare` may fill the data directory; it is given the flags that say whose it is. */
+  /** Starts etcd. `prepare` may fill the data directory first, and receives the flags that identify the member. */
   static async #begun(
     path: string,
     prepare: (identity: readonly string[]) => Promise<void>,
@@ -48,20 +48,20 @@ export class EtcdProcess extends OwnServer {
     return etcd;
   }
 
-  /** Also after `kill`, with what is on its disk. */
+  /** Starts the process, or restarts it with its existing data after `kill`. */
   async begin(): Promise<void> {
     this.#launch();
     await this.#answering();
   }
 
-  /** What etcd says when it is ready differs between versions. */
-  /** As a container without a volume does. */
+  /** Restarts etcd with an empty data directory, like a container without a volume. */
   async beginEmpty(): Promise<void> {
     await this.kill();
     await rm(join(this.directory, 'data'), { recursive: true });
     await this.begin();
   }
 
+  /** Polls until etcd has a leader. Its log cannot be used, because the ready message differs between versions. */
   async #answering(): Promise<void> {
     for (let attempt = 0; attempt < 200; attempt++) {
       try {
@@ -70,11 +70,11 @@ export class EtcdProcess extends OwnServer {
         client.close();
         if (leader !== 0) return;
       } catch {
-        // Not yet.
+        // etcd is not ready yet.
       }
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     await this.stop();
-    throw new Error('etcd did not answer within 10 s');
+    throw new Error('etcd did not respond within 10 s');
   }
 }

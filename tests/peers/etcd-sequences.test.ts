@@ -1,6 +1,7 @@
 /**
- * Sequences of everything that a client of etcd can ask for, with users and without, to a real etcd and to a node of ours: every answer, watched event and
- * hash must be the same. What is not, and why, says `known-differences.fixture.ts`. To look further: `SEED=1000 SEQUENCES=10000`.
+ * Runs random request sequences, with and without authentication, against a real etcd and a Quorate node. Every
+ * response, watch event and hash must match, except as listed in `known-differences.fixture.ts`. To run more sequences,
+ * set `SEED=1000 SEQUENCES=10000`.
  */
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -13,7 +14,7 @@ import { program } from './own-server.fixture.ts';
 
 const SEED = Number(process.env['SEED'] ?? 1);
 const SEQUENCES = Number(process.env['SEQUENCES'] ?? 200);
-/** Side by side: they wait more than they work. */
+/** The number of server pairs. They run concurrently, because they mostly wait. */
 const PAIRS = 3;
 const etcdPath = program('etcd');
 if (etcdPath === undefined) console.warn('skipped: etcd is not installed, so there is nothing to compare with');
@@ -27,7 +28,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     await Promise.all(pairs.map((pair) => pair.stop()));
   });
 
-  test(`${SEQUENCES} random sequences get the same answers (SEED=${SEED})`, { timeout: 36_000_000 }, async () => {
+  test(`${SEQUENCES} random sequences get the same responses (SEED=${SEED})`, { timeout: 36_000_000 }, async () => {
     const players = pairs.map((pair) => new Player(pair));
     let next = SEED;
     const work = async (player: Player): Promise<void> => {
@@ -43,6 +44,6 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
       const times = players.reduce((sum, player) => sum + (player.known.get(one) ?? 0), 0);
       return `${times} × ${one.difference}`;
     });
-    console.info([`${SEQUENCES} sequences, no difference but`, ...known].join('\n  '));
+    console.info([`${SEQUENCES} sequences matched, except for these known differences:`, ...known].join('\n  '));
   });
 });

@@ -33,7 +33,7 @@ const put = (key: string, value: string, lease = 0) => ({
   ...{ key: bytes(key), value: bytes(value), lease },
 });
 
-/** Some of everything: history, leases, deletions, transactions, values of many sizes. */
+/** Writes a varied data set: history, leases, deletions, transactions and values of many sizes. */
 async function fill(client: GrpcClient): Promise<void> {
   await client.unary(LEASE_GRANT, { id: 77, ttl: 5000 });
   for (let i = 0; i < 400; i++) {
@@ -95,12 +95,12 @@ describe.skipIf(isMissing)('a snapshot over etcd’s protocol', () => {
     expect(await refusal(ours)).toBe(await refusal(client));
   });
 
-  test('etcdctl saves and reads it, and an etcd that is restored from it has the same keys and leases', async () => {
+  test('etcdctl saves and reads it, and an etcd restored from it has the same keys and leases', async () => {
     const file = join(directory, 'snapshot.db');
     await ctl('snapshot', 'save', file);
     const status = JSON.parse(await ctl('snapshot', 'status', file, '-w', 'json'));
     expect(status.revision).toBe(memory.machine.revision);
-    // The checksum is behind it.
+    // The file ends with a 32-byte checksum.
     expect((await stat(file)).size).toBe(status.totalSize + 32);
     const restored = await EtcdProcess.restored(etcd!, etcdctl!, file);
     const other = await GrpcClient.connect(restored);
@@ -124,7 +124,7 @@ describe.skipIf(isMissing)('a snapshot over etcd’s protocol', () => {
     }
   });
 
-  test('over JSON it is the same file', async () => {
+  test('the JSON gateway returns the same file', async () => {
     const file = join(directory, 'same.db');
     await ctl('snapshot', 'save', file);
     const { host, port } = gateway.address;
@@ -138,7 +138,7 @@ describe.skipIf(isMissing)('a snapshot over etcd’s protocol', () => {
     expect(Number(parts[0].remaining_bytes)).toBeGreaterThan(1_000_000);
   });
 
-  test('from etcd to ours and back to etcd keeps the hash, all history and the leases', async () => {
+  test('a round trip from etcd through Quorate keeps the hash, all history and the leases', async () => {
     const first = join(directory, 'theirs.db');
     await ctlAt(theirs, 'snapshot', 'save', first);
     const expected = await hashOf(client);

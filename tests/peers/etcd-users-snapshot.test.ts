@@ -1,4 +1,4 @@
-/** Users on their way from an etcd to a cluster of ours and back to an etcd, by the files that `etcdctl snapshot save` writes. */
+/** Tests that users survive a migration from etcd to Quorate and back, using `etcdctl snapshot save` files. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -35,7 +35,7 @@ async function must(port: number, path: string, body: unknown, token?: string): 
   return answer;
 }
 
-/** Of each user; undefined for one who has none, and can only come with a certificate. */
+/** Each user's password. Undefined for a user without one, who needs a client certificate. */
 const PASSWORDS: Readonly<Record<string, string | undefined>> = {
   root: 'the root’s',
   ann: 'a',
@@ -93,7 +93,10 @@ async function fill(port: number): Promise<void> {
   }
 }
 
-/** What every user hears there, and who says no name. What those hear who cannot log in is another test's matter. */
+/**
+ * Records the responses that each user, and an anonymous client, gets from a server. Users that cannot log in are not
+ * probed.
+ */
 async function portrait(port: number, isEnabled = true): Promise<readonly unknown[]> {
   const seen: unknown[] = [];
   const tokens = new Map<string, string | undefined>([['nobody', undefined]]);
@@ -110,7 +113,7 @@ async function portrait(port: number, isEnabled = true): Promise<readonly unknow
       seen.push([name, path, body, await ask(port, path, body, token)]);
     for (const range of PROBES) {
       await note('kv/range', { ...rangeOf(range), count_only: true });
-      // Looked at as a whole, and not done.
+      // The failure branch never runs, but its permissions are still checked.
       await note('kv/txn', { failure: [{ request_delete_range: rangeOf(range) }] });
     }
     await note('auth/user/list', {});
@@ -121,7 +124,7 @@ async function portrait(port: number, isEnabled = true): Promise<readonly unknow
   return seen;
 }
 
-describe.skipIf(isMissing)('users, by a snapshot from etcd and back', () => {
+describe.skipIf(isMissing)('migrating users by snapshot from etcd and back', () => {
   let directory: string;
   let theirs: EtcdProcess;
   beforeAll(async () => {
@@ -134,7 +137,7 @@ describe.skipIf(isMissing)('users, by a snapshot from etcd and back', () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  /** Gives what is kept of users, and etcd's hash of the keys. */
+  /** Saves a snapshot, and returns its stored users and etcd's hash of the keys. */
   async function save(port: number, file: string, user?: string): Promise<readonly unknown[]> {
     const args = ['--endpoints', `127.0.0.1:${port}`, ...(user === undefined ? [] : ['--user', user])];
     const run = async (...more: string[]): Promise<string> => {
@@ -149,7 +152,7 @@ describe.skipIf(isMissing)('users, by a snapshot from etcd and back', () => {
     return [storedUsers, HashKV.hash];
   }
 
-  /** To ours and back: gives the portrait at each stop. */
+  /** Migrates to Quorate and back, and returns the access results of each of the three servers. */
   async function around(name: string, isEnabled: boolean): Promise<readonly (readonly unknown[])[]> {
     const login = isEnabled ? `root:${PASSWORDS['root']}` : undefined;
     const first = join(directory, `${name}.db`);
@@ -165,7 +168,7 @@ describe.skipIf(isMissing)('users, by a snapshot from etcd and back', () => {
     await cluster.untilLeader();
     seen.push(await portrait(node!.etcdPort, isEnabled));
     const [users, hash] = await save(node!.etcdPort, second, login);
-    // The new cluster makes up its own secret for tokens, which counts as a change of the users.
+    // The new cluster generates its own token secret, which increases the auth revision.
     expect([{ ...(users as object), authRevision: expect.any(Number) }, hash]).toEqual([
       { ...(kept[0] as object), authRevision: expect.any(Number) },
       kept[1],
@@ -179,13 +182,13 @@ describe.skipIf(isMissing)('users, by a snapshot from etcd and back', () => {
     return seen;
   }
 
-  test('with authentication off they wait there until it is turned on', async () => {
+  test('with authentication disabled, users are preserved until it is enabled', async () => {
     const [first, ours, last] = await around('off', false);
     expect(ours).toEqual(first);
     expect(last).toEqual(first);
   }, 240_000);
 
-  test('log in with the same passwords, and have the same rights', async () => {
+  test('users keep their passwords and permissions', async () => {
     await must(theirs.port, 'auth/enable', {});
     const [first, ours, last] = await around('on', true);
     expect(ours).toEqual(first);

@@ -1,4 +1,4 @@
-/** Users, roles, and requests with names, to a real etcd and to a node of ours: every answer must be the same. */
+/** Sends user, role and authenticated requests to a real etcd and to a Quorate node. Every response must match. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ if (etcdPath === undefined) console.warn('skipped: etcd is not installed, so the
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
-/** The passwords themselves are another test's matter. */
+/** A fast fake. Password hashing is tested elsewhere. */
 const passwords = {
   hash: async (password: string) => `of ${password}`,
   matches: async (password: string, hash: string) => hash === `of ${password}`,
@@ -22,7 +22,7 @@ const passwords = {
   secret: () => 'secret',
 };
 
-/** Numbers that follow from a seed, below `bound`. */
+/** Returns a seeded generator of random integers below `bound`. */
 function numbers(seed: number): (bound: number) => number {
   let state = seed;
   return (bound) => {
@@ -36,7 +36,7 @@ type Request = readonly [path: string, body: unknown];
 const PASSWORDS: Readonly<Record<string, string>> = { root: 'r', ann: 'a', bob: 'b' };
 const RANGES = [['a'], ['b'], ['a', 'c'], ['b', 'd'], ['c', 'e'], ['a', 'e'], ['c', '\0'], ['\0', '\0']] as const;
 
-/** One that asks for keys, or that changes who may have them. */
+/** Generates a request that accesses keys or changes permissions. */
 function request(below: (bound: number) => number): Request {
   const one = <T>(items: readonly T[]): T => items[below(items.length)]!;
   const [key, end] = one(RANGES);
@@ -82,7 +82,7 @@ const SETUP: readonly Request[] = [
   ['auth/enable', {}],
 ];
 
-/** Without what two clusters need not agree on. */
+/** Removes the fields that differ between clusters. */
 function normal(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(normal);
   if (typeof value !== 'object' || value === null) return value;
@@ -132,7 +132,7 @@ describe.skipIf(etcdPath === undefined)('users, against a real etcd', () => {
     return answers.map(({ token }) => token!);
   }
 
-  test('every answer is alike, whoever asks', async () => {
+  test('every user gets the same responses from both servers', async () => {
     const none = [undefined, undefined];
     for (const asked of SETUP) await same(asked, 'nobody', none);
     const tokens = new Map<string, readonly (string | undefined)[]>([
@@ -151,7 +151,7 @@ describe.skipIf(etcdPath === undefined)('users, against a real etcd', () => {
         await same(request(below), who, tokens.get(who)!);
       }
     }
-    // Another password, or none, makes a token void.
+    // Changing or removing a password invalidates the user's tokens.
     const root = tokens.get('root')!;
     await same(['auth/user/changepw', { name: 'ann', password: 'other' }], 'root', root);
     await same(['kv/range', { key: b64('a') }], 'ann', tokens.get('ann')!);

@@ -1,4 +1,4 @@
-/** The published tests of the npm package etcd3, unchanged, with nodes of ours in the place of the etcd that they ask for. */
+/** Runs the published test suite of the npm package etcd3, unchanged, against Quorate nodes instead of etcd. */
 import { execFile } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,13 +10,13 @@ import { QUORATE, QuorateEtcd } from './quorate-etcd.fixture.ts';
 
 const archive = fileURLToPath(new URL('../../../shared/data/etcd3-suite.tar.xz', import.meta.url));
 const isThere = existsSync(archive);
-if (!isThere) console.warn(`skipped: there is no ${archive}`);
+if (!isThere) console.warn(`skipped: ${archive} does not exist`);
 
 const run = promisify(execFile);
 const MINUTE_MS = 60_000;
-/** Their leases last for two seconds, which a busy machine may take for other things. */
+/** Retries, because the suite's two-second leases can expire on a busy machine. */
 const PATIENTLY = { timeout: 20 * MINUTE_MS, retry: 2 };
-/** What it takes to check, format and describe the package. */
+/** Development dependencies for linting, formatting and documentation, which the tests do not need. */
 const NOT_FOR_TESTS =
   'typedoc typedoc-plugin-no-inherit eslint eslint-plugin-header @typescript-eslint/eslint-plugin @typescript-eslint/parser nyc prettier concurrently ts-node';
 
@@ -40,10 +40,10 @@ describe.skipIf(!isThere)('the tests of the npm package etcd3', () => {
   }, 15 * MINUTE_MS);
   afterAll(() => rmSync(suite, { recursive: true, force: true }));
 
-  test.concurrent.each([1, 3])('pass on %i of our nodes as on an etcd', PATIENTLY, async (nodes) => {
+  test.concurrent.each([1, 3])('pass on a %i-node Quorate cluster as they do on etcd', PATIENTLY, async (nodes) => {
     const cluster = await QuorateEtcd.start({ nodes, tls });
     try {
-      // One that does not lead, if there is one.
+      // Use a follower, if there is one.
       const url = new URL(cluster.urls[((await cluster.leader()) + 1) % nodes]!);
       const report = await mocha(suite, `report-${nodes}.json`, url.host);
       expect(report.failures.map(({ fullTitle, err }) => `${fullTitle}: ${err.message}`)).toEqual([]);
@@ -54,7 +54,7 @@ describe.skipIf(!isThere)('the tests of the npm package etcd3', () => {
   });
 });
 
-/** Where the tests look for them. */
+/** Provides TLS certificates at the paths where the suite expects them. */
 async function certificates(suite: string): Promise<{ ca: string; cert: string; key: string }> {
   const made = join(suite, 'made');
   await run(process.execPath, [QUORATE, 'certs', '--directory', made, 'n=localhost,127.0.0.1']);
@@ -73,10 +73,10 @@ async function certificates(suite: string): Promise<{ ca: string; cert: string; 
 
 async function mocha(suite: string, report: string, address: string): Promise<Report> {
   const options = ['--reporter', 'json', '--reporter-option', `output=${report}`];
-  // Some of them sleep for 100 ms and take it that others are ready then.
+  // Some of the tests sleep for 100 ms and assume that other work has finished by then.
   options.push('--retries', '3', '--timeout', String(MINUTE_MS / 2));
   const env = { ...process.env, ETCD_VERSION: '3.4.23', ETCD_ADDR: address };
-  // It ends with the number of failures, which the report names.
+  // Mocha exits with the number of failures. They are read from the report instead.
   await run('npx', ['mocha', ...options], { cwd: suite, env }).catch(() => {});
   return JSON.parse(readFileSync(join(suite, report), 'utf8')) as Report;
 }

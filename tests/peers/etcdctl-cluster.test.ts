@@ -1,4 +1,4 @@
-/** The commands of `etcdctl` that are about users and members, with a cluster of three. */
+/** Tests the user and member commands of `etcdctl` against a three-node cluster. */
 import { execFile } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -11,12 +11,12 @@ const [etcdctl, etcdPath] = [program('etcdctl'), program('etcd')];
 const isThere = etcdctl !== undefined && etcdPath !== undefined;
 if (!isThere) console.warn('skipped: etcd or etcdctl is not installed');
 
-/** What it printed, on either stream, and how it ended. */
+/** Runs etcdctl, and returns its stdout, stderr and exit status as text. */
 function run(url: string, line: string, input = ''): Promise<string> {
   const words = ['--endpoints', url, '--dial-timeout=60s', '--command-timeout=60s', ...line.split(' ')];
   return new Promise((resolve) => {
     const child = execFile(etcdctl!, words, { env: { ETCDCTL_API: '3' } }, (error, out, errors) => {
-      // Its log lines bear the time.
+      // Drop its log lines, which contain timestamps.
       const said = errors.split('\n').filter((each) => !each.startsWith('{"level"'));
       resolve(`${error?.code ?? 0}\n${out}${said.join('\n')}`);
     });
@@ -93,7 +93,7 @@ describe.skipIf(!isThere)('etcdctl with a cluster', () => {
     });
   }
 
-  test('a learner is added, started by the variables that are printed, promoted, renamed and removed', async () => {
+  test('a learner is added, started with the printed variables, promoted, updated and removed', async () => {
     const [peer, client] = (await freePorts(2)) as [number, number];
     const added = await run(await leader(), `member add n3 --learner --peer-urls=http://127.0.0.1:${peer}`);
     const id = /Member +([0-9a-f]+) added to cluster/.exec(added)?.[1];
@@ -105,7 +105,7 @@ describe.skipIf(!isThere)('etcdctl with a cluster', () => {
     cluster.join(variables, url);
     while (!(await run(await leader(), `member promote ${id}`)).startsWith('0\n')) await pause(200);
     expect(await run(url, 'put through the-new-one')).toBe('0\nOK\n');
-    // A new member takes requests before the others have heard its name.
+    // A new member serves requests before its name has been replicated to the others.
     while ((await members()).some(({ state }) => state === 'unstarted')) await pause(200);
     expect((await members()).map(({ name, state }) => `${name} ${state}`).sort()).toEqual(
       ['n0', 'n1', 'n2', 'n3'].map((name) => `${name} started`),
@@ -117,7 +117,7 @@ describe.skipIf(!isThere)('etcdctl with a cluster', () => {
     expect(await members()).toHaveLength(3);
   });
 
-  test('the leader is moved, and every endpoint of the cluster is shown', async () => {
+  test('transfers leadership, and lists every endpoint of the cluster', async () => {
     const before = await cluster.leader();
     const next = (await members()).find(({ name }) => name === `n${(before + 1) % 3}`)!;
     const moved = await run(cluster.urls[before]!, `move-leader ${next.id}`);
@@ -130,8 +130,8 @@ describe.skipIf(!isThere)('etcdctl with a cluster', () => {
     }
   });
 
-  // The last one: some of it stays.
-  test('prints about users, roles and authentication what it prints with an etcd', async () => {
+  // This test must run last, because it leaves state behind.
+  test('prints the same output for users, roles and authentication as with etcd', async () => {
     const etcd = await EtcdProcess.start(etcdPath!);
     const follower = cluster.urls[((await cluster.leader()) + 1) % 3]!;
     try {

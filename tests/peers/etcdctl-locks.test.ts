@@ -13,7 +13,7 @@ import { program } from './own-server.fixture.ts';
 const path = program('etcdctl');
 if (path === undefined) console.warn('skipped: etcdctl is not installed');
 
-describe.skipIf(path === undefined)('locks and offices are shared with etcdctl', () => {
+describe.skipIf(path === undefined)('locks and elections interoperate with etcdctl', () => {
   const env = createNodeEnv({ log: { level: 'error' } });
   const directory = mkdtempSync(join(tmpdir(), 'quorate-locks-'));
   const running = new Set<ChildProcess>();
@@ -38,7 +38,7 @@ describe.skipIf(path === undefined)('locks and offices are shared with etcdctl',
     rmSync(directory, { recursive: true });
   });
 
-  /** `said` resolves with the first that it prints: then it holds what it asked for. */
+  /** Starts etcdctl. `said` resolves with its first output, which means that it holds the lock or is the leader. */
   function ctl(...args: string[]): { readonly said: Promise<string>; end(): Promise<void> } {
     const flags = ['--endpoints', `127.0.0.1:${gateway.address.port}`];
     const child = spawn(path!, [...flags, ...args], { env: { ...process.env, ETCDCTL_API: '3' } });
@@ -55,7 +55,7 @@ describe.skipIf(path === undefined)('locks and offices are shared with etcdctl',
     };
   }
 
-  test('a lock passes to and fro', async () => {
+  test('a lock passes between etcdctl and the native client', async () => {
     const theirs = ctl('lock', 'jobs');
     expect(await theirs.said).toMatch(/^jobs\/[0-9a-f]+\n/);
     expect(await client.tryLock('jobs')).toBeUndefined();
@@ -67,7 +67,7 @@ describe.skipIf(path === undefined)('locks and offices are shared with etcdctl',
     void next.said.then(() => {
       had = true;
     });
-    // Their place is in line.
+    // Wait until etcdctl has joined the queue.
     while ((await client.range({ prefix: 'jobs/' })).count < 2);
     expect(had).toBe(false);
     await ours.release();
@@ -75,7 +75,7 @@ describe.skipIf(path === undefined)('locks and offices are shared with etcdctl',
     await next.end();
   });
 
-  test('a lock is free while one of a longer name is held', async () => {
+  test('a lock is free while a lock with a longer name is held', async () => {
     const longer = ctl('lock', 'shop/nightly');
     await longer.said;
     await (await client.lock('shop')).release();
@@ -83,7 +83,7 @@ describe.skipIf(path === undefined)('locks and offices are shared with etcdctl',
     await longer.end();
   });
 
-  test('whoever was elected there leads here', async () => {
+  test('the native client sees the leader elected through etcdctl', async () => {
     const ada = ctl('elect', 'crown', 'ada');
     await ada.said;
     expect((await client.election('crown').leader())?.text).toBe('ada');

@@ -38,14 +38,14 @@ describe.skipIf(path === undefined)('etcdctl', () => {
       });
       child.stdin!.end(input);
     });
-  /** What it printed; the test fails when it did. */
+  /** Runs etcdctl and returns its output. Fails the test if the command fails. */
   async function ctl(...args: string[]): Promise<string> {
     const { status, out, errors } = await run(args);
     expect({ args, status, errors }).toMatchObject({ status: 0 });
     return out;
   }
 
-  /** A command that goes on: its output so far, a wait for more of it, and its end. */
+  /** Starts a long-running command. Returns its output so far, and functions to wait for more output and to stop it. */
   function start(...args: string[]) {
     const child = spawn(path!, [...flags(), ...args], { env, stdio: ['pipe', 'pipe', 'pipe'] });
     running.add(child);
@@ -116,11 +116,11 @@ describe.skipIf(path === undefined)('etcdctl', () => {
 
   test('watch: puts, deletes, prefixes, previous values, and history', async () => {
     const watch = start('watch', 'w/', '--prefix', '--prev-kv');
-    // It says nothing until something happens, so make things happen until it does.
+    // etcdctl prints nothing when the watch is ready, so write until it reports an event.
     while (watch.out === '') await ctl('put', 'w/ready', '');
     await ctl('put', 'w/a', '1');
     await ctl('del', 'w/a');
-    // It may come in pieces: the event that ends it has a key, a previous value, and the key again.
+    // Output may arrive in chunks, so wait for the whole last event: the key, the previous value and the key again.
     expect(await watch.until(/DELETE\nw\/a\n1\nw\/a\n/)).toMatch(/PUT\n\n?w\/a\n1\nDELETE\nw\/a\n1\nw\/a\n/s);
     watch.interrupt();
     await watch.exited;
@@ -132,7 +132,7 @@ describe.skipIf(path === undefined)('etcdctl', () => {
     await past.exited;
   });
 
-  test('watch of a compacted revision says so', async () => {
+  test('watch reports a compacted revision', async () => {
     await ctl('put', 'compacted', '1');
     const { header } = JSON.parse(await ctl('put', 'compacted', '2', '-w', 'json'));
     await ctl('compaction', String(header.revision));
@@ -159,7 +159,7 @@ describe.skipIf(path === undefined)('etcdctl', () => {
     expect(errors).toContain('etcdserver: requested lease not found');
   });
 
-  test('lock: one holder at a time, the next when it lets go', async () => {
+  test('lock has one holder at a time, and passes on when released', async () => {
     const first = start('lock', 'mutex');
     const key = (await first.until(/mutex\/[0-9a-f]+\n/)).trim();
     const second = start('lock', 'mutex');
@@ -179,7 +179,7 @@ describe.skipIf(path === undefined)('etcdctl', () => {
     expect(await ctl('lock', 'guarded', 'echo', 'held')).toContain('held');
   });
 
-  test('elect: the proposal of the winner, then of the next', async () => {
+  test('elect reports the proposal of each successive leader', async () => {
     const listener = start('elect', '-l', 'crown');
     const first = start('elect', 'crown', 'ada');
     await first.until(/ada\n/);
@@ -228,12 +228,12 @@ describe.skipIf(path === undefined)('etcdctl', () => {
     expect(await ctl('put', 'full', 'x')).toBe('OK\n');
   });
 
-  test('move-leader says that there is nobody', async () => {
+  test('move-leader rejects an unknown member', async () => {
     const moved = await run(['move-leader', '1']);
     expect(moved.errors).toContain('etcdserver: bad leader transferee');
   });
 
-  test('a value above the limit is refused with the reason', async () => {
+  test('a value above the size limit is rejected with the reason', async () => {
     const { errors } = await run(['put', 'big'], 'x'.repeat(2_200_000));
     expect(errors).toMatch(/received message larger than max|trying to send message larger than max/);
     const { errors: raft } = await run(['put', 'big'], 'x'.repeat(1_600_000));

@@ -1,4 +1,7 @@
-/** Kubernetes' API server keeps its objects in an etcd, and reads them from a cache that asks a watch how far it is. */
+/**
+ * The Kubernetes API server stores objects in etcd, and serves reads from a cache that relies on watch progress
+ * requests.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
@@ -80,7 +83,7 @@ describe.skipIf(apiserver === undefined)('Kubernetes’ API server', () => {
     return { status: response.statusCode, text: String(Buffer.concat(chunks)) };
   }
 
-  test('finds every object in its cache as soon as it is written, however many write', async () => {
+  test('finds every object in its cache as soon as it is written, with concurrent writers', async () => {
     const write = async (writer: number): Promise<void> => {
       for (let i = 0; i < EACH; i++) {
         const name = `w${writer}-${i}`;

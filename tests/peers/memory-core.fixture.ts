@@ -14,7 +14,7 @@ import { CoreMachine, type CoreProposal, plainResponse, type Reply } from '@quor
 
 const MEMBER_ID = 0x7a11;
 
-/** The core's own state machine in this process, without Raft or a disk: real semantics for the tests of what is in front of it. */
+/** The core's state machine in this process, without Raft or a disk. It gives gateway tests the real semantics. */
 export class MemoryCore implements Disposable {
   readonly machine: CoreMachine;
   readonly core: Core;
@@ -35,7 +35,7 @@ export class MemoryCore implements Disposable {
       kind: 'member-put',
       member: { id: MEMBER_ID, name: 'memory', peerAddress: '127.0.0.1:7410', clientUrls },
     });
-    // Leases may have long ids.
+    // Enable 63-bit lease ids.
     this.#index += 1;
     const version = encodeCommand({ kind: 'common-version', version: 5, members: [MEMBER_ID] });
     this.machine.apply(this.#index, encodeBatch([version]), undefined);
@@ -150,7 +150,7 @@ export class MemoryCore implements Disposable {
       removeMember: unsupported,
       updateMember: unsupported,
       moveLeader: async () => {
-        throw new CoreError('bad-leader-transferee', 'there is nobody else');
+        throw new CoreError('bad-leader-transferee', 'there is no other member');
       },
       snapshot: () => self.#snapshot(),
       freeze: () => self.machine.freeze(),

@@ -7,12 +7,12 @@ import { freePorts } from '../free-ports.ts';
 
 export const foldersOnPath = (): string[] => (process.env['PATH'] ?? '').split(delimiter);
 
-/** Where `name` is installed, or undefined. */
+/** Returns the path of the program `name`, or undefined if it is not installed. */
 export function program(name: string, folders: readonly string[] = foldersOnPath()): string | undefined {
   return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
 }
 
-/** A real server in a process and a directory of its own, on a port of 127.0.0.1 that was free. */
+/** A real server that a test runs in its own process and temporary directory, on a free port of 127.0.0.1. */
 export class OwnServer {
   readonly host = '127.0.0.1';
   readonly port: number;
@@ -24,7 +24,7 @@ export class OwnServer {
     this.port = port;
   }
 
-  /** `port`: one that is free, when it has been chosen already. */
+  /** Creates the server's directory, and picks a free port unless `port` is given. */
   protected static async place(
     program: string,
     port?: number,
@@ -38,7 +38,7 @@ export class OwnServer {
     return this.#process;
   }
 
-  /** Resolves when the server says that it takes connections. */
+  /** Starts the server, and resolves when its output says that it accepts connections. */
   protected async spawn(program: string, flags: readonly string[], options: SpawnOptions = {}): Promise<void> {
     const child = this.launch(program, flags, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
     let said = '';
@@ -54,7 +54,7 @@ export class OwnServer {
     });
   }
 
-  /** `kill -9`, unless another signal is named. What it had begun dies with it. */
+  /** Sends a signal, SIGKILL by default, and waits for the process to exit. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.#process;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;

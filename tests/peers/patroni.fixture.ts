@@ -9,17 +9,17 @@ import pg from 'pg';
 import { freePorts } from '../free-ports.ts';
 import { unprivileged } from './engines/postgres-server.fixture.ts';
 
-/** The least that Patroni takes: so long its lease lives after it. */
+/** The lowest TTL that Patroni accepts. A dead leader's lease lasts this long. */
 const TTL_SECONDS = 20;
-/** SQLSTATE of a write to a server that only reads. */
+/** The SQLSTATE of a write to a read-only server. */
 const READ_ONLY = '25006';
 const LOCAL = 'host all all 127.0.0.1/32 trust';
 const ROLES = { superuser: { username: 'postgres' }, replication: { username: 'replicator' } };
 
 export interface PatroniOptions {
-  /** Of the PostgreSQL that it looks after. */
+  /** The directory of the PostgreSQL binaries. */
   readonly programs: string;
-  /** `host:port` of each node of the cluster that it keeps its state in. */
+  /** The `host:port` of each node of the cluster in which Patroni stores its state. */
   readonly hosts: readonly string[];
   readonly user?: { readonly username: string; readonly password: string };
 }
@@ -40,7 +40,7 @@ interface Member {
   readonly lag?: number | string;
 }
 
-/** Two PostgreSQL servers, each with a Patroni that looks after it. */
+/** Two PostgreSQL servers, each managed by a Patroni. */
 export class PatroniPair {
   readonly #directory = mkdtempSync(join(tmpdir(), 'quorate-patroni-'));
   readonly #user = unprivileged(this.#directory);
@@ -82,7 +82,7 @@ export class PatroniPair {
       },
     };
     const file = join(directory, 'patroni.yml');
-    // JSON is YAML.
+    // Patroni reads YAML, which is a superset of JSON.
     writeFileSync(file, JSON.stringify(config));
     return { name, port, restUrl: `http://${rest}`, config: file, data, process: undefined };
   }
@@ -95,7 +95,7 @@ export class PatroniPair {
     });
   }
 
-  /** As the members themselves see each other. */
+  /** Returns the members as Patroni reports them. */
   async members(): Promise<readonly Member[]> {
     for (const { restUrl } of this.#servers) {
       const answer = await fetch(`${restUrl}/cluster`).catch(() => undefined);
@@ -104,7 +104,7 @@ export class PatroniPair {
     return [];
   }
 
-  /** The name of the leader, once there is one that satisfies `condition`. */
+  /** Waits for a leader that satisfies `condition`, and returns its name. */
   async leader(condition: (leader: string, members: readonly Member[]) => boolean = () => true): Promise<string> {
     let members: readonly Member[] = [];
     for (let attempt = 0; attempt < 600; attempt++) {
@@ -113,10 +113,10 @@ export class PatroniPair {
       if (leader !== undefined && condition(leader, members)) return leader;
       await pause(500);
     }
-    throw new Error(`not within five minutes: ${JSON.stringify(members)}`);
+    throw new Error(`no suitable leader within five minutes: ${JSON.stringify(members)}`);
   }
 
-  /** Both run, and the replica follows. */
+  /** Waits until both servers are running and the replica is following, and returns the leader's name. */
   async whole(): Promise<string> {
     return await this.leader((_leader, members) => {
       const replica = members.find(({ role }) => role !== 'leader');
@@ -130,7 +130,7 @@ export class PatroniPair {
     await promisify(execFile)('patronictl', words, { ...this.#user, cwd: this.#directory });
   }
 
-  /** Waits while a server that leads by now still only reads: it has just been told so. */
+  /** Runs a query, retrying while a newly promoted server is still read-only. */
   async query(name: string, text: string): Promise<readonly unknown[]> {
     for (let attempt = 0; ; attempt++) {
       try {
@@ -154,7 +154,7 @@ export class PatroniPair {
     }
   }
 
-  /** `kill -9`, Patroni and its PostgreSQL. */
+  /** Kills a Patroni and its PostgreSQL with SIGKILL. */
   async kill(name: string): Promise<void> {
     const { process: patroni, data } = this.#named(name);
     const isRunning = patroni?.exitCode === null && patroni.signalCode === null;

@@ -1,4 +1,4 @@
-/** Patroni keeps two PostgreSQL servers with one leader between them, and its own state in three nodes of ours. */
+/** Runs Patroni with two PostgreSQL servers, storing its state in a three-node Quorate cluster. */
 import { describe, expect, test } from 'vitest';
 import { postgresPrograms } from './engines/postgres-server.fixture.ts';
 import { program } from './own-server.fixture.ts';
@@ -13,7 +13,7 @@ const MINUTE_MS = 60_000;
 const USER = { username: 'patroni', password: 'of patroni' };
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
-/** Requests need a name from now on, and Patroni's may touch what is Patroni's. */
+/** Enables authentication, with a user for Patroni that may access only Patroni's keys. */
 async function protect(cluster: QuorateEtcd): Promise<void> {
   const { username, password } = USER;
   const perm = { permType: 'READWRITE', key: b64('/service/'), range_end: b64('/service0') };
@@ -29,9 +29,9 @@ async function protect(cluster: QuorateEtcd): Promise<void> {
 describe.skipIf(!isThere)('Patroni', () => {
   test.concurrent.each([
     ['without users', undefined],
-    ['with a name and a password', USER],
+    ['with authentication', USER],
   ])(
-    '%s: sets the pair up, switches over, and replaces a leader that is killed',
+    '%s: bootstraps the pair, switches over, and fails over when the leader is killed',
     async (_name, user) => {
       const cluster = await QuorateEtcd.start({ nodes: 3 });
       if (user !== undefined) await protect(cluster);

@@ -1,12 +1,12 @@
 /**
- * What programs that are made for etcd ask of it, in the order in which they do, after their published sources. Over JSON, which says the same as gRPC:
- * some of them use it themselves.
+ * The request sequences of programs that use etcd, modelled on their published source code. They are sent through the
+ * JSON gateway, which is equivalent to gRPC and which some of the programs use themselves.
  */
 
-/** Keys and values in what is sent and answered are base64. */
+/** The JSON gateway encodes keys and values in base64. */
 export const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
-/** An answer, as far as the programs look into it. */
+/** The fields of a response that the programs read. */
 export interface Answer {
   readonly header: { readonly revision: string };
   readonly ID?: string;
@@ -16,13 +16,13 @@ export interface Answer {
 
 export interface Server {
   ask(path: string, body: object): Promise<Answer>;
-  /** The first so many events of a watch. */
+  /** Opens a watch and waits for the given number of events. */
   watch(request: object, events: number): Promise<void>;
 }
 
 type Program = (server: Server) => Promise<void>;
 
-/** All keys that begin with it. */
+/** Returns the range of all keys that start with `prefix`. */
 function under(prefix: string): { readonly key: string; readonly range_end: string } {
   const end = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
   return { key: b64(prefix), range_end: b64(end) };
@@ -32,7 +32,10 @@ const key = (name: string): { readonly key: string } => ({ key: b64(name) });
 const put = (name: string, value: string, more: object = {}): object => ({ ...key(name), value: b64(value), ...more });
 const after = ({ header }: Answer): string => String(Number(header.revision) + 1);
 
-/** Objects are made, changed and removed only as they were last seen, listed in pages, watched from where a list ended, and compacted by whoever is first. */
+/**
+ * Kubernetes: conditional creates, updates and deletes, paginated lists, a watch from a list's revision, and
+ * coordinated compaction.
+ */
 const kubernetes: Program = async ({ ask, watch }) => {
   const unchanged = (name: string, revision: string): object => ({
     ...key(name),
@@ -77,7 +80,10 @@ const kubernetes: Program = async ({ ask, watch }) => {
   await watch({ ...pods, start_revision: first.header.revision }, 1);
 };
 
-/** Routes are read whole at the start, and then watched from there; the admin interface writes them with the one before. */
+/**
+ * APISIX: reads all routes at startup and then watches them. Its admin API writes routes and reads back the previous
+ * value.
+ */
 const apisix: Program = async ({ ask, watch }) => {
   const routes = under('/apisix/routes/');
   const route = '/apisix/routes/1';
@@ -96,7 +102,10 @@ const apisix: Program = async ({ ask, watch }) => {
   await ask('lease/keepalive', { ID });
 };
 
-/** Entries by their paths, and a lock for the active one: the lowest key under the lock's name has it, and then says who it is. */
+/**
+ * Vault: stores entries by path, and elects the active server with a lock. The holder writes its identity to the lock's
+ * key.
+ */
 const vault: Program = async ({ ask, watch }) => {
   await ask('cluster/member/list', {});
   await ask('kv/put', put('/vault/core/keyring', 'sealed'));
@@ -129,7 +138,7 @@ const vault: Program = async ({ ask, watch }) => {
   await ask('kv/deleterange', key('/vault/core/keyring'));
 };
 
-/** A name's records lie below its path, or are the path's own. */
+/** CoreDNS: reads a name's records from the keys below its path, or from the path itself. */
 const coredns: Program = async ({ ask }) => {
   await ask('kv/put', put('/skydns/local/skydns/x1', '{"host":"10.0.0.1","ttl":60}'));
   await ask('kv/put', put('/skydns/local/skydns/x2', '{"host":"10.0.0.2","ttl":60}'));
@@ -139,7 +148,7 @@ const coredns: Program = async ({ ask }) => {
   await ask('kv/range', key('/skydns/local/skydns/none'));
 };
 
-/** All that a template needs is read in transactions that only read, of one revision. */
+/** confd: reads the keys of a template in read-only transactions, all at one revision. */
 const confd: Program = async ({ ask, watch }) => {
   await ask('kv/put', put('/app/database/url', 'db.example'));
   await ask('kv/put', put('/app/database/user', 'rob'));
@@ -155,7 +164,7 @@ const confd: Program = async ({ ask, watch }) => {
   await watch({ ...under('/app/'), start_revision: after(seen) }, 1);
 };
 
-/** A client for any program: what its own examples do with keys, leases, locks and elections. */
+/** jetcd, the Java client: the key, lease, lock and election calls of its examples. */
 const jetcd: Program = async ({ ask }) => {
   await ask('kv/put', put('test_key', 'test_value'));
   await ask('kv/range', { ...key('test_key'), serializable: true });

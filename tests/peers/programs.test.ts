@@ -1,4 +1,4 @@
-/** Programs that are not here themselves: what they would ask is asked of a real etcd and of a follower of ours. */
+/** Replays the requests of programs that are not installed here against a real etcd and a Quorate follower. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EtcdProcess } from './etcd-process.fixture.ts';
 import { program } from './own-server.fixture.ts';
@@ -8,7 +8,7 @@ import { QuorateEtcd } from './quorate-etcd.fixture.ts';
 const etcdPath = program('etcd');
 if (etcdPath === undefined) console.warn('skipped: etcd is not installed, so there is nothing to compare with');
 
-/** Without what two clusters need not agree on. */
+/** Removes the fields that differ between clusters. */
 function normal(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(normal);
   if (typeof value !== 'object' || value === null) return value;
@@ -22,7 +22,7 @@ interface Told {
   readonly answer: unknown;
 }
 
-/** One that writes down what is said. */
+/** A client that records the responses that it receives. */
 class Recorder implements Server {
   readonly told: Told[] = [];
   readonly #url: string;
@@ -60,7 +60,7 @@ class Recorder implements Server {
   };
 }
 
-describe.skipIf(etcdPath === undefined)('what is asked by', () => {
+describe.skipIf(etcdPath === undefined)('the requests of', () => {
   let etcd: EtcdProcess;
   let cluster: QuorateEtcd;
   let urls: readonly string[];
@@ -73,7 +73,7 @@ describe.skipIf(etcdPath === undefined)('what is asked by', () => {
     await cluster.stop();
   });
 
-  test.each(Object.entries(programs))('%s is answered alike', async (_name, run) => {
+  test.each(Object.entries(programs))('%s get the same responses', async (_name, run) => {
     const recorders = urls.map((url) => new Recorder(url));
     await Promise.all(recorders.map(run));
     const [theirs, ours] = recorders.map(({ told }) => told);

@@ -1,4 +1,4 @@
-"""What programs do with Python's client, told line by line. Two servers that are alike get the same lines."""
+"""Exercises the Python etcd3 client and prints each result. Compatible servers produce identical output."""
 import sys
 import tempfile
 
@@ -10,7 +10,7 @@ client = etcd3.client(host='127.0.0.1', port=port, timeout=30, user=user, passwo
 
 
 def attempt(what, action):
-    """The result, or what the program would have to catch."""
+    """Reports the result of an action, or the exception that it raises."""
     try:
         result = action()
     except Exception as error:

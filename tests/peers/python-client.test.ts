@@ -1,4 +1,6 @@
-/** A program on Python's client, against a real etcd and against a follower of ours: it prints the same. */
+/**
+ * Runs a program that uses the Python etcd3 client against a real etcd and a Quorate follower, and compares the output.
+ */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -8,7 +10,7 @@ import { program } from './own-server.fixture.ts';
 import { QuorateEtcd } from './quorate-etcd.fixture.ts';
 
 const run = promisify(execFile);
-/** Debian's, which has Debian's modules. */
+/** The system Python, which can import Debian's Python packages. */
 const PYTHON = '/usr/bin/python3';
 const SCRIPT = fileURLToPath(new URL('./python-client.py', import.meta.url));
 const etcdPath = program('etcd');
@@ -24,7 +26,7 @@ const b64 = (text: string): string => Buffer.from(text).toString('base64');
 describe.skipIf(!isThere)('Python’s client', () => {
   let etcd: EtcdProcess;
   let cluster: QuorateEtcd;
-  /** That of the etcd, and that of a node of ours that does not lead. */
+  /** The URLs of etcd and of a Quorate follower. */
   let urls: readonly string[];
   beforeAll(async () => {
     [etcd, cluster] = await Promise.all([EtcdProcess.start(etcdPath!), QuorateEtcd.start({ nodes: 3 })]);
@@ -40,13 +42,13 @@ describe.skipIf(!isThere)('Python’s client', () => {
     return (await Promise.all(outputs)).map((text) => text.split('\n'));
   }
 
-  test('finds no difference in keys, transactions, leases, watches, locks and operation', async () => {
+  test('gets the same results for keys, transactions, leases, watches, locks and maintenance', async () => {
     const [theirs, ours] = await told();
     expect(ours).toEqual(theirs);
     expect(ours!.length).toBe(40);
   });
 
-  test('nor when it says a name and a password', async () => {
+  test('gets the same results with authentication enabled', async () => {
     const steps: readonly (readonly [path: string, body: object])[] = [
       ['user/add', { name: 'root', password: 'r' }],
       ['user/grant', { user: 'root', role: 'root' }],

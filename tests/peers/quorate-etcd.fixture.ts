@@ -11,14 +11,14 @@ import { freePorts } from '../free-ports.ts';
 
 export const QUORATE: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
-/** On a machine that does much else at the same time, a leader must not be taken for dead. */
+/** Generous timeouts, so that a busy machine does not cause spurious elections. */
 const PATIENT = ['--heartbeat-interval', '500', '--election-timeout', '5000'];
 
 export interface QuorateEtcdOptions {
   readonly nodes: number;
-  /** For their clients; without it plain text. */
+  /** TLS files for the client port. Without them, it uses plain text. */
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
-  /** More flags of etcd's. */
+  /** Additional etcd flags. */
   readonly flags?: readonly string[];
 }
 
@@ -27,9 +27,9 @@ interface Status {
   readonly leader?: string;
 }
 
-/** Nodes of ours, each a process that was started as an etcd is. */
+/** A cluster of Quorate processes, each started with `quorate etcd` and etcd's flags. */
 export class QuorateEtcd {
-  /** Where their clients go. */
+  /** The client URL of each node. */
   readonly urls: readonly string[];
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'quorate-etcd-'));
   readonly #options: QuorateEtcdOptions;
@@ -65,7 +65,7 @@ export class QuorateEtcd {
     return spawn(process.execPath, [QUORATE, 'etcd', ...all], { stdio: ['ignore', 'ignore', 'inherit'] });
   }
 
-  /** One more, by the variables that `etcdctl member add` prints; `url` is where its clients go. */
+  /** Starts another node with the variables that `etcdctl member add` prints. `url` is its client URL. */
   join(variables: Readonly<Record<string, string>>, url: string): void {
     const peerUrl = variables['ETCD_INITIAL_ADVERTISE_PEER_URLS']!;
     const flags = [
@@ -76,7 +76,7 @@ export class QuorateEtcd {
     this.#processes.push(spawn(process.execPath, [QUORATE, 'etcd', ...flags], { env, stdio: 'inherit' }));
   }
 
-  /** Where the leader is, once all nodes agree on one. */
+  /** Waits until all nodes agree on a leader, and returns its index. */
   async leader(): Promise<number> {
     for (let attempt = 0; attempt < 1200; attempt++) {
       const answers = await Promise.all(
@@ -90,10 +90,10 @@ export class QuorateEtcd {
       await pause(100);
     }
     await this.stop();
-    throw new Error('the nodes have not found a leader within two minutes');
+    throw new Error('the nodes did not elect a leader within two minutes');
   }
 
-  /** As `curl -d BODY URL/v3/PATH` would; the first node, unless another is named. */
+  /** Sends a JSON request, like `curl -d BODY URL/v3/PATH`. It goes to the first node by default. */
   ask(path: string, body: object = {}, url: string = this.urls[0]!): Promise<Record<string, unknown>> {
     const { tls } = this.#options;
     const options = { method: 'POST', timeout: 5000, ...(tls && { ca: readFileSync(tls.ca) }) };

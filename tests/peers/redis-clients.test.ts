@@ -1,4 +1,4 @@
-/** The packages with which applications speak to Redis, on three nodes. */
+/** Tests common Redis client libraries against three nodes. */
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -14,7 +14,7 @@ beforeAll(async () => {
 
 afterAll(() => nodes[Symbol.asyncDispose]());
 
-test('ioredis writes at one node and reads at another', async () => {
+test('ioredis writes on one node and reads on another', async () => {
   const [one, other] = [new Redis(ports[0]!), new Redis(ports[2]!)];
   expect(await one.set('user:1', 'ada')).toBe('OK');
   await one.pipeline().hset('cart', { tea: '1', milk: '2' }).incr('visits').exec();
@@ -31,7 +31,7 @@ test('ioredis writes at one node and reads at another', async () => {
   other.disconnect();
 });
 
-test('redis hears at one node what is published at another', async () => {
+test('node-redis receives on one node what is published on another', async () => {
   const [publisher, subscriber] = [0, 1].map((i) => createClient({ url: `redis://127.0.0.1:${ports[i]}` })) as [
     ReturnType<typeof createClient>,
     ReturnType<typeof createClient>,
@@ -46,7 +46,7 @@ test('redis hears at one node what is published at another', async () => {
   await Promise.all([publisher.close(), subscriber.close()]);
 });
 
-test('clients of a cluster find all nodes by one of them', async () => {
+test('cluster clients discover all nodes from one seed', async () => {
   const at = { host: '127.0.0.1', port: ports[1]! };
   const ioredis = new Cluster([at]);
   await ioredis.set('cluster:1', 'ada');
@@ -60,7 +60,7 @@ test('clients of a cluster find all nodes by one of them', async () => {
   redis.destroy();
 });
 
-test('what one node moves from key to key is always at one of them at another node', async () => {
+test('an item moved between keys on one node is always in one of them on another node', async () => {
   const [one, other] = [new Redis(ports[0]!), new Redis(ports[1]!)];
   await one.multi().set('move:a', 1).rpush('move:list:a', 1).sadd('move:set:a', 1).exec();
   await expect.poll(() => other.exists('move:a', 'move:list:a', 'move:set:a')).toBe(3);

@@ -1,4 +1,4 @@
-/** Keys that the core keeps, as clients of Redis use them: one changes them at a time, whichever node he speaks to. */
+/** Tests the strongly consistent keys of the Redis gateway, whose changes are serialised across all nodes. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { coreError } from '@quorate/cluster/core';
@@ -25,7 +25,7 @@ afterAll(async () => {
   core[Symbol.dispose]();
 });
 
-/** What each command answers, or why it is refused. */
+/** Runs the commands and returns each one's reply or error. */
 async function answers(client: Redis, ...lines: readonly string[]): Promise<unknown[]> {
   const heard: unknown[] = [];
   for (const line of lines) {
@@ -35,7 +35,7 @@ async function answers(client: Redis, ...lines: readonly string[]): Promise<unkn
   return heard;
 }
 
-test('one of many takes a lock, and it goes when its time is over', async () => {
+test('only one of many clients acquires a lock, and the lock expires', async () => {
   const key = 'consistent:lock';
   const tries = Array.from({ length: 20 }, (_, i) => clients[i % 2]!.set(key, String(i), 'PX', 1000, 'NX'));
   const taken = await Promise.all(tries);
@@ -48,7 +48,7 @@ test('one of many takes a lock, and it goes when its time is over', async () => 
 test.each([
   ['TTL consistent:renewed', 600],
   ['EXPIRE consistent:renewed 900', 1],
-])('a key that another renews in the midst of %s is there', async (line, expected) => {
+])('a key that another client renews during %s still exists', async (line, expected) => {
   await clients[0].set('consistent:renewed', 'me', 'EX', 100);
   const status = vi.spyOn(core.core, 'leaseStatus').mockImplementationOnce(async (id) => {
     await clients[1].set('consistent:renewed', 'me', 'EX', 600);
@@ -59,7 +59,7 @@ test.each([
   status.mockRestore();
 });
 
-test('a write whose leader was lost is not said to be refused', async () => {
+test('a write interrupted by a leader change is reported as an unknown outcome', async () => {
   const write = vi.spyOn(core.core, 'write');
   write.mockRejectedValueOnce(coreError('unavailable', { outcome: 'unknown' }));
   write.mockRejectedValueOnce(coreError('leader-changed', { outcome: 'unknown' }));
@@ -72,7 +72,7 @@ test('a write whose leader was lost is not said to be refused', async () => {
   write.mockRestore();
 });
 
-test('texts, numbers and expiries are as in Redis', async () => {
+test('strings, numbers and expiry behave as in Redis', async () => {
   expect(
     await answers(
       clients[0],
@@ -98,12 +98,12 @@ test('texts, numbers and expiries are as in Redis', async () => {
   ]);
 });
 
-test('increments at all nodes at once are counted one after the other', async () => {
+test('concurrent increments on all nodes are serialised', async () => {
   const counts = await Promise.all(Array.from({ length: 30 }, (_, i) => clients[i % 2]!.incr('consistent:n')));
   expect(counts.sort((a, b) => a - b)).toEqual(Array.from({ length: 30 }, (_, i) => i + 1));
 });
 
-test('a transaction is done only if nobody has changed what it watches', async () => {
+test('a transaction runs only if its watched keys are unchanged', async () => {
   const [one, other] = clients;
   await one.set('consistent:money', 5);
   await one.watch('consistent:money');
@@ -129,7 +129,7 @@ test('a transaction is done only if nobody has changed what it watches', async (
   client.destroy();
 });
 
-test('what only the core can promise is refused elsewhere, and says how a key must begin', async () => {
+test('commands that need consistency are rejected for other keys, and the error names the required prefix', async () => {
   const [client] = clients;
   for (const line of ['SET a x NX', 'SETNX a x', 'MSETNX a 1 b 2', 'RENAMENX a b', 'WATCH a'])
     expect(await answers(client, line), line).toEqual([
@@ -147,7 +147,7 @@ test('what only the core can promise is refused elsewhere, and says how a key mu
   expect(await client.info('cluster')).toContain('consistent_prefixes:consistent:');
 });
 
-/** As its version 5 has it: the types that are installed are those of version 4. */
+/** A lock of redlock 5. The installed type definitions are for version 4. */
 interface Lock {
   extend(forMs: number): Promise<Lock>;
   release(): Promise<unknown>;
@@ -157,7 +157,7 @@ type Locks = new (
   settings: object,
 ) => { acquire(names: readonly string[], forMs: number): Promise<Lock> };
 
-test('redlock takes, extends and gives back locks, and one of two waits for the other', async () => {
+test('redlock acquires, extends and releases locks, and a second client waits for the first', async () => {
   const [one, other] = clients.map((client) => new (Redlock as unknown as Locks)([client], { retryCount: 0 }));
   const names = ['consistent:job', 'consistent:report'];
   const lock = await one!.acquire(names, 10_000);
@@ -169,7 +169,7 @@ test('redlock takes, extends and gives back locks, and one of two waits for the 
   expect(await clients[0].exists(names)).toBe(0);
 });
 
-test('rate-limiter-flexible counts exactly on all nodes together', async () => {
+test('rate-limiter-flexible counts exactly across all nodes', async () => {
   const limiters = clients.map(
     (storeClient) => new RateLimiterRedis({ storeClient, keyPrefix: 'consistent:limit', points: 10, duration: 100 }),
   );
@@ -183,7 +183,7 @@ test('rate-limiter-flexible counts exactly on all nodes together', async () => {
   expect(await limiters[1]!.get('ada')).toBeNull();
 });
 
-test('a script does all of it or nothing, with its own keys alone', async () => {
+test('a script is atomic, and can access only its declared keys', async () => {
   const [client] = clients;
   const run = (script: string, ...keys: string[]) =>
     client.eval(script, keys.length, ...keys).catch(({ message }: Error) => message);
@@ -208,11 +208,11 @@ test('a script does all of it or nothing, with its own keys alone', async () => 
   expect(await client.script('EXISTS', (await client.script('LOAD', 'return 1')) as string, 'none')).toEqual([1, 0]);
 });
 
-test('a connection on which some command always waits forgets those that are answered', async () => {
+test('a connection that always has a pending command releases the completed ones', async () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc');
   const heldBytes = (): number => {
-    // Buffers are freed behind the first.
+    // Buffers are freed only after the first collection.
     collect();
     collect();
     return process.memoryUsage().arrayBuffers;

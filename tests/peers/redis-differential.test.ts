@@ -1,4 +1,4 @@
-/** Random commands to a real Redis and to a node: the same answers, to the byte. */
+/** Sends random commands to a real Redis and to a Quorate node, and compares the replies byte for byte. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -19,7 +19,10 @@ const ROUNDS = 100;
 const COMMANDS = 200;
 const CLOCKS_APART_MS = 10;
 
-/** Each letter stands for something drawn, but in `lex`, where all scores are equal: k a key, m a member or a field, v a text, n a whole number, i an index, f a score, g a fraction. */
+/**
+ * Command templates. Single letters are replaced by random values: k key, m member or field, v string, n integer, i
+ * index, f score, g fraction. In the key `lex`, all scores are equal.
+ */
 const SHAPES = `
 SET k v|SET k n|GET k|GETSET k v|GETDEL k|STRLEN k|APPEND k v|INCR k|DECR k|INCRBY k n|DECRBY k n|MGET k k|MSET k v k n
 HSET k m v|HSET k m n m v|HGET k m|HMGET k m m|HLEN k|HEXISTS k m|HDEL k m m|HINCRBY k m n|HGETALL k|HKEYS k|HVALS k
@@ -42,9 +45,9 @@ MULTI|MULTI|EXEC|EXEC|EXEC|DISCARD|UNWATCH
   .trim()
   .split(/[\n|]/);
 
-/** Whose lists are in no order that means anything. */
+/** Commands whose replies have no defined order. */
 const UNORDERED = /^(SMEMBERS|SUNION|SINTER|SDIFF|HKEYS|HVALS|HGETALL|KEYS|HRANDFIELD|SRANDMEMBER|ZRANDMEMBER|SPOP)/;
-/** The same, of a cursor and a list. */
+/** Commands that reply with a cursor and an unordered list. */
 const SCANS = /^[HSZ]?SCAN/;
 
 class Line {
@@ -61,7 +64,7 @@ class Line {
     });
   }
 
-  /** The answers to some commands, as they came. */
+  /** Sends the commands and returns their raw replies. */
   async ask(commands: readonly string[]): Promise<string[]> {
     this.#socket.write(commands.map((command) => `${command}\r\n`).join(''));
     for (;;) {
@@ -82,7 +85,7 @@ class Line {
   }
 }
 
-/** Those that are complete. */
+/** Returns the complete replies in the received text. */
 function answersIn(heard: string): string[] {
   const answers: string[] = [];
   for (let at = 0; ; ) {
@@ -93,7 +96,7 @@ function answersIn(heard: string): string[] {
   }
 }
 
-/** Where the answer ends that begins there. */
+/** Returns the end of the reply that starts at `at`, or undefined if it is incomplete. */
 function endOf(heard: string, at: number): number | undefined {
   const line = heard.indexOf('\r\n', at);
   if (line < 0) return undefined;
@@ -119,14 +122,16 @@ function drawn(shape: string, random: SeededStream): string {
 
 const codeAlone = (line: string): string => (line.startsWith('-') ? line.split(' ', 1)[0]! : line);
 
-/** Refusals are compared by their code: texts differ where Redis names what we do not have. */
+/**
+ * Normalises a reply. Errors are compared by code only, because some Redis messages name features that Quorate lacks.
+ */
 function comparable(command: string, answer: string): string {
   if (answer.startsWith('-')) return codeAlone(answer);
-  // Redis writes 0.1 as 0.10000000000000001 until version 7.2.
+  // Before version 7.2, Redis formats 0.1 as 0.10000000000000001.
   const rounded = answer.replace(/\$\d+\r\n(-?\d+\.\d+)/g, (_, text) => String(Number(text)));
   if (SCANS.test(command)) return rounded.split('\r\n').sort().join();
   if (command.startsWith('Z') && !UNORDERED.test(command)) return rounded;
-  // Some of its answers may be such lists.
+  // The reply of EXEC may contain unordered lists.
   if (command === 'EXEC') return rounded.split('\r\n').map(codeAlone).sort().join();
   if (!UNORDERED.test(command)) return answer;
   const items = answer.split('\r\n').slice(1);
@@ -138,8 +143,9 @@ function comparable(command: string, answer: string): string {
 }
 
 /**
- * `TTL` rounds to seconds, and two servers never answer at one instant. So a round counts only if the time that it took changed no such answer: not of
- * an end on a whole second, nor of one that the round has set. Else it is played again, whatever its answers were.
+ * Repeats a round until it fits within one rounding interval of `TTL`. `TTL` rounds to seconds and the two servers
+ * never reply at the same instant, so a slower round could differ for timing alone. The decision to repeat does not
+ * depend on the replies.
  */
 async function withinOneTick<T>(play: () => Promise<T>): Promise<T> {
   for (;;) {
@@ -182,7 +188,7 @@ describe.skipIf(redis === undefined)('the Redis port', () => {
     if (server !== undefined && server.exitCode === null) await once(server, 'exit');
   });
 
-  test('answers as Redis does', async () => {
+  test('gives the same replies as Redis', async () => {
     const random = new World({ seed: 7n }).stream('commands');
     const differences = new Map<string, object>();
     for (let round = 0; round < ROUNDS; round++) {
@@ -195,7 +201,7 @@ describe.skipIf(redis === undefined)('the Redis port', () => {
       const at = commands.findIndex(
         (command, i) => comparable(command, expected[i]!) !== comparable(command, found[i]!),
       );
-      // What follows on a difference is another story.
+      // Report only the first difference, because later ones may follow from it.
       if (at < 0) continue;
       const story = commands.slice(Math.max(0, at - 10), at + 1);
       differences.set(commands[at]!.split(' ', 1)[0]!, { story, redis: expected[at], here: found[at] });
@@ -209,7 +215,7 @@ describe.skipIf(redis === undefined)('the Redis port', () => {
     const [expected, found] = await Promise.all(
       [redis, here].map(async (client) => {
         const entries = (await client.call('COMMAND', 'INFO', ...names)) as (unknown[] | null)[];
-        // The name, how many arguments, and where the keys are.
+        // Compare the name, the arity and the key positions.
         return entries.map((entry) => entry && [...entry.slice(0, 2), ...entry.slice(3, 6), isReading(entry)]);
       }),
     );
@@ -222,7 +228,7 @@ describe.skipIf(redis === undefined)('the Redis port', () => {
   });
 });
 
-/** With more arguments than in this Redis, or keys that depend on the word after them. */
+/** Commands that accept more arguments than the installed Redis does, or whose key positions depend on a subcommand. */
 const NEWER: readonly string[] = ['zrank', 'zrevrank', 'object', 'memory'];
 
 const isReading = (entry: readonly unknown[]): boolean => (entry[2] as string[]).includes('readonly');

@@ -1,4 +1,4 @@
-/** `quorate import --from-redis`, from a real Redis. */
+/** Tests `quorate import --from-redis` against a real Redis. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ class OwnRedis extends OwnServer {
   }
 }
 
-test.skipIf(redis === undefined)('all keys of a Redis are copied, with the time that they have left', async () => {
+test.skipIf(redis === undefined)('copies all keys with their remaining TTL', async () => {
   await using nodes = await startRedisNodes(1);
   const server = await OwnRedis.start();
   const [source, target] = [new Redis(server.port), new Redis(nodes.ports[0]!)];
@@ -63,7 +63,7 @@ test.skipIf(redis === undefined)('all keys of a Redis are copied, with the time 
 const imported = (from: string, ...flags: readonly string[]): Promise<{ readonly stdout: string }> =>
   promisify(execFile)(process.execPath, [quorate, 'import', '--from-redis', from, ...flags]);
 
-test.skipIf(redis === undefined)('large keys come in parts, and what stays behind is named', async () => {
+test.skipIf(redis === undefined)('copies large keys in parts, and lists the keys that it skips', async () => {
   using core = new MemoryCore();
   await using nodes = await startRedisNodes(1, core.core);
   const server = await OwnRedis.start();
@@ -104,7 +104,7 @@ test.skipIf(redis === undefined)('large keys come in parts, and what stays behin
 });
 
 test.skipIf(redis === undefined)(
-  'a wrong password ends the command, and a node of a cluster is said to be one',
+  'fails on a wrong password, and reports when the source is a Redis Cluster node',
   async () => {
     const [bus] = await freePorts(1);
     const nodes = join(await mkdtemp(join(tmpdir(), 'quorate-import-')), 'nodes.conf');
@@ -128,7 +128,7 @@ test.skipIf(redis === undefined)(
   },
 );
 
-test.skipIf(redis === undefined)('a node with certificates is reached with --tls', async () => {
+test.skipIf(redis === undefined)('connects to a TLS node with --tls', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-import-'));
   await promisify(execFile)(process.execPath, [quorate, 'certs', 'a=127.0.0.1'], { cwd: folder });
   const [port, redisPort, dataPort] = (await freePorts(3)) as [number, number, number];
@@ -149,7 +149,7 @@ test.skipIf(redis === undefined)('a node with certificates is reached with --tls
   await rm(folder, { recursive: true });
 });
 
-test.skipIf(redis === undefined)('a replica that lacks the data of its master is said to', async () => {
+test.skipIf(redis === undefined)('reports a replica that has not synchronised with its master', async () => {
   const server = await OwnRedis.start('--replicaof', '127.0.0.1', String((await freePorts(1))[0]));
   const { stdout } = await imported(`redis://127.0.0.1:${server.port}`, '--dry-run');
   await server.stop();

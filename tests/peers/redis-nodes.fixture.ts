@@ -8,7 +8,10 @@ export interface RedisNodes extends AsyncDisposable {
   readonly ports: readonly number[];
 }
 
-/** Nodes that clients of Redis can speak to, connected with each other. A write is answered when two have it. With `core` they have keys there. */
+/**
+ * Starts connected nodes with Redis gateways. A write is acknowledged once two nodes have it. `core` enables strongly
+ * consistent keys.
+ */
 export async function startRedisNodes(count: number = 3, core?: Core): Promise<RedisNodes> {
   const ports: number[] = [];
   const seeds: string[] = [];

@@ -1,4 +1,4 @@
-/** Programs and packages that were made for Redis, unchanged. */
+/** Runs unmodified Redis tools and libraries against Quorate. */
 import { execFile } from 'node:child_process';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
@@ -23,7 +23,7 @@ const [benchmark, cli] = [program('redis-benchmark'), program('redis-cli')];
 if (benchmark === undefined || cli === undefined)
   console.warn('skipped: redis-benchmark or redis-cli is not installed');
 
-test.skipIf(benchmark === undefined)('redis-benchmark runs all that it runs by default', async () => {
+test.skipIf(benchmark === undefined)('redis-benchmark completes its default tests', async () => {
   const { stdout, stderr } = await run(benchmark!, ['-p', port, '-n', '500', '-c', '10', '-P', '5', '--csv']);
   expect(stderr).toBe('');
   const rows = stdout.trim().split('\n').slice(1);
@@ -31,7 +31,7 @@ test.skipIf(benchmark === undefined)('redis-benchmark runs all that it runs by d
   expect(rows.every((row) => Number(row.split('","')[1]) > 0)).toBe(true);
 });
 
-test.skipIf(cli === undefined)('redis-cli finds what is big', async () => {
+test.skipIf(cli === undefined)('redis-cli finds the biggest keys', async () => {
   const ask = async (...args: readonly string[]): Promise<string> => (await run(cli!, ['-p', other, ...args])).stdout;
   await ask('RPUSH', 'big:list', ...Array.from({ length: 700 }, String));
   await ask('HSET', 'big:hash', 'a', '1', 'b', '2');
@@ -42,7 +42,7 @@ test.skipIf(cli === undefined)('redis-cli finds what is big', async () => {
   expect(await ask('-3', '--scan', '--pattern', 'big:*')).toMatch(/big:/);
 });
 
-test('connect-redis keeps the sessions of express, on whichever node', async () => {
+test('connect-redis shares Express sessions across nodes', async () => {
   const clients = [port, other].map((at) => createClient({ url: `redis://127.0.0.1:${at}` }));
   const [first, second] = await Promise.all(
     clients.map(async (client) => {
@@ -80,7 +80,7 @@ test('connect-redis keeps the sessions of express, on whichever node', async () 
   }
 });
 
-describe('the suite of Keyv, with its adapter for Redis', () => {
+describe('Keyv’s test suite with its Redis adapter', () => {
   const store = () => new KeyvRedis(`redis://127.0.0.1:${port}`);
   keyvTestSuite(vitest as never, Keyv as never, store as never);
   keyvIteratorTests(vitest as never, Keyv as never, store as never);

@@ -64,7 +64,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
   }
 
   test.skipIf(etcdctl === undefined)(
-    'etcdctl and the native client see the same keys, with certificates alone',
+    'etcdctl and the native client see the same keys, using only certificates',
     async () => {
       const { node, port } = await startOne();
       const endpoint = `https://${node.addresses.etcd}`;
@@ -76,7 +76,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
       const trusting = ['--cacert', authority.caFile];
       const full = [...trusting, '--cert', client.certFile, '--key', client.keyFile];
       expect((await ask(full, ['put', 'greeting', 'hello'])).stdout).toBe('OK\n');
-      // A node tells its cluster where its ports are once it has begun.
+      // A node publishes its client URLs only after it has started.
       await expect.poll(async () => (await ask(full, ['member', 'list'])).stdout).toContain(endpoint);
       expect((await ask(full, ['member', 'list'])).stdout).toContain(`https://127.0.0.1:${port}`);
       expect(new TextDecoder().decode((await native.get('greeting'))?.value)).toBe('hello');
@@ -84,7 +84,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     },
   );
 
-  test('the JSON gateway asks for a certificate, and so does the HTTP port, but for probes', async () => {
+  test('the JSON gateway and the HTTP port require a certificate, except for probes', async () => {
     const { node } = await startOne();
     const { http, etcd } = node.addresses as { http: string; etcd: string };
     const body = JSON.stringify({ key: 'YQ==' });
@@ -104,7 +104,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     expect([plain.status, await plain.text()]).toEqual([403, expect.stringMatching(/speaks TLS.*use https/)]);
   });
 
-  test('a client of Redis shows a certificate too', async () => {
+  test('Redis clients must present a certificate too', async () => {
     const [dataPort, redisPort] = (await freePorts(2)) as [number, number];
     await startOne({ dataPort, redisPort, dataKey: [makeSharedKey()] });
     const known = new Redis(redisPort, { tls: { ca: authority.ca, cert: client.cert, key: client.key } });
@@ -116,7 +116,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     stranger.destroy();
   });
 
-  test('a certificate that does not fit is refused by name, and with the reason', async () => {
+  test('an unsuitable certificate is rejected with its name and the reason', async () => {
     const { node, port } = await startOne();
     const { http } = node.addresses as { http: string };
     const { ca } = authority;
@@ -140,14 +140,14 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
       /^the certificate of late in .*late\.crt has expired on .*: renew it$/,
     );
     await joining({ ...toJoin, ...shown(client) }).toThrow(/somebody\.crt may not be used for serverAuth, and a node/);
-    // Neither trusts the other: the one that calls notices first.
+    // Neither side trusts the other, and the connecting side fails first.
     const foreign = { ...toJoin, tlsCa: others.caFile, ...shown(stranger), signal: AbortSignal.timeout(3000) };
     await joining(foreign).toThrow(
       /the certificate of 127\.0\.0\.1:\d+ was issued by CN=authority, which is not trusted/,
     );
   });
 
-  test('every door says whose certificate it is, and what is wrong with it', async () => {
+  test('every port names a rejected certificate and the reason', async () => {
     const { node, port } = await startOne();
     const { etcd } = node.addresses as { etcd: string };
     const others = new Authority(mkdtempSync(join(directory, 'doors-')));
@@ -175,7 +175,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
       const asked = ask(`https://${etcd}/v3/kv/range`, { ca, cert: shown.cert, key: shown.key }, '{"key":"YQ=="}');
       expect(await asked, name).toEqual([403, expect.stringMatching(saying)]);
     }
-    // The other way round: a client that trusts another authority, or looks for another name.
+    // The reverse case: a client that trusts another CA, or expects another server name.
     const trusting = { tls: { ...tls(client), ca: others.caFile }, timeoutMs: 10_000 };
     await expect(connect(`127.0.0.1:${port}`, trusting)).rejects.toThrow(
       /the certificate of 127.* was issued by CN=auth/,
@@ -186,7 +186,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     );
   }, 120_000);
 
-  test('quorate etcd refuses to start with certificates that cannot be used, for clients or for members', async () => {
+  test('quorate etcd refuses to start with unusable client or peer certificates', async () => {
     const late = authority.issue('late-etcd', HOSTS, { days: -1 });
     const [clients, peers] = (await freePorts(2)) as [number, number];
     const place = (kind: 'client' | 'peer', { certFile, keyFile }: Certificate) => {
@@ -218,7 +218,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     );
   }, 120_000);
 
-  test('three nodes elect a leader and replicate, each known by its certificate', async () => {
+  test('three nodes elect a leader and replicate, each identified by its certificate', async () => {
     const ports = await freePorts(3);
     const initialCluster = Object.fromEntries(ports.map((port, i) => [`n${i}`, `127.0.0.1:${port}`]));
     const raft = { electionTimeoutMs: 1000, heartbeatIntervalMs: 100 };
@@ -232,7 +232,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     });
   });
 
-  test('new certificates are used without a restart, and open connections stay', async () => {
+  test('renewed certificates are used without a restart, and existing connections stay open', async () => {
     const place = join(directory, 'place');
     mkdirSync(place);
     const put = (certificate: Certificate): void => {
@@ -244,7 +244,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     const { port } = await startOne({ tls: place, tlsCa: undefined, tlsCert: undefined, tlsKey: undefined });
     await using before = await connect(`127.0.0.1:${port}`, { tls: tls(client) });
     const { server } = before;
-    // Known by a name that only the new one has.
+    // Verify with a name that only the new certificate has.
     put(authority.issue('renewed', `${HOSTS},DNS:renewed.test`));
     for (;;) {
       const options = { tls: { ...tls(client), names: ['renewed.test'] } };
@@ -261,7 +261,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
   });
 });
 
-/** `[status, body]` */
+/** Sends an HTTPS request and resolves to `[status, body]`. */
 function ask(url: string, tls: object, body?: string): Promise<[number | undefined, string]> {
   return new Promise((resolve, reject) => {
     const asked = request(url, { method: body === undefined ? 'GET' : 'POST', agent: false, ...tls }, (response) => {

@@ -1,13 +1,13 @@
-/** Something that an etcd and a node of ours did not do alike. */
+/** A difference between the behaviour of etcd and that of a Quorate node. */
 export interface Difference {
-  /** The place of the step, from 0; the number of steps for what is looked at in the end. */
+  /** The index of the step. The final checks use the number of steps. */
   readonly step: number;
-  /** The path of the method, or what else was done. */
+  /** The gRPC method path, or the name of another action. */
   readonly what: string;
   readonly as: string;
   readonly request: unknown;
   readonly etcd: unknown;
   readonly ours: unknown;
-  /** Authentication is on. */
+  /** Whether authentication was enabled. */
   readonly namesCount: boolean;
 }

@@ -1,11 +1,13 @@
-/** Where a node of ours answers otherwise than etcd 3.4, and why. The manual names those that somebody may meet. */
+/**
+ * An accepted difference between Quorate and etcd 3.4, with its reason. The manual lists those that users may notice.
+ */
 import type { Difference } from './difference.fixture.ts';
 
 export interface Known {
   readonly difference: string;
   readonly reason: string;
   readonly covers: (difference: Difference) => boolean;
-  /** One of the two has done something that the other has not. */
+  /** Only one server applied the request, so their states diverge and the sequence must stop. */
   readonly parts?: true;
 }
 
@@ -16,39 +18,39 @@ const lacksName = ({ ours }: Difference): boolean =>
   (codeOf(ours) === INVALID_ARGUMENT && (ours as { message: string }).message === 'etcdserver: user name is empty');
 
 export const DISMISSED: Known = {
-  difference: 'a watch ends when its user may not read any more what it watches',
-  reason: 'etcd looks only when it begins',
+  difference: 'a watch ends when its user loses read permission',
+  reason: 'etcd checks permission only when the watch is created',
   covers: () => false,
 };
 
 export const KNOWN: readonly Known[] = [
   {
     difference:
-      'once names count, leases are shown and kept alive, and a user without a name is looked for, only for users',
-    reason: 'etcd 3.4 does so for everybody',
+      'with authentication enabled, listing, inspecting and renewing leases, and UserGet with an empty name, need a user',
+    reason: 'etcd 3.4 allows them for anyone',
     covers: (one) => lacksName(one) && /Lease(?:TimeToLive|Leases)$|^renew$|UserGet$/.test(one.what),
   },
   {
     difference:
-      'once names count, leases are granted and revoked, history is compacted, and transactions are run, only for users',
-    reason: 'etcd 3.4 does so for everybody, unless the transaction itself touches a key',
+      'with authentication enabled, granting and revoking leases, compaction and transactions need a user',
+    reason: 'etcd 3.4 allows them for anyone, unless the transaction touches a key',
     parts: true,
     covers: (one) => lacksName(one) && /Lease(?:Grant|Revoke)$|Compact$|Txn$/.test(one.what),
   },
   {
-    difference: 'leadership is moved, and alarms are raised and ended, only for root',
-    reason: 'etcd 3.4 does so for everybody',
+    difference: 'only root may transfer leadership, and activate or deactivate alarms',
+    reason: 'etcd 3.4 allows them for anyone',
     covers: ({ what, ours }) =>
       what.endsWith('MoveLeader') && /user name is empty|denied|auth token/.test(JSON.stringify(ours)),
   },
   {
-    difference: 'alarms are shown, whatever the token',
-    reason: 'how a member is, everybody may ask',
+    difference: 'alarms can be listed with an invalid token',
+    reason: 'anyone may read the status of a member',
     covers: ({ what, etcd }) => what.endsWith('Alarm') && /invalid auth token/.test(JSON.stringify(etcd)),
   },
   {
-    difference: 'a watch of all keys from one on needs permission for all of them',
-    reason: 'etcd 3.4 asks for permission for the first of them only',
+    difference: 'a watch without a range end needs permission for the whole range',
+    reason: 'etcd 3.4 checks only the first key',
     parts: true,
     covers: ({ what, request, ours }) =>
       what === 'watch' &&
@@ -56,35 +58,35 @@ export const KNOWN: readonly Known[] = [
       /permission denied/.test((ours as { cancelReason: string }).cancelReason),
   },
   {
-    difference: 'transactions within a transaction need permission, and so do leases for what a transaction puts',
-    reason: 'etcd 3.4 looks at neither',
+    difference: 'permissions are checked for nested transactions, and for leases that a transaction attaches',
+    reason: 'etcd 3.4 checks neither',
     parts: true,
     covers: ({ what, ours }) => what.endsWith('Txn') && codeOf(ours) === PERMISSION_DENIED,
   },
   DISMISSED,
   {
-    difference: 'while names do not count, a token is not looked at',
-    reason: 'etcd refuses one until the client has asked for another, and heard that none is needed',
+    difference: 'with authentication disabled, tokens are ignored',
+    reason: 'etcd rejects a token until the client logs in again and learns that none is needed',
     parts: true,
     covers: ({ namesCount, etcd }) => !namesCount && /invalid auth token/.test(JSON.stringify(etcd)),
   },
   {
-    difference: 'a permission of an unknown type is refused',
-    reason: 'etcd keeps one that permits nothing',
+    difference: 'a permission of an unknown type is rejected',
+    reason: 'etcd stores it, and it grants nothing',
     parts: true,
     covers: ({ what, request }) =>
       what.endsWith('RoleGrantPermission') && (request as { perm: { permType: number } }).perm.permType === 3,
   },
 ];
 
-/** What the sequences leave out, for the same kind of reason. */
+/** Requests that the sequences avoid because the two servers are known to differ, with the reason. */
 export const NOT_ASKED: Readonly<Record<string, string>> = {
-  'a watch from the very revision that was compacted': 'etcd 3.4 has forgotten a deletion at that revision, or not yet',
-  'a hash while compaction still deletes': 'etcd counts what is not deleted yet, if no key is left',
-  'a put that keeps what the same transaction has deleted': 'etcd 3.4 ends with it',
-  'what a leader says who was elected at revision 0': 'etcd believes him, if he has no key',
-  'a permission from the empty key on': 'it permits nothing in etcd, and here what one from the first key on does',
-  'a permission that is not said': 'etcd 3.4 ends with it',
+  'a watch that starts at the compact revision': 'etcd 3.4 may or may not have dropped a deletion at that revision',
+  'a hash during a compaction': 'if no key is left, etcd hashes the versions that it has not deleted yet',
+  'a put that keeps the value or lease of a key deleted in the same transaction': 'etcd 3.4 crashes',
+  'a proclamation by a leader key with revision 0': 'etcd accepts it if the key does not exist',
+  'a permission that starts at the empty key': 'it grants nothing in etcd, while Quorate treats it as starting at the first key',
+  'a grant request without a permission': 'etcd 3.4 crashes',
 };
 
 export const accepted = (difference: Difference): Known | undefined => KNOWN.find(({ covers }) => covers(difference));

@@ -1,4 +1,4 @@
-/** Random requests to an etcd over a few keys, so that everything collides with everything. */
+/** Generates random etcd requests over a few keys, so that conflicts are frequent. */
 import { leaseIdOf } from '@quorate/cluster/core';
 import {
   COMPACT,
@@ -14,25 +14,27 @@ import {
 } from '@quorate/gateways/etcd/client';
 import fc from 'fast-check';
 
-/** Revisions are written relative to the present one or to the last compaction, whatever these will be. */
+/**
+ * A revision relative to zero, the current revision or the last compaction. It is resolved when the request is sent.
+ */
 export type Revision = { readonly from: 'zero' | 'now' | 'compacted'; readonly offset: number };
 export interface Moment {
   readonly now: number;
   readonly compacted: number;
-  /** Who was elected last, in etcd's words. */
+  /** The `LeaderKey` returned by the most recent campaign. */
   readonly leader?: object | undefined;
 }
 export const at = ({ from, offset }: Revision, moment: Moment): number =>
   offset + (from === 'zero' ? 0 : from === 'now' ? moment.now : moment.compacted);
 
-/** A request once the moment is known. */
+/** A method with a request that is built from the server's state at the time of the call. */
 export interface Operation {
-  // biome-ignore lint/suspicious/noExplicitAny: operations of all methods in one list.
+  // biome-ignore lint/suspicious/noExplicitAny: one list holds operations of all methods.
   readonly method: MethodRef<any, any>;
   readonly request: (moment: Moment) => object;
 }
 
-/** As etcd chooses them. */
+/** A 63-bit lease id, like those that etcd generates. */
 const LONG_ID = leaseIdOf(7_587_864_000_000_000_001n);
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 const key = fc
@@ -66,7 +68,7 @@ export const revision: fc.Arbitrary<Revision> = fc.oneof(
   { weight: 1, arbitrary: fc.integer({ min: -1, max: 1 }).map((offset): Revision => ({ from: 'compacted', offset })) },
   { weight: 1, arbitrary: fc.constantFrom(-1, 1, 2).map((offset): Revision => ({ from: 'zero', offset })) },
 );
-/** Bounds of filters: mostly none. */
+/** A bound for a revision filter. Usually there is none. */
 const bound: fc.Arbitrary<Revision> = fc.oneof(
   { weight: 6, arbitrary: fc.constant<Revision>({ from: 'zero', offset: 0 }) },
   { weight: 1, arbitrary: fc.integer({ min: -8, max: 0 }).map((offset): Revision => ({ from: 'now', offset })) },
@@ -77,7 +79,7 @@ type Pending = (moment: Moment) => object;
 const put: fc.Arbitrary<Pending> = fc
   .record({ key, value, lease, prevKv: often, ignoreValue: rarely, ignoreLease: rarely })
   .map((request) => {
-    // Half of the requests that ignore something are otherwise well-formed.
+    // Make half of the requests with `ignoreValue` or `ignoreLease` otherwise valid.
     const value = request.ignoreValue && request.prevKv ? bytes('') : request.value;
     const lease = request.ignoreLease && request.prevKv ? 0 : request.lease;
     return () => ({ ...request, value, lease });
@@ -182,8 +184,8 @@ const operationsOf = ({ success, failure }: TxnShape): OperationShape[] =>
   ]);
 
 /**
- * In one transaction, a put that keeps the value or lease of a key that was deleted just before brings etcd 3.4 down where its check
- * for overlaps does not see it (a range to the end, another level). So puts keep nothing where anything is deleted.
+ * Clears `ignoreValue` and `ignoreLease` in a transaction that deletes keys. etcd 3.4 crashes on such a put after a
+ * delete of the same key, if its overlap check misses the delete (an unbounded range, or another nesting level).
  */
 function harmless(txn: object): object {
   const shape = txn as TxnShape;
@@ -199,7 +201,7 @@ function harmless(txn: object): object {
 
 const txn: fc.Arbitrary<Pending> = txnOf(2).map((pending) => (moment) => harmless(pending(moment)));
 
-/** More operations than a transaction may have. */
+/** A transaction with more operations than the limit. */
 const crowdedTxn: fc.Arbitrary<Pending> = fc
   .tuple(fc.integer({ min: 120, max: 135 }), fc.constantFrom('compare', 'success', 'failure'), compare, range)
   .map(([count, where, one, reading]) => (moment: Moment) => {
@@ -208,7 +210,9 @@ const crowdedTxn: fc.Arbitrary<Pending> = fc
     return { ...blank, [where]: Array(count).fill(element) };
   });
 
-/** An operation that is none. On its own: of several faults in one transaction, which one is named may differ. */
+/**
+ * A transaction with one empty operation. It has no other fault, because the servers may report different ones first.
+ */
 const hollowTxn: fc.Arbitrary<Pending> = fc
   .tuple(fc.constantFrom('success', 'failure'), fc.nat(2))
   .map(([where, before]) => () => {

@@ -1,4 +1,4 @@
-/** A real etcd and a node of ours, side by side, with the same history. */
+/** Runs a real etcd and a Quorate node side by side, with the same history. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ import {
 import { EtcdProcess } from '../etcd-process.fixture.ts';
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
-/** The passwords themselves are another test's matter. */
+/** A fast fake. Password hashing is tested elsewhere. */
 const passwords = {
   hash: async (password: string) => `of ${password}`,
   matches: async (password: string, hash: string) => hash === `of ${password}`,
@@ -33,10 +33,10 @@ const passwords = {
 export const ROOT_PASSWORD = 'r';
 const ZERO: Buffer = Buffer.from([0]);
 
-/** One of the two, as its clients see it. */
+/** A client of one of the two servers. */
 export class Side {
   readonly client: GrpcClient;
-  /** Of those who have said their password. */
+  /** The tokens of the users that have logged in, and one invalid token. */
   readonly tokens: Map<string, string> = new Map([['a liar', 'x.1']]);
 
   constructor(client: GrpcClient) {
@@ -48,7 +48,7 @@ export class Side {
     return token === undefined ? {} : { metadata: ['token', token] };
   }
 
-  /** No users, no leases, no keys. Returns the revision. */
+  /** Deletes all users, roles, leases and keys, and returns the revision. */
   async clear(): Promise<number> {
     const { client } = this;
     this.tokens.clear();
@@ -77,7 +77,7 @@ export class Side {
     return (await client.unary(DELETE_RANGE, all)).header!.revision;
   }
 
-  /** Writes until the revision is not `revision` any more but `target`, and forgets all history. */
+  /** Advances the server from `revision` to `target` with dummy writes, and compacts all history. */
   async advance(revision: number, target: number): Promise<void> {
     const { client } = this;
     const put = { ...PUT.request.create(), key: ZERO };
@@ -97,7 +97,7 @@ export class Pair {
   }
 
   static async start(etcdPath: string): Promise<Pair> {
-    // Passwords that take etcd as little time as it allows.
+    // Use the lowest bcrypt cost, so that logins are fast.
     const etcd = await EtcdProcess.start(etcdPath, ['--bcrypt-cost', '4']);
     const directory = await mkdtemp(join(tmpdir(), 'quorate-pair-'));
     const env = createNodeEnv({ log: { level: 'error' } });
@@ -122,10 +122,10 @@ export class Pair {
     );
   }
 
-  /** Both as if nothing had ever been written, but for the revision, which is the same. Returns it. */
+  /** Empties both servers and brings them to the same revision, which it returns. */
   async reset(): Promise<number> {
     const revisions = await Promise.all(this.sides.map((side) => side.clear()));
-    // Two more, for a key that is written and deleted: there is always something to compact.
+    // Add two revisions, for a put and a delete, so that there is always something to compact.
     const revision = Math.max(...revisions) + 2;
     await Promise.all(this.sides.map((side, i) => side.advance(revisions[i]!, revision)));
     return revision;

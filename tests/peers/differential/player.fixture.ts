@@ -1,4 +1,4 @@
-/** Plays a sequence to an etcd and to a node of ours, and says where they differ. */
+/** Runs a sequence against etcd and a Quorate node, and reports the first difference. */
 import { isDeepStrictEqual } from 'node:util';
 import {
   AUTH_DISABLE,
@@ -23,12 +23,12 @@ import type { Sequence, Step, WatchStep } from './sequence.fixture.ts';
 import { PASSWORDS, SETUP } from './user-operations.fixture.ts';
 import { Watching } from './watching.fixture.ts';
 
-/** One thing to do on both sides. */
+/** An action to run on both servers. */
 interface Deed {
   readonly what: string;
   readonly as: string;
   readonly request?: unknown;
-  /** What watches hear before it would otherwise be a matter of timing. */
+  /** Wait for the watches to catch up first, because their events would otherwise depend on timing. */
   readonly settles?: boolean;
   readonly run: (side: Side, watching: Watching) => Promise<Outcome>;
 }
@@ -43,18 +43,18 @@ const OPERATION = {
 };
 const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 
-/** The sequence goes no further: both sides have different states from here on, for a reason that is known. */
+/** Stops a sequence after a known difference has made the states of the two servers diverge. */
 class Parted extends Error {}
 
 export class Player {
   readonly #pair: Pair;
   #moment: Moment = { now: 1, compacted: 1 };
   #watching: readonly [Watching, Watching];
-  /** How often each was met. */
+  /** How often each known difference has occurred. */
   readonly known: Map<Known, number> = new Map();
   #namesCount = false;
   #hasPastWatch = false;
-  /** What was asked, in order, when somebody wants to know. */
+  /** Set this to an array to record the requests and etcd's responses, in order. */
   trail: string[] | undefined;
 
   constructor(pair: Pair) {
@@ -62,7 +62,7 @@ export class Player {
     this.#watching = [new Watching(pair.sides[0]), new Watching(pair.sides[1])];
   }
 
-  /** Undefined when they answered all alike. */
+  /** Returns the first unexpected difference, or undefined if there is none. */
   async play({ users, steps }: Sequence): Promise<Difference | undefined> {
     const revision = await this.#pair.reset();
     this.#moment = { now: revision, compacted: revision };
@@ -193,7 +193,8 @@ export class Player {
 
   async #settle(step: number, before: string): Promise<Difference | undefined> {
     const [etcd, ours] = this.#watching;
-    // etcd lets watches that begin in the past catch up ten times a second; one that is canceled, or compacted, before has heard nothing.
+    // etcd serves watches that start in the past only every 100 ms. Wait, or a cancellation or compaction could come
+    // first.
     if (this.#hasPastWatch && (before === COMPACT.path || before === 'cancel')) {
       this.#hasPastWatch = false;
       await new Promise((resolve) => setTimeout(resolve, CATCHING_UP_MS));
@@ -206,7 +207,10 @@ export class Player {
     return this.#judge({ what: 'heard', as: '', request: `before ${before}` }, step, etcd.told, ours.told);
   }
 
-  /** Every watch hears of every key once more; then the histories must be the same, also once half of them is compacted. */
+  /**
+   * Runs the final checks: changes every key once more for the watches, then compares hashes before and after a
+   * compaction.
+   */
   async #end(step: number): Promise<Difference | undefined> {
     const call = (method: Operation['method'], request: object) => () =>
       this.#do(this.#call('root', { method, request: () => request }), step);
@@ -215,7 +219,7 @@ export class Player {
     const half = compacted + Math.floor((now - compacted) / 2);
     const deeds = [
       () => this.#settle(step, 'the end'),
-      // Names may count by now.
+      // The sequence may have enabled authentication.
       () => this.#do(logIn('root'), step),
       call(TXN, { compare: [], success: puts, failure: [] }),
       call(DELETE_RANGE, { key: latin1('\0'), rangeEnd: latin1('\0'), prevKv: true }),
@@ -233,14 +237,14 @@ export class Player {
   }
 }
 
-/** Who would have to wait for others, or for himself, is another test's matter. */
+/** Whether a lock or election already has a queue. Calls that would block are skipped here and tested elsewhere. */
 async function isLineUsed(side: Side, asked: object): Promise<boolean> {
   const { name } = asked as { name: Buffer };
   const line = { key: Buffer.concat([name, latin1('/')]), rangeEnd: Buffer.concat([name, latin1('0')]) };
   const request = { ...RANGE.request.create(), ...line, countOnly: true };
   let { answer } = await outcome(side.client, RANGE, request);
   if (answer === undefined) {
-    // Names count.
+    // Authentication is enabled.
     await sayPassword(side, 'root');
     answer = (await outcome(side.client, RANGE, request, side.callAs('root'))).answer;
   }

@@ -1,4 +1,4 @@
-/** Random sequences of everything that a client of etcd can ask for. */
+/** Generates random sequences of all kinds of etcd requests. */
 
 import { HASH_KV } from '@quorate/gateways/etcd/client';
 import fc from 'fast-check';

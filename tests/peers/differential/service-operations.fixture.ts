@@ -1,4 +1,6 @@
-/** Random requests to the Lock, Election, Cluster and Maintenance services, as far as two clusters can answer them alike. */
+/**
+ * Generates random Lock, Election, Cluster and Maintenance requests whose responses are comparable between clusters.
+ */
 import {
   ALARM,
   CAMPAIGN,
@@ -19,7 +21,7 @@ import fc from 'fast-check';
 import type { Operation } from './operations.fixture.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
-/** Their places are keys beside those that are written otherwise. */
+/** Lock and election names. Their queue keys sort among the keys that other operations write. */
 const name = fc.constantFrom('a', 'b', 'ab').map(bytes);
 const lease = fc.oneof(
   { weight: 9, arbitrary: fc.integer({ min: 1, max: 4 }) },
@@ -34,7 +36,7 @@ const leader = fc.oneof(
 
 const of = (method: Operation['method'], request: fc.Arbitrary<object>): fc.Arbitrary<Operation> =>
   request.map((one) => ({ method, request: () => one }));
-/** Half of them by who has been elected last. */
+/** Half of these requests use the key of the most recently elected leader. */
 const ofLeader = (method: Operation['method'], request: fc.Arbitrary<object>): fc.Arbitrary<Operation> =>
   fc.tuple(request, leader, fc.boolean()).map(([rest, made, isReal]) => ({
     method,

@@ -2,7 +2,7 @@ import type { Difference } from './difference.fixture.ts';
 import type { Player } from './player.fixture.ts';
 import type { Sequence } from './sequence.fixture.ts';
 
-/** The sequence without what the difference does not need, and what was asked in it, with etcd's answers. */
+/** Shrinks a failing sequence by removing unnecessary steps. Returns its requests and etcd's responses as text. */
 export async function shortest(player: Player, sequence: Sequence, found: Difference): Promise<string> {
   let { steps } = sequence;
   const isSame = (other: Difference | undefined): boolean => other?.what === found.what && other.as === found.as;

@@ -1,4 +1,4 @@
-/** Random requests to etcd's Auth service, over a few users, roles and ranges. */
+/** Generates random requests to etcd's Auth service, over a few users, roles and ranges. */
 import {
   AUTH_DISABLE,
   AUTH_ENABLE,
@@ -117,7 +117,7 @@ export const userOperation: fc.Arbitrary<Operation> = fc.oneof(
 
 const step = (method: Operation['method'], request: object): Operation => ({ method, request: () => request });
 
-/** Three users, one of whom may do something, and names that count. */
+/** Creates three users, grants one of them some permissions, and enables authentication. */
 export const SETUP: readonly Operation[] = [
   ...['root', 'ann', 'bob'].map((name) => step(USER_ADD, { name, password: PASSWORDS[name], options: undefined })),
   step(USER_GRANT_ROLE, { user: 'root', role: 'root' }),

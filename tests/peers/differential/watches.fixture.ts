@@ -1,4 +1,4 @@
-/** Random scripts of watches over a few keys, and what their watchers hear in the end. */
+/** Generates and runs random watch scripts over a few keys, and collects the events that each watcher receives. */
 import {
   COMPACT,
   DELETE_RANGE,
@@ -19,7 +19,7 @@ const KEYS = ['a', 'b', 'c'] as const;
 export interface ScriptedWatch {
   readonly key: string;
   readonly rangeEnd: string;
-  /** From the present revision; undefined for "from now on". */
+  /** The start revision, relative to the current one. Undefined watches from now on. */
   readonly start: number | undefined;
   readonly prevKv: boolean;
   readonly filters: readonly number[];
@@ -32,14 +32,14 @@ export type ScriptedStep =
   | { readonly kind: 'watch'; readonly watch: ScriptedWatch }
   | { readonly kind: 'cancel'; readonly watchId: number };
 export interface WatchScript {
-  /** Compacts this many revisions behind the present one first; then nothing in the script starts before that. */
+  /** If set, first compacts this many revisions before the current one. No watch in the script starts earlier. */
   readonly compactBehind: number | undefined;
   readonly steps: readonly ScriptedStep[];
 }
 
 const key = fc.constantFrom(...KEYS);
 const rangeEnd = fc.constantFrom('', '', 'c', 'z', '\0', 'A');
-/** An empty key stands for the first possible one: only with a range does it hear anything. */
+/** An empty key means the smallest possible key, so it matches something only with a range end. */
 const span = fc.oneof(
   { weight: 8, arbitrary: fc.record({ key: key as fc.Arbitrary<string>, rangeEnd }) },
   { weight: 1, arbitrary: fc.record({ key: fc.constant(''), rangeEnd: fc.constantFrom('c', 'z', '\0') }) },
@@ -86,11 +86,11 @@ export class WatchRunner {
     this.#client = client;
   }
 
-  /** The answer is, for each watcher, what it heard, in order. */
+  /** Runs a script and returns the events that each watcher received, in order. */
   async run(script: WatchScript): Promise<unknown> {
     this.#heard = [];
     this.#watches = new Map();
-    // The first time up to now, whatever was compacted before.
+    // Before the first script, compact to the current revision so that earlier compactions do not matter.
     if (this.#compacted === undefined) await this.#compact(0);
     if (script.compactBehind !== undefined) await this.#compact(script.compactBehind);
     const stream = this.#client.stream(WATCH, {
@@ -112,7 +112,7 @@ export class WatchRunner {
         this.#watches.set(answer.watchId, one.watch);
       } else if (one.kind === 'cancel') {
         stream.send({ ...WATCH.request.create(), cancelRequest: { watchId: one.watchId } });
-        // One that was compacted has been canceled already.
+        // A watcher whose start was compacted has already been canceled.
         if (live.delete(one.watchId)) await this.#until((heard) => isOver(heard, one.watchId));
       } else {
         await this.#change(one);
@@ -128,7 +128,7 @@ export class WatchRunner {
     try {
       await this.#client.unary(COMPACT, { revision, physical: true });
     } catch {
-      // Compacted further than that already.
+      // The history is already compacted beyond that revision.
     }
     this.#compacted = Math.max(this.#compacted ?? 0, revision);
   }
@@ -141,7 +141,7 @@ export class WatchRunner {
   async #creation(scripted: ScriptedWatch) {
     const { key: watched, rangeEnd: end, start, prevKv, filters, watchId } = scripted;
     let startRevision = start === undefined ? 0 : Math.max(1, (await this.#revision()) + start);
-    // etcd 3.4 forgets a deletion at the very revision that was compacted (its issue 19179); the gateway's core does not.
+    // etcd 3.4 drops a deletion at exactly the compact revision (etcd issue 19179), and Quorate does not.
     if (startRevision === this.#compacted) startRevision += 1;
     const blank = { progressNotify: false, fragment: false };
     return { ...blank, key: bytes(watched), rangeEnd: bytes(end), startRevision, prevKv, filters, watchId };
@@ -167,7 +167,7 @@ export class WatchRunner {
     return this.#client.unary(PUT, { ...PUT.request.create(), key: bytes(into), value: bytes(value) });
   }
 
-  /** Puts and deletes every key once more, and waits until every watcher that is left has heard what it can hear of that. */
+  /** Puts and deletes every key once more, and waits until each remaining watcher has received its matching events. */
   async #everybodyServed(): Promise<void> {
     const from = await this.#revision();
     for (const one of KEYS) await this.#put(one, 'end');
@@ -193,7 +193,7 @@ export class WatchRunner {
   }
 
   #summary(): unknown {
-    // How events are grouped into responses, and what comes between watchers, is a matter of timing.
+    // The grouping of events into responses, and their order across watchers, depend on timing.
     const lines = new Map<string, string[]>();
     let refused = 0;
     for (const response of this.#heard) {
@@ -202,7 +202,7 @@ export class WatchRunner {
       lines.set(id, line);
       line.push(...describe(response));
     }
-    // So is how far a watcher got before it was canceled.
+    // So does the number of events that a watcher received before it was canceled.
     const settled = [...lines].map(
       ([id, line]) => [id, line.includes(CANCELED) ? line.filter(isControl) : line] as const,
     );
@@ -215,7 +215,10 @@ function isOver(heard: readonly Heard[], id: number): boolean {
   return mine.some((r) => r.canceled) && !(mine.at(-1)?.created === true);
 }
 
-/** The revision of the last change that a watcher hears of, when the keys are put one by one from `from` on and then deleted together. */
+/**
+ * Returns the revision of a watcher's last event, when the keys are put one by one starting at `from` and then deleted
+ * together.
+ */
 function lastFor({ key: first, rangeEnd: end, filters }: ScriptedWatch, from: number): number {
   const heardKeys = KEYS.filter((one) => (end === '' ? one === first : one >= first && (end === '\0' || one < end)));
   if (heardKeys.length === 0) return 0;

@@ -11,21 +11,21 @@ const PATIENCE_MS = 1000;
 
 interface Stream {
   readonly calls: ClientStream<Request>;
-  /** Answers to requests, in their order. */
+  /** The responses to requests, in order. */
   readonly answers: Heard[];
-  /** By the watch's id, what it was told. */
+  /** The events received, by watch id. */
   readonly told: Map<number, unknown[]>;
   readonly live: Set<number>;
-  /** Canceled by the client, and not answered yet. */
+  /** Watches whose cancellation has been requested but not confirmed. */
   readonly canceling: Set<number>;
   end: unknown;
 }
 
-/** The watches of one side: a stream for each caller. */
+/** The watches on one server, with one stream per user. */
 export class Watching {
   readonly #side: Side;
   readonly #streams = new Map<string, Stream>();
-  /** Watches that ended because their users may not have them any more. */
+  /** Watches that ended because their user lost permission. */
   readonly dismissed: { readonly as: string; readonly watchId: number }[] = [];
   #wake: (() => void)[] = [];
 
@@ -69,7 +69,7 @@ export class Watching {
       stream.told.set(watchId, lines);
       if (/permission denied|invalid auth token/.test(cancelReason)) this.dismissed.push({ as, watchId });
       if (canceled) lines.push(normal(response));
-      // How events are put together into responses is a matter of timing.
+      // The grouping of events into responses depends on timing.
       for (const event of events) lines.push(normal(event));
     }
     if (created && !canceled) stream.live.add(watchId);
@@ -81,7 +81,7 @@ export class Watching {
     for (const wake of this.#wake.splice(0)) wake();
   }
 
-  /** Resolves with the next message, or after a moment. */
+  /** Resolves at the next message, or after 50 ms. */
   next(): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, 50);
@@ -110,7 +110,7 @@ export class Watching {
   async cancel(as: string, watchId: number): Promise<Outcome> {
     const stream = this.#stream(as);
     const before = stream.answers.length;
-    // One that is not there has no answer.
+    // Canceling an unknown watch gets no response.
     const isThere = stream.live.has(watchId);
     if (isThere) stream.canceling.add(watchId);
     stream.calls.send({ ...WATCH.request.create(), cancelRequest: { watchId } });
@@ -133,7 +133,7 @@ export class Watching {
     );
   }
 
-  /** Waits until both have told the same, or it is clear that they will not. */
+  /** Waits until both servers have delivered the same events, or the timeout passes. */
   async likewise(other: Watching): Promise<void> {
     const deadline = performance.now() + PATIENCE_MS;
     while (JSON.stringify(this.told) !== JSON.stringify(other.told) && performance.now() < deadline) {
@@ -141,7 +141,7 @@ export class Watching {
     }
   }
 
-  /** As if there had never been such a watch. */
+  /** Cancels a watch and removes it from the recorded results. */
   async forget(as: string, watchId: number): Promise<void> {
     const stream = this.#streams.get(as);
     if (stream?.live.has(watchId) === true) {

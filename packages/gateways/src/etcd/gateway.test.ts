@@ -38,14 +38,14 @@ const failure = (promise: Promise<unknown>) =>
   );
 
 describe('unary calls', () => {
-  test('carry the request to the core and the answer back, with the header of this member', async () => {
+  test('pass the request to the core and return its response with this member’s header', async () => {
     const answer = await grpc.unary(client.PUT, { ...put('k', 'v'), lease: 5, prevKv: true });
     expect(fake.writes[0]!.request).toMatchObject({ kind: 'put', lease: 5, prevKv: true, ignoreValue: false });
     expect(Buffer.from((fake.writes[0]!.request as { value: Uint8Array }).value).toString()).toBe('v');
     expect(answer).toEqual({ header: { clusterId: 1001, memberId: 7, revision: 2, raftTerm: 2 }, prevKv: undefined });
   });
 
-  test('answer in the order in which the core does', async () => {
+  test('complete in the order in which the core completes them', async () => {
     const resolvers: (() => void)[] = [];
     fake.onWrite = () => new Promise((resolve) => resolvers.push(() => resolve({ kind: 'put', revision: 2 })));
     const done: string[] = [];
@@ -56,7 +56,7 @@ describe('unary calls', () => {
     expect(done).toEqual(['c', 'b', 'a']);
   });
 
-  test('ten thousand at once all get their answers', async () => {
+  test('all complete when ten thousand are concurrent', async () => {
     fake.onWrite = async (request) => {
       const { key } = request as { key: Uint8Array };
       return { kind: 'put', revision: Number(Buffer.from(key).toString()) };
@@ -67,7 +67,7 @@ describe('unary calls', () => {
     expect(answers.every((answer, i) => answer.header!.revision === i + 2)).toBe(true);
   });
 
-  test('a client who has much under way is refused more when there is little room, and others are not', async () => {
+  test('are rejected under overload only for a client with many requests in flight', async () => {
     fake.onWrite = () => new Promise(() => {});
     const asked: number[][] = [];
     Object.assign(fake.core, {
@@ -86,7 +86,7 @@ describe('unary calls', () => {
     expect(asked).toEqual([1, 2, 3, 1].map((requests) => [requests, requests * bytes]));
   });
 
-  test('a large value goes in and out whole', async () => {
+  test('transfer a large value intact in both directions', async () => {
     const value = Buffer.alloc(1_400_000, 'x');
     fake.onRange = async () => {
       const { key, value: stored } = fake.writes[0]!.request as { key: Uint8Array; value: Uint8Array };
@@ -106,29 +106,29 @@ describe('errors', () => {
     ['compaction', 'compacted', GrpcCode.outOfRange, 'etcdserver: mvcc: required revision has been compacted'],
     ['no space', 'no-space', GrpcCode.resourceExhausted, 'etcdserver: mvcc: database space exceeded'],
     ['corruption', 'corrupt', GrpcCode.dataLoss, 'etcdserver: corrupt cluster'],
-    ['what etcd has no words for', 'wrong-cluster', GrpcCode.failedPrecondition, 'etcdserver: detail'],
+    ['an error without an etcd equivalent', 'wrong-cluster', GrpcCode.failedPrecondition, 'etcdserver: detail'],
   ];
   for (const [name, code, status, message] of cases) {
-    test(`${name}: etcd's code and words`, async () => {
+    test(`${name} has etcd's code and message`, async () => {
       fake.onWrite = () => Promise.reject(new CoreError(code, 'detail'));
       expect(await failure(grpc.unary(client.PUT, put()))).toEqual([status, message]);
     });
   }
 
-  test('an answer that was too large for the way back is not called a request that is too large', async () => {
+  test('an oversized response is not reported as an oversized request', async () => {
     fake.onWrite = () =>
       Promise.reject(new CoreError('request-too-large', 'carried out, but …', { outcome: 'applied' }));
     expect(await failure(grpc.unary(client.PUT, put()))).toEqual([8, 'carried out, but …']);
   });
 
-  test('an unexpected one tells the client nothing and the log everything', async () => {
+  test('an unexpected error is logged in full and hidden from the client', async () => {
     fake.onWrite = () => Promise.reject(new TypeError('secret'));
     const [code, message] = (await failure(grpc.unary(client.PUT, put()))) as [number, string];
     expect([code, message]).toEqual([GrpcCode.unknown, "etcdserver: internal error, see the server's log"]);
     expect(logged).toEqual([expect.objectContaining({ fields: { error: expect.stringContaining('secret') } })]);
   });
 
-  test('unknown services and methods', async () => {
+  test('unknown services and methods fail with grpc-go’s messages', async () => {
     const at = (path: string) => failure(grpc.unary({ ...client.PUT, path }, put()));
     expect(await at('/etcdserverpb.KV/Nope')).toEqual([12, 'unknown method Nope for service etcdserverpb.KV']);
     expect(await at('/v3lockpb.Nope/Lock')).toEqual([12, 'unknown service v3lockpb.Nope']);
@@ -137,7 +137,7 @@ describe('errors', () => {
     }
   });
 
-  test('a message that is none', async () => {
+  test('a malformed message is rejected', async () => {
     const broken = { ...client.PUT.request, write: (w: { raw(b: Buffer): void }) => w.raw(Buffer.from([0x08, 0x01])) };
     const [code, message] = (await failure(
       grpc.unary({ ...client.PUT, request: broken as typeof client.PUT.request }, put()),
@@ -146,20 +146,20 @@ describe('errors', () => {
     expect(message).toMatch(/error unmarshalling request: PutRequest: field key \(1\) has wire type 0/);
   });
 
-  test('a request above the size limit, in the words of grpc-go', async () => {
+  test('a request above the gRPC size limit fails with grpc-go’s message', async () => {
     const message = await failure(grpc.unary(client.PUT, { ...put(), value: Buffer.alloc(2_100_000) }));
     expect(message).toEqual([8, 'grpc: received message larger than max (2100008 vs. 2097152)']);
   });
 
-  test('a write above the limit of one, in those of etcd', async () => {
+  test('a write above the write size limit fails with etcd’s message', async () => {
     const value = Buffer.alloc(1_572_900);
     expect(await failure(grpc.unary(client.PUT, { ...put(), value }))).toEqual([3, 'etcdserver: request is too large']);
     await grpc.unary(client.PUT, { ...put(), value: value.subarray(0, 1_572_850) });
   });
 
-  test('leases that cannot exist here', async () => {
+  test('unsupported lease ids are treated as missing leases', async () => {
     const lease = -7;
-    // The core refuses one that nobody has.
+    // The id is mapped to a lease that never exists, which the core rejects.
     await grpc.unary(client.PUT, { ...put(), lease });
     expect(fake.writes[0]!.request).toMatchObject({ lease: Number.MAX_SAFE_INTEGER });
     const [code, message] = (await failure(grpc.unary(client.LEASE_GRANT, { id: lease, ttl: 5 }))) as [number, string];
@@ -170,7 +170,7 @@ describe('errors', () => {
     });
   });
 
-  test('revisions beyond the safe integers are asked for as the largest safe one', async () => {
+  test('revisions outside the safe integer range are clamped', async () => {
     await grpc.unary(client.RANGE, { ...range(), revision: 2 ** 62, maxModRevision: -(2 ** 62) });
     expect(fake.ranges[0]!.request).toMatchObject({
       revision: Number.MAX_SAFE_INTEGER,
@@ -180,7 +180,7 @@ describe('errors', () => {
 });
 
 describe('deadlines and cancellation', () => {
-  test('the core hears the client’s deadline, up to the time after which this member cannot help, and its time-out is the client’s', async () => {
+  test('the core gets the client’s deadline, capped at the server’s limit, and the timeout error shows which one expired', async () => {
     fake.onWrite = () => Promise.reject(new CoreError('timed-out', 'too late'));
     const slow = { timeoutMs: 60_000 };
     expect(await failure(grpc.unary(client.PUT, put(), slow))).toEqual([14, 'etcdserver: request timed out']);
@@ -188,7 +188,7 @@ describe('deadlines and cancellation', () => {
     expect(fake.writes.map(({ options }) => options?.timeoutMs)).toEqual([7000, 1234]);
   });
 
-  test('a client that gives up stops waiting; the answer that comes later disturbs nobody', async () => {
+  test('a cancelled call ends, and its late response is discarded', async () => {
     let answer: (value: unknown) => void = () => {};
     fake.onWrite = () =>
       new Promise((resolve) => {
@@ -200,20 +200,20 @@ describe('deadlines and cancellation', () => {
     expect((await grpc.unary(client.PUT, put())).header!.revision).toBe(3);
   });
 
-  test('a call whose request does not come in time ends with its deadline', async () => {
+  test('the deadline applies while the request is still being received', async () => {
     const ended = new Promise((resolve) =>
       grpc.stream(client.PUT, { message() {}, ended: resolve }, { metadata: ['grpc-timeout', '20m'] }),
     );
     expect(await ended).toMatchObject({ code: GrpcCode.deadlineExceeded, message: 'context deadline exceeded' });
   });
 
-  test('a deadline that cannot be read is refused, not taken for none', async () => {
+  test('a malformed deadline is rejected instead of ignored', async () => {
     const metadata = ['grpc-timeout', '20x'];
     expect(await failure(grpc.unary(client.PUT, put(), { metadata }))).toEqual([13, 'malformed grpc-timeout: "20x"']);
     expect(fake.writes).toEqual([]);
   });
 
-  test('a stream ends with its deadline', async () => {
+  test('a stream ends at its deadline', async () => {
     const ended = new Promise((resolve) =>
       grpc.stream(client.WATCH, { message() {}, ended: resolve }, { metadata: ['grpc-timeout', '20m'] }),
     );
@@ -221,7 +221,7 @@ describe('deadlines and cancellation', () => {
   });
 });
 
-test('connections go on after a test has faked the timers and taken that back', async () => {
+test('connections keep working after a test installs and removes fake timers', async () => {
   for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
   vi.useFakeTimers();
   const during = grpc.unary(client.PUT, put());
@@ -233,13 +233,13 @@ test('connections go on after a test has faked the timers and taken that back', 
 describe('hasleader', () => {
   const metadata = ['hasleader', 'true'];
 
-  test('calls that require a leader fail at once without one; others do not', async () => {
+  test('without a leader, only calls that require one fail immediately', async () => {
     fake.leader = undefined;
     expect(await failure(grpc.unary(client.PUT, put(), { metadata }))).toEqual([14, 'etcdserver: no leader']);
     await grpc.unary(client.PUT, put());
   });
 
-  test('streams that require one end once none has been known for the tolerated time; others stay', async () => {
+  test('after the tolerated time without a leader, only streams that require one end', async () => {
     const open = (options?: client.ClientCallOptions) =>
       new Promise<unknown>((resolve) => grpc.stream(client.WATCH, { message() {}, ended: resolve }, options));
     const [requiring, other] = [open({ metadata }), open()];
@@ -287,14 +287,14 @@ describe("Node's own HTTP/2 client", () => {
   }
   const request = Buffer.from('00000000030a0161', 'hex');
 
-  test('gets headers, message and trailers', async () => {
+  test('receives headers, message and trailers', async () => {
     const { headers, trailers, body } = await call({}, request);
     expect([headers[':status'], headers['content-type']]).toEqual([200, 'application/grpc']);
     expect(trailers['grpc-status']).toBe('0');
     expect(client.RANGE.response.decode(body.subarray(5)).header!.revision).toBe(2);
   });
 
-  test('gets all of a large answer through a tiny window', async () => {
+  test('receives a large response through a tiny window', async () => {
     const value = Buffer.alloc(300_000, 'y');
     fake.onRange = async () => {
       const kv = { key: Buffer.from('a'), value, createRevision: 2, modRevision: 2, version: 1, lease: 0 };
@@ -305,7 +305,7 @@ describe("Node's own HTTP/2 client", () => {
     expect(Buffer.compare(client.RANGE.response.decode(body.subarray(5)).kvs[0]!.value, value)).toBe(0);
   });
 
-  test('gets many keys as one message, though they are not written in one go', async () => {
+  test('receives a large range as one message, although it is encoded in parts', async () => {
     const kvs = Array.from({ length: 5000 }, (_, i) => {
       const key = Buffer.from(`key/${i}`);
       return { key, value: Buffer.from(String(i)), createRevision: 2, modRevision: 2, version: 1, lease: 0 };
@@ -319,7 +319,7 @@ describe("Node's own HTTP/2 client", () => {
     expect(got.every(({ value }, i) => Buffer.from(value).toString() === String(i))).toBe(true);
   });
 
-  test('gets errors as trailers alone', async () => {
+  test('receives errors as trailers-only responses', async () => {
     const { headers, body } = await call({ ':path': '/x/y' }, request);
     expect([headers[':status'], headers['grpc-status'], headers['grpc-message']]).toEqual([
       200,
@@ -329,7 +329,7 @@ describe("Node's own HTTP/2 client", () => {
     expect(body.length).toBe(0);
   });
 
-  test('is told which compression is understood', async () => {
+  test('is told which encodings are supported', async () => {
     const { headers } = await call({ 'grpc-encoding': 'gzip' }, request);
     expect([headers['grpc-status'], headers['grpc-accept-encoding']]).toEqual(['12', 'identity']);
     expect(headers['grpc-message']).toMatch(/grpc-encoding "gzip"/);
@@ -345,7 +345,7 @@ describe("Node's own HTTP/2 client", () => {
     ]);
   });
 
-  test('is told when it does not speak gRPC', async () => {
+  test('gets an HTTP error for a request that is not gRPC', async () => {
     for (const contentType of ['application/json', 'application/grpc-web', 'application/grpcx']) {
       const { headers } = await call({ 'content-type': contentType }, request);
       expect([headers[':status'], headers['grpc-status']]).toEqual([415, '2']);
@@ -355,7 +355,7 @@ describe("Node's own HTTP/2 client", () => {
     }
   });
 
-  test('a request without a message, or with half of one, is refused', async () => {
+  test('gets an error for a missing or truncated message', async () => {
     for (const body of [Buffer.alloc(0), request.subarray(0, 6)]) {
       const { headers } = await call({}, body);
       expect(headers['grpc-status']).toBe(String(GrpcCode.internal));
@@ -363,7 +363,7 @@ describe("Node's own HTTP/2 client", () => {
   });
 });
 
-test('closing lets a call end, then cuts streams', async () => {
+test('close waits for a unary call in flight and ends streams', async () => {
   let answer: (value: unknown) => void = () => {};
   fake.onWrite = () =>
     new Promise((resolve) => {

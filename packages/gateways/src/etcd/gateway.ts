@@ -31,45 +31,53 @@ import { expectWait } from './timers.ts';
 import { toGrpcError } from './translate/errors.ts';
 import { checkEtcdVersion, ETCD_VERSION } from './version.ts';
 
+/** Options of {@link startEtcdGateway}. */
 export interface EtcdGatewayOptions {
+  /** The address to listen on. */
   readonly host: string;
-  /** 0 lets the system choose. */
+  /** The port to listen on. 0 selects a free port. */
   readonly port: number;
   readonly log: Log;
-  /** How often an idle watcher that asked for it hears of progress. Default 600,000. */
+  /** The interval between progress notifications to an idle watcher that requested them. Default: 600,000 ms. */
   readonly progressIntervalMs?: number;
-  /** How long streams that require a leader outlive its loss. Default 3,000. */
+  /** How long streams that require a leader stay open after the leader is lost. Default: 3,000 ms. */
   readonly leaderLossToleranceMs?: number;
-  /** Origins and host names whose pages may use this port by HTTP/1.1, besides its own. `*`: all. */
+  /** Other origins and host names whose web pages may call this port over HTTP/1.1. `*` allows all. */
   readonly allowedSites?: readonly string[];
-  /** Where clients are told to connect. Until the members' list says so, this member is not healthy. */
+  /** The URL advertised to clients. The member reports itself unhealthy until the member list contains it. */
   readonly clientUrl?: string | undefined;
-  /** The version of etcd that clients are told, from 3.4.0 on: some ask only for what came with it. Default: `ETCD_VERSION`. */
+  /**
+   * The etcd version reported to clients, 3.4.0 or later. Some clients select features by it. Default: `ETCD_VERSION`.
+   */
   readonly etcdVersion?: string | undefined;
-  /** TLS is spoken, and clients have to show a certificate. */
+  /** Enables TLS. Clients must present a certificate. */
   readonly credentials?: Credentials | undefined;
-  /** Nodes speak TLS with each other: the URLs of peers begin with `https`. Default false. */
+  /** Whether connections between nodes use TLS, in which case peer URLs start with `https`. Default: false. */
   readonly hasSecurePeers?: boolean | undefined;
-  /** Hears what clients change, and what they are refused for who they are. */
+  /** Receives changes made by clients, and requests denied by authentication or permissions. */
   readonly audit?: Audit | undefined;
-  /** Connections at the same time. Default 10,000. */
+  /** The maximum number of concurrent connections. Default: 10,000. */
   readonly connectionsMax?: number | undefined;
 }
 
+/** A running etcd gateway. */
 export interface EtcdGateway {
-  /** Where it listens; the port is the one the system chose when 0 was asked for. */
+  /** The listening address, with the actual port if port 0 was requested. */
   readonly address: { readonly host: string; readonly port: number };
-  /** Accepts no more, ends all streams, gives calls under way up to a second, then closes every connection. Idempotent. */
+  /**
+   * Stops listening, ends all streams, waits up to one second for calls in flight, and closes all connections.
+   * Idempotent.
+   */
   close(): Promise<void>;
 }
 
-/** etcd's limit of 1.5 MiB on requests, plus the allowance of 512 KiB that etcd makes for what surrounds them. */
+/** etcd's request size limit of 1.5 MiB, plus its allowance of 512 KiB for gRPC overhead. */
 const MESSAGE_MAX_BYTES = 2 * 1024 * 1024;
 const CONCURRENT_STREAMS_MAX = 10_000;
 const LEADER_LOSS_TOLERANCE_MS = 3000;
 const CLOSE_GRACE_MS = 1000;
 
-/** Serves etcd's v3 protocol (gRPC and HTTP/1.1 on one port) for `core`. Rejects when the port cannot be had. */
+/** Serves the etcd v3 protocol for `core`, with gRPC and HTTP/1.1 on one port. Rejects if the port cannot be bound. */
 export async function startEtcdGateway(core: Core, options: EtcdGatewayOptions): Promise<EtcdGateway> {
   checkSites(options.allowedSites);
   const { etcdVersion = ETCD_VERSION } = options;
@@ -127,7 +135,7 @@ export async function startEtcdGateway(core: Core, options: EtcdGatewayOptions):
   let closing: Promise<void> | undefined;
   const close = async (): Promise<void> => {
     const closed = port.close();
-    // Watches never end by themselves, nor do those who wait for a lock.
+    // Watches and lock waits can last indefinitely, so end them explicitly.
     streams[Symbol.dispose]();
     for (const waiting of turns) waiting[Symbol.dispose]();
     await closeConnections(connections, http1);
@@ -166,7 +174,7 @@ function methodsOf(
   return new Map(methods);
 }
 
-/** Who must not be served hears why from every call. */
+/** Returns the options for one connection. If its client certificate was rejected, every call fails with the reason. */
 function optionsFor(socket: Socket, options: GrpcServerOptions): GrpcServerOptions {
   const objection = callerOf(socket)?.objection;
   const caller = connectionCallerOf(socket);
@@ -175,12 +183,12 @@ function optionsFor(socket: Socket, options: GrpcServerOptions): GrpcServerOptio
 }
 
 function logEnd(log: Log, socket: Socket, reason: Error): void {
-  // A client that was killed is no news.
+  // A connection reset usually means that the client was killed, which is not worth a warning.
   if ((reason as NodeJS.ErrnoException).code === 'ECONNRESET') return;
   log.warn('etcd connection ended', { peer: `${socket.remoteAddress}:${socket.remotePort}`, reason: reason.message });
 }
 
-/** Lets calls under way end for a moment, then cuts what is left. */
+/** Gives calls in flight a short grace period, then closes the remaining connections. */
 async function closeConnections(connections: ReadonlySet<Http2Connection>, http1: Http1Server): Promise<void> {
   for (const connection of [...connections]) connection.closeGently();
   const deadline = performance.now() + CLOSE_GRACE_MS;

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { CallContext, Method, UnaryMethod } from './grpc/method.ts';
 import { MethodsByCaller } from './methods-by-caller.ts';
 
-test('who shows a certificate is known by it before this member has heard that names count', async () => {
+test('identifies a caller by certificate before the member learns that authentication is enabled', async () => {
   const core = { users: { enabled: false, as: (who: Principal) => ({ who }) } } as unknown as Core;
   const { all } = new MethodsByCaller(core, (own) => {
     const method = { kind: 'unary', handle: async () => own } as unknown as Method;

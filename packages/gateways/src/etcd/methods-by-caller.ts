@@ -3,13 +3,15 @@ import type { CallContext, Method } from './grpc/method.ts';
 
 type Methods = ReadonlyMap<string, Method>;
 
-/** Callers whose methods are kept at hand. */
+/** The maximum number of callers whose method tables are cached. */
 const CALLERS_MAX = 1000;
 
 /**
- * The same methods for every caller, each on the core as that caller may use it. While names do not count, all calls go to those for nobody in particular,
- * which ask no more of a request than whether that is still so. But a member that is catching up may hear that they count before it answers: so who has shown a
- * certificate is known by it all along.
+ * Dispatches each call to methods that are bound to the caller's permissions.
+ *
+ * While authentication is disabled, calls use the anonymous methods, which only check that it is still disabled. A
+ * member that is catching up may learn during a call that authentication is enabled. Callers are therefore also
+ * identified while the member is behind, and whenever they present a certificate.
  */
 export class MethodsByCaller {
   readonly #make: (core: Core) => Methods;
@@ -58,10 +60,13 @@ export class MethodsByCaller {
   }
 }
 
-/** Whose token is good for nothing. As a user of before, so that he hears it where etcd says it: not of calls that need no name, and after what is wrong with the request itself. */
+/**
+ * Stands in for a caller with an invalid token. It looks like a deleted user, so the error arises where it does in
+ * etcd: after request validation, and only for calls that require authentication.
+ */
 const STRANGER: Caller = { name: 'stranger', generation: -1 };
 
-/** A token goes before a certificate. */
+/** Identifies the caller of a request. A token takes precedence over a client certificate. */
 export function whoCalls(users: CoreUsers, context: CallContext): Principal {
   const token = context.metadata('token') ?? context.metadata('authorization');
   if (token === undefined) return context.caller?.certificate;

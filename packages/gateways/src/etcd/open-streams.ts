@@ -3,7 +3,9 @@ import { CoreError } from '@quorate/cluster/core';
 import type { CallContext, Method, ServerStream } from './grpc/method.ts';
 import { every } from './timers.ts';
 
-/** Calls whose metadata say `hasleader: true` want to fail rather than wait while no leader is known. */
+/**
+ * Whether the call has the metadata `hasleader: true`, which asks to fail instead of waiting while there is no leader.
+ */
 function requiresLeader(context: CallContext): boolean {
   return context.metadata('hasleader') === 'true';
 }
@@ -11,8 +13,8 @@ function requiresLeader(context: CallContext): boolean {
 const noLeader = (): CoreError => new CoreError('no-leader', 'no leader is known', { retryable: true });
 
 /**
- * All streams that are open, so that they can be ended: those that require a leader once none has been known for
- * `toleranceMs`, and all of them when the gateway closes.
+ * Tracks open streams in order to end them. Streams that require a leader fail after `toleranceMs` without one, and all
+ * streams fail when the gateway closes.
  */
 export class OpenStreams implements Disposable {
   readonly #core: Core;
@@ -33,7 +35,7 @@ export class OpenStreams implements Disposable {
     if (requiresLeader(context) && this.#core.status.raft.leader === undefined) throw noLeader();
   };
 
-  /** The same method, with its streams under watch. */
+  /** Wraps a streaming method so that its streams are tracked. */
   guard(method: Method): Method {
     if (method.kind === 'unary') return method;
     return {

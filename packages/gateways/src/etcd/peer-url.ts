@@ -1,6 +1,6 @@
 import type { MemberStatus } from '@quorate/cluster/core';
 
-/** What etcd calls a peer URL: a member's native address, behind the scheme that says whether nodes speak TLS with each other. */
+/** Returns a member's etcd peer URL: its native address, with `https` if nodes use TLS and `http` otherwise. */
 export function peerUrlOf({ peerAddress }: Pick<MemberStatus, 'peerAddress'>, isSecure: boolean): string {
   return `${isSecure ? 'https' : 'http'}://${peerAddress}`;
 }

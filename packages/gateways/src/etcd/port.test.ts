@@ -24,7 +24,7 @@ afterEach(async () => {
   gateway = undefined;
 });
 
-/** Sends the pieces in turn; resolves with what came back once the server has closed the connection. */
+/** Sends the chunks in order, and resolves to the bytes received once the server closes the connection. */
 function say(...pieces: (string | Buffer)[]): Promise<string> {
   return new Promise((resolve, reject) => {
     let heard = '';
@@ -42,7 +42,7 @@ function say(...pieces: (string | Buffer)[]): Promise<string> {
   });
 }
 
-test('the first bytes say who speaks, as soon as they can', () => {
+test('detects the protocol from as few bytes as possible', () => {
   const of = (text: string) => recognise(Buffer.from(text, 'latin1'));
   expect(['P', 'PR', 'PRI * HTT', 'PU', 'GE', 'D'].map(of)).toEqual(Array(6).fill('unclear'));
   expect(['PRI * HTTP/2.0\r\n', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0'].map(of)).toEqual(['http2', 'http2']);
@@ -57,7 +57,7 @@ const strangers: [string, string | Buffer, RegExp][] = [
   ['a Redis client', '*1\r\n$4\r\nPING\r\n', /Redis/],
 ];
 for (const [name, bytes, said] of strangers) {
-  test(`${name} is cut off with a line in the log, and others do not notice`, async () => {
+  test(`${name} is disconnected and logged, without affecting other clients`, async () => {
     await start();
     const client = await GrpcClient.connect(gateway!.address);
     expect(await say(bytes)).toBe('');
@@ -72,7 +72,7 @@ for (const [name, bytes, said] of strangers) {
   });
 }
 
-test('HTTP/1.1 and HTTP/2 share the port, even when the first bytes come one by one', async () => {
+test('HTTP/1.1 and HTTP/2 share the port, even when the first bytes arrive one by one', async () => {
   await start();
   const request = 'GET /version HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
   expect(await say(request)).toMatch(/"etcdcluster":"3\.5\.0"/);
@@ -81,7 +81,7 @@ test('HTTP/1.1 and HTTP/2 share the port, even when the first bytes come one by 
   expect(await say(...preface, Buffer.from('000000070000000000', 'hex'))).toContain('before the first SETTINGS');
 });
 
-test('a broken HTTP/2 preface is cut off with its reason in the log', async () => {
+test('an invalid HTTP/2 preface is disconnected, and the reason is logged', async () => {
   await start();
   await say('PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n');
   expect(warnings).toEqual([
@@ -89,26 +89,26 @@ test('a broken HTTP/2 preface is cut off with its reason in the log', async () =
   ]);
 });
 
-test('a client too many is cut off, and the log says which limit it was and how to raise it', async () => {
+test('a connection over the limit is refused, and the log names the setting to raise', async () => {
   warnings.length = 0;
   gateway = await startEtcdGateway(trivialCore(), { host: '127.0.0.1', port: 0, log, connectionsMax: 1 });
   const first = await GrpcClient.connect(gateway.address);
   expect(await say('GET /version HTTP/1.1\r\n\r\n')).toBe('');
   expect(await say('GET /version HTTP/1.1\r\n\r\n')).toBe('');
   expect(warnings.map(({ message }) => message)).toEqual([
-    expect.stringMatching(/clients are turned away, 1 clients are connected already: raise connectionsMax/),
+    expect.stringMatching(/refusing connections, 1 clients are connected already: raise connectionsMax/),
   ]);
   await first.unary(PUT, { ...PutRequest.create(), key: Buffer.from('a') });
   first.close();
 });
 
-test('a port in use is refused', async () => {
+test('startup fails if the port is in use', async () => {
   await start();
   const again = startEtcdGateway(trivialCore(), { ...gateway!.address, log });
   await expect(again).rejects.toMatchObject({ code: 'EADDRINUSE' });
 });
 
-test('closing does not wait for clients that never said anything', async () => {
+test('close does not wait for clients that have sent nothing', async () => {
   await start();
   const socket = connect(gateway!.address);
   await new Promise((resolve) => socket.once('connect', resolve));

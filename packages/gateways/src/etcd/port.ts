@@ -1,4 +1,4 @@
-/** One port for gRPC (HTTP/2 with prior knowledge) and HTTP/1.1, told apart by the first bytes a client sends. */
+/** Serves gRPC (HTTP/2 with prior knowledge) and HTTP/1.1 on one port, detecting the protocol from the first bytes. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { ClientPlaces, FIRST_CLIENTS, type Log } from '@quorate/env';
 import { type Credentials, hasDescriptorFor, SecurePort } from '@quorate/env/node';
@@ -6,7 +6,7 @@ import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from '../http/idle.ts';
 import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
 import { PREFACE } from './h2/protocol.ts';
 
-/** Takes a connection with the bytes already read from it. */
+/** Takes over a connection, together with the bytes already read from it. */
 type TakeConnection = (socket: Socket, head: Buffer) => void;
 
 interface PortOptions {
@@ -14,7 +14,7 @@ interface PortOptions {
   readonly port: number;
   readonly log: Log;
   readonly connectionsMax?: number | undefined;
-  /** TLS is spoken. */
+  /** Enables TLS. */
   readonly credentials?: Credentials | undefined;
   readonly http2: TakeConnection;
   readonly http1: TakeConnection;
@@ -22,22 +22,28 @@ interface PortOptions {
 
 interface Port {
   readonly address: { readonly host: string; readonly port: number };
-  /** Accepts no more. Connections that have not said what they are are closed; the others are their takers' business. */
+  /** Stops listening and closes connections whose protocol is not known yet. The HTTP servers close their own. */
   close(): Promise<void>;
 }
 
-/** From the first byte on. A client may have connected long before it has something to say. */
+/**
+ * The inactivity timeout once a client has sent its first byte. Before that, the longer idle timeout applies, because
+ * clients may connect well ahead of their first request.
+ */
 const FIRST_BYTES_TIMEOUT_MS = 10_000;
 const METHODS: readonly string[] = ['GET ', 'POST ', 'HEAD ', 'PUT ', 'DELETE ', 'OPTIONS ', 'PATCH '];
 
-/** Who speaks gRPC offers HTTP/2 alone; who offers both, as curl does, wants the JSON gateway. */
+/**
+ * The ALPN preference order. gRPC clients offer only HTTP/2. Clients that offer both, such as curl, need the JSON
+ * gateway.
+ */
 const PROTOCOLS: readonly string[] = ['http/1.1', 'h2'];
 
 type Verdict = 'http2' | 'http1' | 'unclear' | 'foreign';
 
-/** What the first bytes say; `unclear` while they are too few. */
+/** Detects the protocol from a connection's first bytes. Returns `unclear` if more bytes are needed. */
 export function recognise(head: Buffer): Verdict {
-  // Some programs send an empty line too many after a request (RFC 9112, section 2.2).
+  // Some clients send an extra empty line before a request line (RFC 9112, section 2.2).
   const text = head.toString('latin1', 0, PREFACE.length).replace(/^[\r\n]+/, '');
   if (text === '' && head.length >= PREFACE.length) return 'foreign';
   const preface = PREFACE.toString('latin1');
@@ -48,9 +54,9 @@ export function recognise(head: Buffer): Verdict {
   return 'foreign';
 }
 
-/** Names what spoke to us, for the log. */
+/** Describes an unsupported protocol for the log. */
 function describeForeign(head: Buffer): string {
-  if (head[0] === 0x16 && head[1] === 0x03) return 'a TLS handshake (this port speaks plain text: use http://)';
+  if (head[0] === 0x16 && head[1] === 0x03) return 'a TLS handshake (TLS is not enabled on this port: use http://)';
   if (head[0] === 0x2a || head.toString('latin1', 0, 4) === 'PING') return 'Redis commands';
   return `bytes that are neither HTTP/2 nor HTTP/1.1: ${JSON.stringify(head.toString('latin1', 0, 24))}`;
 }
@@ -73,7 +79,7 @@ export async function listen(options: PortOptions): Promise<Port> {
     }
     socket.on('error', () => {});
     socket.destroy();
-    tell(`etcd port: clients are turned away, ${objection}`);
+    tell(`etcd port: refusing connections, ${objection}`);
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
@@ -113,7 +119,7 @@ function sniff(socket: Socket, undecided: Set<Socket>, options: PortOptions): vo
     socket.on('error', () => {});
     socket.destroy();
   };
-  // Only what was added here: a socket has listeners of its own.
+  // Remove only the listeners added here, because the socket has internal listeners too.
   const settle = (): void => {
     undecided.delete(socket);
     socket.setTimeout(0, drop);
@@ -125,7 +131,7 @@ function sniff(socket: Socket, undecided: Set<Socket>, options: PortOptions): vo
 }
 
 function refuse(socket: Socket, head: Buffer, log: Log): void {
-  log.warn('etcd port: closed a connection that does not speak its protocol', {
+  log.warn('etcd port: closed a connection that uses an unsupported protocol', {
     peer: `${socket.remoteAddress}:${socket.remotePort}`,
     received: describeForeign(head),
   });

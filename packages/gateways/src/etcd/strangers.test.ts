@@ -11,7 +11,7 @@ const invalid = new CoreError('invalid-token', 'it has ended');
 let gateway: EtcdGateway;
 let grpc: client.GrpcClient;
 
-/** Names count, and no token is good. */
+/** Returns a core with authentication enabled that rejects every token. */
 function guarded(state: Partial<CoreUsers> = { enabled: true }): Core {
   const { core } = new FakeCore();
   const refuse = async (): Promise<never> => {
@@ -42,7 +42,7 @@ afterEach(async () => {
   await gateway.close();
 });
 
-test('a member that has not yet come to its users again looks at who calls all the same', async () => {
+test('a member that is still catching up checks the caller’s token', async () => {
   const core = guarded({ enabled: false, isBehind: true });
   const behind = await startEtcdGateway(core, { host: '127.0.0.1', port: 0, log });
   const caller = await client.GrpcClient.connect(behind.address);
@@ -66,23 +66,23 @@ test('a watch fails with a retryable status while the member cannot check permis
   await behind.close();
 });
 
-describe('a caller whose token is not good', () => {
-  test('is refused where etcd refuses him', async () => {
+describe('a caller with an invalid token', () => {
+  test('is rejected where etcd rejects it', async () => {
     const range = grpc.unary(client.RANGE, { ...client.RANGE.request.create(), key }, withToken);
     await expect(range).rejects.toMatchObject({ code: 16, message: 'etcdserver: invalid auth token' });
   });
 
-  test('hears how the member is, and who the members are', async () => {
+  test('can read the status and the member list', async () => {
     expect((await grpc.unary(client.STATUS, {}, withToken)).leader).toBe(7);
     expect((await grpc.unary(client.MEMBER_LIST, { linearizable: false }, withToken)).header).toBeDefined();
   });
 
-  test('is told by the maintenance service in the words of etcd’s', async () => {
+  test('gets etcd’s Maintenance error from the Maintenance service', async () => {
     const hash = grpc.unary(client.HASH_KV, { revision: 0 }, withToken);
     await expect(hash).rejects.toMatchObject({ code: 2, message: 'auth: invalid auth token' });
   });
 
-  test('gets no snapshot, and is told so in the same words', async () => {
+  test('is denied a snapshot with the same error', async () => {
     const end = await new Promise((ended) => {
       const stream = grpc.stream(client.SNAPSHOT, { message() {}, ended }, withToken);
       stream.send({});
@@ -91,17 +91,17 @@ describe('a caller whose token is not good', () => {
     expect(end).toMatchObject({ code: 2, message: 'auth: invalid auth token' });
   });
 
-  test('is told by the lock service that he is refused, without a code', async () => {
+  test('gets the code unknown from the Election service', async () => {
     const leader = grpc.unary(client.LEADER, { name: key }, withToken);
     await expect(leader).rejects.toMatchObject({ code: 2, message: 'etcdserver: invalid auth token' });
   });
 
-  test('does not hear whether there is a member that he wants to remove', async () => {
+  test('cannot learn from MemberRemove whether a member exists', async () => {
     const removal = grpc.unary(client.MEMBER_REMOVE, { id: 1 }, withToken);
     await expect(removal).rejects.toMatchObject({ code: 16, message: 'etcdserver: invalid auth token' });
   });
 
-  test('gets a watch that is canceled at once, with the reason, whatever else is wrong with it', async () => {
+  test('has its watch canceled immediately with the token error, before any other validation', async () => {
     const answer = await new Promise((message, ended) => {
       const stream = grpc.stream(client.WATCH, { message, ended }, withToken);
       const range = {

@@ -10,7 +10,7 @@ afterEach(() => {
 
 const DAY_MS = 86_400_000;
 
-test.each([1, 24, 30, 400])('a wait of %i days is as long as that', (days) => {
+test.each([1, 24, 30, 400])('a timeout of %i days fires on time', (days) => {
   const act = vi.fn();
   after(days * DAY_MS, act);
   vi.advanceTimersByTime(days * DAY_MS - 1000);
@@ -21,7 +21,7 @@ test.each([1, 24, 30, 400])('a wait of %i days is as long as that', (days) => {
   expect(act).toHaveBeenCalledTimes(1);
 });
 
-test('a long wait can be taken back after its first part, and one without end never ends', () => {
+test('a long timeout can be cancelled partway, and an infinite one never fires', () => {
   const act = vi.fn();
   const timer = after(60 * DAY_MS, act);
   after(Number.POSITIVE_INFINITY, act);
@@ -31,7 +31,7 @@ test('a long wait can be taken back after its first part, and one without end ne
   expect(act).not.toHaveBeenCalled();
 });
 
-test('what is done every 30 days is done 12 times a year', () => {
+test('a 30-day interval fires 12 times a year', () => {
   const act = vi.fn();
   const timer = every(30 * DAY_MS, act);
   every(Number.POSITIVE_INFINITY, act);
@@ -42,9 +42,9 @@ test('what is done every 30 days is done 12 times a year', () => {
   expect(act).toHaveBeenCalledTimes(12);
 });
 
-test('a wait that is none is refused by its name', () => {
+test('an invalid duration is rejected with the option’s name', () => {
   expectWait('timeoutMs', undefined);
   expectWait('timeoutMs', Number.POSITIVE_INFINITY);
   for (const wrong of [-1, Number.NaN])
-    expect(() => expectWait('timeoutMs', wrong)).toThrow(`timeoutMs: expected milliseconds from 0 on, got ${wrong}`);
+    expect(() => expectWait('timeoutMs', wrong)).toThrow(`timeoutMs: expected a non-negative number of milliseconds, got ${wrong}`);
 });

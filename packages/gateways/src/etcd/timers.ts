@@ -1,7 +1,7 @@
-/** Timers for waits of any length: Node's own fire at once for what is longer than this. */
+/** Timers for delays of any length. Node.js timers fire immediately if their delay exceeds this limit. */
 const LEG_MAX_MS = 2 ** 31 - 1;
 
-/** Calls `act` once, after `waitMs`. `clearTimeout` takes it back. */
+/** Like `setTimeout`, for any delay. Cancel it with `clearTimeout`. */
 export function after(waitMs: number, act: () => void): NodeJS.Timeout {
   if (waitMs <= LEG_MAX_MS) return setTimeout(act, waitMs);
   let legs = Math.ceil(waitMs / LEG_MAX_MS);
@@ -16,7 +16,7 @@ export function after(waitMs: number, act: () => void): NodeJS.Timeout {
   return timer;
 }
 
-/** Calls `act` again and again. `clearInterval` ends it. */
+/** Like `setInterval`, for any interval. Cancel it with `clearInterval`. */
 export function every(intervalMs: number, act: () => void): NodeJS.Timeout {
   const legs = Math.ceil(intervalMs / LEG_MAX_MS);
   if (legs <= 1) return setInterval(act, intervalMs);
@@ -32,14 +32,14 @@ export function every(intervalMs: number, act: () => void): NodeJS.Timeout {
   );
 }
 
-/** @throws TypeError for what is no length of time. */
+/** @throws TypeError if the duration is negative or NaN. */
 export function expectWait(name: string, valueMs: number | undefined): void {
   if (valueMs === undefined || valueMs >= 0) return;
-  throw new TypeError(`${name}: expected milliseconds from 0 on, got ${valueMs}`);
+  throw new TypeError(`${name}: expected a non-negative number of milliseconds, got ${valueMs}`);
 }
 
 /**
- * At the end of this turn of the event loop: as the platform had it when this was loaded. A test that puts another function in its place, and takes it
- * back, would otherwise leave connections waiting for a turn that never ends.
+ * `setImmediate`, captured when this module loads. Otherwise a test that installs and removes fake timers would leave
+ * connections waiting for a callback that never runs.
  */
 export const endOfTurn: (act: () => void) => unknown = globalThis.setImmediate;

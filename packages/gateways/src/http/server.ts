@@ -71,7 +71,7 @@ const paths = ['/health', '/ready', '/status', '/metrics'];
 function readiness(core: Core, { clientUrl, isStarting, objections, warnings: more }: HttpGatewayOptions): Page {
   const { raft, alarms, removed } = core.status;
   const reasons = [...(objections?.() ?? [])];
-  if (isStarting?.() === true) reasons.push('it is still starting: shared data may be catching up');
+  if (isStarting?.() === true) reasons.push('this node is still starting: its shared data may be catching up');
   if (removed === true) reasons.push('this node was removed from the cluster');
   if (raft.leader === undefined) reasons.push('no leader is known');
   if (raft.damaged) reasons.push('the log is damaged and being repaired from peers');

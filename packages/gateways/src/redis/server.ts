@@ -1,4 +1,4 @@
-/** The data that needs no leader, for clients of Redis. */
+/** The Redis gateway: serves the leaderless (CRDT) data store over the Redis protocol. */
 
 import type { Audit, Core, CoreUsers } from '@quorate/cluster/core';
 import type { DataNode } from '@quorate/cluster/store';
@@ -21,22 +21,25 @@ import { ReadAhead } from './read-ahead.ts';
 import { encodeReply, Refusal } from './reply.ts';
 import { Session } from './session.ts';
 
+/** Options of {@link startRedisGateway}. */
 export interface RedisGatewayOptions extends Address {
-  /** Of the cluster. Without them everybody is let in. */
+  /** The cluster's users, for authentication and permissions. Without them, every client has full access. */
   readonly users?: CoreUsers | undefined;
-  /** How many nodes must have a write before it is answered. Default 1. A function is asked for each write. */
+  /** How many nodes must store a write before it is acknowledged. A function is called for each write. Default: 1. */
   readonly copies?: number | (() => number) | undefined;
-  /** Clients at the same time. Default 10,000. */
+  /** The maximum number of concurrent connections. Default: 10,000. */
   readonly connectionsMax?: number | undefined;
-  /** Keys that begin with one of the prefixes are kept by the core. */
+  /** Stores keys that start with one of `prefixes` in the consensus core, which makes them strongly consistent. */
   readonly consistent?: { readonly core: Core; readonly prefixes: readonly string[] } | undefined;
-  /** Hears what clients change, and what they are refused for who they are. */
+  /** Receives changes made by clients, and commands denied by authentication or permissions. */
   readonly audit?: Audit | undefined;
 }
 
+/** A running Redis gateway. */
 export interface RedisGateway {
+  /** The listening address, with the actual port if port 0 was requested. */
   readonly address: Address;
-  /** Accepts no more, and closes what is open. */
+  /** Stops listening, closes all connections, and waits up to two seconds for pending replies. */
   close(): Promise<void>;
 }
 
@@ -45,6 +48,7 @@ const STORE = 'quorate/redis';
 const ANSWERS_MS = 2000;
 const LOOK_MS = 10;
 
+/** Serves the Redis protocol (RESP2 and RESP3) for the data of `node`. Rejects if the port cannot be bound. */
 export async function startRedisGateway(env: Env, node: DataNode, options: RedisGatewayOptions): Promise<RedisGateway> {
   const { host, port, copies: given = 1, connectionsMax, audit } = options;
   const copies = typeof given === 'function' ? given : () => given;
@@ -68,7 +72,7 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
         ? 'there are too few file descriptors: raise the limit (ulimit -n)'
         : places.objectionTo(from);
     if (full !== undefined) {
-      tell(`redis port: clients are turned away, ${full}`);
+      tell(`redis port: refusing connections, ${full}`);
       gate.refused += 1;
       return turnAway(connection, `ERR max number of clients reached: ${full}`);
     }

@@ -216,7 +216,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   /** Tells what nobody has asked for: messages, and what others do. No more once he may not hear it, or does not take it. */
   tell(reply: Reply): void {
     if (this.owedBytes > UNHEARD_BYTES_MAX) {
-      this.port.env.log.warn('a client of Redis is cut off: it does not take what it listens to', {
+      this.port.env.log.warn('redis port: disconnecting a subscriber that is not reading its messages', {
         from: this.address,
       });
       this.#connection.destroy();
@@ -458,7 +458,7 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   #refusalOf(error: unknown): Refusal {
     if (error instanceof Refusal) return error;
-    this.port.env.log.debug('a command has failed', { reason: reasonOf(error) });
+    this.port.env.log.debug('redis command failed', { reason: reasonOf(error) });
     return refusalOf(error);
   }
 

@@ -218,7 +218,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
     sharing = await startSharing(plainEnv, settings, { reachable: found, core: node.core });
     if (sharing !== undefined) started.push(sharing);
     const data = sharing?.node;
-    void data?.fatal.then(({ message }) => failures.push(`the disk of the shared data has failed: ${message}`));
+    void data?.fatal.then(({ message }) => failures.push(`the disk that stores shared data has failed: ${message}`));
     const { redisPort } = settings;
     if (data !== undefined && redisPort !== undefined) {
       const copies = (): number => (hasOthers() ? 2 : 1);
@@ -241,9 +241,9 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
   }
 }
 
-const ALONE = 'it reaches no other process that shares data, and lacks what they have';
-const SILENT_DISK = 'the disk of shared data has not answered for half a minute';
-const TWO_CORES = 'it shares data with a node of another cluster, which gives out locks of its own';
+const ALONE = 'this node cannot reach any shared data peer, so its shared data may be stale';
+const SILENT_DISK = 'the disk that stores shared data has not responded for 30 seconds';
+const TWO_CORES = 'this node shares data with a node of another cluster, which grants locks independently';
 
 /**
  * Returns a function that checks the current membership for other voters. An empty member list counts as true, because

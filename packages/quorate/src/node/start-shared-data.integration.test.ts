@@ -68,7 +68,7 @@ test('a Redis write needs a second replica once the cluster has a second voter, 
   const joining = { name: 'b', dataDir: join(directory, 'joiner'), port: joinerPort, join: [initialCluster.a] };
   await using _joiner = await startNode({ ...common, ...joining, httpPort: false });
   await vi.waitFor(async () => expect(await set()).toMatch(/^-ERR /), 30_000);
-  expect(await warnings()).toEqual([expect.stringContaining('reaches no other process')]);
+  expect(await warnings()).toEqual([expect.stringContaining('cannot reach any shared data peer')]);
 });
 
 test('nodes of different clusters warn when they share data', async () => {

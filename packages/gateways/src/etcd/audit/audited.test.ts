@@ -43,7 +43,7 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** The entries since the last call, without what is not said in them. */
+/** Returns the entries recorded since the last call, without their undefined fields. */
 const heard = (): unknown[] => JSON.parse(JSON.stringify(entries.splice(0))) as unknown[];
 
 async function json(port: number, path: string, body: object, token?: string): Promise<Record<string, unknown>> {
@@ -57,7 +57,7 @@ const v3 = (path: string, body: object, token?: string) => json(etcd.address.por
 const a = Buffer.from('a').toString('base64');
 const from = { address: '127.0.0.1' };
 
-test('changes by gRPC, JSON and the pages are told alike, and reads are not', async () => {
+test('audits changes identically for gRPC, JSON and the dashboard, and does not audit reads', async () => {
   const client = await GrpcClient.connect(etcd.address);
   await client.unary(PUT, { ...PutRequest.create(), key: Buffer.from('a'), value: Buffer.from('a value') });
   client.close();
@@ -78,7 +78,7 @@ test('changes by gRPC, JSON and the pages are told alike, and reads are not', as
   ]);
 });
 
-test('with users it is told who it was, who logged in, and who was refused', async () => {
+test('with authentication, records the user, logins and denied requests', async () => {
   for (const name of ['root', 'ann']) await v3('auth/user/add', { name, password: 'a secret' });
   await v3('auth/user/grant', { user: 'root', role: 'root' });
   await v3('auth/enable', {});
@@ -104,7 +104,7 @@ test('with users it is told who it was, who logged in, and who was refused', asy
   expect(JSON.stringify(told)).not.toMatch(new RegExp(`secret|guess|${token}`));
 });
 
-test('it is told of watches that are refused, and of those that end since their permission was taken back', async () => {
+test('audits denied watches, and watches that end because a permission was revoked', async () => {
   const token = async (name: string): Promise<string> =>
     String((await v3('auth/authenticate', { name, password: 'a secret' }))['token']);
   const [root, ann] = [await token('root'), await token('ann')];
@@ -131,7 +131,7 @@ test('it is told of watches that are refused, and of those that end since their 
   client.close();
 });
 
-test('refusals are told whatever words a service has for them, and a copy only when it was given', async () => {
+test('audits denials however a service wraps them, and records a snapshot only if it was allowed', async () => {
   const { token } = await v3('auth/authenticate', { name: 'ann', password: 'a secret' });
   heard();
   await v3('maintenance/hash', {}, String(token));

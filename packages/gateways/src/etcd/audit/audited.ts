@@ -5,7 +5,7 @@ import { whoCalls } from '../methods-by-caller.ts';
 import { type Change, changeOf, readOf } from './changes.ts';
 import { HeardStream } from './heard-stream.ts';
 
-/** The same methods, of which `audit` hears; as they are when nobody wants to hear. */
+/** Wraps the methods so that changes and authorisation failures are audited. Returns them unchanged without `audit`. */
 export function audited(methods: Methods, core: Core, audit: Audit | undefined, protocol?: 'page'): Methods {
   if (audit === undefined) return methods;
   const record = (change: Change, context: CallContext, outcome: Pick<AuditEntry, 'revision' | 'error'>): void => {
@@ -40,7 +40,7 @@ function heardStreams<Q, A>(path: string, method: StreamMethod<Q, A>, record: Re
         message(request) {
           heard.asked = request;
           listener.message(request);
-          // A copy of everything: what comes of it is the client's.
+          // Records snapshot downloads when they start, because only the client knows whether one completes.
           const change = heard.hasFailed ? undefined : changeOf(path, request);
           if (change !== undefined) record(change, context, {});
         },
@@ -56,7 +56,7 @@ function heardCall<Q, A>(path: string, method: UnaryMethod<Q, A>, record: Record
   return {
     ...method,
     async handle(request, context) {
-      // Before it is carried out: the request may be a view of bytes that do not stay.
+      // Describe the request first: it may refer to a buffer that is reused while the handler runs.
       const change = changeOf(path, request);
       const read = change === undefined ? readOf(path, request) : undefined;
       try {
@@ -73,7 +73,7 @@ function heardCall<Q, A>(path: string, method: UnaryMethod<Q, A>, record: Record
   };
 }
 
-/** Some services put their refusals into words of their own. */
+/** Whether this is an authentication or permission error. Some services wrap those in a `GrpcError`. */
 function concernsRights(error: unknown): boolean {
   return isAuthError(error instanceof GrpcError ? error.cause : error);
 }
@@ -82,7 +82,7 @@ function revisionOf(answer: unknown): number | undefined {
   return (answer as { readonly header?: { readonly revision: number } | undefined }).header?.revision;
 }
 
-/** Undefined while names do not count, and for who shows a token that is none. */
+/** Returns the caller's user name, or undefined if authentication is disabled or the token cannot be verified. */
 function callerName({ users }: Core, context: CallContext): string | undefined {
   if (users?.enabled !== true) return undefined;
   try {

@@ -1,4 +1,4 @@
-/** What etcd's calls change, in the words that an audit has for all protocols. */
+/** Describes etcd calls with the protocol-independent command names of the audit log. */
 import { type AuditEntry, auditedChange, auditedKey, CoreError } from '@quorate/cluster/core';
 import type * as auth from '../messages/auth.ts';
 import type { MemberAddRequest, MemberIdRequest } from '../messages/cluster.ts';
@@ -9,11 +9,11 @@ import { AlarmAction, type AlarmRequest, type MoveLeaderRequest } from '../messa
 import { toCoreTxn } from '../translate/requests.ts';
 
 export type Change = Pick<AuditEntry, 'command' | 'about' | 'keys'> & {
-  /** Who says who he is. */
+  /** The user name given in a login attempt. */
   readonly user?: string;
 };
 
-// biome-ignore lint/suspicious/noExplicitAny: each takes the requests of its own method.
+// biome-ignore lint/suspicious/noExplicitAny: each function takes the request type of its own method.
 type Describe = (request: any) => Change | undefined;
 
 const user = (command: string): Describe => {
@@ -40,7 +40,7 @@ function txn(request: TxnRequest): Change | undefined {
     const change = auditedChange(toCoreTxn(request));
     return change && { command: 'txn', ...change };
   } catch (error) {
-    // It will be refused for the same reason.
+    // The transaction is invalid, and its handler will reject it with the same error.
     if (error instanceof CoreError) return { command: 'txn' };
     throw error;
   }
@@ -124,12 +124,12 @@ const DESCRIBED: ReadonlyMap<string, Describe> = new Map<string, Describe>([
   ['/v3electionpb.Election/Resign', led('resign')],
 ]);
 
-/** Undefined for a call that changes nothing. */
+/** Describes the change that a call makes. Returns undefined for a read-only call. */
 export function changeOf(path: string, request: unknown): Change | undefined {
   return DESCRIBED.get(path)?.(request);
 }
 
-/** Of a call that changes nothing, and was refused for who has made it: `/etcdserverpb.KV/Range` is a `range`. */
+/** Describes a read-only call that was denied. The command is the method name: `/etcdserverpb.KV/Range` is `range`. */
 export function readOf(path: string, request: unknown): Change {
   const command = path
     .slice(path.lastIndexOf('/') + 1)

@@ -1,11 +1,11 @@
 import type { CallContext, ServerStream } from '../grpc/method.ts';
 
-/** The same stream, whose refusals are heard: each once, with the request that it is about. */
+/** Wraps a server stream to report each failure once, together with the request that caused it. */
 export class HeardStream<Response> implements ServerStream<Response> {
   readonly context: CallContext;
   readonly #stream: ServerStream<Response>;
   readonly refused: (request: unknown, error: unknown) => void;
-  /** What the client has said last. */
+  /** The client's most recent request. */
   asked: unknown = {};
   hasFailed = false;
 
@@ -15,7 +15,7 @@ export class HeardStream<Response> implements ServerStream<Response> {
     this.refused = refused;
   }
 
-  /** What `open` returns. What it throws is a refusal. */
+  /** Calls `open` and returns its result. An exception is reported as a failure and rethrown. */
   opened<T>(open: () => T): T {
     try {
       return open();

@@ -13,7 +13,7 @@ export function fileOf(buckets: readonly BoltBucket[]): Buffer {
   return file;
 }
 
-/** Counts what is read, so that a test can set a bound. */
+/** An in-memory file that counts how much is read, so that tests can assert a bound. */
 export class MemorySource implements BoltSource {
   readonly #bytes: Buffer;
   readBytes = 0;

@@ -5,7 +5,7 @@ import { fileOf, MemorySource } from './bolt.fixture.ts';
 import { BoltFileReader } from './file-reader.ts';
 import { PAGE_BYTES } from './format.ts';
 
-/** Keys that differ, with values of which some take several pages. */
+/** Generates distinct keys with values, some of which span several pages. */
 const content = fc
   .uniqueArray(fc.uint8Array({ minLength: 1, maxLength: 60 }), { maxLength: 300, selector: (key) => key.join() })
   .chain((keys) =>
@@ -26,7 +26,7 @@ const many = (count: number, keyBytes: number) =>
   });
 
 describe('a bbolt file', () => {
-  test('has everything that was written into it, in the order of its keys', () => {
+  test('returns every written item in key order', () => {
     fc.assert(
       fc.property(content, content, (a, b) => {
         const reader = new BoltFileReader(new MemorySource(fileOf([bucketOf('b', b), bucketOf('a', a)])));
@@ -47,7 +47,7 @@ describe('a bbolt file', () => {
     );
   });
 
-  test('has branches with two pages below at least, however many and long the keys are', () => {
+  test('has at least two children per branch, for any number and length of keys', () => {
     for (const [count, keyBytes] of [
       [20_000, 17],
       [1500, 900],
@@ -62,7 +62,7 @@ describe('a bbolt file', () => {
     }
   });
 
-  test('is read from a key on without the pages before it', () => {
+  test('can be read from a given key without reading earlier pages', () => {
     const file = fileOf([bucketOf('key', many(20_000, 17))]);
     const source = new MemorySource(file);
     const reader = new BoltFileReader(source);
@@ -73,22 +73,22 @@ describe('a bbolt file', () => {
     expect(source.readBytes).toBeLessThan(file.length / 10);
   });
 
-  test('that is cut off or damaged is refused with the place', () => {
+  test('is rejected with the location of the damage if it is truncated or corrupt', () => {
     const file = fileOf([bucketOf('key', many(1000, 17))]);
     const read = (bytes: Buffer) => () => Array.from(new BoltFileReader(new MemorySource(bytes)).items('key'));
     expect(read(file.subarray(0, file.length - 1))).toThrow(
-      /^cut off: it says that it has \d+ bytes, and \d+ are there$/,
+      /^truncated: expected \d+ bytes, found \d+$/,
     );
     const lost = Buffer.from(file);
     lost.fill(0, 6 * PAGE_BYTES, 7 * PAGE_BYTES);
-    expect(read(lost)).toThrow(/^damaged at page 6: it says that it is page 0$/);
+    expect(read(lost)).toThrow(/^damaged at page 6: its header has the page number 0$/);
     const mixed = Buffer.from(file);
     mixed[file.indexOf('500') - 17] = 0xff;
-    expect(read(mixed)).toThrow(/^damaged at page \d+: the key of element \d+ is not above the one before it$/);
+    expect(read(mixed)).toThrow(/^damaged at page \d+: the key of element \d+ is out of order$/);
     const headless = Buffer.from(file);
     headless[24]! ^= 1;
     expect(read(headless)()).toHaveLength(1000);
     headless[PAGE_BYTES + 24]! ^= 1;
-    expect(read(headless)).toThrow(/neither has a checksum that fits/);
+    expect(read(headless)).toThrow(/neither meta page has a valid checksum/);
   });
 });

@@ -1,4 +1,4 @@
-/** The file is not what it should be. Says what and where. */
+/** An etcd database file is corrupt, truncated or in an unsupported format. The message gives the location. */
 export class BoltError extends Error {
   override readonly name = 'BoltError';
 }

@@ -6,16 +6,16 @@ import { Page, readPage } from './page-reader.ts';
 export interface StoredItem {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** Where it is, for complaints. */
+  /** The number of the page that contains the item, for error messages. */
   readonly page: number;
 }
 
-/** Deeper than any tree that a disk can hold. */
+/** No valid tree that fits on a disk is this deep, so reaching this depth indicates corruption. */
 const DEPTH_MAX = 32;
 
 /**
- * Reads a bbolt file, one way from the root to a leaf in memory at a time. Whatever the bytes, it gives items in ascending order of their keys or
- * throws `BoltError`, and looks at no page of a bucket twice.
+ * Reads a bbolt file, keeping only one root-to-leaf path in memory. For any input, it either yields items in ascending
+ * key order or throws `BoltError`. It never visits a page of a bucket twice.
  */
 export class BoltFileReader {
   readonly #source: BoltSource;
@@ -28,23 +28,26 @@ export class BoltFileReader {
     this.#buckets = this.#readBuckets();
   }
 
-  /** Of the buckets that lie side by side at the top; there are no others in etcd's files. */
+  /** The names of the top-level buckets. etcd does not use nested buckets. */
   get names(): readonly string[] {
     return [...this.#buckets.keys()];
   }
 
-  /** None for a bucket that does not exist. Pages that have nothing from the key `from` on are not looked at. The buffers are the caller's. */
+  /**
+   * Yields a bucket's items, or nothing if the bucket does not exist. Pages whose keys are all below `from` are
+   * skipped. The caller may keep the buffers.
+   */
   items(bucket: string, from?: Buffer): Generator<StoredItem, void> {
     return this.#walk(this.#buckets.get(bucket), from);
   }
 
-  /** The one with the highest key. */
+  /** Returns the item with the highest key in a bucket. */
   last(bucket: string): StoredItem | undefined {
     let page = this.#buckets.get(bucket);
     for (let depth = 0; page !== undefined && page.count > 0; depth++) {
       const index = page.count - 1;
       if (page.isLeaf) return { key: page.key(index), value: page.value(index), page: page.number };
-      if (depth === DEPTH_MAX) throw damaged(page.number, `it lies ${depth} pages deep`);
+      if (depth === DEPTH_MAX) throw damaged(page.number, `the tree is more than ${depth} pages deep`);
       page = readPage(this.#source, this.#meta, page.below(index));
     }
     return undefined;
@@ -62,14 +65,14 @@ export class BoltFileReader {
       } else if (page.isLeaf) {
         const key = page.key(next);
         if (before !== undefined && Buffer.compare(before, key) >= 0) {
-          throw damaged(page.number, `the key of element ${next} is not above the one before it`);
+          throw damaged(page.number, `the key of element ${next} is out of order`);
         }
         before = key;
         yield { key, value: page.value(next), page: page.number };
       } else if (from === undefined || next + 1 === page.count || Buffer.compare(page.key(next + 1), from) > 0) {
         pagesLeft -= 1;
         if (way.length === DEPTH_MAX || pagesLeft < 0)
-          throw damaged(page.number, 'the pages below lead back to others');
+          throw damaged(page.number, 'its child pages form a cycle');
         way.push({ page: readPage(this.#source, this.#meta, page.below(next)), next: 0 });
       }
     }

@@ -17,20 +17,21 @@ import { type BoltItem, TreeWriter, writeLeafElement } from './tree-writer.ts';
 
 export interface BoltBucket {
   readonly name: string;
-  /** Everything in the order of its keys, the same each time. `undefined` is a place to give others their turn. */
+  /** Yields the items in key order, identically on every call. `undefined` marks a point to yield to the event loop. */
   items(): Iterable<BoltItem | undefined>;
 }
 
-/** Two pages with the way to everything, the list of free pages, the root bucket: then come the buckets. */
+/** The file layout: two meta pages, the freelist, the root bucket, and then the other buckets. */
 const FREELIST_PAGE = 2;
 const ROOT_PAGE = 3;
 const FIRST_PAGE = 4;
-/** Items between two places to give others their turn. */
+/** The number of items to process before yielding to the event loop. */
 const ITEMS_PER_SLICE = 4096;
 
 /**
- * A whole bbolt file of buckets whose content can be asked for twice. The file begins with what is known last, so everything is measured first, and
- * written in a second round; neither holds more than some pages.
+ * Writes a complete bbolt file from buckets that can be iterated twice. The first pages contain the file size and the
+ * root page numbers, so one pass measures the buckets and a second pass writes them. Each pass keeps only a few pages
+ * in memory.
  */
 export class BoltFile {
   readonly sizeBytes: number;
@@ -44,7 +45,7 @@ export class BoltFile {
     this.sizeBytes = pages * PAGE_BYTES;
   }
 
-  /** Yields now and then. */
+  /** Runs the measuring pass. Yields periodically so that the caller can let other work run. */
   static *measure(buckets: readonly BoltBucket[]): Generator<undefined, BoltFile> {
     const sorted = [...buckets].sort((a, b) => (a.name < b.name ? -1 : 1));
     const output = new PageOutput(FIRST_PAGE, false);
@@ -62,10 +63,13 @@ export class BoltFile {
     return new BoltFile(sorted, roots, output.next);
   }
 
-  /** The file's bytes, each chunk good until the next one is asked for; `undefined` in between is a place to give others their turn. */
+  /**
+   * Yields the file's bytes. Each chunk is valid only until the next is requested. `undefined` marks a point to yield
+   * to the event loop.
+   */
   *chunks(): Generator<Uint8Array | undefined, void> {
     const output = new PageOutput(0, true);
-    // The first one is the newer, and the one that the next transaction leaves alone.
+    // Meta page 0 gets the higher transaction id, so bbolt's next transaction overwrites page 1.
     this.#writeMeta(output, 2);
     this.#writeMeta(output, 1);
     output.page(PageKind.freelist, 0, PAGE_HEADER_BYTES);
@@ -79,7 +83,7 @@ export class BoltFile {
       }
       assert(
         tree.finish() === this.#roots[i],
-        `${bucket.name} must be the same when it is written as when it was measured`,
+        `bucket ${bucket.name} must not change between the measuring pass and the writing pass`,
       );
     }
     yield* output.take();

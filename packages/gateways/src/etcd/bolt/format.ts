@@ -1,12 +1,13 @@
 /**
- * The file format of bbolt, etcd's storage, as far as a snapshot needs it. A file is a row of pages. Page 0 and 1 say where the rest is; a
- * bucket is a B+ tree of leaf and branch pages; the root bucket holds the others by name. Numbers are little-endian.
+ * The parts of the bbolt file format (etcd's storage engine) that a snapshot needs. A file is a sequence of pages.
+ * Pages 0 and 1 are meta pages, which point to the rest. A bucket is a B+ tree of leaf and branch pages, and the root
+ * bucket maps names to the other buckets. Numbers are little-endian; sizes below are in bytes.
  *
- * - Every page: number (8 bytes), kind (2), count of elements (2), pages that it takes beyond the first (4), elements.
- * - An element of a leaf: flags, distance from here to the key, length of the key, length of the value (4 each). The value is behind the key.
- * - An element of a branch: distance from here to the key, its length (4 each), number of the page below (8).
- * - A bucket's value: number of its root page, a counter (8 each). A root page of 0 says that a small one follows in place.
- * - What page 0 and 1 hold: see `META_OFFSETS`.
+ * - Page: number (8), kind (2), element count (2), overflow page count (4), elements.
+ * - Leaf element: flags, offset to the key, key length, value length (4 each). The value follows the key.
+ * - Branch element: offset to the key (4), key length (4), child page number (8).
+ * - Bucket value: root page number (8), sequence (8). Root page 0 means that a small page follows inline.
+ * - Meta page: see `META_OFFSETS`.
  */
 export const PAGE_BYTES = 4096;
 export const PAGE_HEADER_BYTES = 16;
@@ -19,7 +20,7 @@ export const IS_BUCKET = 1;
 
 export const META_MAGIC = 0xed0cdaed;
 export const META_VERSION = 2;
-/** From the end of the page's header. */
+/** Byte offsets of the fields of a meta page, from the end of the page header. */
 export const META_OFFSETS = {
   magic: 0,
   version: 4,
@@ -36,7 +37,7 @@ export const META_BYTES = 64;
 const FNV_OFFSET = 0xcbf29ce484222325n;
 const FNV_PRIME = 0x100000001b3n;
 
-/** FNV-1a over everything before the checksum. `meta` begins behind the page's header. */
+/** Returns the FNV-1a hash of the fields before the checksum. `meta` starts after the page header. */
 export function metaChecksum(meta: Uint8Array): bigint {
   let hash = FNV_OFFSET;
   for (let at = 0; at < META_OFFSETS.checksum; at++) {

@@ -9,31 +9,31 @@ import {
   PAGE_HEADER_BYTES,
 } from './format.ts';
 
-/** Something that can be read anywhere. */
+/** Random access to the bytes of a database file. */
 export interface BoltSource {
   readonly sizeBytes: number;
-  /** `length` bytes from `at` on, all of which are there. */
+  /** Returns `length` bytes starting at offset `at`. The range is always within the file. */
   read(at: number, length: number): Buffer;
 }
 
 export interface Meta {
   readonly pageBytes: number;
   readonly root: number;
-  /** Of pages. */
+  /** The number of pages in the file. */
   readonly end: number;
 }
 
 const PAGE_BYTES_MIN = 1024;
 const PAGE_BYTES_MAX = 64 * 1024;
-/** The second one follows a page after the first, whatever the size of a page. */
+/** Candidate offsets of a meta page. The second meta page starts one page into the file, and page sizes vary. */
 const PLACES: readonly number[] = [0, PAGE_BYTES, 1024, 2048, 8192, 16_384, 32_768, 65_536];
 
-/** Whether a file says of itself that it is one of bbolt's. */
+/** Whether the file has bbolt's magic number in one of its meta pages. */
 export function isBolt(source: BoltSource): boolean {
   return PLACES.some((at) => bytesAt(source, at)?.readUInt32LE(META_OFFSETS.magic) === META_MAGIC);
 }
 
-/** The newer of the two that are whole. Throws `BoltError` when there is none, or the file is shorter than it says. */
+/** Returns the newer of the valid meta pages. Throws `BoltError` if neither is valid or the file is truncated. */
 export function readMeta(source: BoltSource): Meta {
   let newest: (Meta & { readonly transaction: bigint }) | undefined;
   for (const at of PLACES) {
@@ -41,10 +41,10 @@ export function readMeta(source: BoltSource): Meta {
     if (meta === undefined || (at !== 0 && at !== meta.pageBytes)) continue;
     if (newest === undefined || meta.transaction > newest.transaction) newest = meta;
   }
-  if (newest === undefined) throw new BoltError('damaged at page 0 and 1: neither has a checksum that fits');
+  if (newest === undefined) throw new BoltError('damaged at page 0 and 1: neither meta page has a valid checksum');
   const { end, pageBytes } = newest;
   if (end * pageBytes > source.sizeBytes) {
-    throw new BoltError(`cut off: it says that it has ${end * pageBytes} bytes, and ${source.sizeBytes} are there`);
+    throw new BoltError(`truncated: expected ${end * pageBytes} bytes, found ${source.sizeBytes}`);
   }
   return newest;
 }
@@ -59,7 +59,7 @@ function metaAt(source: BoltSource, at: number): (Meta & { readonly transaction:
   if (bytes === undefined || bytes.readUInt32LE(META_OFFSETS.magic) !== META_MAGIC) return undefined;
   if (bytes.readBigUInt64LE(META_OFFSETS.checksum) !== metaChecksum(bytes)) return undefined;
   const version = bytes.readUInt32LE(META_OFFSETS.version);
-  if (version !== META_VERSION) throw new BoltError(`of format ${version}, and only ${META_VERSION} can be read`);
+  if (version !== META_VERSION) throw new BoltError(`in unsupported format version ${version}: only version ${META_VERSION} can be read`);
   const pageBytes = bytes.readUInt32LE(META_OFFSETS.pageBytes);
   if (pageBytes < PAGE_BYTES_MIN || pageBytes > PAGE_BYTES_MAX) return undefined;
   return {

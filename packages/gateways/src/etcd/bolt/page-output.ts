@@ -1,9 +1,9 @@
 import { PAGE_BYTES, PAGE_HEADER_BYTES } from './format.ts';
 
-/** What one chunk holds at most. */
+/** The maximum size of a chunk. */
 export const CHUNK_BYTES: number = 32 * 1024;
 
-/** Pages in the order of their numbers, in one buffer that is used again and again. Without `writing` they are only counted. */
+/** Collects consecutive pages in a reusable buffer. If `writing` is false, pages are only counted. */
 export class PageOutput {
   readonly writing: boolean;
   buffer: Buffer;
@@ -17,7 +17,10 @@ export class PageOutput {
     this.buffer = Buffer.alloc(writing ? 2 * CHUNK_BYTES : 0);
   }
 
-  /** Begins a page whose header and content take `sizeBytes`. Returns where its content goes in `buffer`; nothing may be written there when pages are only counted. */
+  /**
+   * Starts a page whose header and content total `sizeBytes`. Returns the offset of the content in `buffer`. If pages
+   * are only counted, the caller must not write there.
+   */
   page(kind: number, count: number, sizeBytes: number): number {
     const number = this.next;
     const pages = Math.ceil(sizeBytes / PAGE_BYTES);
@@ -39,7 +42,7 @@ export class PageOutput {
     return this.#length >= CHUNK_BYTES;
   }
 
-  /** What was written, in chunks that are good until the next one is asked for. */
+  /** Yields and clears the buffered bytes. Each chunk is valid only until the next is requested. */
   *take(): Generator<Uint8Array, void> {
     const length = this.#length;
     for (let at = 0; at < length; at += CHUNK_BYTES) {

@@ -2,17 +2,17 @@ import { damaged } from './damage.ts';
 import { ELEMENT_BYTES, PAGE_HEADER_BYTES, PageKind } from './format.ts';
 import type { BoltSource, Meta } from './meta.ts';
 
-/** One page may take many, for the sake of a large value. More than this is damage. */
+/** The maximum size of a page with its overflow pages, which hold large values. Anything larger is corruption. */
 const PAGE_RUN_BYTES_MAX = 256 * 1024 * 1024;
 
-/** A leaf or a branch, in memory. */
+/** A leaf or branch page that has been read into memory. */
 export class Page {
   readonly number: number;
   readonly isLeaf: boolean;
   readonly count: number;
   readonly #bytes: Buffer;
 
-  /** `bytes` begin with the page's header. Throws `BoltError` unless all elements are inside them. */
+  /** `bytes` starts with the page header. Throws `BoltError` if the elements do not fit into `bytes`. */
   constructor(number: number, bytes: Buffer) {
     this.number = number;
     this.#bytes = bytes;
@@ -20,9 +20,9 @@ export class Page {
     this.count = bytes.readUInt16LE(10);
     this.isLeaf = kind === PageKind.leaf;
     if (!this.isLeaf && kind !== PageKind.branch)
-      throw damaged(number, `a page of data expected, and its kind is ${kind}`);
+      throw damaged(number, `expected a leaf or branch page, found kind ${kind}`);
     if (PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES > bytes.length) {
-      throw damaged(number, `${this.count} elements do not fit into it`);
+      throw damaged(number, `${this.count} elements do not fit into the page`);
     }
   }
 
@@ -30,18 +30,18 @@ export class Page {
     return this.#part(index, 0, this.#bytes.readUInt32LE(this.#sizesAt(index)));
   }
 
-  /** Of a leaf. */
+  /** Returns the value of an element. Leaf pages only. */
   value(index: number): Buffer {
     const at = this.#sizesAt(index);
     return this.#part(index, this.#bytes.readUInt32LE(at), this.#bytes.readUInt32LE(at + 4));
   }
 
-  /** Of a leaf. */
+  /** Returns the flags of an element. Leaf pages only. */
   flags(index: number): number {
     return this.#bytes.readUInt32LE(this.#elementAt(index));
   }
 
-  /** Of a branch: the number of the page below. */
+  /** Returns the child page number of an element. Branch pages only. */
   below(index: number): number {
     return Number(this.#bytes.readBigUInt64LE(this.#elementAt(index) + 8));
   }
@@ -54,24 +54,24 @@ export class Page {
     return this.#elementAt(index) + (this.isLeaf ? 8 : 4);
   }
 
-  /** `length` bytes that begin `skipped` behind the start of the key. */
+  /** Returns `length` bytes of an element's data, starting `skipped` bytes after the start of its key. */
   #part(index: number, skipped: number, length: number): Buffer {
     const element = this.#elementAt(index);
     const start = element + this.#bytes.readUInt32LE(element + (this.isLeaf ? 4 : 0)) + skipped;
-    if (start + length > this.#bytes.length) throw damaged(this.number, `element ${index} reaches beyond its end`);
+    if (start + length > this.#bytes.length) throw damaged(this.number, `element ${index} extends beyond the end of the page`);
     return this.#bytes.subarray(start, start + length);
   }
 }
 
 export function readPage(source: BoltSource, { pageBytes, end }: Meta, number: number): Page {
-  if (number < 2 || number >= end) throw damaged(number, `the last one is ${end - 1}`);
+  if (number < 2 || number >= end) throw damaged(number, `the page number is out of range (the last page is ${end - 1})`);
   const header = source.read(number * pageBytes, PAGE_HEADER_BYTES);
   if (Number(header.readBigUInt64LE(0)) !== number) {
-    throw damaged(number, `it says that it is page ${header.readBigUInt64LE(0)}`);
+    throw damaged(number, `its header has the page number ${header.readBigUInt64LE(0)}`);
   }
   const pages = 1 + header.readUInt32LE(12);
   if (number + pages > end || pages * pageBytes > PAGE_RUN_BYTES_MAX) {
-    throw damaged(number, `it says that it takes ${pages} pages`);
+    throw damaged(number, `its header has an impossible length of ${pages} pages`);
   }
   return new Page(number, source.read(number * pageBytes, pages * pageBytes));
 }

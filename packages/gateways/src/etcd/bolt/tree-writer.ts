@@ -1,32 +1,35 @@
 import { ELEMENT_BYTES, PAGE_BYTES, PAGE_HEADER_BYTES, PageKind } from './format.ts';
 import type { PageOutput } from './page-output.ts';
 
-/** A key with its value. One object may stand for one after the other: it is asked before the next one is. */
+/** A key and its value. The writer consumes each item before requesting the next, so one object can be reused. */
 export interface BoltItem {
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Writes the key, and the value behind it. */
+  /** Writes the key followed by the value. */
   write(target: Buffer, at: number): void;
 }
 
-/** What a branch has at least, however long its keys are: readers object to one with a single page below. */
+/**
+ * A branch page is not split until it has this many elements, however long its keys are. bbolt rejects a branch with a
+ * single child.
+ */
 const BRANCH_COUNT_MIN = 4;
 
 /** The page that is being filled on one level of a tree. */
 class OpenPage {
   readonly keys: number[] = [];
-  /** The length of the value, or the number of the page below. */
+  /** For each element, the value length (in a leaf) or the child page number (in a branch). */
   readonly others: number[] = [];
   data: Buffer = Buffer.alloc(0);
   dataBytes = 0;
-  /** Pages of this level that were written before. */
+  /** The number of pages already written on this level. */
   written = 0;
 
   get sizeBytes(): number {
     return PAGE_HEADER_BYTES + this.keys.length * ELEMENT_BYTES + this.dataBytes;
   }
 
-  /** Returns where its data goes. */
+  /** Adds an element and returns the offset of its bytes in `data`. */
   add(keyBytes: number, other: number, dataBytes: number): number {
     const at = this.dataBytes;
     this.keys.push(keyBytes);
@@ -42,7 +45,7 @@ class OpenPage {
     this.data = grown;
   }
 
-  /** Takes the first `count` elements, which have `dataBytes`, away. */
+  /** Removes the first `count` elements, whose data totals `dataBytes`. */
   drop(count: number, dataBytes: number): void {
     this.keys.splice(0, count);
     this.others.splice(0, count);
@@ -52,8 +55,8 @@ class OpenPage {
 }
 
 /**
- * Builds a B+ tree of what comes in the order of its keys, from the leaves up: a page is written as soon as it is full, and what is above it
- * remembers its first key. Holds one page per level.
+ * Builds a B+ tree bottom-up from items in key order. A page is written as soon as it is full, and its first key is
+ * added to its parent. Only one page per level is kept in memory.
  */
 export class TreeWriter {
   readonly #output: PageOutput;
@@ -74,7 +77,7 @@ export class TreeWriter {
     item.write(leaf.data, at);
   }
 
-  /** Writes what is left. Returns the number of the root page. */
+  /** Writes the remaining pages and returns the number of the root page. */
   finish(): number {
     for (let level = 0; ; level++) {
       const page = this.#levels[level]!;
@@ -83,7 +86,7 @@ export class TreeWriter {
     }
   }
 
-  /** Writes the first `count` elements of the page that is open on `level`, and tells the level above. */
+  /** Writes the first `count` elements of the open page on `level`, and adds the new page to its parent. */
   #close(level: number, count: number): void {
     const page = this.#levels[level]!;
     const number = this.#write(level, count);
@@ -92,7 +95,7 @@ export class TreeWriter {
     const above = this.#levels[level + 1]!;
     const keyBytes = page.keys[0]!;
     const isFull = above.sizeBytes + ELEMENT_BYTES + keyBytes > PAGE_BYTES && above.keys.length >= BRANCH_COUNT_MIN;
-    // The next page begins with one that was there already, so that it will have two.
+    // Carry the last element over, so that the next branch page has at least two children.
     if (isFull) this.#close(level + 1, above.keys.length - 1);
     const at = above.add(keyBytes, number, keyBytes);
     if (this.#output.writing) {
@@ -131,7 +134,7 @@ function dataBytesOf(level: number, { keys, others, dataBytes }: OpenPage, count
   return bytes;
 }
 
-/** `distance`: from the element to its key. */
+/** Writes the header of a leaf element. `distance` is the offset from the element to its key. */
 export function writeLeafElement(
   target: Buffer,
   at: number,

@@ -23,7 +23,7 @@ export const AUTH_STATUS: MethodRef<auth.Nothing, auth.AuthStatusResponse> = met
   auth.AuthStatusRequest,
   auth.AuthStatusResponse,
 );
-/** Its answer's token goes into the metadata `token` of other calls. */
+/** Logs in. Pass the returned token in the `token` metadata of later calls. */
 export const AUTHENTICATE: MethodRef<auth.AuthenticateRequest, auth.AuthenticateResponse> = method(
   'Authenticate',
   auth.AuthenticateRequest,

@@ -46,7 +46,7 @@ const connect = () => GrpcClient.connect({ host: '127.0.0.1', port: (server.addr
 
 const OK = { fields: [':status', '200', 'content-type', 'application/grpc'] };
 
-test('an answer that is not gRPC’s, and a reset, have the codes that gRPC’s specification gives them', async () => {
+test('maps HTTP errors and stream resets to the status codes in the gRPC specification', async () => {
   client = await connect();
   for (const [status, code] of [
     ['401', 16],
@@ -58,7 +58,7 @@ test('an answer that is not gRPC’s, and a reset, have the codes that gRPC’s 
     answer = (stream) => stream.end({ fields: [':status', String(status)] });
     expect(await call()).toEqual([code, 'no status']);
     answer = (stream) => stream.headers({ fields: [':status', String(status), 'content-type', 'text/html'] });
-    expect(await call()).toEqual([code, `the answer is no gRPC: HTTP status ${status}`]);
+    expect(await call()).toEqual([code, `the response is not gRPC: HTTP status ${status}`]);
   }
   for (const [reset, code] of [
     [1, 13],
@@ -74,7 +74,7 @@ test('an answer that is not gRPC’s, and a reset, have the codes that gRPC’s 
   expect(await call()).toEqual([2, 'no status']);
 });
 
-test('an answer that cannot be read ends its call, and no other', async () => {
+test('an undecodable response fails only its own call', async () => {
   client = await connect();
   const waiting: Http2Stream[] = [];
   answer = (stream) => waiting.push(stream);
@@ -84,17 +84,17 @@ test('an answer that cannot be read ends its call, and no other', async () => {
     stream.headers(OK);
     stream.data(Buffer.from('0000000002ffff', 'hex'));
   };
-  expect(await call()).toEqual([13, expect.stringContaining('the answer cannot be read')]);
+  expect(await call()).toEqual([13, expect.stringContaining('cannot decode the response')]);
   waiting[0]!.headers(OK);
   waiting[0]!.data(Buffer.alloc(5));
   waiting[0]!.end({ fields: ['grpc-status', '0'] });
   expect(await other).toBe(0);
 });
 
-test('a call that waits for its stream has its deadline all the same', async () => {
+test('the deadline also applies while a call is queued for a stream', async () => {
   concurrentStreamsMax = 1;
   client = await connect();
-  // With the first answer the client knows how many streams it may open.
+  // After the first response, the client knows the server's stream limit.
   answer = (stream) => stream.end(OK, ['grpc-status', '5']);
   await call();
   answer = () => {};
@@ -106,7 +106,7 @@ test('a call that waits for its stream has its deadline all the same', async () 
   expect(await first).toEqual([14, 'the connection to the server is closed']);
 });
 
-test('metadata go out with names in lower case, and only when a header can carry them', async () => {
+test('sends metadata with lower-case names, and rejects invalid headers', async () => {
   client = await connect();
   let heard: HeaderList = [];
   answer = (stream, headers) => {

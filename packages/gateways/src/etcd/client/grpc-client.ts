@@ -1,4 +1,7 @@
-/** gRPC's client side on one `Http2Connection`: many calls at once over one socket. In plain text HTTP/2 is spoken without asking. */
+/**
+ * A gRPC client that multiplexes concurrent calls over one `Http2Connection`. Without TLS, it uses HTTP/2 with prior
+ * knowledge.
+ */
 import { connect, type Socket } from 'node:net';
 import { type Credentials, dialSecurely } from '@quorate/env/node';
 import { frame } from '../grpc/call.ts';
@@ -22,6 +25,7 @@ import type { Http2Stream, StreamListener } from '../h2/stream.ts';
 import type { MessageType } from '../protobuf/message.ts';
 import { after } from '../timers.ts';
 
+/** Identifies a gRPC method and its message types. */
 export interface MethodRef<Request, Response> {
   /** `/package.Service/Method` */
   readonly path: string;
@@ -29,41 +33,48 @@ export interface MethodRef<Request, Response> {
   readonly response: MessageType<Response>;
 }
 
+/** Options for one gRPC call. */
 export interface ClientCallOptions {
-  /** Sent as `grpc-timeout`; the client itself also gives up after it. */
+  /** The call's deadline in milliseconds. It is sent as `grpc-timeout` and also enforced locally. Default: none. */
   readonly timeoutMs?: number;
-  /** Further request metadata: names in lower case and values, in turn. */
+  /** Additional request metadata, as alternating lower-case names and values. */
   readonly metadata?: HeaderList;
 }
 
+/** Receives the responses of a streaming call. */
 export interface ClientStreamListener<Response> {
   message(response: Response): void;
-  /** Once, last: undefined for status OK. */
+  /** Called once, when the call ends. `error` is undefined if the status is OK. */
   ended(error: GrpcError | undefined): void;
 }
 
+/** The sending side of a streaming call. */
 export interface ClientStream<Request> {
   send(request: Request): void;
-  /** No more requests. */
+  /** Closes the sending side of the stream. */
   end(): void;
-  /** Gives the call up; `ended` is not called. */
+  /** Cancels the call. The listener's `ended` is not called. */
   cancel(): void;
 }
 
-/** Answers of the core are bounded by its requests' limits, not by this. */
+/** The maximum response size. It is generous because requests set their own limits on what they return. */
 const MESSAGE_MAX_BYTES = 512 * 1024 * 1024;
 const QUEUE_MAX = 100_000;
 
+/** A gRPC connection to an etcd or Quorate node. Create one with {@link GrpcClient.connect}. */
 export class GrpcClient {
   readonly #connection: Http2Connection;
   readonly #scheme: 'http' | 'https';
   readonly #authority: string;
   readonly #headerSets = new Map<string, HeaderSet>();
-  /** Calls that wait for the server to allow another stream. */
+  /** Calls waiting for the server's concurrent stream limit to allow another stream. */
   readonly #queue: ClientCall<unknown>[] = [];
   #queueHead = 0;
 
-  /** Rejects when nothing listens there, and, with `credentials`, when the server shows no certificate that is accepted. */
+  /**
+   * Connects to a server, over TLS if `credentials` is given. Rejects if the connection fails or the server's
+   * certificate is not trusted.
+   */
   static connect(
     address: { readonly host: string; readonly port: number },
     credentials?: Credentials,
@@ -96,7 +107,7 @@ export class GrpcClient {
     return this.#connection.closed;
   }
 
-  /** Rejects with `GrpcError`. */
+  /** Makes a unary call. Rejects with `GrpcError`. */
   unary<Q, A>(method: MethodRef<Q, A>, request: Q, options?: ClientCallOptions): Promise<A> {
     return new Promise((resolve, reject) => {
       const answer = new Answer<A>(resolve, reject);
@@ -107,6 +118,7 @@ export class GrpcClient {
     });
   }
 
+  /** Starts a streaming call. Responses and the final status go to `listener`. */
   stream<Q, A>(
     method: MethodRef<Q, A>,
     listener: ClientStreamListener<A>,
@@ -121,7 +133,7 @@ export class GrpcClient {
     };
   }
 
-  /** Open calls end with `unavailable`. */
+  /** Closes the connection. Calls in flight fail with `unavailable`. */
   close(): void {
     this.#connection.destroy();
   }
@@ -166,7 +178,7 @@ export class GrpcClient {
   }
 }
 
-/** Of a unary call. */
+/** Settles the promise of a unary call. */
 class Answer<Response> implements ClientStreamListener<Response> {
   readonly #resolve: (response: Response) => void;
   readonly #reject: (error: GrpcError) => void;
@@ -184,7 +196,7 @@ class Answer<Response> implements ClientStreamListener<Response> {
   ended(error: GrpcError | undefined): void {
     if (error !== undefined) this.#reject(error);
     else if (this.#response !== undefined) this.#resolve(this.#response);
-    else this.#reject(new GrpcError(GrpcCode.internal, 'the server sent no message'));
+    else this.#reject(new GrpcError(GrpcCode.internal, 'the server ended the call without a response message'));
   }
 }
 
@@ -194,11 +206,11 @@ class ClientCall<Response> implements StreamListener {
   readonly #metadata: HeaderList | undefined;
   readonly #timeoutMs: number;
   readonly #listener: ClientStreamListener<Response>;
-  /** Only for answers that do not come message by message. */
+  /** Created only when a DATA frame does not contain exactly one message. */
   #assembler: MessageAssembler | undefined;
   #connection: Http2Connection | undefined;
   #stream: Http2Stream | undefined;
-  /** What was sent before the stream could be opened. */
+  /** Messages sent before the stream could be opened. */
   #early: Buffer[] = [];
   #lastSent = false;
   #over = false;
@@ -214,7 +226,7 @@ class ClientCall<Response> implements StreamListener {
     const timeoutMs = options?.timeoutMs ?? Number.POSITIVE_INFINITY;
     this.#timeoutMs = timeoutMs;
     if (Number.isNaN(timeoutMs)) throw new TypeError('timeoutMs: expected a number of milliseconds, got NaN');
-    // From now on: a call may have to wait for its stream.
+    // Start the timer now, so that time spent waiting for a stream counts towards the deadline.
     if (timeoutMs < Number.POSITIVE_INFINITY) this.#timer = after(timeoutMs, () => this.#giveUp());
     this.#set = set;
     this.#type = type;
@@ -271,11 +283,11 @@ class ClientCall<Response> implements StreamListener {
     else this.#expectGrpc(headers);
   }
 
-  /** Something between the server and here may answer in its place. */
+  /** Fails the call on an HTTP error status, which a proxy may have sent in place of the server. */
   #expectGrpc(headers: HeaderList): void {
     const status = header(headers, ':status')!;
     if (status === '200' || status.startsWith('1')) return;
-    this.#fail(new GrpcError(codeOfHttpStatus(status), `the answer is no gRPC: HTTP status ${status}`));
+    this.#fail(new GrpcError(codeOfHttpStatus(status), `the response is not gRPC: HTTP status ${status}`));
   }
 
   #fail(error: GrpcError): void {
@@ -287,8 +299,8 @@ class ClientCall<Response> implements StreamListener {
   data(buffer: Buffer, start: number, end: number, ended: boolean): void {
     if (this.#over) return;
     const fault = this.#take(buffer, start, end);
-    if (fault !== undefined) this.#fail(new GrpcError(GrpcCode.internal, `the answer is ${fault.kind}`));
-    else if (ended) this.#end(new GrpcError(GrpcCode.internal, 'the answer ended without trailers'));
+    if (fault !== undefined) this.#fail(new GrpcError(GrpcCode.internal, `invalid response message: ${fault.kind}`));
+    else if (ended) this.#end(new GrpcError(GrpcCode.internal, 'the response ended without trailers'));
   }
 
   #take(buffer: Buffer, start: number, end: number): FrameFault | undefined {
@@ -307,8 +319,8 @@ class ClientCall<Response> implements StreamListener {
     try {
       response = this.#type.decode(bytes, start, end);
     } catch (error) {
-      // Of this call alone: the connection is sound.
-      this.#fail(new GrpcError(GrpcCode.internal, `the answer cannot be read: ${(error as Error).message}`));
+      // Fail only this call: the connection is still usable.
+      this.#fail(new GrpcError(GrpcCode.internal, `cannot decode the response: ${(error as Error).message}`));
       return;
     }
     this.#listener.message(response);
@@ -318,7 +330,7 @@ class ClientCall<Response> implements StreamListener {
     const status = header(trailers, 'grpc-status');
     if (status === '0') return this.#end(undefined);
     const code = status === undefined ? codeOfHttpStatus(header(trailers, ':status') ?? '') : parseStatus(status);
-    this.#end(new GrpcError(code, decodeMessage(header(trailers, 'grpc-message') ?? 'no status')));
+    this.#end(new GrpcError(code, decodeMessage(header(trailers, 'grpc-message') ?? 'the response has no status message')));
   }
 
   #end(error: GrpcError | undefined): void {
@@ -337,10 +349,14 @@ class ClientCall<Response> implements StreamListener {
   drained(): void {}
 }
 
-/** What a header can carry. */
+/** The characters allowed in a header value. */
 const LATIN = /^[\t -~\x80-\xff]*$/;
 
-/** Names in lower case, as HTTP/2 wants them. @throws TypeError for what no header can be. */
+/**
+ * Validates metadata and converts its names to lower case, as HTTP/2 requires.
+ *
+ * @throws TypeError if a name or value is not a valid header.
+ */
 function metadataOf(given: HeaderList): HeaderList {
   const metadata = given.map((text, i) => (i % 2 === 0 ? text.toLowerCase() : text));
   for (let i = 0; i < metadata.length; i += 2) {
@@ -348,7 +364,7 @@ function metadataOf(given: HeaderList): HeaderList {
     const isField = value !== undefined && !name.startsWith(':') && partOf(name, value) !== Part.malformed;
     if (isField && LATIN.test(value)) continue;
     throw new TypeError(
-      `metadata: expected names and values of one line in turn, got ${JSON.stringify([name, value])}`,
+      `metadata: expected alternating header names and single-line values, got ${JSON.stringify([name, value])}`,
     );
   }
   return metadata;

@@ -1,4 +1,6 @@
-/** etcd's methods, for `GrpcClient`. A request is `{ ...METHOD.request.create(), … }`: all fields must be there. */
+/**
+ * etcd's methods, for `GrpcClient`. Requests need every field, so build them as `{ ...METHOD.request.create(), … }`.
+ */
 import * as cluster from '../messages/cluster.ts';
 import * as election from '../messages/election.ts';
 import * as health from '../messages/health.ts';

@@ -3,14 +3,14 @@ import type { Method } from './method.ts';
 import { GrpcCode } from './status.ts';
 
 const NAMES = Object.entries(GrpcCode).map(([name, code]) => [code, name[0]!.toUpperCase() + name.slice(1)] as const);
-/** As grpc-go writes them: `InvalidArgument`, `OK`, `Canceled`. */
+/** Status code names as grpc-go spells them: `InvalidArgument`, `OK`, `Canceled`. */
 const CODE_NAMES: ReadonlyMap<number, string> = new Map([
   ...NAMES,
   [GrpcCode.ok, 'OK'],
   [GrpcCode.cancelled, 'Canceled'],
 ]);
 
-/** Prometheus' own, which is what etcd has for its calls. */
+/** Prometheus' default histogram buckets, which etcd also uses for call durations. */
 const BOUNDS_SECONDS: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 interface Ended {
@@ -18,11 +18,11 @@ interface Ended {
   readonly times: Histogram;
 }
 
-/** How the calls of each method have ended, since the start. */
+/** Counts completed calls by method and status code, and records their durations. */
 export class CallCounts {
   readonly #ended: Map<Method, Ended> = new Map();
 
-  /** `tookMs`: of a call with one answer. */
+  /** Records a completed call. `tookMs` is given for unary calls only. */
   ended(method: Method, code: number, tookMs?: number): void {
     let ended = this.#ended.get(method);
     if (ended === undefined) {
@@ -33,13 +33,13 @@ export class CallCounts {
     if (tookMs !== undefined) ended.times.add(tookMs);
   }
 
-  /** By the names of the codes, without those that never came. */
+  /** Returns a method's call counts by status code name, omitting zero counts. */
   of(method: Method): readonly { readonly code: string; readonly count: number }[] {
     const counts = this.#ended.get(method)?.byCode ?? [];
     return counts.flatMap((count, code) => (count === 0 ? [] : [{ code: CODE_NAMES.get(code)!, count }]));
   }
 
-  /** Undefined for a method that was never called. */
+  /** Returns a method's duration histogram, or undefined if none of its calls has completed. */
   timesOf(method: Method): Histogram | undefined {
     return this.#ended.get(method)?.times;
   }

@@ -1,4 +1,4 @@
-/** What unary and streaming calls have in common. */
+/** Code shared by unary and streaming calls. */
 import { type HeaderList, header } from '../h2/header-list.ts';
 import type { HeaderSet } from '../h2/hpack-encoder.ts';
 import type { Http2Stream } from '../h2/stream.ts';
@@ -15,7 +15,7 @@ const NOTHING: HeaderSet = { fields: [] };
 
 const writer = new Writer();
 
-/** A message with gRPC's prefix in front. */
+/** Encodes a message with gRPC's five-byte prefix. */
 export function frame<T>(type: MessageType<T>, message: T): Buffer {
   try {
     type.write(writer, message);
@@ -54,13 +54,15 @@ export class Context implements CallContext {
   }
 }
 
-/** Ends a call with an error; with headers in front when none were sent yet. */
+/** Ends a call with an error status, including the response headers if they have not been sent. */
 export function sendError(stream: Http2Stream, error: GrpcError, headersSent: boolean): void {
   const fields = ['grpc-status', String(error.code), 'grpc-message', encodeMessage(error.message)];
   stream.end(headersSent ? NOTHING : RESPONSE_HEADERS, fields);
 }
 
-/** In the words of grpc-go where it has some, which clients show as they are. */
+/**
+ * Converts a framing fault to an error. The text is grpc-go's where it has one, because clients display it verbatim.
+ */
 export function faultError(fault: FrameFault, maxBytes: number): GrpcError {
   switch (fault.kind) {
     case 'compressed':
@@ -75,7 +77,7 @@ export function faultError(fault: FrameFault, maxBytes: number): GrpcError {
     case 'too-much-held':
       return new GrpcError(
         GrpcCode.resourceExhausted,
-        'too many unfinished requests on this connection: send them one after the other',
+        'too many partly received requests on this connection: send fewer large requests concurrently',
       );
   }
 }

@@ -8,7 +8,7 @@ const framed = (message: Uint8Array): Buffer => {
   return Buffer.concat([prefix, message]);
 };
 
-test('messages come out as they went in, whatever the chunks', () => {
+test('reassembles messages for any chunk boundaries', () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 30 }), { maxLength: 8 });
   fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 0, max: 12 }), { maxLength: 60 }), (sent, sizes) => {
@@ -29,7 +29,7 @@ test('messages come out as they went in, whatever the chunks', () => {
   );
 });
 
-test('a message that has begun and not ended is partial', () => {
+test('reports an incomplete message as partial', () => {
   const assembler = new MessageAssembler(100);
   const whole = framed(Buffer.from('abc'));
   for (let i = 1; i < whole.length; i++) {
@@ -38,7 +38,7 @@ test('a message that has begun and not ended is partial', () => {
   }
 });
 
-test('several share a budget for what they hold, and give it back', () => {
+test('assemblers share a buffer budget and release it', () => {
   const budget = { heldBytes: 0, maxBytes: 20 };
   const begun = framed(Buffer.alloc(50)).subarray(0, 12);
   const [first, second] = [new MessageAssembler(100, budget), new MessageAssembler(100, budget)];
@@ -50,7 +50,7 @@ test('several share a budget for what they hold, and give it back', () => {
   expect(budget.heldBytes).toBe(0);
 });
 
-describe('a fault is seen as soon as the prefix is there', () => {
+describe('detects a fault as soon as the prefix arrives', () => {
   test('a message over the limit', () => {
     const assembler = new MessageAssembler(100);
     expect(assembler.push(Buffer.from([0, 0, 0]), () => {})).toBeUndefined();
@@ -71,7 +71,7 @@ describe('a fault is seen as soon as the prefix is there', () => {
     expect(got).toEqual(['a']);
   });
 
-  test('a flag that means nothing', () => {
+  test('an unknown flag', () => {
     const fault = new MessageAssembler(100).push(Buffer.from([2, 0, 0, 0, 0]), () => {});
     expect(fault).toEqual({ kind: 'unknown-flag', flag: 2 });
   });

@@ -2,29 +2,29 @@
 
 export const PREFIX_BYTES = 5;
 
-/** What is wrong with a call's body. */
+/** A framing error in the body of a call. */
 export type FrameFault =
   | { readonly kind: 'compressed' }
   | { readonly kind: 'unknown-flag'; readonly flag: number }
   | { readonly kind: 'too-large'; readonly sizeBytes: number }
   | { readonly kind: 'too-much-held' };
 
-/** What several assemblers may hold together. */
+/** A limit on the bytes buffered by several assemblers together. */
 export interface HoldBudget {
   heldBytes: number;
   readonly maxBytes: number;
 }
 
 /**
- * Cuts a call's body into messages, whatever the chunks they arrive in. A message that lies within one chunk is a view of
- * it; one that spans chunks is copied once. At most one message's worth of bytes is held.
+ * Splits the body of a call into messages, regardless of chunk boundaries. A message within one chunk is delivered as a
+ * view of that chunk; one that spans chunks is copied once. At most one message is buffered.
  */
 export class MessageAssembler {
   readonly #maxBytes: number;
   readonly #budget: HoldBudget | undefined;
   #parts: Uint8Array[] = [];
   #held = 0;
-  /** Bytes that the message being gathered needs in all, with its prefix; the prefix's length until that is complete. */
+  /** The size of the buffered message including its prefix, or `PREFIX_BYTES` until the prefix is complete. */
   #needed = PREFIX_BYTES;
 
   constructor(maxBytes: number, budget?: HoldBudget) {
@@ -32,12 +32,14 @@ export class MessageAssembler {
     this.#budget = budget;
   }
 
-  /** True while a message has begun and not ended. */
+  /** True while an incomplete message is buffered. */
   get partial(): boolean {
     return this.#held > 0;
   }
 
-  /** Calls `deliver` for each message that is complete. Stops at a fault; the call cannot go on after one. */
+  /**
+   * Calls `deliver` for each complete message. Stops at the first fault and returns it; the call must then be ended.
+   */
   push(chunk: Uint8Array, deliver: (message: Uint8Array) => void): FrameFault | undefined {
     let rest = chunk;
     if (this.#held > 0) {
@@ -61,7 +63,7 @@ export class MessageAssembler {
     return this.#overdrawn();
   }
 
-  /** Forgets what is held: the call is over. */
+  /** Discards the buffered bytes and returns them to the budget. Call this when the call ends. */
   drop(): void {
     if (this.#held > 0) this.#takeHeld();
   }
@@ -94,7 +96,7 @@ export class MessageAssembler {
   }
 }
 
-/** From `start` to `end` there is exactly one uncompressed message: it needs no assembling. */
+/** Whether the range from `start` to `end` is exactly one uncompressed message, which needs no assembler. */
 export function isWhole(bytes: Uint8Array, start: number, end: number): boolean {
   const sizeBytes = end - start - PREFIX_BYTES;
   return sizeBytes >= 0 && bytes[start] === 0 && lengthOf(bytes, start) === sizeBytes;

@@ -1,22 +1,25 @@
-/** What a service is to the gRPC server: a table of methods by path, `/package.Service/Method`. */
+/** The interface between services and the gRPC server: a table of methods keyed by `/package.Service/Method`. */
 import type { MessageType } from '../protobuf/message.ts';
 
-/** What the connection says of who is at its other end. */
+/** The client's identity as established by its connection. */
 export interface ConnectionCaller {
   readonly address: string;
-  /** The common name of the certificate that was shown. */
+  /** The common name of the client's TLS certificate. */
   readonly certificate: string | undefined;
 }
 
 export interface CallContext {
-  /** Absent: gRPC. */
+  /** `json` for calls through the JSON gateway; absent for gRPC. */
   readonly protocol?: 'json';
   readonly caller?: ConnectionCaller | undefined;
-  /** The client's deadline, as time left when the call arrived; undefined when it set none. */
+  /** The time left until the client's deadline when the call arrived, or undefined if there is no deadline. */
   readonly timeoutMs: number | undefined;
-  /** Request metadata by lower-case name. */
+  /** Returns the request metadata with this lower-case name. */
   metadata(name: string): string | undefined;
-  /** Calls `act` when nobody waits for the answer any more, and maybe again after it was given. For methods that wait long. */
+  /**
+   * Registers a callback for when the client cancels or disconnects. It may also run after the response has been sent.
+   * Used by methods that block for a long time.
+   */
   whenGone(act: () => void): void;
 }
 
@@ -24,50 +27,57 @@ export interface UnaryMethod<Request, Response> {
   readonly kind: 'unary';
   readonly request: MessageType<Request>;
   readonly response: MessageType<Response>;
-  /** Refuses a request by the size of its message, by throwing, before it is decoded. */
+  /** Checks the size of the request before it is decoded, and throws to reject it. */
   readonly admitSize?: (sizeBytes: number) => void;
-  /** Cuts a large answer into messages that mean the same when they are written one after the other, so that it need not be written in one go. */
+  /**
+   * Splits a large response into messages whose concatenated encodings are equivalent to the whole, so that encoding
+   * does not block the event loop.
+   */
   readonly inParts?: (response: Response) => Iterable<Response> | undefined;
-  /** It may be silent for as long as the client waits. */
+  /** The method may block indefinitely, so no inactivity timeout applies. */
   readonly waits?: true;
-  /** Rejects with what the service's error translation understands, or throws it. */
+  /** Handles a request. Errors, whether thrown or rejected, go through the server's `translateError`. */
   handle(request: Request, context: CallContext): Promise<Response>;
 }
 
-/** The server's end of a streaming call. After `end` or `fail`, and after `closed` was heard, all calls do nothing. */
+/** The server side of a streaming call. Its methods do nothing after `end`, `fail` or the listener's `closed`. */
 export interface ServerStream<Response> {
   readonly context: CallContext;
-  /** Encodes the message before it returns: it may be changed and sent again. */
+  /** Sends a message. It is encoded before this returns, so the caller may modify and reuse it. */
   send(message: Response): void;
-  /** True while the client takes less than is sent: stop sending until `drained`. */
+  /** True while the client is not keeping up. Stop sending until the listener's `drained` is called. */
   readonly congested: boolean;
-  /** Stops and resumes giving the client room to send. What is under way still arrives. */
+  /**
+   * `hold` stops replenishing the client's flow-control window, and `release` resumes. Data in flight still arrives.
+   */
   hold(): void;
   release(): void;
   end(): void;
   fail(error: unknown): void;
-  /** Says that a part of what was asked for is refused while the stream goes on. The client hears it by `send`; this is for those who write down refusals. */
+  /**
+   * Reports to the audit log that one request was denied while the stream stays open. Use `send` to tell the client.
+   */
   refused?(request: unknown, error: unknown): void;
 }
 
 export interface StreamListener<Request> {
   message(request: Request): void;
-  /** The client will send no more. */
+  /** The client has finished sending. */
   ended(): void;
-  /** The call is over, for whatever reason; always the last. */
+  /** The call has ended for any reason. This is always the last callback. */
   closed(): void;
   drained(): void;
 }
 
 export interface StreamMethod<Request, Response> {
   readonly kind: 'stream';
-  /** The client sends one request, and listens from then on. */
+  /** The client sends a single request and then only receives. */
   readonly asksOnce?: true;
   readonly request: MessageType<Request>;
   readonly response: MessageType<Response>;
   open(stream: ServerStream<Response>): StreamListener<Request>;
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: the table holds methods of all message types; each is consistent in itself.
+// biome-ignore lint/suspicious/noExplicitAny: the table holds methods with different message types.
 export type Method = UnaryMethod<any, any> | StreamMethod<any, any>;
 export type Methods = ReadonlyMap<string, Method>;

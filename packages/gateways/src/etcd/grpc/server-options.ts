@@ -4,19 +4,21 @@ import type { GrpcError } from './status.ts';
 
 export interface GrpcServerOptions {
   readonly methods: Methods;
-  /** The largest request message. */
+  /** The maximum size of a request message. */
   readonly messageMaxBytes: number;
   readonly concurrentStreamsMax: number;
-  /** What a rejection of a method tells the client. */
+  /** Converts a method's error into the status that the client receives. */
   readonly translateError: (error: unknown, context: CallContext) => GrpcError;
-  /** Hears how calls end. */
+  /** Records completed calls for metrics. */
   readonly counts?: CallCounts;
-  /** Of this connection. */
+  /** The client of this connection. */
   readonly caller?: ConnectionCaller;
-  /** The answer to every call. */
+  /** If set, every call fails with this error. */
   readonly refusal?: GrpcError;
-  /** Called before a method; what it throws is the answer. */
+  /** Called before each method. If it throws, the call fails with that error. */
   readonly admit?: (context: CallContext) => void;
-  /** The same, with how many requests of this connection are being carried out, and their bytes. */
+  /**
+   * Like `admit`, but for unary calls only. Receives the number and total size of this connection's requests in flight.
+   */
   readonly admitMore?: (requests: number, bytes: number) => void;
 }

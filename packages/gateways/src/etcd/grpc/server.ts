@@ -12,14 +12,14 @@ import { ServerStreamCall } from './stream-call.ts';
 import { parseTimeout } from './timeout.ts';
 import { UnaryCall } from './unary-call.ts';
 
-/** Makes a gRPC connection of a socket. `closed` hears why it ended, undefined after an orderly end. */
+/** Serves gRPC on a socket. `closed` receives the error that ended the connection, or undefined after a clean close. */
 export function serveGrpc(
   socket: Duplex,
   options: GrpcServerOptions,
   closed: (reason: Error | undefined) => void,
 ): Http2Connection {
   const budget: HoldBudget = { heldBytes: 0, maxBytes: HELD_MAX_BYTES };
-  // The same headers come as the same list: they need not be looked at again.
+  // The HPACK decoder returns the same array for a repeated header block, so the method lookup can be cached.
   let known: HeaderList | undefined;
   let method: Method | undefined;
   const connection: Http2Connection = new Http2Connection(socket, {
@@ -40,17 +40,17 @@ export function serveGrpc(
   return connection;
 }
 
-/** What one connection's unfinished requests may hold together. */
+/** The maximum bytes that one connection may buffer for partly received requests. */
 const HELD_MAX_BYTES = 64 * 1024 * 1024;
 
-/** Not `application/grpc-web`, which frames the same messages in another way. */
+/** Excludes `application/grpc-web`, which uses different framing. */
 const CONTENT_TYPE = /^application\/grpc(?:$|[+;])/;
 const IGNORE: StreamListener = { headers() {}, data() {}, reset() {}, drained() {} };
 const NOT_GRPC: HeaderSet = { fields: [':status', '415', 'content-type', 'application/grpc'] };
 const NOT_POST: HeaderSet = { fields: [':status', '405', 'allow', 'POST', 'content-type', 'application/grpc'] };
 const TRAILERS_ONLY: HeaderSet = { fields: [':status', '200', 'content-type', 'application/grpc'] };
 
-/** What is called; undefined when the answer has been given already, which is that it cannot be. */
+/** Returns the method that a request calls. If the request is invalid, sends the error and returns undefined. */
 function methodFor(stream: Http2Stream, headers: HeaderList, options: GrpcServerOptions): Method | undefined {
   const contentType = header(headers, 'content-type') ?? '';
   const isPost = header(headers, ':method') === 'POST';
@@ -84,7 +84,7 @@ function refuse(stream: Http2Stream, error: GrpcError, more: HeaderList = []): u
   stream.end(TRAILERS_ONLY, [...more, 'grpc-status', String(error.code), 'grpc-message', encodeMessage(error.message)]);
 }
 
-/** In the words of grpc-go, which clients show as they are. */
+/** Returns grpc-go's error text for an unknown method, because clients display it verbatim. */
 function unknownMethod(path: string, methods: Methods): string {
   const match = /^\/(.*)\/([^/]*)$/.exec(path);
   if (match === null) return `malformed method name: "${path}"`;

@@ -19,7 +19,7 @@ export const GrpcCode = {
   unauthenticated: 16,
 } as const;
 
-/** How a call fails: `code` and `message` go out as `grpc-status` and `grpc-message`. */
+/** The failure of a gRPC call. `code` and `message` are sent as `grpc-status` and `grpc-message`. */
 export class GrpcError extends Error {
   override readonly name = 'GrpcError';
   readonly code: number;
@@ -29,7 +29,7 @@ export class GrpcError extends Error {
   }
 }
 
-/** In the words of grpc-go. */
+/** Creates a deadline error with grpc-go's text. */
 export const deadlineExceeded = (): GrpcError => new GrpcError(GrpcCode.deadlineExceeded, 'context deadline exceeded');
 
 const { internal, unavailable, unknown } = GrpcCode;
@@ -37,7 +37,7 @@ const OF_RESET: readonly number[] = [
   ...[internal, internal, internal, internal, internal, unknown, internal, unavailable],
   ...[GrpcCode.cancelled, internal, internal, GrpcCode.resourceExhausted, GrpcCode.permissionDenied],
 ];
-/** What a stream that was reset with an HTTP/2 error code says to its caller (gRPC over HTTP/2, "Errors"). */
+/** Maps the HTTP/2 error code of a stream reset to a gRPC status code (gRPC over HTTP/2, "Errors"). */
 export const codeOfReset = (errorCode: number): number => OF_RESET[errorCode] ?? unknown;
 
 const OF_HTTP: Readonly<Record<string, number>> = {
@@ -50,17 +50,17 @@ const OF_HTTP: Readonly<Record<string, number>> = {
   503: unavailable,
   504: unavailable,
 };
-/** What an answer without a gRPC status means, by its HTTP status (gRPC's "HTTP to gRPC Status Code Mapping"). */
+/** Maps the HTTP status of a response that has no gRPC status ("HTTP to gRPC Status Code Mapping"). */
 export const codeOfHttpStatus = (status: string): number => OF_HTTP[status] ?? unknown;
 
-/** The code of a `grpc-status`; one that is not known counts as unknown. */
+/** Parses a `grpc-status` header. An unrecognised value yields `GrpcCode.unknown`. */
 export function parseStatus(text: string): number {
   return /^(?:\d|1[0-6])$/.test(text) ? Number(text) : unknown;
 }
 
 const PLAIN = /^[ -$&-~]*$/;
 
-/** Percent-encodes what a header cannot carry: all but printable ASCII, and `%` itself (gRPC over HTTP/2, Responses). */
+/** Percent-encodes `%` and all bytes outside printable ASCII for `grpc-message` (gRPC over HTTP/2, "Responses"). */
 export function encodeMessage(message: string): string {
   if (PLAIN.test(message)) return message;
   let out = '';
@@ -72,7 +72,7 @@ export function encodeMessage(message: string): string {
 
 const hex = (byte: number): string => byte.toString(16).toUpperCase().padStart(2, '0');
 
-/** The reverse. Broken escapes stay as they are, as the specification asks. */
+/** Reverses `encodeMessage`. Invalid escapes are left unchanged, as the specification requires. */
 export function decodeMessage(encoded: string): string {
   if (!encoded.includes('%')) return encoded;
   const bytes: number[] = [];

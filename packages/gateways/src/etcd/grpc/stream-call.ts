@@ -8,7 +8,7 @@ import type { CallContext, ServerStream, StreamListener, StreamMethod } from './
 import type { GrpcServerOptions } from './server-options.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from './status.ts';
 
-/** A call with a stream of messages in either direction or both. */
+/** The server side of a call that streams messages in one or both directions. */
 export class ServerStreamCall<Request, Response> implements Http2Listener, ServerStream<Response> {
   readonly context: CallContext;
   readonly #stream: Http2Stream;
@@ -128,7 +128,7 @@ export class ServerStreamCall<Request, Response> implements Http2Listener, Serve
 
   #ended(): void {
     if (this.#over) return;
-    if (this.#assembler.partial) this.fail(new GrpcError(GrpcCode.internal, 'the request ended inside a message'));
+    if (this.#assembler.partial) this.fail(new GrpcError(GrpcCode.internal, 'the request ended in the middle of a message'));
     else this.#listener?.ended();
   }
 

@@ -1,13 +1,15 @@
 const UNIT_MS: Readonly<Record<string, number>> = { n: 1e-6, u: 1e-3, m: 1, S: 1000, M: 60_000, H: 3_600_000 };
 
-/** A `grpc-timeout` value (at most eight digits and a unit) in milliseconds, or undefined when it is not one. */
+/**
+ * Parses a `grpc-timeout` value (up to eight digits and a unit) into milliseconds. Returns undefined if it is invalid.
+ */
 export function parseTimeout(value: string): number | undefined {
   const match = /^(\d{1,8})([HMSmun])$/.exec(value);
   if (match === null) return undefined;
   return Number(match[1]) * UNIT_MS[match[2]!]!;
 }
 
-/** The `Grpc-Timeout` header of a JSON request, as grpc-gateway reads it: more digits, and a sign. */
+/** Parses the `Grpc-Timeout` header of a JSON request. Like grpc-gateway, it allows more digits and a sign. */
 export function parseGatewayTimeout(value: string): number | undefined {
   const match = /^([+-]?\d{1,19})([HMSmun])$/.exec(value);
   return match === null ? undefined : Number(match[1]) * UNIT_MS[match[2]!]!;
@@ -15,7 +17,7 @@ export function parseGatewayTimeout(value: string): number | undefined {
 
 const COUNT_MAX = 99_999_999;
 
-/** The finest unit in which `timeoutMs` fits, rounded up. */
+/** Formats a `grpc-timeout` value in the finest unit that fits into eight digits, rounding up. */
 export function formatTimeout(timeoutMs: number): string {
   const wanted = Math.max(timeoutMs, 0);
   const unit = ['m', 'S', 'M'].find((one) => Math.ceil(wanted / UNIT_MS[one]!) <= COUNT_MAX) ?? 'H';

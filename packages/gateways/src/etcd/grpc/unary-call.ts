@@ -8,7 +8,7 @@ import type { UnaryMethod } from './method.ts';
 import type { GrpcServerOptions } from './server-options.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from './status.ts';
 
-/** One request, one answer. */
+/** The server side of a unary call: one request and one response. */
 export class UnaryCall<Request, Response> implements StreamListener {
   readonly #connection: Http2Connection;
   readonly #stream: Http2Stream;
@@ -16,14 +16,14 @@ export class UnaryCall<Request, Response> implements StreamListener {
   readonly #method: UnaryMethod<Request, Response>;
   readonly #options: GrpcServerOptions;
   readonly #budget: HoldBudget;
-  /** Only for a request that does not come in one piece. */
+  /** Created only if the request does not arrive in a single DATA frame. */
   #assembler: MessageAssembler | undefined;
   #message: Uint8Array | undefined;
   #workBytes = 0;
-  /** When its method was called; 0 before. */
+  /** The time at which the handler was called, or 0 before that. */
   #calledAt = 0;
   #state: 'receiving' | 'working' | 'abandoned' | 'done' = 'receiving';
-  /** For the request to come. Once it is there, its method keeps the deadline. */
+  /** Enforces the deadline while the request is being received. After that, the handler is responsible for it. */
   #deadline: NodeJS.Timeout | undefined;
 
   constructor(
@@ -65,20 +65,20 @@ export class UnaryCall<Request, Response> implements StreamListener {
     if (fault !== undefined) this.#fail(faultError(fault, this.#options.messageMaxBytes));
   }
 
-  /** The client sends no more. */
+  /** Called when the client has finished sending. */
   #ended(): void {
     if (this.#state !== 'receiving') return;
     const message = this.#message;
-    // While the method works, they are not needed: they are many.
+    // Release the raw bytes while the handler runs, because they can be large.
     this.#message = undefined;
     if (message !== undefined && this.#assembler?.partial !== true) return this.#work(message, 0, message.length);
     this.#fail(new GrpcError(GrpcCode.internal, 'the request ended before its message was complete'));
   }
 
-  /** The message lies in `bytes` from `start` to `end`. */
+  /** Decodes the request in `bytes` from `start` to `end` and calls the handler. */
   #work(bytes: Uint8Array, start: number, end: number): void {
     clearTimeout(this.#deadline);
-    // The method may be quicker than a timer.
+    // Fail a deadline under 1 ms here, because the handler could finish before a timer fires.
     if ((this.#context.timeoutMs ?? 1) < 1) return this.#fail(deadlineExceeded());
     this.#state = 'working';
     this.#calledAt = performance.now();
@@ -117,7 +117,7 @@ export class UnaryCall<Request, Response> implements StreamListener {
     this.#succeed();
   };
 
-  /** One part in each turn. */
+  /** Encodes one part per event loop iteration. */
   async #inParts(parts: Iterable<Response>): Promise<Buffer[]> {
     const written: Buffer[] = [];
     for (const part of parts) {
@@ -160,7 +160,7 @@ export class UnaryCall<Request, Response> implements StreamListener {
     if (this.#finish()) this.#sendError(this.#options.translateError(error, this.#context));
   };
 
-  /** The work has ended. False when nobody waits for its outcome any more. */
+  /** Records that the handler has finished. Returns false if the client has cancelled the call. */
   #finish(): boolean {
     const abandoned = this.#state === 'abandoned';
     this.#state = 'done';

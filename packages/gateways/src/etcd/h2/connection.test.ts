@@ -21,7 +21,7 @@ interface Heard {
   onDrained?: () => void;
 }
 
-/** A server connection that records what it hears, and its peer. */
+/** Creates a server connection that records its events, and a peer for it. */
 function serve(concurrentStreamsMax = 10): {
   peer: RawPeer;
   connection: Http2Connection;
@@ -65,7 +65,7 @@ afterEach(() => {
 });
 
 describe('a server', () => {
-  test('greets with its settings and acknowledges the client’s', async () => {
+  test('sends its settings and acknowledges the client’s', async () => {
     const { peer } = serve();
     peer.greet();
     await peer.settle();
@@ -74,7 +74,7 @@ describe('a server', () => {
     expect([ack!.flags, ack!.payload.length]).toEqual([Flag.ack, 0]);
   });
 
-  test('hears a request whatever the pieces it arrives in', () => {
+  test('receives a request for any chunk boundaries', () => {
     const encoded = new RawPeer().encoder.encode({ fields: REQUEST });
     const bytes = Buffer.concat([
       PREFACE,
@@ -99,7 +99,7 @@ describe('a server', () => {
     );
   });
 
-  test('takes headers in continuations, with padding and priority', async () => {
+  test('accepts headers with CONTINUATION frames, padding and priority', async () => {
     const { peer, heard } = serve();
     peer.greet();
     const block = peer.encoder.encode({ fields: REQUEST });
@@ -113,7 +113,7 @@ describe('a server', () => {
     expect([Buffer.concat(heard[0]!.data).toString(), heard[0]!.ended]).toEqual(['ab', true]);
   });
 
-  test('answers every ping with the same bytes and never complains of their number', async () => {
+  test('echoes every ping, without a rate limit', async () => {
     const { peer } = serve();
     peer.greet();
     for (let i = 0; i < 1000; i++) peer.send(FrameType.ping, 0, 0, Buffer.from(`ping${String(i).padStart(4, '0')}`));
@@ -124,7 +124,7 @@ describe('a server', () => {
     expect(peer.goaway).toBeUndefined();
   });
 
-  test('ignores frames of unknown types, priorities, and answers to its own settings and pings', async () => {
+  test('ignores unknown frame types, priorities, and acknowledgements of settings and pings', async () => {
     const { peer, heard } = serve();
     peer.greet();
     peer.send(0x42, 0xff, 77, Buffer.from('?'));
@@ -136,7 +136,7 @@ describe('a server', () => {
     expect(heard.length).toBe(1);
   });
 
-  test('answers before the request has ended, then says that it wants no more of it', async () => {
+  test('resets the stream after responding to an unfinished request', async () => {
     const { peer, heard } = serve();
     peer.greet();
     peer.request(1, REQUEST);
@@ -148,7 +148,7 @@ describe('a server', () => {
     expect(peer.of(FrameType.rstStream)[0]!.payload.readUInt32BE(0)).toBe(ErrorCode.none);
   });
 
-  test('refuses streams over its limit and takes new ones when others have ended', async () => {
+  test('refuses streams over its limit, and accepts new ones when others have ended', async () => {
     const { peer, heard } = serve(2);
     peer.greet();
     for (const id of [1, 3, 5]) peer.request(id, REQUEST, Flag.endHeaders | Flag.endStream);
@@ -160,7 +160,7 @@ describe('a server', () => {
     expect(heard.map((one) => one.stream.id)).toEqual([1, 3, 7]);
   });
 
-  test('counts work that a reset left behind against the limit', async () => {
+  test('counts handlers of reset streams towards the limit', async () => {
     const { peer, heard, connection } = serve(1);
     peer.greet();
     peer.request(1, REQUEST);
@@ -184,7 +184,7 @@ describe('sending', () => {
   const sentOn = (peer: RawPeer, id: number): number =>
     peer.of(FrameType.data, id).reduce((sum, frame) => sum + frame.payload.length, 0);
 
-  test('keeps to the window of the stream, then goes on from where it stopped, trailers last', async () => {
+  test('respects the stream window, resumes where it stopped, and sends trailers last', async () => {
     const { peer, heard } = serve();
     greetWithWindow(peer, 10);
     peer.request(1, REQUEST, Flag.endHeaders | Flag.endStream);
@@ -206,7 +206,7 @@ describe('sending', () => {
     expect([last.type, last.flags & Flag.endStream]).toEqual([FrameType.headers, Flag.endStream]);
   });
 
-  test('keeps to the window of the connection and shares it among the streams', async () => {
+  test('respects the connection window and shares it among streams', async () => {
     const { peer, heard } = serve();
     greetWithWindow(peer, 1_000_000);
     for (const id of [1, 3]) peer.request(id, REQUEST, Flag.endHeaders | Flag.endStream);
@@ -220,7 +220,7 @@ describe('sending', () => {
     expect(sentOn(peer, 3)).toBeGreaterThan(60_000);
   });
 
-  test('a smaller initial window counts against streams that are open already', async () => {
+  test('applies a smaller initial window to streams that are already open', async () => {
     const { peer, heard } = serve();
     greetWithWindow(peer, 100);
     peer.request(1, REQUEST);
@@ -234,7 +234,7 @@ describe('sending', () => {
     expect(sentOn(peer, 1)).toBe(90);
   });
 
-  test('cuts data into frames of at most 16 KiB', async () => {
+  test('splits data into frames of at most 16 KiB', async () => {
     const { peer, heard } = serve();
     greetWithWindow(peer, 1_000_000);
     peer.request(1, REQUEST);
@@ -244,7 +244,7 @@ describe('sending', () => {
     expect(peer.of(FrameType.data).map((frame) => frame.payload.length)).toEqual([16_384, 16_384, 16_384, 848]);
   });
 
-  test('says when a stream is congested and when it no longer is', async () => {
+  test('reports when a stream becomes congested and when it drains', async () => {
     const { peer, heard } = serve();
     greetWithWindow(peer, 1000);
     peer.request(1, REQUEST);
@@ -263,7 +263,7 @@ describe('sending', () => {
     expect([one!.stream.congested, one!.drained]).toEqual([false, 1]);
   });
 
-  test('sends everything when more comes as soon as a stream is no longer congested', async () => {
+  test('sends data that is queued from the drained callback', async () => {
     const { peer, heard } = serve();
     greetWithWindow(peer, 1000);
     peer.window(0, 1_000_000);
@@ -280,7 +280,7 @@ describe('sending', () => {
     expect([sentOn(peer, 1), one.drained]).toEqual([500_000, 5]);
   });
 
-  test('holds data back while the socket takes nothing, and reads nothing more from such a client', async () => {
+  test('stops sending and reading while the socket is blocked', async () => {
     const { peer, heard } = serve();
     greetWithWindow(peer, 100_000_000);
     peer.window(0, 100_000_000);
@@ -303,7 +303,7 @@ describe('receiving', () => {
   const given = (peer: RawPeer, id: number): number =>
     peer.of(FrameType.windowUpdate, id).reduce((sum, frame) => sum + frame.payload.readUInt32BE(0), 0);
 
-  test('gives the windows back as data is taken', async () => {
+  test('replenishes the windows as data is consumed', async () => {
     const { peer } = serve();
     peer.greet();
     peer.request(1, REQUEST);
@@ -312,7 +312,7 @@ describe('receiving', () => {
     expect(given(peer, 1)).toBeGreaterThanOrEqual(512 * 1024);
   });
 
-  test('gives a held stream no more room until it is released', async () => {
+  test('does not replenish the window of a held stream until it is released', async () => {
     const { peer, heard } = serve();
     peer.greet();
     peer.request(1, REQUEST);
@@ -327,7 +327,7 @@ describe('receiving', () => {
   });
 });
 
-describe('a client that breaks the protocol is told why and cut off', () => {
+describe('a protocol violation closes the connection with a reason', () => {
   const cases: [string, (peer: RawPeer) => void, number, RegExp][] = [
     ['another preface', (p) => p.raw(Buffer.from('PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n')), ErrorCode.protocol, /preface/],
     [
@@ -377,7 +377,7 @@ describe('a client that breaks the protocol is told why and cut off', () => {
       /not finished/,
     ],
     [
-      'header blocks without end',
+      'an endless header block',
       (p) => {
         p.greet();
         p.request(1, REQUEST, 0);
@@ -396,7 +396,7 @@ describe('a client that breaks the protocol is told why and cut off', () => {
       /index 0/,
     ],
     [
-      'a window over its maximum',
+      'a window above the maximum',
       (p) => {
         p.greet();
         p.window(0, 0x7fffffff);
@@ -415,7 +415,7 @@ describe('a client that breaks the protocol is told why and cut off', () => {
       /padding of 9 bytes/,
     ],
     [
-      'settings that do not make sense',
+      'invalid settings',
       (p) => p.greet(encodeSettings([[Setting.maxFrameSize, 100]])),
       ErrorCode.protocol,
       /frame size limit 100/,
@@ -433,7 +433,7 @@ describe('a client that breaks the protocol is told why and cut off', () => {
     });
   }
 
-  test('more data than a stream’s window', async () => {
+  test('more data than the stream window allows', async () => {
     const { peer, heard } = serve();
     peer.greet();
     peer.request(1, REQUEST);
@@ -444,7 +444,7 @@ describe('a client that breaks the protocol is told why and cut off', () => {
     expect(peer.goaway).toEqual({ code: ErrorCode.flowControl, text: expect.stringMatching(/more data on stream 1/) });
   });
 
-  test('whatever the bytes after the greeting, the connection ends in order or stays open', () => {
+  test('arbitrary bytes after the preface leave the connection open or close it cleanly', () => {
     const frame = fc
       .tuple(
         fc.integer({ min: 0, max: 10 }),
@@ -465,8 +465,8 @@ describe('a client that breaks the protocol is told why and cut off', () => {
   });
 });
 
-describe('ending', () => {
-  test('gently: no new streams, open ones end, then the socket', async () => {
+describe('closing', () => {
+  test('a graceful close refuses new streams, waits for open ones, and then closes the socket', async () => {
     const { peer, heard, connection, ends } = serve();
     peer.greet();
     peer.request(1, REQUEST, Flag.endHeaders | Flag.endStream);
@@ -482,7 +482,7 @@ describe('ending', () => {
     expect([peer.of(FrameType.headers, 1).length, peer.ended, ends]).toEqual([1, true, [undefined]]);
   });
 
-  test('the socket: streams hear of it once', async () => {
+  test('closing the socket notifies each stream once', async () => {
     const { peer, heard, ends } = serve();
     peer.greet();
     peer.request(1, REQUEST);

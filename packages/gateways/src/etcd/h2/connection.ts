@@ -1,8 +1,8 @@
 /**
- * One HTTP/2 connection (RFC 9113), either side of it, over any duplex stream.
+ * The client or server side of an HTTP/2 connection (RFC 9113), over any duplex stream.
  *
- * Written here because what a call costs on `node:http2` is several times what the call itself costs
- * (docs/decisions/0004-http2-connection.md). It implements what gRPC uses: no server push, no priorities.
+ * `node:http2` is not used because its overhead per call is several times the cost of the call itself
+ * (docs/decisions/0004-http2-connection.md). Only what gRPC needs is implemented: no server push and no priorities.
  */
 import type { Duplex } from 'node:stream';
 import { after, endOfTurn } from '../timers.ts';
@@ -39,23 +39,25 @@ import { Work } from './work.ts';
 
 interface ConnectionOptions {
   readonly role: 'server' | 'client';
-  /** Server: streams the peer may have open at once, counting those it reset whose work is not done. */
+  /**
+   * Server only: the maximum number of concurrent streams, including reset streams whose handlers are still running.
+   */
   readonly concurrentStreamsMax?: number;
-  /** Server: takes a new stream with its request headers. */
+  /** Server only: called with each new stream and its request headers. */
   readonly accept?: (stream: Http2Stream, headers: HeaderList) => StreamListener;
-  /** Client: the peer allows more streams than before, or one has ended. */
+  /** Client only: called when a stream may have become available, because one ended or the peer raised its limit. */
   readonly available?: () => void;
-  /** Once, last; `reason` is undefined after an orderly end. All streams have heard of it. */
+  /** Called once, after all streams have been notified. `reason` is undefined after a clean close. */
   readonly closed: (reason: Error | undefined) => void;
 }
 
-/** What the peer may send on one stream, and on all together, ahead of our taking it. */
+/** The receive flow-control windows for each stream and for the whole connection. */
 const STREAM_WINDOW_BYTES = 1024 * 1024;
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 const NO_DATA: Buffer = Buffer.alloc(0);
-/** A peer that reads nothing but keeps us answering pings and settings is cut off here. */
+/** The connection is closed when this much output is unsent, as when a peer floods it with pings but never reads. */
 const BACKLOG_MAX_BYTES = 64 * 1024 * 1024;
-/** How long a header block may take to come, during which nothing else can. */
+/** The time limit for receiving a header block. An unfinished block stalls every stream of the connection. */
 const HEADERS_TIMEOUT_MS = 30_000;
 
 export class Http2Connection implements StreamHost {
@@ -73,11 +75,11 @@ export class Http2Connection implements StreamHost {
   #settingsSeen = false;
   #peerWindow = WINDOW_DEFAULT_BYTES;
   #peerStreamsMax = 100;
-  /** Bytes taken on the connection's window and not yet given back. */
+  /** Bytes received since the last WINDOW_UPDATE for the connection. */
   #received = 0;
   #nextOwnId = 1;
   #abandoned = 0;
-  /** Server: what the peer has asked for and is not answered. */
+  /** Server only: the requests that are being handled. */
   readonly work: Work = new Work();
   #headersDue: NodeJS.Timeout | undefined;
   #draining = false;
@@ -115,12 +117,12 @@ export class Http2Connection implements StreamHost {
   get closed(): boolean {
     return this.#over;
   }
-  /** Client: may another stream be opened now? */
+  /** Client only: whether another stream may be opened now. */
   get canOpen(): boolean {
     return !this.#over && !this.#draining && this.#streams.size < this.#peerStreamsMax;
   }
 
-  /** Client: opens a stream; its headers are still to be sent. */
+  /** Client only: opens a stream. The caller must then send its headers. */
   open(listener: StreamListener): Http2Stream {
     const stream = new Http2Stream(this.#nextOwnId, this, this.#sender, this.#peerWindow);
     this.#nextOwnId += 2;
@@ -129,19 +131,19 @@ export class Http2Connection implements StreamHost {
     return stream;
   }
 
-  /** Server: the peer has reset a stream whose work goes on (+1), or such work has ended (−1). */
+  /** Server only: counts a handler that is still running after its stream was reset (+1), or has now finished (−1). */
   countAbandoned(change: 1 | -1): void {
     this.#abandoned += change;
   }
 
-  /** Server: a request of so many bytes is carried out (+1), or has been (−1). */
+  /** Server only: counts a request of the given size whose handler has started (+1) or finished (−1). */
   countWork(change: 1 | -1, bytes: number): void {
     const wasTooMuch = this.work.isTooMuch;
     this.work.count(change, bytes);
     if (wasTooMuch && !this.work.isTooMuch) this.#readOn();
   }
 
-  /** Takes no new streams, lets the open ones end, then closes. */
+  /** Shuts down gracefully: refuses new streams, and closes once the open ones have ended. */
   closeGently(): void {
     if (this.#over || this.#draining) return;
     this.#draining = true;
@@ -149,12 +151,14 @@ export class Http2Connection implements StreamHost {
     if (this.#streams.size === 0) this.#shutdown(undefined);
   }
 
-  /** Ends all streams and the connection now. */
+  /** Closes all streams and the connection immediately. */
   destroy(): void {
     this.#shutdown(undefined);
   }
 
-  /** Bytes from the peer that did not come through the socket's own events. */
+  /**
+   * Processes bytes from the peer. Callers use it for bytes that they read from the socket before creating this object.
+   */
   receive(chunk: Buffer): void {
     if (this.#over) return;
     try {
@@ -167,7 +171,10 @@ export class Http2Connection implements StreamHost {
     }
   }
 
-  /** A server stops reading from a peer that does not read. A client does not, or the two could wait for each other. */
+  /**
+   * Applies backpressure: a server stops reading from a peer that does not read. A client keeps reading, or the two
+   * could deadlock.
+   */
   #checkBacklog(): void {
     const { backlogBytes } = this.#output;
     if (backlogBytes > BACKLOG_MAX_BYTES) {
@@ -204,7 +211,7 @@ export class Http2Connection implements StreamHost {
     if (!this.#settingsSeen && type !== FrameType.settings) {
       throw new ConnectionError(ErrorCode.protocol, `frame type ${type} before the first SETTINGS`);
     }
-    // The two that every call consists of.
+    // Fast path for the two frame types that every call uses.
     if (type === FrameType.data) return this.#onData(flags, id, buffer, start, end);
     if (type === FrameType.headers) return this.#onHeaders(flags, id, buffer, start, end);
     this.#otherFrame(type, flags, id, buffer.subarray(start, end));
@@ -235,7 +242,7 @@ export class Http2Connection implements StreamHost {
         this.#onGoaway(payload);
         return;
       case FrameType.pushPromise:
-        throw new ConnectionError(ErrorCode.protocol, 'PUSH_PROMISE, which is not enabled');
+        throw new ConnectionError(ErrorCode.protocol, 'received PUSH_PROMISE, but server push is not enabled');
     }
   }
 
@@ -252,7 +259,7 @@ export class Http2Connection implements StreamHost {
   }
 
   #onBlock(streamId: number, ended: boolean, buffer: Buffer, start: number, end: number): void {
-    // Decoded in any case: the header tables of both ends must stay the same.
+    // Decode even if the block will be discarded, to keep the HPACK tables of both sides in sync.
     const headers = this.#decoder.decode(buffer, start, end);
     const stream = this.#streams.get(streamId);
     if (stream === undefined) {
@@ -271,7 +278,10 @@ export class Http2Connection implements StreamHost {
     listener?.headers(headers, ended);
   }
 
-  /** Headers on a stream that is gone: under way when it was reset here, or else a fault of the whole connection. */
+  /**
+   * Handles headers on a stream that is not open. They are ignored if we reset the stream while they were in flight,
+   * and are a connection error otherwise.
+   */
   #expectReset(id: number): void {
     if (this.#ids.mayBeReset(id)) return;
     const isNew = this.#isIdle(id) || this.#ids.isLeftOut(id);
@@ -298,7 +308,7 @@ export class Http2Connection implements StreamHost {
   }
 
   #onData(flags: number, id: number, buffer: Buffer, start: number, end: number): void {
-    // Padding counts against the windows too.
+    // Padding counts towards flow control too.
     const sizeBytes = end - start;
     this.#received += sizeBytes;
     if (this.#received > CONNECTION_WINDOW_BYTES) {
@@ -352,7 +362,7 @@ export class Http2Connection implements StreamHost {
     this.#output.number(FrameType.rstStream, id, code);
   }
 
-  /** The peer broke the rules on this stream alone. */
+  /** Resets a stream after a stream-level protocol error by the peer. */
   #break(stream: Http2Stream, code: number): void {
     this.#refuse(stream.id, code);
     stream.lost(code);
@@ -397,7 +407,7 @@ export class Http2Connection implements StreamHost {
     this.forget(stream);
   }
 
-  /** Not followed, as RFC 9113 allows, but still to be right. */
+  /** Validates a PRIORITY frame. The priority itself is ignored, as RFC 9113 allows. */
   #onPriority(id: number, payload: Buffer): void {
     if (id === 0) throw new ConnectionError(ErrorCode.protocol, 'PRIORITY on stream 0');
     const isWhole = payload.length === PRIORITY_BYTES;
@@ -460,7 +470,7 @@ export class Http2Connection implements StreamHost {
     this.#output.frame(FrameType.goaway, 0, 0, goaway(this.#ids.lastPeerId, code, debug));
   }
 
-  /** The last stream has ended: what it sent must still leave. */
+  /** Closes the connection at the end of this event loop iteration, so that the last stream's output is flushed. */
   #endSoon(): void {
     endOfTurn(() => this.#shutdown(undefined));
   }
@@ -477,7 +487,7 @@ export class Http2Connection implements StreamHost {
     this.#over = true;
     clearTimeout(this.#headersDue);
     this.#output.flush();
-    // `end` sends what is queued; the peer's answer to it, or its absence, is no longer of interest.
+    // `end` flushes the queued output. There is no need to wait for the peer to close its side.
     if (!this.#socket.destroyed) this.#socket.end(() => this.#socket.destroy());
     this.#sender.clear();
     const streams = [...this.#streams.values()];

@@ -1,6 +1,6 @@
 /**
- * What a header field is, and which fields a message may have (RFC 9113, section 8). Looked at once, when a field enters the table: of a field that is sent
- * again and again, only these bits are left to combine.
+ * Classifies header fields, to validate requests, responses and trailers (RFC 9113, section 8). A field is classified
+ * once, when it enters the HPACK table. For a repeated field, validation only combines these bits.
  */
 import { type HeaderList, header } from './header-list.ts';
 
@@ -12,7 +12,7 @@ export const Part = {
   authority: 16,
   status: 32,
   contentLength: 64,
-  /** `te: trailers`, whose other values are malformed. */
+  /** `te: trailers`. Any other value of `te` is malformed. */
   te: 128,
   malformed: 256,
 } as const;
@@ -27,18 +27,18 @@ const SPECIAL: ReadonlyMap<string, readonly [part: number, value: RegExp]> = new
   [':status', [Part.status, /^\d{3}$/]],
   ['content-length', [Part.regular | Part.contentLength, /^\d{1,15}$/]],
   ['te', [Part.regular | Part.te, /^trailers$/i]],
-  // What HTTP/1.1 says about a connection has no meaning here.
+  // HTTP/2 forbids the connection-specific headers of HTTP/1.1.
   ...['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade'].map(
     (name): [string, [number, RegExp]] => [name, [Part.malformed, /^/]],
   ),
 ]);
 
-/** What the special names begin with: others need not be looked for. */
+/** Marks the first characters of the names in `SPECIAL`, so that most names skip the map lookup. */
 const SPECIAL_FIRST = Uint8Array.from({ length: 256 }, (_, code) =>
   Number([...SPECIAL.keys()].some((name) => name.charCodeAt(0) === code)),
 );
 
-/** The parts of a field. */
+/** Returns the `Part` bits of a header field. */
 export function partOf(name: string, value: string): number {
   if (!isValue(value)) return Part.malformed;
   if (SPECIAL_FIRST[name.charCodeAt(0)] === 1) {
@@ -48,7 +48,10 @@ export function partOf(name: string, value: string): number {
   return isName(name) ? Part.regular : Part.malformed;
 }
 
-/** No upper case, no blanks or controls, no colon: section 8.2.1. Loops are quicker here than expressions. */
+/**
+ * Whether a name has no upper case, whitespace, control characters or colons (section 8.2.1). A loop is faster than a
+ * regular expression here.
+ */
 function isName(name: string): boolean {
   const { length } = name;
   for (let i = 0; i < length; i++) {
@@ -58,7 +61,7 @@ function isName(name: string): boolean {
   return length > 0;
 }
 
-/** Neither a line break nor a zero, and no blanks around it. */
+/** Whether a value has no CR, LF or NUL, and no leading or trailing whitespace. */
 export function isValue(value: string): boolean {
   const { length } = value;
   for (let i = 0; i < length; i++) {
@@ -70,7 +73,10 @@ export function isValue(value: string): boolean {
 
 const isBlank = (code: number): boolean => code === 0x20 || code === 9;
 
-/** `form` and one more field: pseudo-headers come first, each once. */
+/**
+ * Adds a field's bits to `form`, the bits of the fields before it. A repeated pseudo-header, or one after a regular
+ * field, is malformed.
+ */
 export function combine(form: number, part: number): number {
   return (part & PSEUDO) !== 0 && (form & (part | Part.regular)) !== 0 ? form | Part.malformed : form | part;
 }
@@ -86,7 +92,7 @@ export function isRequest(form: number, headers: HeaderList): boolean {
 export const isResponse = (form: number): boolean => (form & (PSEUDO | Part.malformed)) === Part.status;
 export const isTrailers = (form: number): boolean => (form & (PSEUDO | Part.malformed)) === 0;
 
-/** Bytes that the data of a message must have; −1 when it does not say, undefined when it says two things. */
+/** Returns the `content-length` of a message: −1 if it is absent, or undefined if it has conflicting values. */
 export function bodyLengthOf(form: number, headers: HeaderList): number | undefined {
   if ((form & Part.contentLength) === 0) return -1;
   const length = header(headers, 'content-length');

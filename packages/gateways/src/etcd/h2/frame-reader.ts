@@ -1,19 +1,19 @@
 import { ConnectionError, ErrorCode, FRAME_HEADER_BYTES, FRAME_MAX_BYTES } from './protocol.ts';
 
-/** Takes a frame; `buffer` from `start` to `end` is its payload, a view of the bytes that came in. */
+/** Receives a frame. Its payload is in the input buffer `buffer`, from `start` to `end`. */
 type FrameHandler = (type: number, flags: number, streamId: number, buffer: Buffer, start: number, end: number) => void;
 
-/** Cuts the byte stream into frames, whatever the chunks. Holds at most one frame. */
+/** Splits a byte stream into frames, regardless of chunk boundaries. Buffers at most one frame. */
 export class FrameReader {
   readonly #handle: FrameHandler;
-  /** The beginning of a frame that has not wholly arrived. */
+  /** The start of a frame that has only partly arrived. */
   #carry: Buffer | undefined;
 
   constructor(handle: FrameHandler) {
     this.#handle = handle;
   }
 
-  /** @throws ConnectionError for a frame longer than allowed, and what the handler throws. */
+  /** @throws ConnectionError if a frame is too long. Errors from the handler propagate. */
   push(chunk: Buffer): void {
     let pos = this.#carry === undefined ? 0 : this.#complete(chunk);
     while (chunk.length - pos >= FRAME_HEADER_BYTES) {
@@ -25,7 +25,7 @@ export class FrameReader {
     if (pos < chunk.length) this.#carry = chunk.subarray(pos);
   }
 
-  /** Completes the carried frame from the beginning of `chunk`; returns how much of it that took. */
+  /** Continues the partial frame with the start of `chunk`, and returns the number of bytes consumed. */
   #complete(chunk: Buffer): number {
     let carry = this.#carry!;
     let pos = 0;
@@ -59,7 +59,7 @@ function frameLength(buffer: Buffer, pos: number): number {
   if (length > FRAME_MAX_BYTES) {
     throw new ConnectionError(
       ErrorCode.frameSize,
-      `a frame of ${length} bytes, at most ${FRAME_MAX_BYTES} are allowed`,
+      `a frame of ${length} bytes exceeds the limit of ${FRAME_MAX_BYTES}`,
     );
   }
   return length;

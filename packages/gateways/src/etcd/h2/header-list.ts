@@ -1,4 +1,4 @@
-/** Names and values in turn: `[name, value, name, value, …]`, in the order they came. */
+/** Header fields in the order received, as `[name, value, name, value, …]`. */
 export type HeaderList = readonly string[];
 
 /** The first value of `name`, which must be in lower case. */

@@ -1,11 +1,14 @@
-/** Whether the headers that begin or end a message are those of one: an error code, or `none`. Such a fault ends the stream (RFC 9113, section 8.1.1). */
+/**
+ * Validates request headers, response headers and trailers. Each function returns `ErrorCode.none`, or the error code
+ * with which to reset the stream (RFC 9113, section 8.1.1).
+ */
 import { bodyLengthOf, isRequest, isResponse, isTrailers } from './fields.ts';
 import { type HeaderList, header } from './header-list.ts';
 import type { HpackDecoder } from './hpack-decoder.ts';
 import { ErrorCode } from './protocol.ts';
 import type { Http2Stream } from './stream.ts';
 
-/** What the decoder found besides the headers themselves. */
+/** The decoder's findings about the last header block. */
 type Decoded = Pick<HpackDecoder, 'form' | 'tooLarge'>;
 
 export function faultOfRequest(stream: Http2Stream, headers: HeaderList, ended: boolean, decoded: Decoded): number {
@@ -18,7 +21,7 @@ export function faultOfResponse(stream: Http2Stream, headers: HeaderList, ended:
   const { form, tooLarge } = decoded;
   if (tooLarge) return ErrorCode.enhanceYourCalm;
   if (!isResponse(form)) return ErrorCode.protocol;
-  // Of several heads only the last counts (RFC 9110, section 15.2).
+  // An informational (1xx) response must be followed by the final one (RFC 9110, section 15.2).
   if (header(headers, ':status')!.startsWith('1')) return ended ? ErrorCode.protocol : ErrorCode.none;
   stream.answered = true;
   return promise(stream, bodyLengthOf(form, headers), ended);
@@ -29,7 +32,7 @@ export function faultOfTrailers(stream: Http2Stream, ended: boolean, { form, too
   return ended && isTrailers(form) && stream.bodyLeft <= 0 ? ErrorCode.none : ErrorCode.protocol;
 }
 
-/** Keeps how much data the peer promises; none can follow a head that has ended the stream. */
+/** Records the declared `content-length`. It must not be positive if the headers have already ended the stream. */
 function promise(stream: Http2Stream, length: number | undefined, ended: boolean): number {
   if (length === undefined || (ended && length > 0)) return ErrorCode.protocol;
   stream.bodyLeft = length;

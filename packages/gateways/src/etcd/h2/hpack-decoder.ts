@@ -6,7 +6,7 @@ import { ConnectionError, ErrorCode } from './protocol.ts';
 
 const STATIC: readonly string[] = STATIC_FIELDS.flat();
 const STATIC_COUNT = STATIC_FIELDS.length;
-/** What one block may decode to: a few indexed bytes can stand for a lot of header. */
+/** The maximum decoded size of a header block. A few bytes of indexed fields can expand to a very large list. */
 export const HEADER_LIST_MAX_BYTES: number = 64 * 1024;
 
 const STATIC_PARTS: readonly number[] = STATIC_FIELDS.map(([name, value]) => partOf(name, value));
@@ -17,37 +17,39 @@ interface KnownBlock {
   readonly listBytes: number;
 }
 
-/** The receiving half of HPACK (RFC 7541): one per connection, fed every header block in order. */
+/** The HPACK decoder (RFC 7541). A connection has one, which must receive every header block in order. */
 export class HpackDecoder {
-  /** Dynamic entries, oldest first: name and value in turn, from `#first` on. */
+  /** The dynamic table as alternating names and values, oldest first. Live entries start at `#first`. */
   #table: string[] = [];
-  /** What each entry is, at half its position in the table. */
+  /** The `Part` bits of each dynamic entry. The entry at `#table[i]` has `#parts[i / 2]`. */
   #parts: number[] = [];
   #first = 0;
   #tableBytes = 0;
   #maxBytes = TABLE_DEFAULT_BYTES;
 
-  /** The present block: `#buffer` from `#pos` to `#end`. */
+  /** The block being decoded: `#buffer` from `#pos` to `#end`. */
   #buffer: Buffer = Buffer.alloc(0);
   #pos = 0;
   #end = 0;
   #form = 0;
   #listBytes = 0;
-  /** What blocks of indexed fields stand for, while the table stays as it is. */
+  /** Caches the decoded form of blocks that contain only indexed fields. Cleared when the table changes. */
   readonly #known: Map<number, KnownBlock> = new Map();
 
-  /** What the last block has: the parts of its fields, combined. */
+  /** The combined `Part` bits of the fields in the last block. */
   get form(): number {
     return this.#form;
   }
-  /** The last block stood for more than `HEADER_LIST_MAX_BYTES`: only its beginning was returned. */
+  /** Whether the last block exceeded `HEADER_LIST_MAX_BYTES`, in which case the returned list was truncated. */
   get tooLarge(): boolean {
     return this.#listBytes > HEADER_LIST_MAX_BYTES;
   }
 
   /**
-   * Decodes the block that lies in `buffer` from `start` to `end`. The same block again gives the same list.
-   * @throws ConnectionError when the block cannot be decoded; the connection cannot go on, for the tables then differ.
+   * Decodes the block in `buffer` from `start` to `end`. A cached block returns the same array each time.
+   *
+   * @throws ConnectionError if the block is invalid. The connection must close, because the tables are then out of
+   * sync.
    */
   decode(buffer: Buffer, start: number = 0, end: number = buffer.length): HeaderList {
     const key = keyOf(buffer, start, end);
@@ -79,7 +81,7 @@ export class HpackDecoder {
       else this.#literal(first, out);
       if (out.length === before) continue;
       listBytes += out[before]!.length + out[before + 1]!.length + ENTRY_OVERHEAD_BYTES;
-      // The rest still changes the table.
+      // Drop the field but keep decoding, because later fields may still update the table.
       if (listBytes > HEADER_LIST_MAX_BYTES) out.length = before;
     }
     this.#listBytes = listBytes;
@@ -98,7 +100,7 @@ export class HpackDecoder {
     this.#form = part === Part.regular ? this.#form | part : combine(this.#form, part);
   }
 
-  /** Where field `index` is: in the dynamic table at a position ≥ 0, or in the static one at −position − 1. */
+  /** Locates field `index`. Returns its position in the dynamic table, or −position − 1 for the static table. */
   #lookup(index: number): number {
     if (index === 0) throw new ConnectionError(ErrorCode.compression, 'header field index 0');
     if (index <= STATIC_COUNT) return -(2 * (index - 1)) - 1;
@@ -122,7 +124,7 @@ export class HpackDecoder {
       like = at < 0 ? 0 : this.#parts[at >> 1]!;
     }
     const value = this.#string();
-    // A name that is nothing special stays so with another value.
+    // A name already classified as regular needs only its new value checked.
     const part = like === Part.regular && isValue(value) ? like : partOf(name, value);
     out.push(name, value);
     this.#take(part);
@@ -137,7 +139,7 @@ export class HpackDecoder {
     this.#evict();
   }
 
-  /** The table changes, and with it what an index means. */
+  /** Clears the block cache, because a change to the table changes what each index refers to. */
   #forget(): void {
     if (this.#known.size > 0) this.#known.clear();
   }
@@ -180,7 +182,7 @@ export class HpackDecoder {
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
-    throw new ConnectionError(ErrorCode.compression, 'an integer in a header block does not end or is too large');
+    throw new ConnectionError(ErrorCode.compression, 'an integer in a header block is truncated or too large');
   }
 
   #string(): string {
@@ -191,25 +193,25 @@ export class HpackDecoder {
     const start = this.#pos;
     const end = start + length;
     if (end > this.#end) {
-      throw new ConnectionError(ErrorCode.compression, `header string of ${length} bytes in a block that ends sooner`);
+      throw new ConnectionError(ErrorCode.compression, `a header string of ${length} bytes extends beyond the end of its block`);
     }
     this.#pos = end;
     return huffman ? decodeHuffman(buffer, start, end) : buffer.toString('latin1', start, end);
   }
 }
 
-/** Blocks that are kept at hand. A client sends a handful of them again and again. */
+/** The maximum number of cached blocks. A client typically repeats only a handful. */
 const KNOWN_MAX = 64;
-/** So many fields of seven bits each make a number that is exact. */
+/** A cache key uses 7 bits per field, and 7 fields fit into a safe integer. */
 const KNOWN_FIELDS_MAX = 7;
 
-/** A block of nothing but a few indexed fields, as a number of its own; 0 for any other. */
+/** Returns a unique cache key for a short block of single-byte indexed fields, or 0 for any other block. */
 function keyOf(block: Buffer, start: number, end: number): number {
   if (end - start > KNOWN_FIELDS_MAX) return 0;
   let key = 0;
   for (let at = start; at < end; at++) {
     const byte = block[at]!;
-    // 0x80 is no field, and 0xff begins one of several bytes.
+    // 0x80 is the invalid index 0, and 0xff starts a multi-byte index.
     if (byte <= 0x80 || byte === 0xff) return 0;
     key = key * 0x80 + (byte & 0x7f);
   }

@@ -1,7 +1,7 @@
 import type { HeaderList } from './header-list.ts';
 import { ENTRY_OVERHEAD_BYTES, STATIC_FIELDS, TABLE_DEFAULT_BYTES } from './hpack-static.ts';
 
-/** Headers that are sent again and again: made once, compared by identity. */
+/** Headers that are sent repeatedly. Create each set once: the encoder caches by object identity. */
 export interface HeaderSet {
   readonly fields: HeaderList;
 }
@@ -16,8 +16,9 @@ const STATIC_BY_FIELD = new Map(STATIC_FIELDS.map(([name, value], i) => [`${name
 const STATIC_BY_NAME = new Map(STATIC_FIELDS.map(([name], i) => [name, i + 1] as const).reverse());
 
 /**
- * The sending half of HPACK. Fields of a `HeaderSet` enter the dynamic table as long as it has room and never leave it, so
- * that a repeated set soon takes one byte per field and its block can be kept; other fields are literals.
+ * The HPACK encoder. Fields of a `HeaderSet` enter the dynamic table while it has room and are never evicted. A
+ * repeated set therefore takes one byte per field, and its encoded block can be cached. Other fields are sent as
+ * literals.
  */
 export class HpackEncoder {
   readonly #inserted = new Map<string, number>();
@@ -27,7 +28,7 @@ export class HpackEncoder {
   /** A table size that the next block must announce (section 4.2). */
   #announce: number | undefined;
 
-  /** The peer's SETTINGS_HEADER_TABLE_SIZE. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
   limit(maxBytes: number): void {
     const limit = Math.min(maxBytes, TABLE_DEFAULT_BYTES);
     if (limit === this.#maxBytes) return;
@@ -52,7 +53,7 @@ export class HpackEncoder {
     const size = this.#announce;
     if (size === undefined) return undefined;
     this.#announce = undefined;
-    // To zero first: the table that was there is gone.
+    // Announce size 0 first, so that the peer also empties its table.
     return Buffer.concat([Buffer.from([0x20]), integer(size, 0x20, 5)]);
   }
 

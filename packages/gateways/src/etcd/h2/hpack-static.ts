@@ -65,6 +65,6 @@ export const STATIC_FIELDS: readonly (readonly [name: string, value: string])[] 
   ].map((name) => [name, ''] as const),
 ];
 
-/** What a table entry costs beyond its octets (section 4.1). */
+/** The size that a table entry counts for in addition to its name and value (section 4.1). */
 export const ENTRY_OVERHEAD_BYTES = 32;
 export const TABLE_DEFAULT_BYTES = 4096;

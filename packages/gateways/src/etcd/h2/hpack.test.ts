@@ -40,13 +40,13 @@ describe('RFC 7541, appendix C', () => {
     ];
     expect(first).toEqual([':status', '302', ...rest]);
     expect(decoder.decode(hex('4803 3330 37c1 c0bf'))).toEqual([':status', '307', ...rest]);
-    // `:status 302` has gone to make room for `:status 307`, so index 65 is now `cache-control`.
+    // `:status 302` was evicted by `:status 307`, so index 65 is now `cache-control`.
     expect(decoder.decode(hex('c1'))).toEqual(['cache-control', 'private']);
     expect(() => decoder.decode(hex('c2'))).toThrow(/index 66 is beyond the table/);
   });
 });
 
-test('the same block has another meaning once the table has changed', () => {
+test('the same block decodes differently after the table has changed', () => {
   const decoder = new HpackDecoder();
   decoder.decode(hex('4001 6101 31'));
   const block = hex('be');
@@ -54,7 +54,7 @@ test('the same block has another meaning once the table has changed', () => {
   expect(decoder.decode(block)).toEqual(['a', '1']);
   decoder.decode(hex('4001 6201 32'));
   expect(decoder.decode(block)).toEqual(['b', '2']);
-  // A table of no size, and of the usual one again.
+  // Resize the table to 0 and then back to the default.
   decoder.decode(hex('20 3fe11f'));
   expect(() => decoder.decode(block)).toThrow(/index 62 is beyond the table/);
 });
@@ -105,14 +105,14 @@ describe('the encoder', () => {
   const OK: HeaderSet = { fields: [':status', '200', 'content-type', 'application/grpc'] };
   const TRAILERS: HeaderSet = { fields: ['grpc-status', '0'] };
 
-  test('sends a repeated set as one byte per field', () => {
+  test('encodes a repeated set as one byte per field', () => {
     const encoder = new HpackEncoder();
     expect(encoder.encode(OK).length).toBeGreaterThan(15);
     encoder.encode(TRAILERS);
     expect([encoder.encode(OK).toString('hex'), encoder.encode(TRAILERS).toString('hex')]).toEqual(['88bf', 'be']);
   });
 
-  test('announces a smaller table before it uses it, and keeps to it', () => {
+  test('announces a smaller table before using it, and respects its size', () => {
     const encoder = new HpackEncoder();
     const decoder = new HpackDecoder();
     decoder.decode(encoder.encode(OK));
@@ -124,7 +124,7 @@ describe('the encoder', () => {
     expect(encoder.encode(OK).length).toBeGreaterThan(15);
   });
 
-  test('whatever it sends, a decoder on the same connection reads', () => {
+  test('produces output that the decoder always reads back', () => {
     const name = fc.constantFrom(':status', 'content-type', 'x', 'y-long-name', 'grpc-status');
     const value = fc.oneof(
       fc.constantFrom('200', 'application/grpc', '', '0'),
@@ -155,15 +155,15 @@ describe('the encoder', () => {
   });
 });
 
-describe('a malformed block is refused with its reason', () => {
+describe('rejects a malformed block with a reason', () => {
   const cases: [string, string, RegExp][] = [
     ['index 0', '80', /index 0/],
     ['an index beyond the table', 'be', /index 62 is beyond the table/],
     ['a string longer than the block', '0005 6162', /header string of 5 bytes/],
     ['a block that ends inside a field', '00', /ends inside a field/],
-    ['an integer without end', '7fffffffffffffff', /does not end or is too large/],
+    ['an unterminated integer', '7fffffffffffffff', /is truncated or too large/],
     ['a Huffman string that ends inside a symbol', '0081fe 00', /does not end on a symbol/],
-    ['padding that is not ones', '008100 00', /does not end on a symbol/],
+    ['padding that is not all 1 bits', '008100 00', /does not end on a symbol/],
     ['padding of more than seven bits', '0082ffff 00', /does not end on a symbol/],
     ['a table larger than allowed', '3fe29f01', /over the 4096 bytes/],
     ['a size update after a field', '8220', /after a header field/],
@@ -172,7 +172,7 @@ describe('a malformed block is refused with its reason', () => {
     test(name, () => expect(() => new HpackDecoder().decode(hex(bytes))).toThrow(reason));
   }
 
-  test('a few bytes that stand for too many headers are decoded to their end, and not kept', () => {
+  test('a small block that expands beyond the limit is fully decoded, and its list is truncated', () => {
     const decoder = new HpackDecoder();
     const big = Buffer.concat([hex('400178 7fa11e'), Buffer.alloc(4000, 'v')]);
     decoder.decode(big);
@@ -181,7 +181,7 @@ describe('a malformed block is refused with its reason', () => {
     expect([decoder.decode(hex('be')), decoder.tooLarge]).toEqual([['y', 'z'], false]);
   });
 
-  test('whatever the bytes, decoding ends with headers or a ConnectionError', () => {
+  test('decoding arbitrary bytes returns headers or throws ConnectionError', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 4 }), (blocks) => {
         const decoder = new HpackDecoder();

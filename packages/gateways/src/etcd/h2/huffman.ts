@@ -1,7 +1,7 @@
 /** Decodes HPACK's Huffman-coded strings (RFC 7541, section 5.2 and appendix B). */
 import { ConnectionError, ErrorCode } from './protocol.ts';
 
-/** Code length in bits of each byte value; the code is canonical, so the lengths say it all. */
+/** The code length in bits for each byte value. The code is canonical, so the lengths determine it completely. */
 const LENGTHS: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28,
   28, 28, 28, 6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5, 6, 6, 6, 6, 6, 6, 6, 7, 8, 15, 6, 12, 10,
@@ -16,9 +16,9 @@ const LENGTHS: readonly number[] = [
 const LENGTH_MAX = 30;
 
 interface Codes {
-  /** By the next 8 bits: symbol × 16 + length for codes of at most 8 bits, otherwise 0. */
+  /** Indexed by the next 8 input bits: symbol × 16 + length for codes of at most 8 bits, otherwise 0. */
   readonly short: Uint16Array;
-  /** By length: the first code of that length, how many there are, and where their symbols start. */
+  /** Indexed by code length: the first code, the number of codes, and the offset of their symbols in `symbols`. */
   readonly first: Int32Array;
   readonly count: Int32Array;
   readonly offset: Int32Array;
@@ -51,7 +51,7 @@ function buildCodes(): Codes {
 const CODES: Codes = buildCodes();
 const CHARACTERS: readonly string[] = Array.from({ length: 256 }, (_, code) => String.fromCharCode(code));
 
-/** The string coded in `buffer` from `start` to `end`, one character per byte. */
+/** Decodes the string in `buffer` from `start` to `end`. Each decoded byte becomes one character. */
 export function decodeHuffman(buffer: Uint8Array, start: number, end: number): string {
   let out = '';
   const endBit = end * 8;
@@ -74,12 +74,12 @@ export function decodeHuffman(buffer: Uint8Array, start: number, end: number): s
   return out;
 }
 
-/** A string ends with up to 7 bits of ones. */
+/** Whether the remaining `bits` are padding, which consists of up to seven 1 bits. */
 function isPadding(window: number, bits: number): boolean {
   return window >>> (8 - bits) === (1 << bits) - 1;
 }
 
-/** Length × 256 + symbol of a code longer than 8 bits. */
+/** Decodes a code longer than 8 bits. Returns length × 256 + symbol. */
 function decodeLong(buffer: Uint8Array, start: number, endBit: number): number {
   let code = 0;
   for (let length = 1; length <= LENGTH_MAX && start + length <= endBit; length++) {

@@ -12,7 +12,7 @@ afterEach(() => {
   for (const connection of open.splice(0)) connection.destroy();
 });
 
-/** A server whose peer has said hello; `heard` are the streams that were opened. */
+/** Creates a server whose peer has sent its preface. `heard` lists the streams that were opened. */
 function serve(): { peer: RawPeer; connection: Http2Connection; heard: number[] } {
   const peer = new RawPeer();
   const heard: number[] = [];
@@ -26,7 +26,7 @@ function serve(): { peer: RawPeer; connection: Http2Connection; heard: number[] 
   return { peer, connection, heard };
 }
 
-test('a server reads nothing more while too much of what was asked is being carried out', async () => {
+test('a server stops reading while too many request bytes are in flight', async () => {
   const { peer, connection, heard } = serve();
   connection.countWork(1, 33 * MIB);
   peer.request(1, REQUEST);
@@ -39,7 +39,7 @@ test('a server reads nothing more while too much of what was asked is being carr
   expect(heard).toEqual([1, 3]);
 });
 
-test('a server does not wait for ever for the rest of a header block', async () => {
+test('a server times out an incomplete header block', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const { peer } = serve();
   peer.request(1, REQUEST, 0);

@@ -3,28 +3,28 @@ import { endOfTurn } from '../timers.ts';
 import { FRAME_HEADER_BYTES, type FrameType } from './protocol.ts';
 
 const SLAB_BYTES = 64 * 1024;
-/** Payloads from this size on are handed to the socket as they are instead of being copied. */
+/** Larger payloads are passed to the socket directly instead of being copied into the slab. */
 const COPY_MAX_BYTES = 4096;
 
-/** Outputs with something to send, flushed together once the events of this turn have been handled. */
+/** Outputs with pending data. They are flushed together at the end of the event loop iteration. */
 const waiting: Output[] = [];
 let scheduled = false;
 
 function flushAll(): void {
   scheduled = false;
-  // What a flush makes wait again (a socket that failed) goes into the next turn.
+  // An output that is queued again during a flush, for example after a socket error, waits for the next iteration.
   const batch = waiting.splice(0);
   for (const output of batch) output.flush();
 }
 
-/** Gathers the frames of one connection and writes them once per turn of the event loop. */
+/** Batches the frames of one connection and writes them once per event loop iteration. */
 export class Output {
   readonly #socket: Duplex;
   #slab: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);
-  /** The slab's part from here to `#used` has not been handed to the socket. */
+  /** The slab's bytes from this offset to `#used` have not been passed to the socket yet. */
   #sent = 0;
   #used = 0;
-  /** Finished pieces ahead of the slab's present part. */
+  /** Completed chunks that precede the unsent part of the slab. */
   #chunks: Buffer[] = [];
   #queuedBytes = 0;
   #waiting = false;
@@ -33,7 +33,7 @@ export class Output {
     this.#socket = socket;
   }
 
-  /** Bytes that the operating system has not taken yet. */
+  /** Bytes that the operating system has not accepted yet. */
   get backlogBytes(): number {
     return this.#queuedBytes + this.#socket.writableLength;
   }
@@ -68,7 +68,7 @@ export class Output {
     } else {
       if (this.#used + length > SLAB_BYTES) this.#nextSlab();
       const slab = this.#slab;
-      // A loop beats `set` for the few bytes of a header block.
+      // A loop is faster than `set` for the few bytes of a header block.
       if (length < 16) for (let i = 0; i < length; i++) slab[this.#used + i] = bytes[i]!;
       else slab.set(bytes, this.#used);
       this.#used += length;
@@ -76,7 +76,7 @@ export class Output {
     this.#queued(length);
   }
 
-  /** A frame whose payload is one 32-bit number: WINDOW_UPDATE and RST_STREAM. */
+  /** Writes a frame whose payload is one 32-bit number: WINDOW_UPDATE or RST_STREAM. */
   number(type: typeof FrameType.windowUpdate | typeof FrameType.rstStream, streamId: number, value: number): void {
     this.header(4, type, 0, streamId);
     const bytes = Buffer.allocUnsafe(4);
@@ -123,7 +123,7 @@ export class Output {
       for (const chunk of chunks) socket.write(chunk);
       socket.uncork();
     }
-    // The system took everything at once: nobody refers to the slab any more.
+    // The operating system accepted everything synchronously, so the slab can be reused.
     if (socket.writableLength === 0) {
       this.#sent = 0;
       this.#used = 0;

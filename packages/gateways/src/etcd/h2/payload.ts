@@ -1,11 +1,14 @@
 import { ConnectionError, ErrorCode, Flag, FRAME_MAX_BYTES } from './protocol.ts';
 
 export const PRIORITY_BYTES = 5;
-/** As it comes. What the peer may send is said in its settings, and is less: up to this, only its stream suffers. */
+/**
+ * The maximum encoded size of a header block. The advertised header list limit is lower: exceeding that resets only the
+ * stream, while exceeding this closes the connection.
+ */
 const HEADER_BLOCK_MAX_BYTES = 1024 * 1024;
 const HEADER_PARTS_MAX = HEADER_BLOCK_MAX_BYTES / FRAME_MAX_BYTES;
 
-/** Bytes of padding at the end of a payload, as its flags and its first byte announce them (RFC 9113, section 6.1). */
+/** Returns the number of padding bytes at the end of a payload (RFC 9113, section 6.1). */
 export function paddingOf(flags: number, buffer: Buffer, start: number, end: number): number {
   if ((flags & Flag.padded) === 0) return 0;
   const padding = start < end ? buffer[start] : undefined;
@@ -20,7 +23,7 @@ function unpad(flags: number, payload: Buffer): Buffer {
   return (flags & Flag.padded) === 0 ? payload : payload.subarray(1, payload.length - padding);
 }
 
-/** The payload of a GOAWAY: streams after `lastStreamId` have not been looked at. */
+/** Builds a GOAWAY payload, which tells the peer that streams above `lastStreamId` were not processed. */
 export function goaway(lastStreamId: number, code: number, debug: string): Buffer {
   const text = Buffer.from(debug, 'utf8').subarray(0, 256);
   const payload = Buffer.alloc(8 + text.length);
@@ -36,21 +39,21 @@ export interface HeaderBlock {
   readonly block: Buffer;
 }
 
-/** A HEADERS frame whose payload is its header block and nothing else. */
+/** Whether a HEADERS frame contains a complete header block, without padding or priority fields. */
 export const isWholeBlock = (flags: number): boolean =>
   (flags & (Flag.endHeaders | Flag.padded | Flag.priority)) === Flag.endHeaders;
 
-/** A stream that is to depend on itself (RFC 7540, section 5.3.1). */
+/** Whether a priority field makes a stream depend on itself (RFC 7540, section 5.3.1). */
 export const isCircular = (streamId: number, priority: Buffer): boolean =>
   (priority.readUInt32BE(0) & 0x7fffffff) === streamId;
 
-/** Puts header blocks together from HEADERS and CONTINUATION frames. */
+/** Assembles header blocks from HEADERS and CONTINUATION frames. */
 export class HeaderGatherer {
   #open:
     | { readonly streamId: number; readonly ended: boolean; readonly parts: Buffer[]; sizeBytes: number }
     | undefined;
 
-  /** A block has begun: nothing but its continuation may come. */
+  /** True while a block is incomplete. Only its CONTINUATION frames are allowed until it ends. */
   get open(): boolean {
     return this.#open !== undefined;
   }
@@ -78,7 +81,7 @@ export class HeaderGatherer {
     }
     open.sizeBytes += payload.length;
     open.parts.push(Buffer.from(payload));
-    // Counting parts as well bounds a flood of empty frames.
+    // The limit on the number of parts stops a flood of empty frames.
     if (open.sizeBytes > HEADER_BLOCK_MAX_BYTES || open.parts.length > HEADER_PARTS_MAX) {
       throw new ConnectionError(
         ErrorCode.enhanceYourCalm,

@@ -1,10 +1,10 @@
-/** Numbers of HTTP/2 (RFC 9113). */
+/** HTTP/2 protocol constants (RFC 9113). */
 
-/** What a client with prior knowledge sends first. */
+/** The connection preface, which a client sends first. */
 export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
 export const FRAME_HEADER_BYTES = 9;
-/** The largest frame that either side sends here: the protocol's default, which every peer must accept. */
+/** The maximum frame size in both directions. This is the protocol's default, which every peer must accept. */
 export const FRAME_MAX_BYTES = 16_384;
 export const WINDOW_DEFAULT_BYTES = 65_535;
 export const WINDOW_MAX_BYTES = 0x7fffffff;
@@ -48,7 +48,7 @@ export const ErrorCode = {
   enhanceYourCalm: 11,
 } as const;
 
-/** The peer broke the protocol in a way that ends the connection. */
+/** A protocol violation by the peer that requires closing the connection. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
   readonly code: number;

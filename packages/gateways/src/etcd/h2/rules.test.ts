@@ -1,4 +1,4 @@
-/** The rules of RFC 9113 that a peer can break, section by section: what ends the stream alone, and what the connection. */
+/** Violations of RFC 9113 by section, and whether each one is a stream error or a connection error. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { Http2Connection } from './connection.ts';
 import type { HeaderList } from './header-list.ts';
@@ -15,7 +15,7 @@ afterEach(() => {
   for (const connection of open.splice(0)) connection.destroy();
 });
 
-/** A server that has greeted its peer, with what each stream's user heard. */
+/** Creates a server that has completed the handshake, and records the events of each stream's listener. */
 function serve(): { peer: RawPeer; heard: string[] } {
   const peer = new RawPeer();
   const heard: string[] = [];
@@ -40,7 +40,7 @@ function serve(): { peer: RawPeer; heard: string[] } {
 const resetOf = (peer: RawPeer, id: number): number | undefined =>
   peer.of(FrameType.rstStream, id)[0]?.payload.readUInt32BE(0);
 
-/** Stream 1 was ended by `code`, its user has not heard of an end, and the next stream finds nothing changed. */
+/** Asserts that stream 1 was reset with `code` without completing, and that the next stream works normally. */
 async function expectStreamError(server: ReturnType<typeof serve>, code: number): Promise<void> {
   const { peer, heard } = server;
   peer.request(101, REQUEST, WHOLE);
@@ -60,18 +60,18 @@ const without = (name: string): HeaderList => {
   return [...PSEUDO.slice(0, at), ...PSEUDO.slice(at + 2)];
 };
 
-describe('8.2, 8.3: a malformed request ends its stream', () => {
+describe('8.2, 8.3: a malformed request resets its stream', () => {
   test.each<[string, HeaderList]>([
     ['a name in upper case', [...REQUEST, 'X-Test', 'ok']],
     ['a name with a space', [...REQUEST, 'x test', 'ok']],
     ['a name with a colon', [...REQUEST, 'x:test', 'ok']],
     ['an empty name', [...REQUEST, '', 'ok']],
     ['a value with a line break', [...REQUEST, 'x', 'a\r\nb: c']],
-    ['a value with a zero', [...REQUEST, 'x', 'a\0']],
-    ['a value with a blank before it', [...REQUEST, 'x', ' a']],
-    ['a value with a tab behind it', [...REQUEST, 'x', 'a\t']],
+    ['a value with a NUL', [...REQUEST, 'x', 'a\0']],
+    ['a value with a leading space', [...REQUEST, 'x', ' a']],
+    ['a value with a trailing tab', [...REQUEST, 'x', 'a\t']],
     ['an unknown pseudo-header', [...PSEUDO, ':test', 'ok']],
-    ['the pseudo-header of a response', [...PSEUDO, ':status', '200']],
+    ['a response pseudo-header', [...PSEUDO, ':status', '200']],
     ['a pseudo-header behind others', [...without(':path'), 'x', 'ok', ':path', '/x']],
     ['connection', [...REQUEST, 'connection', 'keep-alive']],
     ['keep-alive', [...REQUEST, 'keep-alive', 'timeout=5']],
@@ -87,13 +87,13 @@ describe('8.2, 8.3: a malformed request ends its stream', () => {
     ['two schemes', [...PSEUDO, ':scheme', 'http']],
     ['two paths', [...PSEUDO, ':path', '/x']],
     ['two authorities', [...PSEUDO, ':authority', 'a.example']],
-    ['a length that is no number', [...REQUEST, 'content-length', 'x']],
-    ['two lengths that differ', [...REQUEST, 'content-length', '5', 'content-length', '6']],
-    ['a length without data', [...REQUEST, 'content-length', '5']],
+    ['a non-numeric content-length', [...REQUEST, 'content-length', 'x']],
+    ['conflicting content-lengths', [...REQUEST, 'content-length', '5', 'content-length', '6']],
+    ['a content-length without data', [...REQUEST, 'content-length', '5']],
   ])('%s', async (_what, fields) => {
     const server = serve();
     server.peer.request(1, fields, WHOLE);
-    // What the table remembers of it is as malformed the next time.
+    // The field is still malformed when it comes from the HPACK table.
     server.peer.request(3, fields, WHOLE);
     server.peer.request(5, fields, WHOLE);
     await expectStreamError(server, ErrorCode.protocol);
@@ -101,7 +101,7 @@ describe('8.2, 8.3: a malformed request ends its stream', () => {
     expect(server.heard.length).toBe(2);
   });
 
-  test('what follows on a refused stream is passed over', async () => {
+  test('further frames on a refused stream are ignored', async () => {
     const server = serve();
     server.peer.request(1, without(':path'));
     server.peer.data(1, Buffer.from('abc'));
@@ -110,7 +110,7 @@ describe('8.2, 8.3: a malformed request ends its stream', () => {
     expect(server.peer.of(FrameType.rstStream).length).toBe(1);
   });
 
-  test('a request may leave out its authority, and CONNECT has nothing else', async () => {
+  test('a request may omit its authority, and CONNECT needs only the authority', async () => {
     const { peer, heard } = serve();
     peer.request(1, without(':authority'), WHOLE);
     peer.request(3, [':method', 'CONNECT', ':authority', 'a.example:80'], WHOLE);
@@ -122,7 +122,7 @@ describe('8.2, 8.3: a malformed request ends its stream', () => {
 
 describe('8.1: the end of a request', () => {
   test.each<[string, (peer: RawPeer) => void]>([
-    ['headers that are no trailers, for more follows', (p) => p.request(1, ['x', 'y'])],
+    ['trailers that do not end the stream', (p) => p.request(1, ['x', 'y'])],
     ['trailers with a pseudo-header', (p) => p.request(1, [':path', '/y'], WHOLE)],
     ['trailers with a connection header', (p) => p.request(1, ['connection', 'close'], WHOLE)],
   ])('%s', async (_what, act) => {
@@ -134,10 +134,10 @@ describe('8.1: the end of a request', () => {
   });
 
   test.each<[string, number[], boolean]>([
-    ['less data than its length', [3], false],
-    ['more data than its length', [6], false],
-    ['more data in several pieces', [3, 3], false],
-    ['as much data as its length', [3, 0, 2], true],
+    ['less data than content-length', [3], false],
+    ['more data than content-length', [6], false],
+    ['more data than content-length, in several frames', [3, 3], false],
+    ['exactly content-length bytes', [3, 0, 2], true],
   ])('%s', async (_what, sizes, isRight) => {
     const server = serve();
     server.peer.request(1, [...REQUEST, 'content-length', '5']);
@@ -149,7 +149,7 @@ describe('8.1: the end of a request', () => {
     expect(server.heard).toEqual(['1 opened', '1 3 bytes', '1 0 bytes', '1 2 bytes, end']);
   });
 
-  test('trailers before all the data that was promised', async () => {
+  test('trailers before content-length is reached', async () => {
     const server = serve();
     server.peer.request(1, [...REQUEST, 'content-length', '5']);
     server.peer.data(1, Buffer.alloc(3));
@@ -158,12 +158,12 @@ describe('8.1: the end of a request', () => {
   });
 });
 
-describe('10.5.1: headers above the stated size are refused for their stream', () => {
-  test.each([5, 40])('%i frames of them', async (frames) => {
+describe('10.5.1: headers above the advertised limit reset only their stream', () => {
+  test.each([5, 40])('in %i frames', async (frames) => {
     const server = serve();
     const { peer } = server;
     peer.request(1, REQUEST, 0);
-    // Literals that enter the table: the last of them is there afterwards.
+    // These literals enter the table, so the last one must be there afterwards.
     for (let i = 0; i < frames; i++) {
       const value = Buffer.alloc(16_000, 'v');
       const literal = Buffer.concat([Buffer.from([0x00, 1, 0x78, 0x7f, 0x81, 0x7c]), value]);
@@ -183,18 +183,18 @@ describe('10.5.1: headers above the stated size are refused for their stream', (
   });
 });
 
-describe('5.1: frames that do not fit the state of their stream', () => {
+describe('5.1: frames that are invalid in their stream’s state', () => {
   test.each<[string, (peer: RawPeer) => void, number]>([
-    ['data on an idle one', (p) => p.data(1, Buffer.from('x')), ErrorCode.protocol],
-    ['a reset of an idle one', (p) => p.reset(1), ErrorCode.protocol],
-    ['a window for an idle one', (p) => p.window(1, 100), ErrorCode.protocol],
-    ['a continuation of nothing', (p) => p.send(FrameType.continuation, 4, 1), ErrorCode.protocol],
+    ['DATA on an idle stream', (p) => p.data(1, Buffer.from('x')), ErrorCode.protocol],
+    ['RST_STREAM on an idle stream', (p) => p.reset(1), ErrorCode.protocol],
+    ['WINDOW_UPDATE on an idle stream', (p) => p.window(1, 100), ErrorCode.protocol],
+    ['CONTINUATION without HEADERS', (p) => p.send(FrameType.continuation, 4, 1), ErrorCode.protocol],
     ['headers on stream 0', (p) => p.request(0, REQUEST), ErrorCode.protocol],
     ['data on stream 0', (p) => p.data(0, Buffer.from('x')), ErrorCode.protocol],
     ['a reset of stream 0', (p) => p.reset(0), ErrorCode.protocol],
     ['a push from a client', (p) => p.send(FrameType.pushPromise, 4, 1, Buffer.alloc(4)), ErrorCode.protocol],
     [
-      'a new stream with a lower number',
+      'a new stream with a lower id',
       (p) => {
         p.request(5, REQUEST, WHOLE);
         p.request(3, REQUEST, WHOLE);
@@ -255,13 +255,13 @@ describe('5.1: frames that do not fit the state of their stream', () => {
   });
 });
 
-describe('6: frames of a wrong form', () => {
+describe('6: malformed frames', () => {
   test.each<[string, (peer: RawPeer) => void, number]>([
     ['PRIORITY of stream 0', (p) => p.send(FrameType.priority, 0, 0, Buffer.alloc(5)), ErrorCode.protocol],
     ['RST_STREAM of 3 bytes', (p) => p.send(FrameType.rstStream, 0, 1, Buffer.alloc(3)), ErrorCode.frameSize],
     ['SETTINGS on a stream', (p) => p.send(FrameType.settings, 0, 1), ErrorCode.protocol],
     ['SETTINGS of 3 bytes', (p) => p.send(FrameType.settings, 0, 0, Buffer.alloc(3)), ErrorCode.frameSize],
-    ['SETTINGS with ACK and more', (p) => p.send(FrameType.settings, 1, 0, Buffer.alloc(6)), ErrorCode.frameSize],
+    ['SETTINGS with ACK and a payload', (p) => p.send(FrameType.settings, 1, 0, Buffer.alloc(6)), ErrorCode.frameSize],
     ['PING on a stream', (p) => p.send(FrameType.ping, 0, 1, Buffer.alloc(8)), ErrorCode.protocol],
     ['PING of 6 bytes', (p) => p.send(FrameType.ping, 0, 0, Buffer.alloc(6)), ErrorCode.frameSize],
     ['GOAWAY on a stream', (p) => p.send(FrameType.goaway, 0, 1, Buffer.alloc(8)), ErrorCode.protocol],
@@ -278,7 +278,7 @@ describe('6: frames of a wrong form', () => {
       ErrorCode.protocol,
     ],
     [
-      'a window that new settings raise too far',
+      'settings that raise a window above the maximum',
       (p) => {
         p.request(1, REQUEST);
         p.window(1, 0x7fffffff - 65_535);
@@ -295,9 +295,9 @@ describe('6: frames of a wrong form', () => {
   test.each<[string, (peer: RawPeer) => void, number]>([
     ['PRIORITY of 4 bytes', (p) => p.send(FrameType.priority, 0, 1, Buffer.alloc(4)), ErrorCode.frameSize],
     ['PRIORITY on itself', (p) => p.send(FrameType.priority, 0, 1, Buffer.from([0, 0, 0, 1, 0])), ErrorCode.protocol],
-    ['a window wider by 0', (p) => p.window(1, 0), ErrorCode.protocol],
-    ['a window over its maximum', (p) => p.window(1, 0x7fffffff), ErrorCode.flowControl],
-  ])('%s ends the stream alone', async (_what, act, code) => {
+    ['a window increment of 0', (p) => p.window(1, 0), ErrorCode.protocol],
+    ['a window above the maximum', (p) => p.window(1, 0x7fffffff), ErrorCode.flowControl],
+  ])('%s resets only the stream', async (_what, act, code) => {
     const server = serve();
     server.peer.request(1, REQUEST);
     act(server.peer);
@@ -305,15 +305,15 @@ describe('6: frames of a wrong form', () => {
   });
 });
 
-describe('a client hears of a malformed response as of a reset', () => {
+describe('a client reports a malformed response as a reset', () => {
   test.each<[string, HeaderList, number, boolean]>([
     ['a whole one', [':status', '200', 'content-type', 'application/grpc'], Flag.endHeaders, true],
     ['an interim one', [':status', '103'], Flag.endHeaders, true],
     ['no status', ['content-type', 'application/grpc'], Flag.endHeaders, false],
-    ['a status in words', [':status', 'ok'], Flag.endHeaders, false],
-    ['the pseudo-header of a request', [':status', '200', ':path', '/'], Flag.endHeaders, false],
+    ['a non-numeric status', [':status', 'ok'], Flag.endHeaders, false],
+    ['a request pseudo-header', [':status', '200', ':path', '/'], Flag.endHeaders, false],
     ['a connection header', [':status', '200', 'connection', 'close'], Flag.endHeaders, false],
-    ['an end before the data it promises', [':status', '200', 'content-length', '3'], WHOLE, false],
+    ['an end before content-length is reached', [':status', '200', 'content-length', '3'], WHOLE, false],
   ])('%s', async (_what, fields, flags, isRight) => {
     const peer = new RawPeer();
     const connection = new Http2Connection(peer.socket, { role: 'client', closed() {} });

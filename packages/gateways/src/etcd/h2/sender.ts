@@ -11,28 +11,28 @@ import {
   WINDOW_MAX_BYTES,
 } from './protocol.ts';
 
-/** While more than this waits in the socket, streams hold their data back. */
+/** Streams stop sending while more than this is buffered for the socket. */
 export const BACKLOG_PAUSE_BYTES: number = 1024 * 1024;
-/** A stream's share of one round while several wait for the connection's window. */
+/** The bytes that each stream may send per round when several compete for the connection window. */
 const ROUND_BYTES = 64 * 1024;
 const NO_FIELDS: HeaderList = [];
 
-/** What sending needs of a stream. */
+/** The view of a stream that `Sender` needs. */
 export interface SendingStream {
   readonly id: number;
-  /** Bytes the peer lets it send; negative after it lowered its settings. */
+  /** The stream's send window in bytes. It can be negative after the peer lowers its initial window size. */
   sendWindow: number;
   readonly queuedBytes: number;
   readonly closed: boolean;
-  /** Sends up to so many of the bytes that wait. True when none are left. */
+  /** Sends up to `bytesMax` queued bytes. Returns true if the queue is then empty. */
   pump(bytesMax: number): boolean;
 }
 
-/** The sending half of a connection: header blocks, data within the peer's windows, and who waits for them. */
+/** The sending half of a connection. It writes header blocks, applies flow control and schedules blocked streams. */
 export class Sender {
   readonly #output: Output;
   readonly encoder: HpackEncoder = new HpackEncoder();
-  /** Streams with data that waits for a window or for the socket, each in its turn. */
+  /** Streams whose data is waiting for a window or for the socket. They are served round-robin. */
   readonly #blocked = new Set<SendingStream>();
   #window = WINDOW_DEFAULT_BYTES;
 
@@ -55,7 +55,10 @@ export class Sender {
     }
   }
 
-  /** Sends as much of `data` as the windows allow and returns how much that was. With `end`, the last byte ends the stream. */
+  /**
+   * Sends as much of `data` as the windows allow, and returns the byte count. With `end`, the last byte ends the
+   * stream.
+   */
   data(stream: SendingStream, data: Buffer, end: boolean): number {
     const room = this.#output.backlogBytes > BACKLOG_PAUSE_BYTES ? 0 : Math.min(this.#window, stream.sendWindow);
     const total = Math.max(0, Math.min(room, data.length));
@@ -70,12 +73,12 @@ export class Sender {
     return total;
   }
 
-  /** An empty frame that ends the stream. */
+  /** Ends the stream with an empty DATA frame. */
   end(stream: SendingStream): void {
     this.#output.header(0, FrameType.data, Flag.endStream, stream.id);
   }
 
-  /** `stream` has data left that did not fit. */
+  /** Registers a stream that has queued data. */
   wait(stream: SendingStream): void {
     this.#blocked.add(stream);
   }
@@ -94,7 +97,7 @@ export class Sender {
     this.pump();
   }
 
-  /** Gives every waiting stream a share in turn, until all is sent or nothing moves. */
+  /** Serves the blocked streams round-robin until all data is sent or none of them can make progress. */
   pump(): void {
     let moved = true;
     while (moved && this.#blocked.size > 0) {
@@ -108,7 +111,7 @@ export class Sender {
     }
   }
 
-  /** Only this stream's window has opened. */
+  /** Resumes one stream after its window has grown. */
   pumpOne(stream: SendingStream): void {
     if (this.#blocked.has(stream) && stream.pump(WINDOW_MAX_BYTES)) this.#blocked.delete(stream);
   }

@@ -13,7 +13,11 @@ export function encodeSettings(entries: readonly SettingEntry[]): Buffer {
   return payload;
 }
 
-/** @throws ConnectionError for a value that the protocol rules out. Entries with unknown ids are kept: the caller ignores them. */
+/**
+ * Decodes a SETTINGS payload. Entries with unknown ids are returned too, and the caller ignores them.
+ *
+ * @throws ConnectionError for a value that the protocol forbids.
+ */
 export function decodeSettings(payload: Buffer): SettingEntry[] {
   if (payload.length % ENTRY_BYTES !== 0) {
     throw new ConnectionError(ErrorCode.frameSize, `SETTINGS of ${payload.length} bytes, expected a multiple of 6`);

@@ -1,14 +1,14 @@
 const RESETS_MAX = 1000;
 
-/** What became of the streams that are open no more, as far as a late frame on one of them has to be judged by it. */
+/** Remembers enough about closed streams to decide whether a late frame on one of them is a protocol error. */
 export class StreamIds {
-  /** The highest that the peer has opened. */
+  /** The highest stream id that the peer has opened. */
   lastPeerId = 0;
-  /** The streams between these two, which the peer left out last. */
+  /** The exclusive bounds of the most recent range of ids that the peer skipped. */
   #gapAfter = 0;
   #gapBefore = 0;
   readonly #resets = new Set<number>();
-  /** Of the streams up to here it is not known any more whether they were reset. */
+  /** For ids up to this one, it is no longer known whether the stream was reset. */
   #forgotten = 0;
 
   openedByPeer(id: number): void {
@@ -23,7 +23,7 @@ export class StreamIds {
     return id > this.#gapAfter && id < this.#gapBefore;
   }
 
-  /** This side has reset it: the peer may not know yet, so that what it still sends there is no fault. */
+  /** Records that we reset a stream. The peer may not know yet, so its further frames on that stream are tolerated. */
   reset(id: number): void {
     this.#resets.add(id);
     if (this.#resets.size <= RESETS_MAX) return;

@@ -3,48 +3,48 @@ import type { HeaderSet } from './hpack-encoder.ts';
 import { ErrorCode } from './protocol.ts';
 import type { Sender } from './sender.ts';
 
-/** Who uses a stream. Never called inside a call of its own on the same stream. */
+/** Receives the events of a stream. It is never called re-entrantly from its own call on the same stream. */
 export interface StreamListener {
-  /** Response headers or trailers. A server's listener hears only trailers: it was made from the headers. */
+  /** Receives response headers or trailers. On a server it receives only trailers: request headers go to `accept`. */
   headers(headers: HeaderList, ended: boolean): void;
-  /** Bytes lie where they came in, in `buffer` from `start` to `end`: copy what is kept for long. */
+  /** Receives data, in the input buffer `buffer` from `start` to `end`. Copy any bytes that are kept for long. */
   data(buffer: Buffer, start: number, end: number, ended: boolean): void;
-  /** The stream is over before its time: reset by the peer, or the connection was lost. The last call. */
+  /** The peer reset the stream, or the connection was lost. No further callbacks follow. */
   reset(code: number): void;
-  /** Everything sent has left, after `congested` was true. */
+  /** The send queue has emptied after `congested` was true. */
   drained(): void;
 }
 
-/** What a stream needs of its connection besides sending. */
+/** The connection operations that a stream needs, apart from sending. */
 export interface StreamHost {
   readonly role: 'server' | 'client';
   sendReset(stream: Http2Stream, code: number): void;
-  /** Gives the peer back the room that the stream has taken. */
+  /** Replenishes the peer's window for this stream with a WINDOW_UPDATE. */
   credit(stream: Http2Stream): void;
-  /** Both sides have ended, or the stream was reset. */
+  /** Removes a stream that both sides have ended, or that was reset. */
   forget(stream: Http2Stream): void;
 }
 
-/** More than this waiting in one stream makes it `congested`. */
+/** A stream is `congested` once its send queue exceeds this size. */
 const CONGESTED_BYTES = 64 * 1024;
 
-/** One HTTP/2 stream: its two halves, its windows, and what waits for the peer to open them. */
+/** One HTTP/2 stream, with its state in each direction, its flow-control windows and its send queue. */
 export class Http2Stream {
   readonly id: number;
   readonly #host: StreamHost;
   readonly #sender: Sender;
   listener: StreamListener | undefined;
-  /** Bytes the peer lets us send; negative after it lowered its settings. */
+  /** The send window in bytes. It can be negative after the peer lowers its initial window size. */
   sendWindow: number;
-  /** Bytes received and not yet given back to the peer's window. */
+  /** Bytes received since the last WINDOW_UPDATE for this stream. */
   received = 0;
-  /** Bytes that the peer's `content-length` still promises; −1 when it promised nothing. */
+  /** Bytes still expected according to the peer's `content-length`, or −1 if it sent none. */
   bodyLeft = -1;
-  /** Client: the response has begun, and only trailers can follow. */
+  /** Client only: the response headers have arrived, so any further headers are trailers. */
   answered = false;
   remoteEnded = false;
   localEnded = false;
-  /** Over before its time: reset by either side, or lost with the connection. */
+  /** The stream was aborted: reset by either side, or lost with the connection. */
   closed = false;
   #held = false;
   #queue: Buffer[] = [];
@@ -60,7 +60,7 @@ export class Http2Stream {
     this.sendWindow = sendWindow;
   }
 
-  /** The peer takes less than is sent. `drained` follows. */
+  /** True while the peer is not keeping up with the data sent. The listener's `drained` is called when it has. */
   get congested(): boolean {
     return this.#congested;
   }
@@ -77,13 +77,13 @@ export class Http2Stream {
     this.#sender.headers(this, set, more, false);
   }
 
-  /** Sends the bytes as soon as the windows allow; they must not be changed afterwards. */
+  /** Sends the bytes as soon as flow control allows. The caller must not modify them afterwards. */
   data(data: Buffer): void {
     if (this.#finished() || data.length === 0) return;
     this.#queueOrSend(data);
   }
 
-  /** `data` and then the end of this side, without trailers. */
+  /** Sends `data` and ends this side of the stream without trailers. */
   dataAndEnd(data: Buffer): void {
     if (this.#finished()) return;
     this.#ending = true;
@@ -91,7 +91,7 @@ export class Http2Stream {
     if (this.#queue.length === 0 && !this.localEnded) this.#ended(data.length === 0);
   }
 
-  /** Ends this side with trailers, or with headers and nothing else when none were sent before. */
+  /** Ends this side with a header block: trailers, or a headers-only response if no headers were sent before. */
   end(set: HeaderSet, more?: HeaderList): void {
     if (this.#finished()) return;
     this.#ending = true;
@@ -116,7 +116,7 @@ export class Http2Stream {
     this.#sender.headers(this, set, more, true);
     this.localEnded = true;
     if (this.remoteEnded) this.#host.forget(this);
-    // The answer is complete: the rest of the request is not wanted (RFC 9113, section 8.1).
+    // The response is complete, so tell the client to stop sending the request (RFC 9113, section 8.1).
     else if (this.#host.role === 'server') this.reset(ErrorCode.none);
   }
 
@@ -126,7 +126,7 @@ export class Http2Stream {
     if (this.remoteEnded) this.#host.forget(this);
   }
 
-  /** Sends what waits, up to `limit` bytes. True when nothing waits any more. */
+  /** Sends up to `limit` queued bytes. Returns true if the queue is then empty. */
   pump(limit: number): boolean {
     let budget = limit;
     while (this.#queue.length > 0 && budget > 0) {
@@ -142,7 +142,7 @@ export class Http2Stream {
     }
     if (this.#queue.length > 0) return false;
     this.#flushed();
-    // The listener may have sent more at once.
+    // The listener may have queued more data from `drained`.
     return this.#queue.length === 0;
   }
 
@@ -157,7 +157,7 @@ export class Http2Stream {
     }
   }
 
-  /** Stops giving the peer room to send: back-pressure on what it sends. What is under way still arrives. */
+  /** Applies backpressure by no longer replenishing the peer's window. Data in flight still arrives. */
   hold(): void {
     this.#held = true;
   }
@@ -167,7 +167,7 @@ export class Http2Stream {
     if (!this.closed && !this.remoteEnded) this.#host.credit(this);
   }
 
-  /** Ends the stream in both directions at once. The listener hears nothing more. */
+  /** Aborts the stream in both directions. The listener receives no further callbacks. */
   reset(code: number): void {
     if (this.closed || (this.localEnded && this.remoteEnded)) return;
     this.#host.sendReset(this, code);
@@ -175,7 +175,7 @@ export class Http2Stream {
     this.#host.forget(this);
   }
 
-  /** The peer or the connection has ended it. */
+  /** Called when the peer has reset the stream or the connection has closed. */
   lost(code: number): void {
     if (this.closed) return;
     const { listener } = this;

@@ -26,13 +26,15 @@ const number = (value: number): Buffer => {
   return bytes;
 };
 
-/** The other end of a connection under test, frame by frame: says exactly what it is told to, keeps what it hears. */
+/**
+ * A scripted peer for a connection under test. It sends exactly the frames it is given and records those it receives.
+ */
 export class RawPeer {
-  /** Give this to the connection under test. */
+  /** The socket to pass to the connection under test. */
   readonly socket: Duplex;
   readonly frames: Frame[] = [];
   readonly encoder = new HpackEncoder();
-  /** While false, what the connection writes is not taken. */
+  /** While false, the peer does not read, so the connection's writes block. */
   reading = true;
   ended = false;
   #waiting: (() => void) | undefined;
@@ -44,7 +46,7 @@ export class RawPeer {
     this.socket = new Duplex({
       read() {},
       write: (chunk: Buffer, _encoding, done) => {
-        // A client under test says it first, in one piece.
+        // A client under test sends the preface first, in one chunk.
         const isFirst = chunk.subarray(0, PREFACE.length).equals(PREFACE);
         this.#reader.push(isFirst ? chunk.subarray(PREFACE.length) : chunk);
         if (this.reading) done();
@@ -85,7 +87,7 @@ export class RawPeer {
     this.send(FrameType.rstStream, 0, id, number(code));
   }
 
-  /** Lets everything that has been said be heard and answered. */
+  /** Waits until both sides have processed everything sent so far. */
   async settle(): Promise<void> {
     for (let i = 0; i < 6; i++) await new Promise((resolve) => setImmediate(resolve));
   }

@@ -1,14 +1,14 @@
-/** With more bytes than this, nothing is read from a connection until half of them are answered. */
+/** Above this many request bytes in flight, the connection stops reading until the total has fallen to half. */
 const MAX_BYTES = 32 * 1024 * 1024;
 
-/** The requests of one connection that are being carried out. */
+/** Tracks the requests of one connection that are being handled. */
 export class Work {
   requests = 0;
   bytes = 0;
-  /** Nothing more should be read. */
+  /** True while the connection should not read more requests. */
   isTooMuch = false;
 
-  /** A request of so many bytes has begun (+1), or ended (−1). */
+  /** Counts a request of the given size that has started (+1) or finished (−1). */
   count(change: 1 | -1, bytes: number): void {
     this.requests += change;
     this.bytes += change * bytes;

@@ -1,4 +1,4 @@
-/** What the alerts ask for that are published with etcd (contrib/mixin), by the names of its metrics. */
+/** The metrics used by the alerts that are published with etcd (contrib/mixin). */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,12 +24,12 @@ const READ_BY_ALERTS: readonly string[] = [
   'grpc_server_handling_seconds_bucket',
 ];
 
-/** With the reason, which `docs/cluster/etcd-compatibility.md` gives too. */
+/** Metrics that do not apply to Quorate, with the reason. See also `docs/cluster/etcd-compatibility.md`. */
 const WITHOUT_A_MEANING: Readonly<Record<string, string>> = {
-  etcd_disk_backend_commit_duration_seconds_bucket: 'there is no database file beside the log',
+  etcd_disk_backend_commit_duration_seconds_bucket: 'there is no backend database',
 };
 
-test('every metric that etcd’s alerts read is served, or has no meaning here', async () => {
+test('every applicable metric that etcd’s alerts use is served', async () => {
   const env = createNodeEnv({ log: { level: 'error' } });
   const directory = await mkdtemp(join(tmpdir(), 'quorate-alerts-'));
   const listen = { host: '127.0.0.1', port: 0 };

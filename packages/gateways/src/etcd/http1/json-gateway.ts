@@ -15,7 +15,7 @@ import { after, endOfTurn } from '../timers.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { httpStatusOf } from './routes.ts';
 
-/** Base64 makes bytes a third longer. */
+/** The maximum length of a JSON request. Base64 makes binary fields a third longer. */
 const lengthMax = (messageMaxBytes: number): number => Math.ceil((messageMaxBytes * 4) / 3) + 1024;
 
 class HttpContext implements CallContext {
@@ -25,7 +25,7 @@ class HttpContext implements CallContext {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
 
-  /** @throws GrpcError for a deadline that is none. */
+  /** @throws GrpcError if the `Grpc-Timeout` header is invalid. */
   constructor(request: IncomingMessage, response: ServerResponse) {
     this.#request = request;
     this.#response = response;
@@ -35,7 +35,7 @@ class HttpContext implements CallContext {
     this.timeoutMs = parseGatewayTimeout(String(timeout));
     if (this.timeoutMs === undefined) throw new GrpcError(GrpcCode.invalidArgument, `invalid grpc-timeout: ${timeout}`);
   }
-  /** Metadata are headers, with or without the prefix that the gateway gives them. */
+  /** Reads metadata from the HTTP headers, with or without grpc-gateway's `Grpc-Metadata-` prefix. */
   metadata(name: string): string | undefined {
     const { headers } = this.#request;
     const value = headers[`grpc-metadata-${name}`] ?? headers[name];
@@ -103,7 +103,7 @@ class JsonCall {
   }
 
   async #answer<Q, A>(method: UnaryMethod<Q, A>, request: Q): Promise<void> {
-    // The core may be quicker than a timer.
+    // Fail a deadline under 1 ms here, because the core could respond before a timer fires.
     if ((this.#context.timeoutMs ?? 1) < 1) return this.#giveUp();
     try {
       this.#options.admit?.(this.#context);
@@ -123,7 +123,7 @@ class JsonCall {
     const stream: ServerStream<A> = {
       context: this.#context,
       send: (message) => {
-        // The method hears only later that it is over, and writing after the end is an error that nobody would catch.
+        // The method learns of the end asynchronously, and a write after the end would raise an uncaught error.
         if (response.writableEnded) return;
         response.write(`${JSON.stringify({ result: toJson(method.response, message) })}\n`);
       },
@@ -152,7 +152,7 @@ class JsonCall {
     }
   }
 
-  /** Gives the JSON objects of the body to `take` until it has enough, then calls `ended`. */
+  /** Passes the JSON objects in the body to `take` until it returns `enough`. Calls `ended` at the end of the body. */
   #read(take: (json: Json) => 'enough' | 'more', ended: () => void): void {
     const request = this.#request;
     const splitter = new JsonSplitter(lengthMax(this.#options.messageMaxBytes));
@@ -170,7 +170,7 @@ class JsonCall {
     };
     request.on('data', (chunk: Buffer) => {
       guarded(() => {
-        // What follows is nobody's business, as in etcd.
+        // Like etcd, ignore the rest of the body.
         if (enough) return;
         for (const json of splitter.push(decoder.write(chunk))) enough ||= take(json as Json) === 'enough';
       });
@@ -198,12 +198,12 @@ class JsonCall {
   }
 }
 
-/** As it would have come over gRPC. */
+/** Returns the size that the message would have over gRPC. */
 function sizeOf<T>(type: MessageType<T>, message: T): number {
   return frame(type, message).length - PREFIX_BYTES;
 }
 
-/** The text of one object that has everything that the parts have, written a part per turn. */
+/** Merges the parts into the JSON text of one object, serialising one part per event loop iteration. */
 async function joined<T>(type: MessageType<T>, parts: Iterable<T>): Promise<string[]> {
   const single: Record<string, Json> = {};
   const lists = new Map<string, string[]>();

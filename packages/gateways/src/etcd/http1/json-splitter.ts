@@ -1,8 +1,11 @@
-/** An integer that may be too long for a number of JavaScript, or what looks like one within a string. */
+/** Matches an integer that may exceed JavaScript's safe range. It can also match inside a string, which is harmless. */
 const LONG_INTEGER = /[:,[]\s*-?\d{16}/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/gs;
 
-/** Long integers come out as strings, as which 64 bits may be written too: ids of leases and members must not be rounded. */
+/**
+ * Parses JSON, returning long integers as strings so that 64-bit lease and member ids are not rounded. Protobuf's JSON
+ * mapping accepts both forms.
+ */
 function parseExactly(text: string): unknown {
   if (!LONG_INTEGER.test(text)) return JSON.parse(text);
   return JSON.parse(
@@ -10,36 +13,36 @@ function parseExactly(text: string): unknown {
   );
 }
 
-/** The parser quotes what is around a mistake, which may be a password. */
+/** Parses JSON, replacing V8's errors that quote the input, because the input may contain a password. */
 function parse(text: string): unknown {
   try {
     return parseExactly(text);
   } catch (error) {
     if (!(error instanceof SyntaxError && error.message.endsWith('is not valid JSON'))) throw error;
-    throw new SyntaxError('the body is not valid JSON: are all texts in double quotes?');
+    throw new SyntaxError('the body is not valid JSON: check that all strings are in double quotes');
   }
 }
 
-/** Cuts a text that arrives in pieces into the JSON objects that it is a sequence of. */
+/** Splits text that arrives in chunks into a sequence of JSON objects. */
 export class JsonSplitter {
   readonly #maxLength: number;
   #text = '';
-  /** How far `#text` has been looked at. */
+  /** The offset up to which `#text` has been scanned. */
   #at = 0;
   #depth = 0;
   #inString = false;
 
-  /** `maxLength` bounds one object. */
+  /** `maxLength` is the maximum length of one object, in characters. */
   constructor(maxLength: number) {
     this.#maxLength = maxLength;
   }
 
-  /** True while an object has begun and not ended. `null` stands for none. */
+  /** True while an incomplete object is buffered. A body of `null` counts as empty. */
   get partial(): boolean {
     return !['', 'null'].includes(this.#text.trim());
   }
 
-  /** @throws SyntaxError for an object that is too long or no JSON. */
+  /** @throws SyntaxError if an object is too long or is not valid JSON. */
   push(piece: string): unknown[] {
     this.#text += piece;
     const out: unknown[] = [];
@@ -54,7 +57,7 @@ export class JsonSplitter {
     return out;
   }
 
-  /** Takes one character; true when it ends an object. */
+  /** Scans one character, and returns true if it closes a top-level object. */
   #closes(character: string): boolean {
     if (this.#inString) {
       if (character === '\\') this.#at += 1;

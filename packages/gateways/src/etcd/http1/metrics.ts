@@ -7,7 +7,9 @@ import { etcdMemberId } from '../protobuf/ids.ts';
 
 const STARTED_AT_SECONDS = (Date.now() - performance.now()) / 1000;
 
-/** Prometheus text with those of etcd's metrics that its own tools, its published alerts and usual dashboards read. */
+/**
+ * Returns, in Prometheus text format, the etcd metrics that etcd's tools, published alerts and common dashboards use.
+ */
 export function metricsText(
   core: Core,
   grpc: Pick<GrpcServerOptions, 'methods' | 'counts'>,
@@ -33,35 +35,35 @@ function serverMetrics({ status }: Core, etcdVersion: string): Metric[] {
   const isLearner = raft.configuration.learners.some((id) => Number(id) === memberId);
   return [
     one('gauge', 'etcd_server_has_leader', 'Whether a leader is known.', Number(raft.leader !== undefined)),
-    one('gauge', 'etcd_server_is_leader', 'Whether this member leads.', Number(raft.leader === memberId)),
-    one('gauge', 'etcd_server_is_learner', 'Whether this member has no vote.', Number(isLearner)),
+    one('gauge', 'etcd_server_is_leader', 'Whether this member is the leader.', Number(raft.leader === memberId)),
+    one('gauge', 'etcd_server_is_learner', 'Whether this member is a learner.', Number(isLearner)),
     one(
       'counter',
       'etcd_server_leader_changes_seen_total',
-      'Leaders that came to be known.',
+      'Leader changes that this member has seen.',
       status.leaderChanges ?? 0,
     ),
     one('gauge', 'etcd_server_proposals_committed_total', 'The commit index.', raft.commitIndex),
     one('gauge', 'etcd_server_proposals_applied_total', 'The applied index.', raft.appliedIndex),
-    one('gauge', 'etcd_server_proposals_pending', 'Writes under way.', status.writesPending ?? 0),
+    one('gauge', 'etcd_server_proposals_pending', 'Writes in flight.', status.writesPending ?? 0),
     one('counter', 'etcd_server_proposals_failed_total', 'Writes that failed.', status.writesFailed ?? 0),
     one('gauge', 'etcd_server_quota_backend_bytes', 'The quota in bytes.', status.quotaBytes),
-    one('gauge', 'etcd_mvcc_db_total_size_in_bytes', 'Bytes held.', status.sizeBytes),
+    one('gauge', 'etcd_mvcc_db_total_size_in_bytes', 'Size of the stored data in bytes.', status.sizeBytes),
     one('gauge', 'etcd_mvcc_db_total_size_in_use_in_bytes', 'Bytes in use.', status.sizeBytes),
-    // What dashboards from before etcd 3.4 ask for.
-    one('gauge', 'etcd_debugging_mvcc_db_total_size_in_bytes', 'Bytes held.', status.sizeBytes),
+    // The name used by dashboards written before etcd 3.4.
+    one('gauge', 'etcd_debugging_mvcc_db_total_size_in_bytes', 'Size of the stored data in bytes.', status.sizeBytes),
     one('gauge', 'etcd_debugging_mvcc_current_revision', 'The current revision.', status.revision),
-    one('gauge', 'etcd_debugging_mvcc_compact_revision', 'The last compaction.', status.compactRevision),
+    one('gauge', 'etcd_debugging_mvcc_compact_revision', 'The revision of the last compaction.', status.compactRevision),
     {
       name: 'etcd_server_version',
-      help: 'The version of etcd whose protocol is spoken.',
+      help: 'The etcd version reported to clients.',
       type: 'gauge',
       samples: [{ labels: { server_version: etcdVersion }, value: 1 }],
     },
   ];
 }
 
-/** Members are named as etcd's tools name them. */
+/** Returns the disk and peer network metrics. Members are labelled with their hexadecimal etcd ids. */
 function measured({ measured }: Core): Metric[] {
   if (measured === undefined) return [];
   const members = measured.members.map((member) => ({
@@ -69,12 +71,12 @@ function measured({ measured }: Core): Metric[] {
     labels: { To: etcdMemberId(member.id).toString(16) },
   }));
   return [
-    histogramMetric('etcd_disk_wal_fsync_duration_seconds', 'From a write to the log until it is on the disk.', [
+    histogramMetric('etcd_disk_wal_fsync_duration_seconds', 'Time from a log write until it is on disk.', [
       { histogram: measured.logWrites },
     ]),
     histogramMetric(
       'etcd_network_peer_round_trip_time_seconds',
-      'From a question to another member to its answer.',
+      'Round-trip time to another member.',
       members.map(({ labels, roundTrips }) => ({ labels, histogram: roundTrips })),
     ),
     {
@@ -91,7 +93,7 @@ function typeOf(method: Method): string {
   return method.asksOnce === true ? 'server_stream' : 'bidi_stream';
 }
 
-/** Calls that are not over are in neither: a watch counts when it ends. */
+/** Returns call counts and durations. Only completed calls are included, so a watch is counted when it ends. */
 function callMetrics({ methods, counts }: Pick<GrpcServerOptions, 'methods' | 'counts'>): Metric[] {
   const labelled = Array.from(methods, ([path, method]) => {
     const [, grpc_service = '', grpc_method = ''] = path.split('/');
@@ -106,8 +108,8 @@ function callMetrics({ methods, counts }: Pick<GrpcServerOptions, 'methods' | 'c
     return histogram === undefined ? [] : [{ labels, histogram }];
   });
   return [
-    { name: 'grpc_server_handled_total', help: 'Calls that have ended, by code.', type: 'counter', samples },
-    histogramMetric('grpc_server_handling_seconds', 'How long calls with one answer took.', times),
+    { name: 'grpc_server_handled_total', help: 'Completed calls, by status code.', type: 'counter', samples },
+    histogramMetric('grpc_server_handling_seconds', 'Duration of unary calls.', times),
   ];
 }
 
@@ -117,12 +119,12 @@ function processMetrics(): Metric[] {
   return [
     one('gauge', 'process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss()),
     one('counter', 'process_cpu_seconds_total', 'CPU time.', (user + system) / 1e6),
-    one('gauge', 'process_start_time_seconds', 'When the process started, since 1970.', STARTED_AT_SECONDS),
+    one('gauge', 'process_start_time_seconds', 'Start time of the process since the Unix epoch.', STARTED_AT_SECONDS),
     ...(files === undefined ? [] : [one('gauge', 'process_open_fds', 'Open file descriptors.', files)]),
   ];
 }
 
-/** Undefined where the system does not say it in this way. */
+/** Returns the number of open file descriptors, or undefined on systems without `/proc`. */
 function openFiles(): number | undefined {
   try {
     return readdirSync('/proc/self/fd').length;

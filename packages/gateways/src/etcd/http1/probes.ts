@@ -1,14 +1,20 @@
-/** `/livez` and `/readyz`, as etcd has them from 3.5.11 on and Kubernetes asks them: each check can be asked for by its name, and left out of the whole. */
+/**
+ * The `/livez` and `/readyz` probes of etcd 3.5.11 and later, which Kubernetes uses. Each check can be requested by
+ * name or excluded with `?exclude=`.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Core } from '@quorate/cluster/core';
 import { pathOf, queryOf } from '../../http/target.ts';
 
 const TIMEOUT_MS = 1000;
 
-/** Says why it fails; undefined when it passes. */
+/** Resolves to the reason for the failure, or to undefined if the check passes. */
 type Check = (core: Core) => Promise<string | undefined>;
 
-/** Of a key that need not exist. A linearizable one passes only while a majority answers. */
+/**
+ * Performs a test read and resolves to its error message, if any. The key need not exist. A linearizable read succeeds
+ * only if a majority responds.
+ */
 export function readFails(core: Core, serializable: boolean): Promise<string | undefined> {
   const request = { kind: 'range', key: Buffer.from('health'), countOnly: true } as const;
   return core.range(request, { timeoutMs: TIMEOUT_MS, ...(serializable && { serializable }) }).then(
@@ -30,7 +36,7 @@ const CHECKS: Readonly<Record<string, Readonly<Record<string, Check>>>> = {
   },
 };
 
-/** Answers a GET of one of those paths; false for any other. */
+/** Handles a GET of a probe path. Returns false for any other path. */
 export function answerProbe(core: Core, request: IncomingMessage, response: ServerResponse): boolean {
   const [, whole = '', name] = /^(\/livez|\/readyz)(?:\/(\w+))?$/.exec(pathOf(request.url ?? '')) ?? [];
   const all = CHECKS[whole];

@@ -1,4 +1,4 @@
-/** Where etcd's JSON gateway has the methods. All are POST. */
+/** Maps the paths of etcd's JSON gateway to gRPC methods. All of them use POST. */
 export const JSON_ROUTES: ReadonlyMap<string, string> = new Map([
   ['/v3/kv/range', '/etcdserverpb.KV/Range'],
   ['/v3/kv/put', '/etcdserverpb.KV/Put'],
@@ -53,7 +53,7 @@ export const JSON_ROUTES: ReadonlyMap<string, string> = new Map([
   ['/v3/election/resign', '/v3electionpb.Election/Resign'],
 ]);
 
-/** The HTTP status that stands for each gRPC code, by code, as in grpc-gateway. */
+/** The HTTP status for each gRPC status code, as in grpc-gateway. */
 const HTTP_STATUS: readonly number[] = [
   200, 408, 500, 400, 504, 404, 409, 403, 429, 412, 409, 400, 501, 500, 503, 500, 401,
 ];

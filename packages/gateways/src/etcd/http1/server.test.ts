@@ -25,7 +25,7 @@ const get = async (path: string, init?: RequestInit) => {
   return [response.status, JSON.parse(await response.text())];
 };
 
-test('/health is true only while a leader is known, nothing is wrong, and a read goes through', async () => {
+test('/health is true only with a leader, no fault and a successful read', async () => {
   expect(await get('/health')).toEqual([200, { health: 'true' }]);
   expect(fake.ranges[0]!.options).toEqual({ timeoutMs: 1000 });
   fake.onRange = () => Promise.reject(new CoreError('timed-out', 'no majority'));
@@ -36,7 +36,7 @@ test('/health is true only while a leader is known, nothing is wrong, and a read
   expect(await get('/health')).toEqual(failed('RAFT NO LEADER'));
 });
 
-test('clients are told the version of etcd that was chosen', async () => {
+test('reports the configured etcd version', async () => {
   const other = await startEtcdGateway(fake.core, { host: '127.0.0.1', port: 0, log, etcdVersion: '3.6.14' });
   const ask = async (path: string) => (await fetch(`http://127.0.0.1:${other.address.port}${path}`)).text();
   expect(JSON.parse(await ask('/version'))).toEqual({ etcdserver: '3.6.14', etcdcluster: '3.6.0' });
@@ -46,7 +46,7 @@ test('clients are told the version of etcd that was chosen', async () => {
     await expect(startEtcdGateway(fake.core, { ...other.address, log, etcdVersion })).rejects.toThrow('etcdVersion');
 });
 
-test('/livez and /readyz have the checks of etcd, by name, together, and but for some', async () => {
+test('/livez and /readyz run etcd’s checks individually, together, or with exclusions', async () => {
   const ask = async (path: string) => {
     const response = await fetch(base + path);
     return [response.status, await response.text()];
@@ -73,7 +73,7 @@ test('/livez and /readyz have the checks of etcd, by name, together, and but for
   expect((await ask('/livez/linearizable_read'))[0]).toBe(404);
 });
 
-test('an alarm fails /health unless it is excluded, and none fails what load balancers ask by gRPC', async () => {
+test('an alarm fails /health unless excluded, and never fails the gRPC health check', async () => {
   const raise = (...alarms: string[]) => {
     fake.alarms = alarms.map((alarm) => ({ alarm, memberId: 7 }));
   };
@@ -86,7 +86,7 @@ test('an alarm fails /health unless it is excluded, and none fails what load bal
   expect(await get('/health?exclude=NOSPACE&exclude=CORRUPT')).toEqual([200, { health: 'true' }]);
 });
 
-test('a member is healthy once the members’ list sends clients to it', async () => {
+test('a member is healthy once the member list contains its client URL', async () => {
   const clientUrl = 'http://db.example:2379';
   const other = await startEtcdGateway(fake.core, { host: '127.0.0.1', port: 0, log, clientUrl });
   const health = async () => (await fetch(`http://127.0.0.1:${other.address.port}/health`)).status;
@@ -97,7 +97,7 @@ test('a member is healthy once the members’ list sends clients to it', async (
   await other.close();
 });
 
-/** `fetch` keeps the headers that browsers set for itself. */
+/** Uses `node:http`, because `fetch` does not let callers set the headers that browsers control. */
 const raw = (path: string, headers: Record<string, string>, body = '{"key":"YQ=="}', method = 'POST') =>
   new Promise<{ status: number; headers: IncomingHttpHeaders; text: string }>((resolve, reject) => {
     const call = httpRequest(base + path, { method, headers }, (response) => {
@@ -111,7 +111,7 @@ const raw = (path: string, headers: Record<string, string>, body = '{"key":"YQ==
     call.end(body);
   });
 
-test('a page of another site writes nothing, whatever the path, and hears which setting would let it', async () => {
+test('rejects cross-site requests on every path, and names the setting that allows them', async () => {
   for (const path of ['/v3/kv/put', '/v3beta/kv/put', '/v3/kv/txn', '/health']) {
     for (const headers of [{ origin: 'http://pages.example' }, { host: 'pages.example' }, { origin: 'null' }]) {
       const { status, text } = await raw(path, headers as Record<string, string>);
@@ -122,7 +122,7 @@ test('a page of another site writes nothing, whatever the path, and hears which 
   expect((await raw('/v3/kv/put', { origin: base })).status).toBe(200);
 });
 
-test('a page that is allowed may ask, write and read the answer', async () => {
+test('an allowed origin passes the preflight, writes, and can read the response', async () => {
   const allowedSites = ['https://app.example'];
   const other = await startEtcdGateway(fake.core, { host: '127.0.0.1', port: 0, log, allowedSites });
   base = `http://127.0.0.1:${other.address.port}`;
@@ -140,12 +140,12 @@ test('a page that is allowed may ask, write and read the answer', async () => {
   );
 });
 
-test('an idle connection is kept', async () => {
+test('keeps an idle connection open', async () => {
   const { headers } = await raw('/v3/kv/range', { connection: 'keep-alive' });
   expect(Number(/^timeout=(\d+)$/.exec(String(headers['keep-alive']))?.[1])).toBeGreaterThan(86_400);
 });
 
-test('a deadline comes as a header, and one that is none is refused', async () => {
+test('reads the deadline from a header, and rejects a malformed one', async () => {
   const ask = async (timeout: string) => {
     const { status, text } = await raw('/v3/kv/range', { 'grpc-timeout': timeout });
     return [status, JSON.parse(text).message];
@@ -160,7 +160,7 @@ test('a deadline comes as a header, and one that is none is refused', async () =
   expect(await ask('20m')).toEqual([504, 'context deadline exceeded']);
 });
 
-test('a stream that fails says so in the words of etcd’s gateway', async () => {
+test('reports a stream failure in the format of etcd’s gateway', async () => {
   const headers = { 'grpc-timeout': '50m' };
   const { text } = await raw('/v3/watch', headers, '{"create_request":{"key":"YQ=="}}');
   const [created, error] = text.trim().split('\n');
@@ -173,19 +173,19 @@ test('a stream that fails says so in the words of etcd’s gateway', async () =>
   });
 });
 
-test('a request is the first object of a body, and null is an empty one', async () => {
+test('uses the first object of the body as the request, and treats null as an empty request', async () => {
   const { status } = await raw('/v3/kv/put', {}, '{"key":"YQ=="} {"key":"Yg=="} and more');
   expect([status, fake.writes.length]).toEqual([200, 1]);
   expect((await raw('/v3/maintenance/alarm', {}, 'null')).status).toBe(200);
 });
 
-test('paths and methods that do not exist say what does', async () => {
+test('errors for unknown paths and methods list the valid ones', async () => {
   expect(await get('/nope')).toEqual([404, expect.objectContaining({ error: expect.stringContaining('/metrics') })]);
   expect(await get('/v3/kv/put')).toEqual([405, expect.objectContaining({ error: '/v3/kv/put takes POST, not GET' })]);
   expect(await get('/health', { method: 'POST' })).toEqual([405, expect.anything()]);
 });
 
-test('a method that is not served hears which ones are', async () => {
+test('an unsupported HTTP method gets an Allow header', async () => {
   for (const [path, method, allowed] of [
     ['/health', 'POST', 'GET, HEAD'],
     ['/v3/kv/put', 'DELETE', 'POST'],
@@ -195,7 +195,7 @@ test('a method that is not served hears which ones are', async () => {
   }
 });
 
-test('a client that takes this server for its proxy is answered as any other', async () => {
+test('accepts an absolute-form request target, as sent to a proxy', async () => {
   const call = httpRequest({ port: gateway.address.port, path: `${base}/version`, agent: false });
   const status = await new Promise((resolve) => {
     call.on('response', (response) => resolve(response.resume().statusCode)).end();
@@ -203,33 +203,33 @@ test('a client that takes this server for its proxy is answered as any other', a
   expect(status).toBe(200);
 });
 
-test('the paths of earlier versions lead to the same methods', async () => {
+test('the paths of earlier API versions reach the same methods', async () => {
   const body = JSON.stringify({ key: 'YQ==' });
   expect((await get('/v3beta/kv/put', { method: 'POST', body }))[0]).toBe(200);
   expect(fake.writes.length).toBe(1);
 });
 
-test('a body above the limit is refused, an empty one is an empty request', async () => {
+test('rejects a body above the limit, and treats an empty body as an empty request', async () => {
   const body = JSON.stringify({ key: 'YQ==', value: 'A'.repeat(3_000_000) });
   expect(await get('/v3/kv/put', { method: 'POST', body })).toEqual([400, expect.objectContaining({ code: 3 })]);
   expect((await get('/v3/lease/leases', { method: 'POST' }))[0]).not.toBe(404);
 });
 
-test('a write above the limit of one is refused as over gRPC', async () => {
+test('rejects a write above the size limit, as gRPC does', async () => {
   const body = JSON.stringify({ key: 'YQ==', value: 'A'.repeat(2_200_000) });
   const said = { code: 3, message: 'etcdserver: request is too large' };
   expect(await get('/v3/kv/put', { method: 'POST', body })).toEqual([400, expect.objectContaining(said)]);
   expect(fake.writes).toEqual([]);
 });
 
-test('metadata come as headers', async () => {
+test('reads metadata from headers', async () => {
   fake.leader = undefined;
   const init = { method: 'POST', body: '{"key":"YQ=="}', headers: { 'grpc-metadata-hasleader': 'true' } };
   const said = { error: 'etcdserver: no leader', message: 'etcdserver: no leader', code: 14 };
   expect(await get('/v3/kv/range', init)).toEqual([503, said]);
 });
 
-test('a watch ends with its client', async () => {
+test('a watch ends when its client disconnects', async () => {
   const call = httpRequest(`${base}/v3/watch`, { method: 'POST' });
   call.on('error', () => {});
   call.write('{"create_request":{"key":"YQ=="}}');
@@ -238,7 +238,7 @@ test('a watch ends with its client', async () => {
   while (!fake.watchers[0]!.disposed) await new Promise((resolve) => setImmediate(resolve));
 });
 
-test('what the core has for a stream that has failed is dropped', async () => {
+test('drops the core’s messages for a stream that has failed', async () => {
   const call = httpRequest(`${base}/v3/watch`, { method: 'POST' });
   const text = new Promise<string>((resolve) => {
     call.on('response', (response) => {
@@ -265,13 +265,13 @@ test('what the core has for a stream that has failed is dropped', async () => {
   await closed;
 });
 
-test('a stream fails once, whatever else fails', async () => {
+test('a stream reports only its first failure', async () => {
   const body = '{"ID":"5"} {"ID":"6"}';
   expect((await get('/v3/lease/keepalive', { method: 'POST', body }))[0]).toBe(503);
   expect((await get('/health'))[0]).toBe(200);
 });
 
-test('objects are cut out of a text whatever the pieces', () => {
+test('splits a text into objects for any chunk boundaries', () => {
   const text = '{"a":"}{\\"","b":{"c":[1,{}]}} {"d":1}\n{}';
   for (let size = 1; size < text.length; size++) {
     const splitter = new JsonSplitter(100);
@@ -282,16 +282,16 @@ test('objects are cut out of a text whatever the pieces', () => {
   }
 });
 
-test('an object above the limit, or something else than an object, is refused', () => {
+test('rejects an oversized object or a value that is not an object', () => {
   expect(() => new JsonSplitter(5).push('{"a":12345')).toThrow(/more than 5 characters/);
   expect(() => new JsonSplitter(50).push('1 {"a":1}')).toThrow(SyntaxError);
 });
 
-test('what is no JSON is not repeated in the error', () => {
+test('does not quote invalid JSON in the error', () => {
   expect(() => new JsonSplitter(50).push('{"password":sesame}')).toThrow(/^the body is not valid JSON: [^"]*$/);
 });
 
-test('an answer with many keys is the same object as a small one, though it is not written in one go', async () => {
+test('a large range has the same JSON as a small one, although it is serialised in parts', async () => {
   const kvs = Array.from({ length: 5000 }, (_, i) => {
     const key = Buffer.from(`ä${i}`);
     return { key, value: Buffer.from(String(i)), createRevision: 2, modRevision: 2, version: 1, lease: 0 };
@@ -304,7 +304,7 @@ test('an answer with many keys is the same object as a small one, though it is n
   );
 });
 
-test('/metrics has what etcd’s published alerts ask for, with how calls ended', async () => {
+test('/metrics has the metrics of etcd’s published alerts, including call counts by status', async () => {
   await raw('/v3/kv/put', {}, '{"key":"YQ=="}');
   const client = await GrpcClient.connect(gateway.address);
   await client.unary(RANGE, { ...RANGE.request.create(), key: Buffer.from('a') });
@@ -332,7 +332,7 @@ test('/metrics has what etcd’s published alerts ask for, with how calls ended'
   expect(text).toMatch(/\{grpc_type="server_stream",[^}]*grpc_method="Snapshot",grpc_code="Unimplemented"\} 1/);
 });
 
-test('headers that never end are not waited for, however often a few bytes of them come', async () => {
+test('times out headers that trickle in without ending', async () => {
   const sites = { objectionTo: () => undefined } as never;
   const server = new Http1Server({
     core: fake.core,
@@ -356,7 +356,7 @@ test('headers that never end are not waited for, however often a few bytes of th
   server.closeAll();
 });
 
-test('integers of 64 bits keep all their digits, and nothing else changes', () => {
+test('preserves all digits of 64-bit integers, and changes nothing else', () => {
   const text = '{"ID": 7587869753155676421,"ids":[-9223372036854775807,5],"a\\":1234567890123456":0.1234567890123456}';
   expect(new JsonSplitter(200).push(text)).toEqual([
     { ID: '7587869753155676421', ids: ['-9223372036854775807', 5], 'a":1234567890123456': 0.1234567890123456 },

@@ -1,4 +1,4 @@
-/** What speaks HTTP/1.1 to the etcd port: health checks, version, metrics, and the JSON gateway. */
+/** The HTTP/1.1 side of the etcd port: health checks, version, metrics and the JSON gateway. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Core } from '@quorate/cluster/core';
@@ -14,9 +14,9 @@ import { answerProbe, readFails } from './probes.ts';
 import { JSON_ROUTES } from './routes.ts';
 
 const ETCD_ALARMS = { 'no-space': 'NOSPACE', corrupt: 'CORRUPT' } as const;
-/** While a request is under way. */
+/** How long a socket may be inactive while a request is in flight. */
 const INACTIVITY_TIMEOUT_MS = 120_000;
-/** For the headers of a request, also when they come a few bytes at a time. */
+/** The total time limit for receiving a request's headers, even if they trickle in. */
 const HEADERS_TIMEOUT_MS = 30_000;
 
 interface Http1Options {
@@ -25,14 +25,14 @@ interface Http1Options {
   readonly sites: Sites;
   readonly isHealthy: () => boolean;
   readonly etcdVersion: string;
-  /** Default 30,000. */
+  /** The time limit for receiving a request's headers. Default: 30,000 ms. */
   readonly headersTimeoutMs?: number;
 }
 
-/** Answers requests on connections that it is given. */
+/** Serves HTTP/1.1 on connections that the port has already accepted. */
 export class Http1Server {
   readonly #server: Server;
-  /** Every connection, with the requests that are being answered on it. */
+  /** The number of requests in flight on each connection. */
   readonly #sockets = new Map<Socket, number>();
 
   constructor(options: Http1Options) {
@@ -51,7 +51,7 @@ export class Http1Server {
     });
     this.#server.timeout = INACTIVITY_TIMEOUT_MS;
     this.#server.keepAliveTimeout = IDLE_TIMEOUT_MS;
-    // It listens nowhere itself, and looks at the time only once it does.
+    // Node.js starts enforcing `headersTimeout` on this event, and this server never calls `listen`.
     this.#server.emit('listening');
   }
 
@@ -60,7 +60,7 @@ export class Http1Server {
     if (active !== undefined) this.#sockets.set(socket, active + change);
   }
 
-  /** `head` is what was read from the socket already. */
+  /** Takes over a connection. `head` holds the bytes already read from it. */
   take(socket: Socket, head: Buffer): void {
     this.#sockets.set(socket, 0);
     socket.once('close', () => this.#sockets.delete(socket));
@@ -72,7 +72,7 @@ export class Http1Server {
     return this.#sockets.size;
   }
 
-  /** Closes the connections on which nothing is being answered. */
+  /** Closes the connections that have no request in flight. */
   closeIdle(): void {
     for (const [socket, active] of this.#sockets) if (active === 0) socket.destroy();
   }
@@ -89,7 +89,7 @@ function answer(options: Http1Options, request: IncomingMessage, response: Serve
   if (method === undefined) {
     plain(options, path, request, response);
   } else if (request.method === 'POST') {
-    // A stream may be silent for long, and so may somebody who waits for a lock.
+    // Streams and lock waits can be idle for a long time, so disable the inactivity timeout.
     if (method.kind === 'stream' || method.waits) request.socket.setTimeout(0);
     serveJson(request, response, method, options.grpc);
   } else {
@@ -100,7 +100,7 @@ function answer(options: Http1Options, request: IncomingMessage, response: Serve
 function plain(options: Http1Options, path: string, request: IncomingMessage, response: ServerResponse): void {
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     if (/^\/(health|version|metrics|livez|readyz)$/.test(path)) refuseMethod(request, response, path, 'GET, HEAD');
-    else refuse(response, 404, `nothing is at ${path}`);
+    else refuse(response, 404, `${path} not found`);
     return;
   }
   switch (path) {
@@ -119,13 +119,13 @@ function plain(options: Http1Options, path: string, request: IncomingMessage, re
       return;
     default:
       if (answerProbe(options.core, request, response)) return;
-      refuse(response, 404, `nothing is at ${path}: there are /health, /livez, /readyz, /version, /metrics and /v3/…`);
+      refuse(response, 404, `${path} not found: try /health, /livez, /readyz, /version, /metrics or /v3/…`);
   }
 }
 
 /**
- * As etcd: an alarm fails it, unless `?exclude=NOSPACE` (or `CORRUPT`) says that it is not asked about. With `?serializable=true` it is about this member, and
- * not about its cluster.
+ * Handles `/health`. As in etcd, an alarm fails the check unless it is excluded with `?exclude=NOSPACE` or `CORRUPT`.
+ * `?serializable=true` checks only this member, so it does not need a leader.
  */
 async function answerHealth(
   { core, isHealthy }: Http1Options,
@@ -148,7 +148,7 @@ async function answerHealth(
   else sendJson(response, 503, { health: 'false', reason });
 }
 
-/** With the gRPC code that grpc-gateway gives for it. */
+/** The gRPC status code that grpc-gateway reports with each HTTP status. */
 const CODE_OF = {
   400: GrpcCode.invalidArgument,
   403: GrpcCode.permissionDenied,

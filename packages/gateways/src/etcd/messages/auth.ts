@@ -63,7 +63,7 @@ export const AuthRoleListResponse: MessageType<AuthRoleListResponse> = message('
   roles: stringList(2),
 });
 
-/** By the number of their type. */
+/** Permission type names, indexed by their enum value. */
 export const PERMISSION_TYPES: readonly string[] = ['READ', 'WRITE', 'READWRITE'];
 
 export interface Permission {

@@ -9,7 +9,7 @@ import * as lock from './lock.ts';
 import * as maintenance from './maintenance.ts';
 import * as watch from './watch.ts';
 
-/** Every message type there is, by its name in the `.proto` files. */
+/** All message types, by their names in the `.proto` files. */
 export const CATALOGUE: ReadonlyMap<string, MessageType<object>> = new Map(
   [kv, watch, lease, cluster, maintenance, auth, health, lock, election]
     .flatMap((module): unknown[] => Object.values(module))

@@ -58,11 +58,11 @@ function describeTable(field: Field): unknown {
   };
 }
 
-test('every message of the .proto files has a table and every table a message', () => {
+test('the .proto files and the field tables define the same messages', () => {
   expect([...CATALOGUE.keys()].sort()).toEqual([...declared.keys()].sort());
 });
 
-test('every table has the fields of its message, in order of their numbers', () => {
+test('every table has the fields of its message, in field number order', () => {
   for (const [name, type] of declared) {
     const fields = [...type.fieldsArray].sort((a, b) => a.id - b.id);
     expect([name, CATALOGUE.get(name)!.fields.map(describeTable)]).toEqual([name, fields.map(describeDeclared)]);
@@ -75,7 +75,7 @@ const int64 = fc.oneof(
   fc.constantFrom(2 ** 31, 2 ** 32 - 1, 2 ** 32, -(2 ** 31), Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER),
 );
 
-/** A message as ours, with all the fields that its table has. */
+/** Generates a message with every field of its table. */
 function arbitrary(type: MessageType<object>, depth: number): fc.Arbitrary<object> {
   const groups = new Map<string, string[]>();
   for (const { oneof, name } of type.fields)
@@ -130,7 +130,7 @@ function encode(type: MessageType<object>, message: object): Buffer {
 
 describe('against protobufjs', () => {
   for (const [name, type] of CATALOGUE) {
-    test(`${name}: what one writes the other reads`, () => {
+    test(`${name} round-trips in both directions`, () => {
       fc.assert(
         fc.property(arbitrary(type, 3), (message) => {
           const ours = encode(type, message);

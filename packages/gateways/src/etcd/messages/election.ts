@@ -6,7 +6,7 @@ import { type HeaderOnly, KeyValue, ResponseHeader } from './kv.ts';
 
 export interface LeaderKey {
   readonly name: Uint8Array;
-  /** Exists as long as its owner leads or wants to. */
+  /** The candidate's key, which exists while it is campaigning or is the leader. */
   readonly key: Uint8Array;
   /** The revision that created the key. */
   readonly rev: number;
@@ -21,7 +21,7 @@ export const LeaderKey: MessageType<LeaderKey> = message('LeaderKey', {
 
 export interface CampaignRequest {
   readonly name: Uint8Array;
-  /** 0 for one of its own, of a minute. */
+  /** The lease for the candidate's key. With 0, the server grants a 60-second lease. */
   readonly lease: number;
   readonly value: Uint8Array;
 }

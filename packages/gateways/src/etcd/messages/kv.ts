@@ -142,7 +142,7 @@ export const DeleteRangeResponse: MessageType<DeleteRangeResponse> = message('De
 export const COMPARE_RESULTS: readonly string[] = ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'];
 export const COMPARE_TARGETS: readonly string[] = ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'];
 
-/** At most one of `version` … `lease` is set: the operand. None set means zero. */
+/** A transaction condition. The operand is in at most one of the fields `version` to `lease`, and defaults to zero. */
 export interface Compare {
   readonly result: number;
   readonly target: number;
@@ -223,7 +223,7 @@ export const CompactionRequest: MessageType<CompactionRequest> = message('Compac
   physical: bool(2),
 });
 
-/** Also the answer of every method that has nothing else to say. */
+/** A response that contains only the header. */
 export interface HeaderOnly {
   readonly header: ResponseHeader | undefined;
 }

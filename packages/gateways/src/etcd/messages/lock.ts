@@ -6,14 +6,14 @@ import { type HeaderOnly, ResponseHeader } from './kv.ts';
 
 export interface LockRequest {
   readonly name: Uint8Array;
-  /** 0 for one of its own, of a minute. */
+  /** The lease for the lock's key. With 0, the server grants a 60-second lease. */
   readonly lease: number;
 }
 export const LockRequest: MessageType<LockRequest> = message('LockRequest', { name: bytes(1), lease: leaseId(2) });
 
 export interface LockResponse {
   readonly header: ResponseHeader | undefined;
-  /** Exists as long as the lock is held. */
+  /** The holder's key, which exists as long as the lock is held. */
   readonly key: Uint8Array;
 }
 export const LockResponse: MessageType<LockResponse> = message('LockResponse', {

@@ -1,4 +1,6 @@
-/** The vocabulary of field tables: `{ key: bytes(1), lease: int64(3), prevKv: optional(2, KeyValue) }`. */
+/**
+ * Field constructors for message tables, such as `{ key: bytes(1), limit: int64(3), prevKv: embedded(2, KeyValue) }`.
+ */
 import type { FieldSpec, FieldType, MessageType } from './message.ts';
 import { type Reader, WireType } from './reader.ts';
 import type { Writer } from './writer.ts';
@@ -69,7 +71,7 @@ export const string = (number: number, protoName?: string): FieldSpec<string> =>
 export const enumeration = (number: number, names: readonly string[], protoName?: string): FieldSpec<number> =>
   spec(number, { ...INT, kind: 'enum', names }, protoName);
 
-/** Takes the message's type lazily when it is declared later in its file. */
+/** A message type, or a function that returns one that is declared later in its file. */
 type MessageOf<T> = MessageType<T> | (() => MessageType<T>);
 const typeOf = <T>(of: MessageOf<T>): (() => MessageType<T>) => (typeof of === 'function' ? of : () => of);
 
@@ -128,13 +130,16 @@ function present<V>(type: FieldType<V>, forced: (writer: Writer, value: V) => vo
 const PRESENT_INT = present(INT, (writer, value) => writer.varint(value));
 const PRESENT_BYTES = present(BYTES, (writer, value) => writer.bytes(value));
 
-/** Scalars of a oneof: written even when they have the default value. */
+/** A scalar alternative of a oneof. It is written even if it has the default value. */
 export const oneofInt64 = (number: number, group: string): FieldSpec<number | undefined> =>
   spec(number, PRESENT_INT, undefined, group);
 export const oneofBytes = (number: number, group: string): FieldSpec<Uint8Array | undefined> =>
   spec(number, PRESENT_BYTES, undefined, group);
 
-/** Reading appends to a fresh array, so the shared empty one stays empty. */
+/**
+ * Builds a repeated field type. The first element read starts a new array, so the shared empty default is never
+ * modified.
+ */
 function listType<V>(
   element: FieldType<V>,
   read: (reader: Reader) => V,
@@ -197,7 +202,7 @@ export const bytesList = (number: number, protoName?: string): FieldSpec<readonl
 export const stringList = (number: number, protoName?: string): FieldSpec<readonly string[]> =>
   spec(number, STRING_LIST, protoName);
 
-/** Read packed or not; written unpacked, which every reader must accept. */
+/** A repeated enum. Both packed and unpacked input is accepted. Output is unpacked, which every parser must accept. */
 export function enumerationList(number: number, names: readonly string[]): FieldSpec<readonly number[]> {
   const list = listType<number>(
     { ...INT, kind: 'enum', names },

@@ -1,4 +1,7 @@
-/** Ids that are something else here than what etcd's clients see, 64 bits long: translated as they are read and written, so that nobody else has to. */
+/**
+ * Field types for member and lease ids. etcd's clients see 64-bit integers, while the core uses JavaScript numbers. The
+ * codec converts between them so that no other code has to.
+ */
 import { exactLeaseId, leaseIdOf } from '@quorate/cluster/core';
 import type { FieldSpec, FieldType } from './message.ts';
 import { type Reader, WireType } from './reader.ts';
@@ -8,8 +11,8 @@ const TWO_32 = 4294967296;
 const TOP_BIT = 1n << 63n;
 
 /**
- * Members have ids of at most 53 bits here. etcd's have all 64, and its tools show 16 hexadecimal digits, on which scripts rely. So clients see them with the
- * highest bit set, and may leave it out.
+ * Quorate's member ids have at most 53 bits. etcd's have 64, and scripts rely on its tools printing 16 hexadecimal
+ * digits. Ids are therefore sent with the highest bit set, and accepted with or without it.
  */
 const MEMBER: FieldType<number> = {
   kind: 'uint',
@@ -25,7 +28,9 @@ const MEMBER: FieldType<number> = {
   },
 };
 
-/** What is no id of ours stays as it is, rounded. */
+/**
+ * Returns the id that etcd clients see for a member. 0 and values too large to be a member id are returned unchanged.
+ */
 export function etcdMemberId(id: number): bigint {
   return id === 0 || id > Number.MAX_SAFE_INTEGER ? BigInt(id) : BigInt(id) | TOP_BIT;
 }
@@ -43,7 +48,7 @@ function readMember(reader: Reader): number {
   return reader.uint64();
 }
 
-/** Negative ids, which no lease has, stay as they are. */
+/** A lease id. Negative ids, which no lease can have, pass through unchanged. */
 const LEASE: FieldType<number> = {
   kind: 'int',
   wireType: WireType.varint,
@@ -75,7 +80,7 @@ function writeLease(writer: Writer, id: number): void {
   writer.varint64(Number(exact & 0xffffffffn), Number(exact >> 32n));
 }
 
-/** One of a oneof: written even when it is 0. */
+/** A lease id in a oneof. It is written even if it is 0. */
 const PRESENT_LEASE: FieldType<number | undefined> = {
   ...(LEASE as FieldType<number | undefined>),
   absent: undefined,

@@ -9,7 +9,7 @@ import { WatchResponse } from '../messages/watch.ts';
 import { fromJson, toJson } from './json.ts';
 
 describe('to JSON', () => {
-  test('64-bit integers are strings, bytes base64, enums names, and defaults are left out', () => {
+  test('writes 64-bit integers as strings, bytes as base64 and enums as names, and omits defaults', () => {
     const kv = {
       key: Buffer.from('foo'),
       value: Buffer.from([0xfb, 0xff]),
@@ -55,19 +55,19 @@ describe('to JSON', () => {
     });
   });
 
-  test('a set alternative of a oneof stays even when it is zero', () => {
+  test('keeps the selected alternative of a oneof even if it is zero', () => {
     expect(toJson(Compare, { ...Compare.create(), version: 0 })).toEqual({ version: '0' });
   });
 });
 
 describe('ids', () => {
-  test('members have 16 hexadecimal digits, and are found without the first, too', () => {
+  test('member ids have 16 hexadecimal digits, and are also accepted without the top bit', () => {
     expect(toJson(MemberRemoveRequest, { id: 0x15b7 })).toEqual({ ID: String(0x80000000000015b7n) });
     for (const ID of [String(0x80000000000015b7n), String(0x15b7)])
       expect(fromJson(MemberRemoveRequest, { ID })).toEqual({ id: 0x15b7 });
   });
 
-  test('leases have up to 63 bits', () => {
+  test('lease ids have up to 63 bits', () => {
     const ID = '7587862094211289348';
     const request = fromJson(LeaseRevokeRequest, { ID });
     expect(request).toEqual({ id: leaseIdOf(BigInt(ID)) });
@@ -76,7 +76,7 @@ describe('ids', () => {
 });
 
 describe('from JSON', () => {
-  test('names come as in the .proto file or in camel case, integers as strings or numbers, enums as names or numbers', () => {
+  test('accepts .proto or camelCase names, integers as strings or numbers, and enums as names or numbers', () => {
     const expected = {
       ...RangeRequest.create(),
       key: Buffer.from('foo'),
@@ -92,23 +92,23 @@ describe('from JSON', () => {
 
   const refused: [string, Parameters<typeof fromJson>[1], RegExp][] = [
     ['bytes that are not base64', { key: '***' }, /PutRequest\.key: expected base64, got "\*\*\*"/],
-    ['bytes of both alphabets', { key: '+/-_' }, /PutRequest\.key: expected base64/],
-    ['a text with a space in it', { key: 'Zm9v Zm9v' }, /PutRequest\.key: expected base64/],
+    ['base64 that mixes both alphabets', { key: '+/-_' }, /PutRequest\.key: expected base64/],
+    ['base64 with a space', { key: 'Zm9v Zm9v' }, /PutRequest\.key: expected base64/],
     ...['Z', 'Zm9vY', 'Zg=', 'Zm9v=', 'Zm9=v', 'Zg==Zg==', '=', '===='].map(
       (key): [string, Parameters<typeof fromJson>[1], RegExp] => [
-        `base64 cut short or put together wrongly (${key})`,
+        `truncated or badly padded base64 (${key})`,
         { key },
         /PutRequest\.key: expected base64, got "/,
       ],
     ),
     ['an integer of 65 bits', { lease: '9223372036854775808' }, /PutRequest\.lease: expected a signed 64-bit integer/],
-    ['a number without end', { lease: 1e300 }, /PutRequest\.lease: expected an integer/],
+    ['a huge number', { lease: 1e300 }, /PutRequest\.lease: expected an integer/],
     ['an integer with a fraction', { lease: 1.5 }, /PutRequest\.lease: expected an integer, got 1\.5/],
-    ['a truth value in words', { prev_kv: 'yes' }, /PutRequest\.prev_kv: expected true or false/],
-    ['something that is no object', [1], /PutRequest: expected a JSON object/],
+    ['a boolean given as a string', { prev_kv: 'yes' }, /PutRequest\.prev_kv: expected true or false/],
+    ['a value that is not an object', [1], /PutRequest: expected a JSON object/],
   ];
   for (const [name, json, reason] of refused) {
-    test(`${name} is refused`, () => expect(() => fromJson(PutRequest, json)).toThrow(reason));
+    test(`rejects ${name}`, () => expect(() => fromJson(PutRequest, json)).toThrow(reason));
   }
 
   test.each([
@@ -119,19 +119,19 @@ describe('from JSON', () => {
     ['', ''],
   ])('base64 %j is %j', (key, text) => expect(Buffer.from(fromJson(PutRequest, { key }).key).toString()).toBe(text));
 
-  test('both alphabets of base64 are read', () => {
+  test('accepts both base64 alphabets', () => {
     expect(fromJson(PutRequest, { key: '+/8=', value: '-_8' })).toMatchObject({
       key: Buffer.from([0xfb, 0xff]),
       value: Buffer.from([0xfb, 0xff]),
     });
   });
 
-  test('fields that nobody knows are passed over, so that newer clients can ask older servers', () => {
+  test('ignores unknown fields, so that newer clients work with older servers', () => {
     const request = { key: 'Zm9v', newer: { deep: [1] }, ['__proto__']: 1 };
     expect(fromJson(PutRequest, request)).toEqual({ ...PutRequest.create(), key: Buffer.from('foo') });
   });
 
-  test('integers reach to the ends of their 64 bits', () => {
+  test('accepts integers up to the limits of their type', () => {
     expect(fromJson(PutRequest, { lease: '-9223372036854775808' }).lease).toBe(-(2 ** 63));
     expect(Object.is(fromJson(PutRequest, { lease: '-0' }).lease, 0)).toBe(true);
     expect(fromJson(MemberRemoveRequest, { ID: '18446744073709551615' }).id).toBe(2 ** 64);
@@ -140,6 +140,6 @@ describe('from JSON', () => {
   });
 });
 
-test('a password that is no string is not repeated in the error', () => {
+test('does not quote an invalid password in the error', () => {
   expect(() => fromJson(AuthenticateRequest, { password: 271828 })).toThrow(/password: expected a string, got \D+$/);
 });

@@ -1,4 +1,7 @@
-/** Protobuf's JSON mapping as etcd's gateway has it: names as in the `.proto` file, 64-bit integers as strings, defaults left out. */
+/**
+ * Protobuf's JSON mapping as etcd's gateway uses it: `.proto` field names, 64-bit integers as strings, defaults
+ * omitted.
+ */
 import { isBytes } from '@quorate/patterns/base';
 import type { Field, MessageType } from './message.ts';
 import { ProtobufError } from './reader.ts';
@@ -43,7 +46,7 @@ function elementToJson(field: Field, value: unknown): Json {
 
 const toBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** @throws ProtobufError naming the field that cannot be what it should be. */
+/** @throws ProtobufError if a field has an invalid value. The message names the field. */
 export function fromJson<T>(type: MessageType<T>, json: Json): T {
   if (json === null || typeof json !== 'object' || Array.isArray(json)) {
     throw new ProtobufError(`${type.name}: expected a JSON object, got ${JSON.stringify(json)}`);
@@ -51,7 +54,7 @@ export function fromJson<T>(type: MessageType<T>, json: Json): T {
   const out = type.create() as Record<string, unknown>;
   for (const [name, value] of Object.entries(json)) {
     const field = type.fields.find((one) => one.protoName === name || one.name === name);
-    // A field of a later version, which a newer client may send; or none.
+    // Ignore nulls and unknown fields, which a newer client may send.
     if (field === undefined || value === null) continue;
     out[field.name] = field.type.repeated ? listFromJson(type, field, value) : elementFromJson(type, field, value);
   }
@@ -84,23 +87,26 @@ function elementFromJson<T>(type: MessageType<T>, field: Field, json: Json): unk
   }
 }
 
-/** Either alphabet, with its padding or without (the mapping), and with line breaks (as etcd's gateway reads it). */
+/**
+ * Matches standard or URL-safe base64, padded or not, as the JSON mapping requires. Like etcd, we remove line breaks
+ * first.
+ */
 const BASE64 = /^(?:[A-Za-z0-9+/]*|[A-Za-z0-9_-]*)(={0,2})$/;
 
 function bytesFromJson<T>(type: MessageType<T>, field: Field, json: Json): Buffer {
   const text = typeof json === 'string' ? json.replace(/[\r\n]+/g, '') : '*';
   const padding = BASE64.exec(text)?.[1];
-  // One character left over has six bits of a byte's eight: the rest was lost on the way (RFC 4648, section 4).
+  // One leftover character holds only 6 bits of a byte, so the text is truncated (RFC 4648, section 4).
   const isWhole = padding === '' ? text.length % 4 !== 1 : text.length % 4 === 0;
   if (padding === undefined || !isWhole) throw mismatch(type, field, 'base64', json);
   return Buffer.from(text, 'base64');
 }
 
-/** A 64-bit one beyond the safe integers comes out as from the wire format: rounded, unless it is an id. */
+/** Parses an integer. As in the binary format, a value outside the safe range is rounded unless it is an id. */
 function integerFromJson<T>(type: MessageType<T>, field: Field, json: Json): number {
   const text = typeof json === 'number' && Number.isInteger(json) ? BigInt(json).toString() : json;
   if (typeof text !== 'string' || !/^-?\d{1,20}$/.test(text)) throw mismatch(type, field, 'an integer', json);
-  // The largest ones of 64 bits are no JavaScript numbers, and were rounded up when the text was parsed.
+  // The maximum int64 and uint64 values are not representable, so `JSON.parse` has rounded them up.
   const value = json === 2 ** 63 || json === 2 ** 64 ? BigInt(json) - 1n : BigInt(text);
   const { kind } = field.type;
   const bits = kind === 'uint32' ? 32 : 64;
@@ -119,7 +125,7 @@ function enumFromJson<T>(type: MessageType<T>, field: Field, json: Json): number
 }
 
 function mismatch<T>(type: MessageType<T>, field: Field, expected: string, json: Json): ProtobufError {
-  // Errors end in the logs of clients.
+  // Never quote a password: clients write errors to their logs.
   const got =
     /password$/i.test(field.protoName) && field.type.kind === 'string' ? 'something else' : JSON.stringify(json);
   return new ProtobufError(`${type.name}.${field.protoName}: expected ${expected}, got ${got}`);

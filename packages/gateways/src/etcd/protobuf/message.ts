@@ -5,18 +5,21 @@ import type { Writer } from './writer.ts';
 export interface FieldType<V> {
   readonly kind: 'bytes' | 'string' | 'int' | 'uint' | 'uint32' | 'bool' | 'enum' | 'message';
   readonly wireType: number;
-  /** What a field is when it is absent: a constant, shared and never changed. */
+  /** The default value of an absent field. It is shared and must not be modified. */
   readonly absent: V;
-  /** Another wire type that is accepted as well (packed scalars), with its reader. */
+  /** Reads the packed encoding of a repeated scalar, which is accepted in addition to `wireType`. */
   readonly readPacked?: (reader: Reader, values: V) => V;
-  /** True when `read` needs the value so far: repeated fields and embedded messages, which merge. Others get undefined. */
+  /**
+   * True if `read` merges into the previous value, as repeated fields and embedded messages do. Otherwise `previous` is
+   * undefined.
+   */
   readonly gathers?: boolean;
   read(reader: Reader, previous: V): V;
-  /** Appends nothing when `value` is the absent one. */
+  /** Writes the field, or nothing if `value` is the default. */
   write(writer: Writer, tag: number, value: V): void;
   readonly repeated?: boolean;
   readonly message?: () => MessageType<object>;
-  /** For numbers that stand for others: what they are outside, and back. */
+  /** For ids: converts between the internal number and the exact 64-bit value that clients see. */
   readonly exact?: { of(value: number): bigint; from(id: bigint): number };
   readonly names?: readonly string[];
 }
@@ -26,7 +29,7 @@ export interface FieldSpec<V> {
   readonly type: FieldType<V>;
   /** The name in the `.proto` file when it is not the snake_case form of the property. */
   readonly protoName: string | undefined;
-  /** Fields of one oneof share its name: reading one clears the others. */
+  /** The name of the oneof that contains this field. Reading one field of a oneof clears the others. */
   readonly oneof: string | undefined;
 }
 
@@ -48,9 +51,9 @@ export interface Field {
 export interface MessageType<T> {
   readonly name: string;
   readonly fields: readonly Field[];
-  /** All fields absent. */
+  /** Creates a message with every field at its default value. */
   create(): T;
-  /** Of what lies in `bytes` from `start` to `end`: by default all of it. */
+  /** Decodes the message in `bytes` from `start` to `end`. The default range is the whole buffer. */
   decode(bytes: Uint8Array, start?: number, end?: number): T;
   /** Reads fields up to `reader.end` into `target`. */
   readInto(reader: Reader, target: T): T;
@@ -113,7 +116,7 @@ class TableMessage implements MessageType<Properties> {
         this.#readOther(reader, tag, target);
         continue;
       }
-      // Reading a property by a varying name is the dearest step here, so it is done only where it is needed.
+      // A dynamic property read is the most expensive step here, so skip it unless the field merges values.
       if (field.type.gathers) target[field.name] = field.type.read(reader, target[field.name]);
       else target[field.name] = field.type.read(reader, undefined);
       if (field.rivals !== undefined) for (const rival of field.rivals) target[rival] = undefined;
@@ -121,7 +124,7 @@ class TableMessage implements MessageType<Properties> {
     return target;
   }
 
-  /** A packed form of a known field, or a field of a later schema. */
+  /** Handles an unexpected tag: either the packed form of a known field, or an unknown field, which is skipped. */
   #readOther(reader: Reader, tag: number, target: Properties): void {
     const number = tag >>> 3;
     const wireType = tag & 7;

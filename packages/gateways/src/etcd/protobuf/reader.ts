@@ -2,26 +2,26 @@
 
 export const WireType = { varint: 0, fixed64: 1, bytes: 2, startGroup: 3, endGroup: 4, fixed32: 5 } as const;
 
-/** A message that does not follow the wire format or its schema. Says where and why. */
+/** A message violates the wire format or its schema. The error text gives the location and the reason. */
 export class ProtobufError extends Error {
   override readonly name = 'ProtobufError';
 }
 
 const TWO_32 = 4294967296;
-/** How deep messages may be embedded: a bound on the stack, far above what any of ours needs. */
+/** The maximum nesting depth of messages. It protects the stack and is far above what valid requests need. */
 const DEPTH_MAX = 100;
 
 /**
- * Integers come out as numbers. A 64-bit value outside ±(2^53 − 1) comes out rounded, and then never as a safe integer,
- * so that `Number.isSafeInteger` tells the two apart.
+ * A protobuf decoder that returns integers as numbers. A 64-bit value outside ±(2^53 − 1) is rounded, but never to a
+ * safe integer, so `Number.isSafeInteger` detects it.
  *
- * Byte fields are views into the buffer that was read, not copies.
+ * Byte fields are views into the input buffer, not copies.
  */
 export class Reader {
   readonly #buffer: Buffer;
   readonly #start: number;
   pos: number;
-  /** Where the message that is being read ends. */
+  /** The end offset of the message being read. */
   end: number;
   #depth = 0;
 
@@ -33,7 +33,7 @@ export class Reader {
     this.end = end;
   }
 
-  /** How far it has come, for what is said of a fault. */
+  /** The number of bytes consumed, for error messages. */
   get offset(): number {
     return this.pos - this.#start;
   }
@@ -52,7 +52,7 @@ export class Reader {
     return this.#long(first, false);
   }
 
-  /** The same without rounding, for ids that use all 64 bits. */
+  /** Reads an unsigned varint without rounding, for ids that use all 64 bits. */
   uint64Exact(): bigint {
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {
@@ -63,19 +63,23 @@ export class Reader {
     throw new ProtobufError(`varint at byte ${this.offset} is longer than the 10 bytes of a 64-bit integer`);
   }
 
-  /** An unsigned integer without the highest of its 64 bits. */
+  /** Reads an unsigned 64-bit varint and clears its highest bit. */
   uint63(): number {
     const first = this.#byte();
     if (first < 0x80) return first;
     return this.#long(first, false, 0x7fffffff);
   }
 
-  /** A field's number and wire type. @throws ProtobufError for a number that no field can have. */
+  /**
+   * Reads a tag: a field number and a wire type.
+   *
+   * @throws ProtobufError if the field number is out of range.
+   */
   tag(): number {
     const first = this.#byte();
     if (first < 0x80) return first;
     const tag = this.#long(first, false);
-    if (tag >= TWO_32) throw new ProtobufError(`field number ${Math.floor(tag / 8)} at byte ${this.offset}`);
+    if (tag >= TWO_32) throw new ProtobufError(`invalid field number ${Math.floor(tag / 8)} at byte ${this.offset}`);
     return tag;
   }
 
@@ -121,7 +125,7 @@ export class Reader {
     return this.#buffer.toString('utf8', start, this.pos);
   }
 
-  /** Narrows the reader to an embedded message. Returns the end to give to `leave`. */
+  /** Narrows the reader to an embedded message. Returns the outer end offset, to be passed to `leave`. */
   enter(): number {
     this.#depth += 1;
     if (this.#depth > DEPTH_MAX) throw new ProtobufError(`messages are embedded more than ${DEPTH_MAX} deep`);
@@ -137,7 +141,7 @@ export class Reader {
     this.end = outer;
   }
 
-  /** Steps over a field that this schema does not know, whose tag has just been read. */
+  /** Skips an unknown field whose tag has just been read. */
   skip(tag: number): void {
     const wireType = tag & 7;
     switch (wireType) {
@@ -161,7 +165,7 @@ export class Reader {
     }
   }
 
-  /** All fields up to the tag that ends the group. Nobody writes groups any more, but a reader steps over them. */
+  /** Skips all fields up to a group's end tag. Groups are deprecated, but parsers must still accept them. */
   #skipGroup(endTag: number): void {
     this.#depth += 1;
     if (this.#depth > DEPTH_MAX) throw new ProtobufError(`messages are embedded more than ${DEPTH_MAX} deep`);
@@ -172,7 +176,7 @@ export class Reader {
     this.#depth -= 1;
   }
 
-  /** Moves over `length` bytes; returns where they start. */
+  /** Advances by `length` bytes and returns their start offset. */
   #take(length: number): number {
     const start = this.pos;
     if (length > this.end - start) {

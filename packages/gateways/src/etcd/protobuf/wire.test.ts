@@ -34,18 +34,18 @@ describe('integers', () => {
     });
   }
 
-  test('beyond 2^53 they come out rounded and never as safe integers', () => {
+  test('values beyond 2^53 are rounded, but never to a safe integer', () => {
     for (const bytes of ['8080808080808010', '8180808080808010', 'ffffffffffffffff7f', '80808080808080808001']) {
       expect(Number.isSafeInteger(new Reader(hex(bytes)).int64())).toBe(false);
     }
     expect(new Reader(hex('ffffffffffffffffff01')).uint64()).toBe(2 ** 64);
   });
 
-  test('more than ten bytes are refused', () => {
+  test('a varint of more than ten bytes is rejected', () => {
     expect(() => new Reader(hex('ffffffffffffffffffff01')).int64()).toThrow(/longer than the 10 bytes/);
   });
 
-  test('of a part of some bytes, what lies beyond it is not read, and faults are placed within it', () => {
+  test('a reader stays within its range, and reports offsets relative to it', () => {
     const bytes = hex('ffff 9601 80 01');
     expect(new Reader(bytes, 2, 4).int64()).toBe(150);
     expect(() => new Reader(bytes, 4, 5).int64()).toThrow('message ends inside a field, at byte 1');
@@ -53,7 +53,7 @@ describe('integers', () => {
 });
 
 describe('a message', () => {
-  test('keeps the last of several values of a field and skips fields of a later schema', () => {
+  test('keeps the last value of a field that occurs twice, and skips unknown fields', () => {
     const bytes = hex('0a0161 0a0162 9a0603787878 a00605 a1060000000000000000 a50600000000');
     expect(Buffer.from(PutRequest.decode(bytes).key).toString()).toBe('b');
   });
@@ -64,23 +64,23 @@ describe('a message', () => {
     expect(op.requestPut).toEqual(PutRequest.create());
   });
 
-  test('steps over a group with all that is in it', () => {
+  test('skips a group with all its content', () => {
     const { key, value } = PutRequest.decode(hex('0a0161 ab06 0801 b306 120162 b406 ac06 120163'));
     expect([Buffer.from(key).toString(), Buffer.from(value).toString()]).toEqual(['a', 'c']);
   });
 
-  test('takes repeated enums packed or not', () => {
+  test('accepts repeated enums packed or unpacked', () => {
     expect(WatchCreateRequest.decode(hex('2a020001')).filters).toEqual([0, 1]);
     expect(WatchCreateRequest.decode(hex('2800 2801')).filters).toEqual([0, 1]);
   });
 
-  test('two decoded messages share no list', () => {
+  test('does not share arrays with another decoded message', () => {
     const one = TxnRequest.decode(hex('0a00 0a00'));
     const two = TxnRequest.decode(hex('0a00'));
     expect([one.compare.length, two.compare.length, TxnRequest.create().compare.length]).toEqual([2, 1, 0]);
   });
 
-  test('a large one grows its buffer, and the next does not disturb it', () => {
+  test('grows the buffer if it is large, and is not overwritten by the next message', () => {
     const writer = new Writer();
     const encode = (fill: number): Buffer => {
       PutRequest.write(writer, { ...PutRequest.create(), key: Buffer.from('k'), value: Buffer.alloc(200_000, fill) });
@@ -95,18 +95,18 @@ describe('a message', () => {
   });
 });
 
-describe('a malformed message is refused with its reason', () => {
+describe('rejects a malformed message with a reason', () => {
   const cases: [string, string, RegExp][] = [
     ['a length of more than 32 bits', '0a8080808010', /claims 4294967296 bytes, 0 are left/],
-    ['cut inside a field', '0a05 6162', /claims 5 bytes, 2 are left/],
-    ['cut inside a varint', '1880', /ends inside a field/],
+    ['truncated inside a field', '0a05 6162', /claims 5 bytes, 2 are left/],
+    ['truncated inside a varint', '1880', /ends inside a field/],
     ['another wire type', '0801', /field key \(1\) has wire type 0, expected 2/],
-    ['a group without an end', 'ab06 0801', /ends inside a field/],
-    ['the end of a group that never began', 'ac06', /wire type 4/],
-    ['the end of another group', 'ab06 b406', /wire type 4/],
-    ['a group of groups', 'ab06'.repeat(200), /more than 100 deep/],
+    ['an unterminated group', 'ab06 0801', /ends inside a field/],
+    ['a group end without a start', 'ac06', /wire type 4/],
+    ['a mismatched group end', 'ab06 b406', /wire type 4/],
+    ['deeply nested groups', 'ab06'.repeat(200), /more than 100 deep/],
     ['field number 0', '0001', /field number 0/],
-    ['a field number that looks like another in 32 bits', '8a80808010 0161', /field number 536870913/],
+    ['a field number that overflows 32 bits', '8a80808010 0161', /field number 536870913/],
   ];
   for (const [name, bytes, reason] of cases) {
     test(name, () => {
@@ -115,7 +115,7 @@ describe('a malformed message is refused with its reason', () => {
     });
   }
 
-  test('messages embedded without end', () => {
+  test('deeply nested messages', () => {
     let bytes: Buffer = Buffer.alloc(0);
     const wrap = (inner: Buffer, tag: number): Buffer => {
       const writer = new Writer();
@@ -128,7 +128,7 @@ describe('a malformed message is refused with its reason', () => {
   });
 });
 
-test('whatever the bytes, decoding ends with a message or a ProtobufError', () => {
+test('decoding arbitrary bytes returns a message or throws ProtobufError', () => {
   const types = [...CATALOGUE.values()];
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 12 }),

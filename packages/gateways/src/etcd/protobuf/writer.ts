@@ -14,19 +14,19 @@ export class Writer {
   /** The end of the message being written. */
   #end: number = SLAB_BYTES;
 
-  /** Bytes of the present message so far. The difference of two readings is the length of what came between. */
+  /** The size of the current message so far. Subtract two readings to get the length of an embedded message. */
   get written(): number {
     return this.#end - this.#pos;
   }
 
-  /** Ends the present message and begins the next. */
+  /** Returns the current message and starts a new one. */
   finish(): Buffer {
     const message = this.#slab.subarray(this.#pos, this.#end);
     this.#end = this.#pos;
     return message;
   }
 
-  /** Forgets what was written of the present message. */
+  /** Discards the current message. */
   discard(): void {
     this.#pos = this.#end;
   }
@@ -42,7 +42,7 @@ export class Writer {
     this.#slab.writeUInt32BE(value, this.#pos);
   }
 
-  /** Any integer; negative ones take the 10 bytes of their 64-bit two's complement. */
+  /** Writes any integer. A negative one takes 10 bytes, as its 64-bit two's complement. */
   varint(value: number): void {
     if (value >= 0 && value < 0x80) {
       if (this.#pos < 1) this.#grow(1);
@@ -54,7 +54,7 @@ export class Writer {
     else this.#long(value >>> 0, Math.floor(value / TWO_32) >>> 0);
   }
 
-  /** An unsigned integer of 64 bits, by its halves; `high` is not 0. */
+  /** Writes an unsigned 64-bit integer, given as two 32-bit halves. `high` must not be 0. */
   varint64(low: number, high: number): void {
     if (this.#pos < 10) this.#grow(10);
     this.#long(low, high);
@@ -88,7 +88,7 @@ export class Writer {
     slab[pos] = lo;
   }
 
-  /** The bytes alone, without a length. */
+  /** Writes bytes without a length prefix. */
   raw(value: Uint8Array): void {
     const length = value.length;
     if (this.#pos < length) this.#grow(length);

@@ -3,7 +3,7 @@ import type { CallContext } from '../grpc/method.ts';
 import type { ResponseHeader } from '../messages/kv.ts';
 import { endOfTurn } from '../timers.ts';
 
-/** Makes the headers of answers. The member's status is read at most once per turn of the event loop. */
+/** Builds response headers. It reads the member's status at most once per event loop iteration. */
 export class Headers {
   readonly #core: Core;
   #clusterId = 0;
@@ -20,7 +20,7 @@ export class Headers {
     return { clusterId: this.#clusterId, memberId: this.#memberId, revision, raftTerm: this.#raftTerm };
   }
 
-  /** With the present revision. */
+  /** Returns a header with the current revision. */
   now(): ResponseHeader {
     return this.at(this.#core.status.revision);
   }
@@ -40,17 +40,17 @@ export class Headers {
 const NO_OPTIONS: CallOptions = {};
 
 /**
- * How long a request may wait for a majority, whatever the client allows: etcd's five seconds and two elections. A client with a long deadline, or none that
- * matters, is to hear that this member cannot help while it can still go to another.
+ * The maximum time that a request waits for a majority, even with a longer client deadline. As in etcd, it is five
+ * seconds plus two election timeouts. It lets a client fail over to another member before its own deadline.
  */
 export const REQUEST_TIMEOUT_MS = 7000;
 
-/** The client's deadline, for the core. */
+/** Converts the client's deadline to call options for the core, capped at `REQUEST_TIMEOUT_MS`. */
 export function callOptions({ timeoutMs }: CallContext): CallOptions {
   return timeoutMs === undefined ? NO_OPTIONS : { timeoutMs: Math.min(timeoutMs, REQUEST_TIMEOUT_MS) };
 }
 
-/** For changes of the membership, which take the time they need: a new member may have much to copy. */
+/** Like `callOptions` but without the cap, for membership changes. A new member may have a lot of data to copy. */
 export function changeOptions({ timeoutMs }: CallContext): CallOptions {
   return timeoutMs === undefined ? NO_OPTIONS : { timeoutMs };
 }

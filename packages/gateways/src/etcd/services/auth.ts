@@ -10,7 +10,7 @@ import { NO_USERS } from './no-users.ts';
 
 type Users = Omit<CoreUsers, 'as'>;
 
-/** 0 from a core that keeps no users. */
+/** Returns a header for `revision`, or for the current revision if it is 0, which `NO_USERS` reports. */
 function headerAt(headers: Headers, revision: number): ResponseHeader {
   return revision === 0 ? headers.now() : headers.at(revision);
 }
@@ -20,7 +20,9 @@ export function authService(core: Core, headers: Headers): [path: string, method
   return [authenticate(users, headers), ...changes(users, headers), ...views(users, headers)];
 }
 
-/** Clients that were given a name and a password ask for a token first, and go on without one when they hear that authentication is off. */
+/**
+ * The login method. Clients with credentials call it first, and continue without a token if authentication is disabled.
+ */
 function authenticate(users: Users, headers: Headers): [path: string, method: Method] {
   const method: UnaryMethod<pb.AuthenticateRequest, pb.AuthenticateResponse> = {
     kind: 'unary',

@@ -6,19 +6,19 @@ import * as pb from '../messages/cluster.ts';
 import { peerUrlOf } from '../peer-url.ts';
 import { callOptions, changeOptions, type Headers } from './answers.ts';
 
-/** etcd's Cluster service. `hasSecurePeers`: nodes speak TLS with each other. */
+/** etcd's Cluster service. `hasSecurePeers` says whether connections between nodes use TLS. */
 export function clusterService(core: Core, headers: Headers, hasSecurePeers = false): [path: string, method: Method][] {
   const toMember = (member: MemberStatus): pb.Member => {
     const { id, isLearner, clientUrls } = member;
     const name = hasNoName(member) ? '' : member.name;
     return { id, name, peerUrls: [peerUrlOf(member, hasSecurePeers)], clientUrls, isLearner };
   };
-  // Like etcd, answers of this service carry no revision.
+  // As in etcd, the responses of this service have no revision.
   const answer = (members: readonly MemberStatus[]): pb.MembersResponse => ({
     header: headers.at(0),
     members: members.map(toMember),
   });
-  /** The members after a change that this one may not have heard of yet. */
+  /** Returns the member list including `changed`, because this node may not have applied the change yet. */
   const answerWith = (changed: MemberStatus): pb.MembersResponse =>
     answer([...membersWithout(core, changed.id), changed].sort((a, b) => a.id - b.id));
   const add: UnaryMethod<pb.MemberAddRequest, pb.MemberAddResponse> = {
@@ -81,7 +81,7 @@ export function clusterService(core: Core, headers: Headers, hasSecurePeers = fa
   ];
 }
 
-/** Its node has not started yet. */
+/** Whether this is a learner whose node has not started yet, and which still has its placeholder name. */
 function hasNoName({ name, peerAddress }: Pick<MemberStatus, 'name' | 'peerAddress'>): boolean {
   return name === learnerNameAt(peerAddress);
 }
@@ -90,7 +90,9 @@ function membersWithout(core: Core, id: number): MemberStatus[] {
   return core.members.filter((member) => member.id !== id);
 }
 
-/** For whoever may change it: others do not hear first whether it is there. */
+/**
+ * Looks up a member in order to change it. Permission is checked first, so the error does not reveal whether it exists.
+ */
 function memberOf(core: Core, id: number): MemberStatus {
   const objection = core.users?.objectionToAdministration?.();
   if (objection !== undefined) throw objection;
@@ -99,7 +101,7 @@ function memberOf(core: Core, id: number): MemberStatus {
   return member;
 }
 
-/** `http://host:port` → `host:port`. One address per member; no path. */
+/** Converts `http://host:port` to `host:port`. A member has exactly one URL, without a path. */
 function peerAddressOf(urls: readonly string[]): string {
   const [text] = urls;
   if (urls.length === 1 && text !== undefined && URL.canParse(text)) {

@@ -5,7 +5,10 @@ import type { Headers } from './answers.ts';
 
 const { failedPrecondition, invalidArgument, unimplemented } = GrpcCode;
 
-/** One version back can always be gone, as in etcd. There is nothing to prepare for it: a setting says what clients are told, and the data stay as they are. */
+/**
+ * etcd's Downgrade method. As in etcd, the only valid target is the previous minor version. No preparation is needed:
+ * the reported version is only a setting, and the stored data does not depend on it.
+ */
 export function downgradeMethod(
   headers: Headers,
   clusterVersion: string,
@@ -27,7 +30,7 @@ export function downgradeMethod(
       if (action === pb.DowngradeAction.enable)
         throw new GrpcError(
           failedPrecondition,
-          `etcdserver: nothing has to be done before a downgrade: start the members with the setting etcdVersion (QUORATE_ETCD_VERSION=${version})`,
+          `etcdserver: a downgrade needs no preparation: restart the members with the setting etcdVersion (QUORATE_ETCD_VERSION=${version})`,
         );
       return { header: headers.at(0), version: clusterVersion };
     },

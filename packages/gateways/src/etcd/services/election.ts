@@ -9,7 +9,10 @@ import { Observation } from './observation.ts';
 import { Places } from './places.ts';
 import { plain, type Turns } from './turn.ts';
 
-/** etcd's Election service, for clients that have no elections of their own: the same ones as those of `etcdctl elect` and of our client. */
+/**
+ * etcd's Election service, for clients without their own election recipe. It interoperates with `etcdctl elect` and
+ * with Quorate's client.
+ */
 export function electionService(core: Core, headers: Headers, turns: Turns): [path: string, method: Method][] {
   const campaign: UnaryMethod<pb.CampaignRequest, pb.CampaignResponse> = {
     kind: 'unary',
@@ -33,7 +36,7 @@ export function electionService(core: Core, headers: Headers, turns: Turns): [pa
     response: pb.ProclaimResponse,
     async handle({ leader, value }, context) {
       const { key, lease } = given(leader);
-      // Whoever does not say the lease keeps the one there is.
+      // If the request has no lease, the key keeps its current one.
       const put = {
         kind: 'put',
         key,
@@ -88,9 +91,9 @@ function given(leader: pb.LeaderKey | undefined): pb.LeaderKey {
   return leader;
 }
 
-/** Does `operation` if the office is still held by whom `leader` names. */
+/** Applies `operation` only if the candidate's key still exists with the same creation revision. */
 async function whileInOffice(core: Core, { key, rev }: pb.LeaderKey, operation: TxnOperation, context: CallContext) {
-  // No key was created at 0: that would compare equal with one that does not exist.
+  // A missing key has creation revision 0, so replace 0 with a value that never matches.
   const compare = [{ key, target: 'create', result: 'equal', operand: rev > 0 ? rev : -1 } as const];
   try {
     return await core.write({ kind: 'txn', compare, success: [operation], failure: [] }, callOptions(context));

@@ -20,8 +20,8 @@ function encoded(fields: Partial<pb.WatchResponse>): Uint8Array {
 }
 
 /**
- * Events for any number of watchers. Their responses differ in the watcher's id alone: set it, send, and go on with the next. The fields before and
- * behind the id are encoded once.
+ * A watch response that is shared by many watchers. Set `watchId` before each send: it is the only field that differs.
+ * The fields before and after it are encoded once and reused.
  */
 class EventsResponse implements pb.WatchResponse {
   readonly header: ResponseHeader;
@@ -44,7 +44,7 @@ class EventsResponse implements pb.WatchResponse {
 
   write(to: Writer): void {
     if (this.#behind.length === 0) {
-      // Most events have one watcher, for which nothing need be kept.
+      // Most events have a single watcher, so cache the encoding only from the second write on.
       if (!this.#isShared) {
         this.#isShared = true;
         pb.WatchResponse.write(to, this);
@@ -64,7 +64,9 @@ class EventsResponse implements pb.WatchResponse {
 
 const WATCH_ID_TAG: number = pb.WatchResponse.fields.find(({ name }) => name === 'watchId')!.tag;
 
-/** `WatchResponse` that writes an `EventsResponse` from what is encoded already: the same bytes. */
+/**
+ * The `WatchResponse` codec, with a fast path that reuses the encoding of an `EventsResponse`. The bytes are identical.
+ */
 export const WatchResponseType: MessageType<pb.WatchResponse> = {
   name: pb.WatchResponse.name,
   fields: pb.WatchResponse.fields,
@@ -77,7 +79,7 @@ export const WatchResponseType: MessageType<pb.WatchResponse> = {
   },
 };
 
-/** Makes the responses for events once for all watchers, of whatever stream, that are told the same. */
+/** Builds the responses for a batch of events once, for all watchers on any stream that receive that batch. */
 export class EventResponses {
   readonly #headers: Headers;
   #message: EventsMessage | undefined;
@@ -88,7 +90,7 @@ export class EventResponses {
     this.#headers = headers;
   }
 
-  /** The responses are good until the end of this turn of the event loop. */
+  /** Returns the responses for `message`. They are valid until the end of this event loop iteration. */
   of(message: EventsMessage, inFragments: boolean): readonly EventsResponse[] {
     if (this.#message !== message) this.#begin(message);
     if (!inFragments) return this.#whole;
@@ -97,7 +99,7 @@ export class EventResponses {
   }
 
   #begin(message: EventsMessage): void {
-    // Not kept for longer: events may be large, and the header's term may change.
+    // Cache only briefly: events can be large, and the term in the header can change.
     if (this.#message === undefined) endOfTurn(() => this.#forget());
     this.#message = message;
     this.#whole = [new EventsResponse(this.#headers.at(message.revision), message.events.map(fromCoreEvent), false)];

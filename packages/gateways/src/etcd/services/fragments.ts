@@ -1,7 +1,9 @@
 import { Event, type WatchResponse } from '../messages/watch.ts';
 import { Writer } from '../protobuf/writer.ts';
 
-/** etcd's limit on requests with the allowance for overhead: a response of this size or more is cut when the client asked for it. */
+/**
+ * etcd's request size limit plus overhead. Responses of this size or more are split if the watcher enabled `fragment`.
+ */
 const FRAGMENT_BYTES: number = 2 * 1024 * 1024;
 
 /** What an event adds to a response beyond its own bytes: a tag and a length. */
@@ -18,8 +20,8 @@ function sizeOf(event: Event): number {
 }
 
 /**
- * One response's events in responses of less than `maxBytes`, as far as single events allow; all but the last are marked as
- * fragments.
+ * Splits a response's events into responses smaller than `maxBytes`; a single event is never split. All responses but
+ * the last are marked as fragments.
  */
 export function fragment(response: WatchResponse, maxBytes: number = FRAGMENT_BYTES): WatchResponse[] {
   const { events } = response;

@@ -6,7 +6,10 @@ import * as pb from '../messages/health.ts';
 const POLL_MS = 1000;
 const SERVICES = new Set(['', 'etcdserverpb.KV', 'etcdserverpb.Watch', 'etcdserverpb.Lease']);
 
-/** A leader is known, and this member has its data. A raised alarm is no reason to send clients elsewhere: the other members have it too, and all answer reads. */
+/**
+ * Whether a leader is known and this member's data is intact and current. Alarms are ignored: they apply to every
+ * member, and reads still work.
+ */
 export function isSound(core: Core): boolean {
   const { raft } = core.status;
   return raft.leader !== undefined && !raft.damaged && core.isCurrent !== false;
@@ -40,7 +43,7 @@ export function healthService(isHealthy: () => boolean): [path: string, method: 
           clearInterval(timer);
           timer = follow(stream, () => statusOf(service));
         },
-        // The client asks once and listens from then on.
+        // The client has sent its only request. Keep sending status changes.
         ended() {},
         closed: () => clearInterval(timer),
         drained() {},
@@ -53,7 +56,7 @@ export function healthService(isHealthy: () => boolean): [path: string, method: 
   ];
 }
 
-/** Sends the status now and whenever it has changed. */
+/** Sends the current status, then polls and sends each change. */
 function follow(stream: ServerStream<pb.HealthCheckResponse>, statusOf: () => number): NodeJS.Timeout {
   let last = statusOf();
   stream.send({ status: last });

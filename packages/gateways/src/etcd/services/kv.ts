@@ -12,14 +12,14 @@ import { safe, toCoreDeleteRange, toCorePut, toCoreRange, toCoreTxn } from '../t
 import { fromCoreDeleteRange, fromCorePut, fromCoreRange, fromCoreTxn } from '../translate/responses.ts';
 import { callOptions, type Headers } from './answers.ts';
 
-/** What etcd takes as one entry of its log. */
+/** etcd's maximum size of a write request (1.5 MiB). */
 const WRITE_BYTES_MAX = 1_572_864;
 
-/** Keys, and about as many bytes, that are written in one go. */
+/** The maximum number of keys, and the approximate number of bytes, encoded in one event loop iteration. */
 const PART_KEYS = 2048;
 const PART_BYTES = 1024 * 1024;
 
-/** Undefined for one that is not large. */
+/** Splits a large range response into parts. Returns undefined for a small one. */
 function rangeInParts(response: pb.RangeResponse): Iterable<pb.RangeResponse> | undefined {
   return response.kvs.length > PART_KEYS ? partsOf(response) : undefined;
 }
@@ -38,12 +38,12 @@ function* partsOf(response: pb.RangeResponse): Generator<pb.RangeResponse, void>
 
 function admitWrite(sizeBytes: number): void {
   if (sizeBytes <= WRITE_BYTES_MAX) return;
-  throw new CoreError('request-too-large', `a request of ${sizeBytes} bytes, at most ${WRITE_BYTES_MAX} are taken`);
+  throw new CoreError('request-too-large', `the request has ${sizeBytes} bytes, more than the limit of ${WRITE_BYTES_MAX}`);
 }
 
 /**
- * etcd's KV service. Its handlers are no `async` functions: such a one keeps the request until the answer is there, and with a thousand writes under way it
- * is mostly the collector that pays.
+ * etcd's KV service. The frequent handlers are deliberately not `async`: an async function keeps its request alive
+ * until the response, which makes garbage collection the main cost with many writes in flight.
  */
 export function kvService(core: Core, headers: Headers): [path: string, method: Method][] {
   const answerRange = (response: RangeResponse): pb.RangeResponse =>

@@ -6,7 +6,7 @@ import * as pb from '../messages/lease.ts';
 import { safe } from '../translate/requests.ts';
 import { callOptions, type Headers } from './answers.ts';
 
-/** etcd's Lease service. Negative ids cannot be granted here; asked about, they are leases that do not exist. */
+/** etcd's Lease service. Negative ids cannot be granted, and other methods treat them as leases that do not exist. */
 export function leaseService(core: Core, headers: Headers): [path: string, method: Method][] {
   const grant: UnaryMethod<pb.LeaseGrantRequest, pb.LeaseGrantResponse> = {
     kind: 'unary',
@@ -46,7 +46,7 @@ export function leaseService(core: Core, headers: Headers): [path: string, metho
     request: pb.LeaseLeasesRequest,
     response: pb.LeaseLeasesResponse,
     async handle(_request, context) {
-      // As etcd: what this member knows, also without a majority.
+      // As in etcd, this reads the member's local state, so it works without a majority.
       const ids = await core.leases({ ...callOptions(context), serializable: true });
       return { header: headers.now(), leases: ids.map((id) => ({ id })) };
     },
@@ -69,20 +69,20 @@ export function leaseService(core: Core, headers: Headers): [path: string, metho
 function badId(id: number): CoreError {
   return new CoreError(
     'invalid-request',
-    `lease id ${id} is not one that this server can keep: choose a positive one, or 0 to be given one`,
+    `lease id ${id} is not supported: use a positive id, or 0 to let the server choose one`,
   );
 }
 
-/** Renewals of one stream under way at once. More than these wait, and meanwhile the client is given no more room to send. */
+/** The maximum number of renewals in flight per stream. Further requests are queued, and the client is throttled. */
 const PENDING_MAX = 1000;
 
-/** Each request is renewed as it comes; answers go out as they come, each with its lease's id. */
+/** Renews a lease for each request. Responses are sent as renewals complete, and each carries its lease id. */
 class KeepAliveStream implements StreamListener<pb.LeaseId> {
   readonly #core: Core;
   readonly #headers: Headers;
   readonly #stream: ServerStream<pb.LeaseKeepAliveResponse>;
   #pending = 0;
-  /** Not begun yet, from `#next` on; what fits into the stream's window at most. */
+  /** Queued lease ids, starting at index `#next`. The stream's flow-control window bounds their number. */
   #waiting: number[] = [];
   #next = 0;
   #ending = false;

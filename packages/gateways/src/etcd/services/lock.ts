@@ -9,7 +9,10 @@ import type { Turns } from './turn.ts';
 
 const NOTHING = new Uint8Array(0);
 
-/** etcd's Lock service, for clients that have no locks of their own: the same locks as those of `etcdctl lock` and of our client. */
+/**
+ * etcd's Lock service, for clients without their own lock recipe. It interoperates with `etcdctl lock` and with
+ * Quorate's client.
+ */
 export function lockService(core: Core, headers: Headers, turns: Turns): [path: string, method: Method][] {
   const lock: UnaryMethod<pb.LockRequest, pb.LockResponse> = {
     kind: 'unary',

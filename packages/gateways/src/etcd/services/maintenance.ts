@@ -18,11 +18,11 @@ const ALARM_KINDS: readonly (AlarmKind | undefined)[] = [undefined, 'no-space', 
 
 interface MaintenanceOptions {
   readonly etcdVersion?: string;
-  /** Nodes speak TLS with each other. */
+  /** Whether connections between nodes use TLS. */
   readonly hasSecurePeers?: boolean | undefined;
 }
 
-/** etcd's Maintenance service. Like etcd's, some of its answers have no header. */
+/** etcd's Maintenance service. As in etcd, some of its responses have no header. */
 export function maintenanceService(
   core: Core,
   headers: Headers,
@@ -50,7 +50,7 @@ export function maintenanceService(
     async handle() {
       const objection = core.users?.objectionToAdministration?.();
       if (objection !== undefined) throw objection;
-      // Nothing to do: space is given back as it becomes free.
+      // There is nothing to defragment: space is released as soon as it is free.
       return { header: undefined };
     },
   };
@@ -83,7 +83,7 @@ export function maintenanceService(
     response: pb.MoveLeaderResponse,
     async handle({ targetId }, context) {
       const { raft, memberId } = core.status;
-      if (raft.leader !== memberId) throw new CoreError('not-leader', `member ${memberId} does not lead`);
+      if (raft.leader !== memberId) throw new CoreError('not-leader', `member ${memberId} is not the leader`);
       if (!Number.isSafeInteger(targetId))
         throw new CoreError('bad-leader-transferee', `member ${targetId} is not in this cluster`);
       await core.moveLeader(targetId, callOptions(context));
@@ -102,7 +102,7 @@ export function maintenanceService(
   ];
 }
 
-/** Callers who may not hear it in this service's own words. */
+/** Wraps a method so that authentication and permission errors have the form that etcd's Maintenance service uses. */
 function outspoken<Q, A>(method: UnaryMethod<Q, A>): UnaryMethod<Q, A> {
   const handle = async (request: Q, context: CallContext): Promise<A> => {
     try {
@@ -114,7 +114,7 @@ function outspoken<Q, A>(method: UnaryMethod<Q, A>): UnaryMethod<Q, A> {
   return { ...method, handle };
 }
 
-/** The same as an etcd with the same history says. */
+/** Computes the key space hash that etcd would report for the same history. */
 async function hashKeys(core: Core, revision: number): ReturnType<Core['hash']> {
   if (core.freeze === undefined) return await core.hash(revision);
   using view = core.freeze();
@@ -129,7 +129,7 @@ async function hashKeys(core: Core, revision: number): ReturnType<Core['hash']> 
 function statusOf(core: Core, headers: Headers, etcdVersion: string): pb.StatusResponse {
   const { status } = core;
   const { raft, memberId } = status;
-  // etcdctl 3.6 divides by it, and no etcd is so empty that it has none.
+  // etcdctl 3.6 divides by the size, which is never 0 in etcd.
   const sizeBytes = Math.max(1, status.sizeBytes);
   const errors = status.alarms.map(
     (alarm) => `memberID:${etcdMemberId(alarm.memberId)} alarm:${ALARM_NAMES[alarm.alarm]} `,
@@ -160,7 +160,7 @@ function toAlarmMember({ alarm, memberId }: Alarm): pb.AlarmMember {
   return { memberId, alarm: ALARM_KINDS.indexOf(alarm) };
 }
 
-/** The alarms that `request` asks about, raises or ends. */
+/** Gets, raises or clears alarms as `request` specifies, and returns the alarms concerned. */
 async function changeAlarms(core: Core, request: pb.AlarmRequest, options: CallOptions): Promise<readonly Alarm[]> {
   const alarm = ALARM_KINDS[request.alarm];
   if (request.action === pb.AlarmAction.get) {

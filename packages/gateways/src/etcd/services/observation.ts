@@ -4,7 +4,7 @@ import type { LeaderRequest, LeaderResponse } from '../messages/election.ts';
 import type { Headers } from './answers.ts';
 import { Places } from './places.ts';
 
-/** Tells a client who leads, each time that somebody else does, or the leader says something else. */
+/** Implements `Election.Observe`: sends the leader's key whenever the leader or its proclaimed value changes. */
 export class Observation implements StreamListener<LeaderRequest> {
   readonly #core: Core;
   readonly #headers: Headers;
@@ -31,7 +31,7 @@ export class Observation implements StreamListener<LeaderRequest> {
         if (this.#closed) return;
         if (leader !== undefined) this.#tell(leader, revision);
         const startRevision = revision + 1;
-        // While there is a leader, those who want to follow it are no news.
+        // Without a leader, watch for the first candidate. With one, only the leader's key matters.
         if (leader === undefined) this.#follow({ ...this.#places!.range, startRevision, withoutDeletes: true });
         else this.#follow({ key: leader.key, startRevision });
       },
@@ -64,7 +64,7 @@ export class Observation implements StreamListener<LeaderRequest> {
     if (this.#stream.congested) this.#watch?.pause();
   }
 
-  /** The one request has come; the answers go on. */
+  /** The client has sent its only request. Keep sending leader changes. */
   ended(): void {}
   closed(): void {
     this.#closed = true;

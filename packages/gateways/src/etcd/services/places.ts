@@ -1,11 +1,11 @@
-/** The line of those who want a lock or an office, seen from a member of the cluster. What a place is, `isWaitQueueKey` says. */
+/** The server-side wait queue of a lock or an election. Each entry is a key below the name, as defined by `isWaitQueueKey`. */
 import { type Core, exactLeaseId, isWaitQueueKey, type KeyValue } from '@quorate/cluster/core';
 
 export interface Place {
   readonly key: Uint8Array;
-  /** The revision that created the key: ascends along the line. */
+  /** The revision that created the key. The queue is ordered by it. */
   readonly token: number;
-  /** Of the last write by whoever waits with it. */
+  /** The revision at which the waiting call last wrote the key. */
   readonly written: number;
 }
 
@@ -14,7 +14,9 @@ interface Seen {
   readonly revision: number;
 }
 
-/** A place that somebody has given up is taken out again for as long as this many time-outs of the core: its lease may live long, and others wait behind it. */
+/**
+ * How often to try removing an abandoned entry. Its lease may live long, and the entry blocks the waiters behind it.
+ */
 const LEAVE_TRIES = 12;
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
@@ -27,23 +29,23 @@ export class Places {
   constructor(core: Core, name: Uint8Array) {
     this.#core = core;
     this.#prefix = Buffer.concat([name, Buffer.from('/')]);
-    // The character behind the slash.
+    // `0` is the character after `/`, so the range covers every key with the prefix.
     this.#end = Buffer.concat([name, Buffer.from('0')]);
   }
 
-  /** All keys below the name, for a watch. */
+  /** The range of all keys below the name. */
   get range(): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
     return { key: this.#prefix, rangeEnd: this.#end };
   }
 
-  /** The place taken first, if there is one, with its value. */
+  /** Reads the head of the queue, if there is one, including its value. */
   first(): Promise<Seen> {
     return this.#look({ sortOrder: 'ascend' }, 1);
   }
 
   /**
-   * The place of `lease`, at the end of the line unless it has one. That one is written again: a call that was given up, and tells the line so only now, would
-   * otherwise take away what the same client's next call waits with.
+   * Appends an entry for `lease`, or reuses its existing one. An existing entry is rewritten, so that the delayed
+   * cleanup of a cancelled call cannot delete the entry that the client's next call is waiting with.
    */
   async take(lease: number, value: Uint8Array): Promise<Place> {
     const key = Buffer.concat([this.#prefix, Buffer.from(exactLeaseId(lease).toString(16))]);
@@ -59,7 +61,10 @@ export class Places {
     return { key, token, written: revision };
   }
 
-  /** Resolves with a revision in which nobody is ahead of `place`; with undefined when the place is gone, or `signal` has aborted. */
+  /**
+   * Waits until the entry is first in the queue, and resolves to a revision at which it was. Resolves to undefined if
+   * the entry is deleted or `signal` aborts.
+   */
   async turn({ key, token }: Place, signal: AbortSignal): Promise<number | undefined> {
     while (!signal.aborted) {
       const { places, revision } = await this.#look(
@@ -73,7 +78,10 @@ export class Places {
     return undefined;
   }
 
-  /** At least `count` places, unless there are fewer: usually nothing else lies below the name, and otherwise all is fetched. */
+  /**
+   * Reads at least `count` entries, if that many exist. If unrelated keys below the name fill the first page, it reads
+   * the whole range.
+   */
   async #look(
     order: { sortOrder: 'ascend' | 'descend'; maxCreateRevision?: number; keysOnly?: boolean },
     count: number,
@@ -84,10 +92,13 @@ export class Places {
       const places = kvs.filter((kv) => isWaitQueueKey(latin1(this.#prefix), latin1(kv.key), kv.lease));
       if (places.length >= count || !more) return { places, revision };
     }
-    throw new Error('a range without a limit has more');
+    throw new Error('a range request without a limit returned an incomplete result');
   }
 
-  /** Resolves when one of `keys` has been deleted after `revision`, and early when that cannot be followed: look again. */
+  /**
+   * Resolves when one of `keys` is deleted after `revision`. It also resolves if a watch is cancelled or `signal`
+   * aborts, so the caller must check again.
+   */
   #untilOneGoes(keys: readonly Uint8Array[], revision: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
@@ -105,7 +116,7 @@ export class Places {
     });
   }
 
-  /** Leaves the line, unless another call has taken the place over. */
+  /** Removes the entry, unless another call has rewritten it since. */
   async leave({ key, written }: Place): Promise<void> {
     const compare = [{ key, target: 'mod', result: 'equal', operand: written } as const];
     for (let tries = 0; tries < LEAVE_TRIES; tries++) {
@@ -113,7 +124,7 @@ export class Places {
         await this.#core.write({ kind: 'txn', compare, success: [{ kind: 'delete-range', key }], failure: [] });
         return;
       } catch {
-        // Harmless to repeat, also when it was done.
+        // Retrying is safe even if the delete was applied, because it is conditional.
       }
     }
   }

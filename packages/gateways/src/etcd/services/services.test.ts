@@ -67,7 +67,7 @@ describe('Cluster', () => {
     ]);
   });
 
-  test('lists them with https where the nodes speak TLS with each other', async () => {
+  test('lists https peer URLs if the nodes use TLS', async () => {
     const secure = await startEtcdGateway(fake.core, { host: '127.0.0.1', port: 0, log, hasSecurePeers: true });
     const other = await GrpcClient.connect(secure.address);
     const { members } = await other.unary(client.MEMBER_LIST, { linearizable: false });
@@ -76,7 +76,7 @@ describe('Cluster', () => {
     await secure.close();
   });
 
-  test('lists them after a majority was heard, where that is asked for', async () => {
+  test('waits for a majority before a linearizable list', async () => {
     const asked: unknown[] = [];
     const barrier = async (...args: unknown[]) => void asked.push(args);
     Object.assign(fake.core, { barrier });
@@ -99,14 +99,14 @@ describe('Cluster', () => {
       ['promote', 8, {}],
       ['remove', 8, {}],
     ]);
-    // Each answer is of the time after its change, though this member has heard of none of them yet.
+    // Each response includes its own change, although this member has not applied any of them.
     const ids = (answer: { readonly members: readonly { readonly id: number }[] }) =>
       answer.members.map(({ id }) => id);
     expect([added.member!.id, ids(added), ids(removed)]).toEqual([9, [7, 8, 9], [7]]);
     expect([updated.members[0]!.peerUrls, promoted.members[1]!.isLearner]).toEqual([['http://[::1]:7411'], false]);
   });
 
-  test('refuses URLs that are none, and members that are not there, whatever the size of their id', async () => {
+  test('rejects invalid URLs, and unknown members with ids of any size', async () => {
     for (const urls of [
       [],
       ['nonsense'],
@@ -126,7 +126,7 @@ describe('Cluster', () => {
 });
 
 describe('Maintenance', () => {
-  test('status', async () => {
+  test('reports the status', async () => {
     expect(await grpc.unary(client.STATUS, {})).toMatchObject({
       ...{ leader: 7, raftIndex: 10, raftTerm: 2, raftAppliedIndex: 9, errors: [], isLearner: false },
     });
@@ -134,18 +134,18 @@ describe('Maintenance', () => {
     expect(await grpc.unary(client.STATUS, {})).toMatchObject({ leader: 0, errors: ['etcdserver: no leader'] });
   });
 
-  test('hash of a revision', async () => {
+  test('hashes a revision', async () => {
     const answer = await grpc.unary(client.HASH_KV, { revision: 6 });
     expect([answer.hash, answer.compactRevision, answer.header!.revision]).toEqual([123, -1, 6]);
     expect(calls).toEqual([['hash', 6]]);
   });
 
-  test('tells which revision was hashed, also when none was named', async () => {
+  test('reports the hashed revision, even if the request named none', async () => {
     const hashed = async (revision: number) => (await grpc.unary(client.HASH_KV, { revision })).hashRevision;
     expect([await hashed(4), await hashed(0)]).toEqual([4, 6]);
   });
 
-  test('status has what etcd 3.6 added', async () => {
+  test('includes the status fields added in etcd 3.6', async () => {
     expect(await grpc.unary(client.STATUS, {})).toMatchObject({
       version: ETCD_VERSION,
       storageVersion: '3.5.0',
@@ -155,7 +155,7 @@ describe('Maintenance', () => {
     });
   });
 
-  test('a downgrade may go one version back, and has nothing to prepare', async () => {
+  test('allows a downgrade by one version, which needs no preparation', async () => {
     const ask = (action: keyof typeof DowngradeAction, version: string) =>
       failure(grpc.unary(client.DOWNGRADE, { action: DowngradeAction[action], version }));
     expect(await ask('validate', '3.4')).toMatchObject({ version: '3.5.0' });
@@ -166,14 +166,14 @@ describe('Maintenance', () => {
     expect(await ask('enable', '3.4')).toEqual([9, expect.stringContaining('QUORATE_ETCD_VERSION=3.4')]);
   });
 
-  test('leadership is moved by the leader only', async () => {
+  test('only the leader can transfer leadership', async () => {
     await grpc.unary(client.MOVE_LEADER, { targetId: 8 });
     expect(calls).toEqual([['move', 8, {}]]);
     fake.leader = 8;
     expect(await failure(grpc.unary(client.MOVE_LEADER, { targetId: 7 }))).toEqual([9, 'etcdserver: not leader']);
   });
 
-  test('numbers that nothing here can have are refused as what they stand for', async () => {
+  test('rejects out-of-range member ids and alarm types with the matching error', async () => {
     for (const targetId of [2 ** 53, 2 ** 63])
       expect(await failure(grpc.unary(client.MOVE_LEADER, { targetId }))).toEqual([
         9,
@@ -188,7 +188,7 @@ describe('Maintenance', () => {
     expect(calls).toEqual([['grant', { id: 0, ttlSeconds: Number.MIN_SAFE_INTEGER }, {}]]);
   });
 
-  test('alarms are listed by kind, and raising or ending one of no kind does nothing', async () => {
+  test('lists alarms by type, and ignores activating or deactivating the type NONE', async () => {
     expect(await grpc.unary(client.ALARM, { action: 0, memberId: 0, alarm: 1 })).toMatchObject({ alarms: [] });
     expect(await grpc.unary(client.ALARM, { action: 1, memberId: 7, alarm: 0 })).toMatchObject({ alarms: [] });
     fake.onWrite = async () => ({ kind: 'alarm', revision: 2, alarms: [{ alarm: 'corrupt', memberId: 7 }] });
@@ -203,7 +203,7 @@ describe('Maintenance', () => {
 });
 
 describe('Lease', () => {
-  test('grants, lists, and tells the time left in whole seconds', async () => {
+  test('grants and lists leases, and reports the remaining TTL in whole seconds', async () => {
     expect(await grpc.unary(client.LEASE_GRANT, { id: 0, ttl: 5 })).toMatchObject({ id: 11, ttl: 5, error: '' });
     expect((await grpc.unary(client.LEASE_LEASES, {})).leases).toEqual([{ id: 3 }, { id: 5 }]);
     const status = await grpc.unary(client.LEASE_TIME_TO_LIVE, { id: 3, keys: true });
@@ -211,7 +211,7 @@ describe('Lease', () => {
     expect(calls.slice(-1)).toEqual([['status', 3, { keys: true }]]);
   });
 
-  test('takes the ids of 63 bits that clients may choose', async () => {
+  test('accepts 63-bit ids chosen by clients', async () => {
     const id = leaseIdOf(2n ** 63n - 1n);
     await grpc.unary(client.LEASE_GRANT, { id, ttl: 5 });
     await grpc.unary(client.LEASE_TIME_TO_LIVE, { id, keys: false });
@@ -238,7 +238,7 @@ describe('Lease', () => {
       stream.end();
     });
 
-  test('answers keep-alives as they are done, 0 for a lease that is gone, and ends after the last', async () => {
+  test('responds to keep-alives as they complete, with TTL 0 for an expired lease, and ends after the last', async () => {
     let renewThird = (): void => {};
     fake.onKeepAlive = async (id) => {
       if (id === 4) queueMicrotask(() => setImmediate(() => renewThird()));
@@ -258,7 +258,7 @@ describe('Lease', () => {
     });
   });
 
-  test('thousands of them on one stream are all answered, and no more than 1,000 are under way at once', async () => {
+  test('handles thousands of keep-alives on one stream, with at most 1,000 in flight', async () => {
     let pending = 0;
     let most = 0;
     fake.onKeepAlive = async () => {
@@ -273,7 +273,7 @@ describe('Lease', () => {
     expect(most).toBe(1000);
   });
 
-  test('nothing is renewed for a client that does not take its answers', () => {
+  test('stops renewing for a client that does not read its responses', () => {
     const renewed: number[] = [];
     fake.onKeepAlive = async (id) => {
       renewed.push(id);
@@ -289,21 +289,21 @@ describe('Lease', () => {
     expect(renewed).toEqual([3]);
   });
 
-  test('an error ends the stream with etcd’s words', async () => {
+  test('ends the stream with etcd’s message on an error', async () => {
     fake.onKeepAlive = () => Promise.reject(new CoreError('no-leader', '…'));
     expect((await keepAlive([1])).error).toMatchObject({ code: 14, message: 'etcdserver: no leader' });
   });
 });
 
 describe('grpc.health.v1', () => {
-  test('check', async () => {
+  test('Check reports the serving status', async () => {
     expect(await grpc.unary(client.HEALTH_CHECK, { service: '' })).toEqual({ status: 1 });
     fake.leader = undefined;
     expect(await grpc.unary(client.HEALTH_CHECK, { service: 'etcdserverpb.KV' })).toEqual({ status: 2 });
     expect(await failure(grpc.unary(client.HEALTH_CHECK, { service: 'x' }))).toEqual([5, 'unknown service']);
   });
 
-  test('watch tells the status at once and when it changes', async () => {
+  test('Watch sends the status immediately and on each change', async () => {
     const heard: number[] = [];
     let wake = (): void => {};
     const hear = ({ status }: { status: number }): void => {

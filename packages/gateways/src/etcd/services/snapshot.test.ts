@@ -10,7 +10,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** A client that takes `room` messages before it has to be asked again. */
+/** A client that becomes congested after `room` messages. */
 class Client implements ServerStream<SnapshotResponse> {
   readonly context = { timeoutMs: undefined, metadata: () => undefined, whenGone() {} };
   readonly got: Buffer[] = [];
@@ -52,7 +52,7 @@ function served() {
   return { method, isFrozen: () => frozen > 0 };
 }
 
-test('a snapshot is sent as fast as the client takes it, with what is left and its checksum at the end', async () => {
+test('a snapshot respects backpressure, reports the remaining bytes and ends with its checksum', async () => {
   const { method, isFrozen } = served();
   const client = new Client();
   const ended = new Promise<void>((resolve) => {
@@ -75,7 +75,7 @@ test('a snapshot is sent as fast as the client takes it, with what is left and i
   expect(client.left.slice(-2)).toEqual([0, 0]);
 });
 
-test('a client that takes nothing for a minute gets no more', async () => {
+test('a download is aborted if the client reads nothing for a minute', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const { method } = served();
   const client = new Client();
@@ -89,7 +89,7 @@ test('a client that takes nothing for a minute gets no more', async () => {
   listener.closed();
 });
 
-test('four are sent at the same time, and no more', () => {
+test('at most four snapshots are sent concurrently', () => {
   const { method } = served();
   const listeners = [1, 2, 3, 4].map(() => method.open(new Client()));
   expect(() => method.open(new Client())).toThrow(expect.objectContaining({ code: 'too-many-requests' }));

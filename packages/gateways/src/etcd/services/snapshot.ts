@@ -7,12 +7,12 @@ import { databaseFile, type FilePart } from '../snapshot/database-file.ts';
 import { after, endOfTurn } from '../timers.ts';
 import { ofMaintenance } from '../translate/errors.ts';
 
-/** Nothing that is compacted is freed while one is on its way, so there are only so many at the same time. */
+/** The maximum number of concurrent downloads. Each one keeps compacted data from being freed while it runs. */
 const SNAPSHOTS_MAX = 4;
-/** A client that takes nothing for so long gets no more. */
+/** A download is aborted if the client reads nothing for this long. */
 const STALLED_MAX_MS = 60_000;
 
-/** The state of this node as etcd's database file, which etcd's own tools read and restore from. */
+/** etcd's Snapshot method. It sends this node's state as an etcd database file, which etcd's tools can restore. */
 export function snapshotMethod(core: Core, hasSecurePeers: boolean): StreamMethod<pb.Empty, pb.SnapshotResponse> {
   const open = new Set<SnapshotStream>();
   return {
@@ -22,7 +22,7 @@ export function snapshotMethod(core: Core, hasSecurePeers: boolean): StreamMetho
     response: pb.SnapshotResponse,
     open(stream) {
       if (core.freeze === undefined) {
-        throw new GrpcError(GrpcCode.unimplemented, 'etcdserver: this server has no state of its own to send');
+        throw new GrpcError(GrpcCode.unimplemented, 'etcdserver: this server has no local state to snapshot');
       }
       if (open.size >= SNAPSHOTS_MAX) throw coreError('too-many-requests');
       const snapshot = new SnapshotStream(core, hasSecurePeers, stream, () => open.delete(snapshot));
@@ -32,7 +32,7 @@ export function snapshotMethod(core: Core, hasSecurePeers: boolean): StreamMetho
   };
 }
 
-/** Sends as fast as the client takes it. */
+/** Sends one snapshot, as fast as the client reads it. */
 class SnapshotStream implements StreamListener<pb.Empty> {
   readonly #core: Core;
   readonly #hasSecurePeers: boolean;
@@ -42,7 +42,7 @@ class SnapshotStream implements StreamListener<pb.Empty> {
   #parts: Iterator<FilePart, void> | undefined;
   #waits = false;
   #stalled: NodeJS.Timeout | undefined;
-  /** Nothing more is sent. A stream may say only later that it is closed. */
+  /** Set when sending must stop. The stream's `closed` callback may arrive only later. */
   #isDone = false;
 
   constructor(core: Core, hasSecurePeers: boolean, stream: ServerStream<pb.SnapshotResponse>, over: () => void) {
@@ -63,7 +63,7 @@ class SnapshotStream implements StreamListener<pb.Empty> {
     this.#parts = databaseFile(this.#view, this.#core.members, this.#hasSecurePeers);
     this.#stalled = after(STALLED_MAX_MS, () => {
       this.#isDone = true;
-      this.#stream.fail(coreError('timed-out', { detail: 'the client takes no more of the snapshot' }));
+      this.#stream.fail(coreError('timed-out', { detail: 'the client stopped reading the snapshot' }));
     });
     this.#work();
   }

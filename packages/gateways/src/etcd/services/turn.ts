@@ -1,4 +1,6 @@
-/** What `Lock` and `Campaign` have in common: to stand in line until it is one's turn, or one's caller has had enough. */
+/**
+ * The logic shared by `Lock` and `Campaign`: wait in a queue until reaching its head, or until the call is cancelled.
+ */
 import { type Core, CoreError } from '@quorate/cluster/core';
 import type { CallContext } from '../grpc/method.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from '../grpc/status.ts';
@@ -8,7 +10,7 @@ import { type Place, Places } from './places.ts';
 
 interface Wish {
   readonly name: Uint8Array;
-  /** 0 for a new one of `OWN_LEASE_SECONDS`. */
+  /** With 0, a new lease of `OWN_LEASE_SECONDS` is granted. */
   readonly lease: number;
   readonly value: Uint8Array;
 }
@@ -19,10 +21,10 @@ interface Turn {
   readonly revision: number;
 }
 
-/** For callers without a lease: how long they hold what they waited for. */
+/** The TTL of the lease granted to a caller that has none. It is renewed only while the caller waits. */
 const OWN_LEASE_SECONDS = 60;
 
-/** All who wait at this member. */
+/** Tracks the calls on this member that are waiting for a lock or for leadership. */
 export class Turns implements Disposable {
   readonly #core: Core;
   readonly #waiting = new Set<AbortController>();
@@ -50,9 +52,9 @@ export class Turns implements Disposable {
     }
   }
 
-  /** Sends all of them to another member. They leave their lines first: while this one still can say so. */
+  /** Fails all waiting calls with a retryable error. Each first leaves its queue, while this member can still write. */
   [Symbol.dispose](): void {
-    for (const given of this.#waiting) given.abort(new CoreError('stopped', 'this member stops', { retryable: true }));
+    for (const given of this.#waiting) given.abort(new CoreError('stopped', 'this member is shutting down', { retryable: true }));
   }
 }
 
@@ -81,7 +83,7 @@ async function stand(core: Core, { name, lease, value }: Wish, signal: AbortSign
       throw signal.reason;
     }
     if (revision !== undefined) return { place, lease, revision };
-    // Somebody deleted the place. If its lease has ended too, the next one cannot be taken, and the caller hears why.
+    // The entry was deleted, so queue again. If its lease has expired too, that fails with the appropriate error.
   }
 }
 

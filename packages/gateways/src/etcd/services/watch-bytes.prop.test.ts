@@ -16,11 +16,11 @@ const writer = new Writer();
 function hexOf(type: MessageType<WatchResponse>, response: WatchResponse): string {
   type.write(writer, response);
   const bytes = writer.finish();
-  // Large ones differ in their beginnings and lengths, if at all.
+  // Compare large messages by their length and both ends only.
   return `${bytes.length} ${bytes.toString('hex', 0, 200)} ${bytes.toString('hex', Math.max(0, bytes.length - 200))}`;
 }
 
-/** Streams with watchers, a core that says what it is told to, and beside them each response made by itself. */
+/** Streams with watchers on a scripted core. It also encodes each response separately, for comparison. */
 class World {
   readonly heard: string[] = [];
   readonly expected: string[] = [];
@@ -63,7 +63,7 @@ class World {
 
   tell(message: Events): void {
     for (const [at, { stream, watchId, fragment: inFragments }] of this.#watchers.entries()) {
-      // Now the same object for all, now the same list in another one.
+      // Alternate between the same message object and a copy that shares its event list.
       this.#deliver[at]!(at % 3 === 0 ? { ...message } : message);
       const header = this.#headers.at(message.revision);
       const whole = { ...WatchResponse.create(), header, watchId, events: message.events.map(fromCoreEvent) };
@@ -90,7 +90,7 @@ const event: fc.Arbitrary<WatchEvent> = fc.record({
   kv,
   prevKv: fc.option(kv, { nil: undefined }),
 });
-/** More than goes into one fragment. */
+/** A value large enough that several events need more than one fragment. */
 const large = { key: Buffer.from('a'), value: Buffer.alloc(1_100_000, 'v'), createRevision: 2, version: 1, lease: 0 };
 const cut: WatchEvent[] = [2, 3, 4].map((modRevision) => ({ type: 'put', kv: { ...large, modRevision } }));
 const events = fc.oneof(
@@ -101,15 +101,15 @@ const watcher = fc.tuple(fc.nat(2), fc.constantFrom(1, 127, 128, 2 ** 40), fc.bo
 const told = fc.record({
   revision: fc.constantFrom(5, 6, 2 ** 40),
   events,
-  /** How often the very same list is told; the turn ends after each time or goes on. */
+  /** One entry per delivery of the same event list: whether the event loop advances after it. */
   turns: fc.array(fc.boolean(), { minLength: 1, maxLength: 3 }),
 });
 
-test('what many watchers are told alike has the bytes that each would have got by itself', async () => {
+test('shared responses have the same bytes as responses encoded for each watcher', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(watcher, { maxLength: 8 }), fc.array(told, { maxLength: 4 }), async (watchers, all) => {
       const world = new World(3);
-      // The ids that the service gives begin at 0, which is not written.
+      // Assigned ids start at 0, which protobuf omits from the encoding.
       for (let stream = 0; stream < 3; stream++) world.watch(stream, 0, stream === 1);
       for (const one of watchers) world.watch(...one);
       for (const { revision, events: list, turns } of all) {

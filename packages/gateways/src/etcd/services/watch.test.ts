@@ -37,7 +37,7 @@ const askProgress = (): void => stream.send({ ...NOTHING, progressRequest: {} })
 const until = async (condition: () => boolean): Promise<void> => {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 };
-/** All watchers, once the core has so many, each told that it was created. */
+/** Waits until the core has `count` watchers, confirms their creation and returns them. */
 async function created(count: number): Promise<FakeWatcher[]> {
   await until(() => fake.watchers.length >= count);
   for (const watcher of fake.watchers) watcher.deliver({ kind: 'created', revision: fake.revision });
@@ -60,7 +60,7 @@ const summary = ({ watchId, created: made, canceled, header, events }: WatchResp
 });
 
 describe('creating', () => {
-  test('hands the core what was asked for', async () => {
+  test('passes the request to the core', async () => {
     create({ rangeEnd: Buffer.from('b'), startRevision: 7, prevKv: true, filters: [1] });
     create({ key: Buffer.alloc(0), rangeEnd: Buffer.from([0]), filters: [0], startRevision: 2 ** 62 });
     create({ startRevision: -3 });
@@ -68,14 +68,14 @@ describe('creating', () => {
     expect(fake.watchers.map((watcher) => watcher.request)).toMatchObject([
       { startRevision: 7, prevKv: true, withoutPuts: false, withoutDeletes: true },
       { startRevision: Number.MAX_SAFE_INTEGER, prevKv: false, withoutPuts: true, withoutDeletes: false },
-      // From the first revision on, as far back as there is anything.
+      // A negative start revision means the first revision.
       { startRevision: 1 },
     ]);
-    // An empty key is the first possible one.
+    // An empty key means the smallest possible key.
     expect([...fake.watchers[1]!.request.key]).toEqual([0]);
   });
 
-  test('numbers watchers from 0 and leaves out ids that clients chose', async () => {
+  test('numbers watchers from 0, skipping ids chosen by the client', async () => {
     create({ watchId: 1 });
     create();
     create();
@@ -88,13 +88,13 @@ describe('creating', () => {
   });
 
   const refused: [string, Partial<WatchCreateRequest>, string][] = [
-    ['an id that is taken', { watchId: 5 }, 'mvcc: duplicate watch ID provided on the WatchStream'],
+    ['a duplicate id', { watchId: 5 }, 'mvcc: duplicate watch ID provided on the WatchStream'],
     ['a range that ends before it begins', { rangeEnd: Buffer.from('A') }, 'mvcc: watcher range is empty'],
     ['a range that ends where it begins', { rangeEnd: Buffer.from('a') }, 'mvcc: watcher range is empty'],
-    ['an id that is no safe integer', { watchId: 2 ** 60 }, 'mvcc: watch ids are at most 2^53 - 1 here'],
+    ['an id that is not a safe integer', { watchId: 2 ** 60 }, 'mvcc: watch ids are at most 2^53 - 1 here'],
   ];
   for (const [name, request, reason] of refused) {
-    test(`${name}: created and canceled at once, without an id`, async () => {
+    test(`rejects ${name} with a created and canceled response without an id`, async () => {
       create({ watchId: 5 });
       await created(1);
       create(request);
@@ -105,7 +105,7 @@ describe('creating', () => {
   }
 });
 
-test('requests that are sent without waiting are answered in their order', async () => {
+test('responds to pipelined requests in order', async () => {
   create({ startRevision: 7 });
   create({ rangeEnd: Buffer.from('A') });
   create({ watchId: 5 });
@@ -126,7 +126,7 @@ test('requests that are sent without waiting are answered in their order', async
 });
 
 describe('events', () => {
-  test('come in the order of the core, each response with the revision it was given at', async () => {
+  test('arrive in the core’s order, each response with its revision', async () => {
     create();
     const [watcher] = await created(1);
     watcher!.deliver({ kind: 'events', revision: 3, events: [event(2), event(3)] });
@@ -138,7 +138,7 @@ describe('events', () => {
     ]);
   });
 
-  test('deletions carry the key and its revision and nothing else; the previous value comes beside them', async () => {
+  test('a deletion carries only the key and its revision, with the previous value in prevKv', async () => {
     create({ prevKv: true });
     const [watcher] = await created(1);
     const { kv } = event(3);
@@ -158,7 +158,7 @@ describe('events', () => {
     expect(events).toMatchObject([{ type: 0, kv: { modRevision: 3 }, prevKv: undefined }]);
   });
 
-  test('of one revision come together unless the client wants fragments', async () => {
+  test('of one revision arrive together unless the client enables fragments', async () => {
     const big = 'x'.repeat(900_000);
     create();
     create({ fragment: true });
@@ -175,12 +175,12 @@ describe('events', () => {
     ]);
   });
 
-  test('a client that does not read stops all watchers of its stream, and resumes them by reading', async () => {
+  test('a client that stops reading pauses all watchers of its stream until it reads again', async () => {
     create();
     create({ key: Buffer.from('b') });
     const [watcher, other] = await created(2);
     await responses(2);
-    // Larger than what the client's connection may take ahead of its stream.
+    // Send more than the client's connection can buffer.
     for (let i = 0; i < 40; i++)
       watcher!.deliver({ kind: 'events', revision: 2, events: [event(2, 'x'.repeat(500_000))] });
     expect([watcher!.paused, other!.paused]).toEqual([true, true]);
@@ -191,7 +191,7 @@ describe('events', () => {
 });
 
 describe('ending', () => {
-  test('a canceled watcher hears nothing more, whatever the core still had for it', async () => {
+  test('a canceled watcher receives nothing more, even if the core had events in flight', async () => {
     create();
     const [watcher] = await created(1);
     await responses(1);
@@ -209,7 +209,7 @@ describe('ending', () => {
     ]);
   });
 
-  test('a compacted start says where to go on, in etcd’s way: without a reason', async () => {
+  test('a compacted start revision is reported as in etcd: with the compact revision and no reason', async () => {
     create({ startRevision: 2 });
     const [watcher] = await created(1);
     watcher!.deliver({ kind: 'canceled', revision: 9, reason: 'compacted', compactRevision: 5 });
@@ -218,7 +218,7 @@ describe('ending', () => {
     expect(answer!.header).toMatchObject({ revision: 0, memberId: 7 });
   });
 
-  test('the id of a compacted watcher is not given again until the client cancels it', async () => {
+  test('the id of a compacted watcher is not reused until the client cancels it', async () => {
     create({ startRevision: 2, watchId: 1 });
     const [watcher] = await created(1);
     watcher!.deliver({ kind: 'canceled', revision: 9, reason: 'compacted', compactRevision: 5 });
@@ -234,14 +234,14 @@ describe('ending', () => {
     ]);
   });
 
-  test('any other end says why', async () => {
+  test('any other cancellation has a reason', async () => {
     create();
     const [watcher] = await created(1);
     watcher!.deliver({ kind: 'canceled', revision: 9, reason: 'too slow', compactRevision: undefined });
     expect((await responses(2))[1]).toMatchObject({ canceled: true, compactRevision: 0, cancelReason: 'too slow' });
   });
 
-  test('a client that has nothing more to ask goes on listening; one that goes away frees its watchers', async () => {
+  test('watchers survive a half-close, and are released when the client disconnects', async () => {
     create();
     const [watcher] = await created(1);
     stream.end();
@@ -252,7 +252,7 @@ describe('ending', () => {
     await until(() => watcher!.disposed);
   });
 
-  test('when the gateway closes the stream says so', async () => {
+  test('closing the gateway fails the stream', async () => {
     create();
     await created(1);
     await responses(1);
@@ -263,7 +263,7 @@ describe('ending', () => {
 });
 
 describe('progress', () => {
-  test('asked for, is told only when every watcher of the stream has been served, with the least revision', async () => {
+  test('is reported once every watcher of the stream has caught up, with the lowest revision', async () => {
     create();
     create({ key: Buffer.from('b') });
     const [a, b] = await created(2);
@@ -278,7 +278,7 @@ describe('progress', () => {
     ]);
   });
 
-  test('does not wait for a watcher that is canceled meanwhile', async () => {
+  test('does not wait for a watcher that is canceled in the meantime', async () => {
     create();
     create({ key: Buffer.from('b') });
     const [a, b] = await created(2);
@@ -290,10 +290,10 @@ describe('progress', () => {
     expect(answers).toContainEqual({ watchId: -1, revision: 12 });
   });
 
-  test('asked for several times before the core tells it once, is answered as often', async () => {
+  test('is reported once per request, even if the core coalesces the requests', async () => {
     create({ progressNotify: true });
     const [watcher] = await created(1);
-    // The periodic notice is the first to ask.
+    // The periodic notification makes the first request.
     await until(() => watcher!.progressRequests === 1);
     askProgress();
     askProgress();
@@ -306,13 +306,13 @@ describe('progress', () => {
     ]);
   });
 
-  test('of a stream without watchers is the present revision', async () => {
+  test('is the current revision on a stream without watchers', async () => {
     fake.revision = 33;
     askProgress();
     expect((await responses(1)).map(summary)).toEqual([{ watchId: -1, revision: 33 }]);
   });
 
-  test('comes by itself to watchers that asked for it and have heard nothing else', async () => {
+  test('is sent periodically to idle watchers that enabled progressNotify', async () => {
     create({ progressNotify: true });
     create({ key: Buffer.from('b') });
     const [a, b] = await created(2);
@@ -320,7 +320,7 @@ describe('progress', () => {
     a!.deliver({ kind: 'progress', revision: 20 });
     expect((await responses(3)).slice(2).map(summary)).toEqual([{ watchId: 0, revision: 20 }]);
     expect(b!.progressRequests).toBe(0);
-    // Events in between make the notice superfluous.
+    // Events in between make the notification unnecessary.
     await until(() => a!.progressRequests === 2);
     a!.deliver({ kind: 'events', revision: 21, events: [event(21)] });
     a!.deliver({ kind: 'progress', revision: 21 });

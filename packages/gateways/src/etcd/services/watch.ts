@@ -9,12 +9,15 @@ import { EventResponses, WatchResponseType } from './event-responses.ts';
 import { isEmptyRange, type ProgressRound, toCoreWatch, Watcher } from './watcher.ts';
 
 interface WatchOptions {
-  /** How often a watcher that asked for it hears of progress while nothing happens. Default 10 minutes, less up to a tenth. */
+  /**
+   * The interval between progress notifications to an idle watcher that requested them. Default: 10 minutes. Up to 10%
+   * of jitter is subtracted.
+   */
   readonly progressIntervalMs?: number;
 }
 
 const PROGRESS_INTERVAL_MS = 600_000;
-/** Watchers of one stream. */
+/** The maximum number of watchers per stream. */
 const WATCHERS_MAX = 100_000;
 
 /** etcd's Watch service. */
@@ -30,14 +33,14 @@ export function watchService(core: Core, headers: Headers, options: WatchOptions
   return [['/etcdserverpb.Watch/Watch', watch]];
 }
 
-/** The watchers of one stream. Ids are unique within it. */
+/** Manages the watchers of one stream. Watch ids are unique within the stream. */
 class WatchStream implements StreamListener<pb.WatchRequest> {
   readonly #core: Core;
   readonly #headers: Headers;
   readonly #responses: EventResponses;
   readonly #stream: ServerStream<pb.WatchResponse>;
   readonly #watchers = new Map<number, Watcher>();
-  /** Ids whose watcher was ended by compaction: as in etcd, not given again until the client cancels them. */
+  /** Ids of watchers that were ended by compaction. As in etcd, they are not reused until the client cancels them. */
   readonly #retired = new Set<number>();
   readonly #ticker: NodeJS.Timeout;
   #nextId = 0;
@@ -54,7 +57,7 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
     this.#headers = headers;
     this.#responses = responses;
     this.#stream = stream;
-    // A little less than asked for, so that many streams do not tick together.
+    // Add jitter, so that many streams do not send notifications at the same moment.
     this.#ticker = every(progressIntervalMs * (1 - Math.random() / 10), () => this.#tick());
   }
 
@@ -84,7 +87,7 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
     });
     this.#watchers.set(id, watcher);
     if (this.#paused) watcher.pause();
-    // Said here and not when the core says it: answers come in the order of the requests, by which clients tell them apart.
+    // Confirm now instead of waiting for the core, because clients match confirmations to requests by their order.
     this.#send(this.#headers.now(), { watchId: id, created: true });
   }
 
@@ -103,7 +106,7 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
     return this.#watchers.has(id) || this.#retired.has(id);
   }
 
-  /** etcd's way to say that a watcher could not be made: created and canceled at once, without an id. */
+  /** Rejects a watch as etcd does: with one response that is both `created` and `canceled`, and has the id -1. */
   #refuse(cancelReason: string): void {
     this.#send(this.#headers.now(), { watchId: -1, created: true, canceled: true, cancelReason });
   }
@@ -122,7 +125,7 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   }
 
   readonly #deliver = (watcher: Watcher, message: WatchMessage): void => {
-    // What was under way when the watcher was canceled.
+    // Drop messages that were in flight when the watcher was canceled.
     if (this.#watchers.get(watcher.id) !== watcher) return;
     switch (message.kind) {
       case 'created':
@@ -145,10 +148,10 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
 
   #canceled(watcher: Watcher, revision: number, compactRevision: number | undefined, reason: string): void {
     this.#remove(watcher);
-    // A permission may have been taken back.
+    // The core may have canceled the watcher because a permission was revoked.
     const objection = this.#objectionTo(watcher.request);
     if (objection?.retryable === true) return this.#stream.fail(objection);
-    // Of a compacted start etcd says no more than the compact revision.
+    // For a compacted start revision, etcd sends only the compact revision and no reason.
     if (compactRevision === undefined) {
       this.#send(this.#headers.at(revision), { watchId: watcher.id, canceled: true, cancelReason: reason });
     } else {
@@ -158,8 +161,8 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   }
 
   /**
-   * Answers for the whole stream, so it must wait until every watcher has been served up to now; otherwise the client
-   * would take the revision as seen by a watcher that is still behind it.
+   * Handles a progress request. The response covers the whole stream, so it waits until every watcher has caught up.
+   * Otherwise the client would assume that a lagging watcher had seen the reported revision.
    */
   #progress(): void {
     const round: ProgressRound = {
@@ -197,7 +200,10 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
     this.#throttle();
   }
 
-  /** A client that does not keep up stops all watchers of its stream, and may ask no more, until what was sent has left. */
+  /**
+   * Applies backpressure. If the client is not keeping up, pauses all watchers and incoming requests until the stream
+   * drains.
+   */
   #throttle(): void {
     if (this.#paused || !this.#stream.congested) return;
     this.#paused = true;
@@ -212,7 +218,7 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
     for (const watcher of this.#watchers.values()) watcher.resume();
   }
 
-  /** A client that has nothing more to ask goes on listening. */
+  /** The client has finished sending requests, but its watchers stay active. */
   ended(): void {}
 
   closed(): void {

@@ -1,7 +1,7 @@
 import type { Core, WatchEvent, WatchHandle, WatchMessage, WatchRequest } from '@quorate/cluster/core';
 import { type Event, EventType, FilterType, type WatchCreateRequest } from '../messages/watch.ts';
 
-/** Who asked for progress: the whole stream, in a round that waits for all its watchers, or the periodic notice. */
+/** A progress request for a whole stream. It completes when every watcher in `waiting` has reported its revision. */
 export type ProgressRound = { readonly kind: 'round'; readonly waiting: Set<Watcher>; revision: number };
 type ProgressPurpose = ProgressRound | { readonly kind: 'notice' };
 
@@ -18,10 +18,10 @@ export class Watcher {
   readonly request: WatchRequest;
   readonly fragment: boolean;
   readonly progressNotify: boolean;
-  /** Something was sent since the last periodic notice, which makes the next one superfluous. */
+  /** Whether events were sent since the last periodic tick, which makes the next progress notification unnecessary. */
   active = false;
   readonly #handle: WatchHandle;
-  /** What the next progress message will be for: the core answers with one what was asked for several times. */
+  /** The pending progress requests. The core satisfies all of them with a single progress message. */
   readonly #purposes: ProgressPurpose[] = [];
 
   constructor(core: Core, request: WatchRequest, options: WatcherOptions) {
@@ -33,18 +33,18 @@ export class Watcher {
   }
 
   requestProgress(purpose: ProgressPurpose): void {
-    // One notice under way is enough.
+    // One pending periodic notification is enough.
     if (purpose.kind === 'notice' && this.#purposes.some((other) => other.kind === 'notice')) return;
     this.#purposes.push(purpose);
     this.#handle.requestProgress();
   }
 
-  /** What the progress message that has just come was asked for. */
+  /** Removes and returns the requests that the latest progress message satisfies. */
   takePurposes(): ProgressPurpose[] {
     return this.#purposes.splice(0);
   }
 
-  /** Rounds that will never hear from this watcher again. */
+  /** Removes and returns the stream-wide progress requests that are still waiting for this watcher. */
   abandon(): ProgressRound[] {
     return this.takePurposes().filter((purpose) => purpose.kind === 'round');
   }
@@ -63,13 +63,13 @@ export class Watcher {
 const FIRST_KEY: Uint8Array = Buffer.from([0]);
 const NOTHING: Uint8Array = Buffer.alloc(0);
 
-/** Copies the key: a watcher outlives the bytes of its request. */
+/** Converts a create request. The keys are copied, because the watcher outlives the request's buffer. */
 export function toCoreWatch(request: WatchCreateRequest): WatchRequest {
   const { startRevision, prevKv, filters } = request;
   return {
     key: request.key.length === 0 ? FIRST_KEY : Uint8Array.from(request.key),
     rangeEnd: Uint8Array.from(request.rangeEnd),
-    // Before the first revision there is nothing, so a negative start means that one.
+    // A negative start revision means the first revision.
     startRevision: startRevision < 0 ? 1 : Math.min(startRevision, Number.MAX_SAFE_INTEGER),
     prevKv,
     withoutPuts: filters.includes(FilterType.noPut),
@@ -77,14 +77,17 @@ export function toCoreWatch(request: WatchCreateRequest): WatchRequest {
   };
 }
 
-/** No key lies in a range that ends at or before its beginning; `\0` as an end means "no end". */
+/** Whether the range ends at or before its start. An end of `\0` means that the range is unbounded. */
 export function isEmptyRange({ key, rangeEnd }: WatchRequest): boolean {
   if (rangeEnd === undefined || rangeEnd.length === 0) return false;
   if (rangeEnd.length === 1 && rangeEnd[0] === 0) return false;
   return Buffer.compare(key, rangeEnd) >= 0;
 }
 
-/** A deletion carries the key and its revision and nothing else. What has just been created has nothing before it, also when it replaces what the same transaction has deleted. */
+/**
+ * Converts an event to etcd's form. A delete event carries only the key and its revision. A newly created key has no
+ * `prevKv`, even if the same transaction deleted an earlier version.
+ */
 export function fromCoreEvent(event: WatchEvent): Event {
   const { kv, prevKv } = event;
   if (event.type === 'put') {

@@ -1,10 +1,10 @@
 import type { BoltBucket } from '../bolt/file-writer.ts';
 import type { BoltItem } from '../bolt/tree-writer.ts';
 
-/** Small buckets are made of what they hold, in any order. */
+/** A key and its value in a small bucket. */
 export type Entry = readonly [key: Uint8Array, value: Uint8Array];
 
-/** A bucket that fits into memory. */
+/** Builds an in-memory bucket from entries in any order. */
 export function bucketOf(name: string, entries: readonly Entry[]): BoltBucket {
   const sorted = [...entries].sort(([a], [b]) => Buffer.compare(a, b));
   return {

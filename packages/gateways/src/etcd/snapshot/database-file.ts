@@ -4,7 +4,9 @@ import { BoltFile } from '../bolt/file-writer.ts';
 import { History } from './history.ts';
 import { stateBuckets } from './state-buckets.ts';
 
-/** A part of the file, and how much of it is left. An empty one says that it takes longer. */
+/**
+ * A chunk of the file and the number of bytes that remain. An empty chunk asks the caller to yield to the event loop.
+ */
 export interface FilePart {
   readonly bytes: Uint8Array;
   readonly remainingBytes: number;
@@ -14,8 +16,8 @@ const NONE_YET: Uint8Array = new Uint8Array(0);
 const PAUSE: FilePart = { bytes: NONE_YET, remainingBytes: Number.NaN };
 
 /**
- * The state as etcd's snapshot: its database file, and last the SHA-256 of it, which does not count as left. Each part is good until the next one is
- * asked for.
+ * Generates an etcd snapshot: the database file, followed by its SHA-256 digest. `remainingBytes` excludes the digest.
+ * Each part is valid only until the next is requested.
  */
 export function* databaseFile(
   view: StateView,

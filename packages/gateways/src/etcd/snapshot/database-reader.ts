@@ -1,4 +1,4 @@
-/** An etcd's database file, as `etcdctl snapshot save` writes it, in the form of our snapshots. */
+/** Converts an etcd database file, as written by `etcdctl snapshot save`, to a Quorate snapshot. */
 import type { StoredUsers } from '@quorate/cluster/core';
 import { leaseIdOf } from '@quorate/cluster/core';
 import { type ForeignState, type ForeignVersion, foreignSnapshot } from '@quorate/cluster/core/machine';
@@ -12,17 +12,17 @@ import { StoredLease } from './state-buckets.ts';
 import { isTombstone, readVersion, revisionOf } from './stored-version.ts';
 import { readUsers } from './users-buckets.ts';
 
-/** Versions between two places to give others their turn. */
+/** The number of versions to scan before yielding to the event loop. */
 const LOOK_SLICE = 4096;
 
-/** Reads etcd 3.x of any release. Whatever the bytes, it gives versions or throws `BoltError`. */
+/** Reads the database file of any etcd 3.x release. For any input, it either yields versions or throws `BoltError`. */
 export class DatabaseReader implements ForeignState {
   readonly revision: number;
   readonly compactRevision: number;
   readonly leases: readonly { readonly id: number; readonly ttlSeconds: number }[];
   readonly storedUsers: StoredUsers;
   readonly #file: BoltFileReader;
-  /** A compaction was under way: of each key, the last revision up to it. */
+  /** Set if the file was saved during a compaction: each key's last revision at or before the compact revision. */
   #kept: ReadonlyMap<string, number> | undefined;
 
   constructor(source: BoltSource) {
@@ -36,7 +36,7 @@ export class DatabaseReader implements ForeignState {
     if (scheduled > finished) this.#kept = this.#lastUpTo(scheduled);
   }
 
-  /** Their names. */
+  /** The names of the users in the file. */
   get users(): readonly string[] {
     return this.storedUsers.users.map(({ name }) => name);
   }
@@ -69,7 +69,7 @@ export class DatabaseReader implements ForeignState {
   #change(item: StoredItem): ForeignVersion {
     const version = readVersion(item);
     if (version.revision <= this.revision) return version;
-    throw damaged(item.page, `revision ${version.revision} is above the last one, ${this.revision}`);
+    throw damaged(item.page, `revision ${version.revision} is greater than the last revision, ${this.revision}`);
   }
 
   #compactions(): { readonly finished: number; readonly scheduled: number } {
@@ -93,7 +93,7 @@ export class DatabaseReader implements ForeignState {
 
   #readLeases(): { readonly id: number; readonly ttlSeconds: number }[] {
     return Array.from(this.#file.items('lease'), ({ key, value, page }) => {
-      if (key.length !== 8) throw damaged(page, `${key.toString('hex')} is not the id of a lease`);
+      if (key.length !== 8) throw damaged(page, `${key.toString('hex')} is not a valid lease id`);
       const id = leaseIdOf(BigInt.asUintN(63, key.readBigUInt64BE(0)));
       return { id, ttlSeconds: ttlOf(value, page) };
     });
@@ -104,7 +104,7 @@ function ttlOf(value: Buffer, page: number): number {
   try {
     const { ttl } = StoredLease.decode(value);
     if (Number.isSafeInteger(ttl) && ttl >= 1) return ttl;
-    throw damaged(page, `a lease has the TTL ${ttl}`);
+    throw damaged(page, `a lease has the invalid TTL ${ttl}`);
   } catch (error) {
     if (!(error instanceof ProtobufError)) throw error;
     throw damaged(page, `a lease cannot be read: ${error.message}`);

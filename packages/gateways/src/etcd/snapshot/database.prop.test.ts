@@ -20,7 +20,7 @@ const keysAt = ({ machine }: Machine, revision: number): readonly KeyValue[] => 
   return answer.kvs;
 };
 
-/** As etcd picks them. */
+/** A 63-bit lease id, like those that etcd generates. */
 const LONG = leaseIdOf(7_587_862_094_211_289_348n);
 
 type Step = readonly [kind: 'put' | 'leased' | 'delete' | 'compact', key: string, value: string];
@@ -43,8 +43,8 @@ function run(steps: readonly Step[]): Machine {
   return state;
 }
 
-describe('a state that went through etcd’s database file', () => {
-  test('has the same keys at every revision, leases and hash, and the same file again', async () => {
+describe('a round trip through etcd’s database file', () => {
+  test('preserves the keys at every revision, the leases and the hash, and reproduces the same file', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
         const before = run(steps);
@@ -66,7 +66,7 @@ describe('a state that went through etcd’s database file', () => {
   });
 });
 
-test('values of every size come out of an etcd’s file as they went in', async () => {
+test('values of every size survive a round trip through etcd’s file', async () => {
   const before = new Machine();
   const sizes = Array.from({ length: 400 }, (_, i) => (i * i) % 40_000);
   for (const [i, size] of sizes.entries()) before.put(`k${i}`, `${i}.`.repeat(size).slice(0, size));
@@ -74,7 +74,7 @@ test('values of every size come out of an etcd’s file as they went in', async 
   expect(after.hash()).toBe(before.hash());
 });
 
-/** A version as etcd 3.x writes it, for what our own writer never does. */
+/** Encodes a version as etcd 3.x does, for cases that our own writer never produces. */
 function stored(revision: number, place: number, key: string, more: readonly number[] = []): Entry {
   const name = Buffer.alloc(17);
   writeRevision(name, 0, revision, place);
@@ -88,8 +88,8 @@ function revisionEntry(name: string, revision: number): Entry {
   return [Buffer.from(name), value];
 }
 
-describe('an etcd’s database', () => {
-  test('whose compaction was under way is taken as if it had been finished', async () => {
+describe('an etcd database', () => {
+  test('saved during a compaction is read as if the compaction had finished', async () => {
     const keys = [stored(2, 0, 'a'), stored(3, 0, 'b'), stored(4, 0, 'a'), stored(5, 0, 'c'), stored(6, 0, 'b')];
     const meta = [revisionEntry('finishedCompactRev', 2), revisionEntry('scheduledCompactRev', 5)];
     const state = await Machine.from(fileOf([bucketOf('key', keys), bucketOf('meta', meta)]));
@@ -100,7 +100,7 @@ describe('an etcd’s database', () => {
     expect(state.machine.sizeBytes).toBe(clean.machine.sizeBytes);
   });
 
-  test('with long lease ids keeps them, and each key at its own lease', async () => {
+  test('with long lease ids keeps the ids and each key’s lease', async () => {
     const id = 0x6949d7a1b2c3d405n;
     const lease = (value: bigint): Entry => {
       const key = Buffer.alloc(8);
@@ -130,12 +130,12 @@ describe('an etcd’s database', () => {
     ]);
   });
 
-  test(`that is damaged anywhere gives a state or an error that says so, and is read in bounded time (SEED=${SEED})`, async () => {
+  test(`with arbitrary corruption yields a state or a corruption error, in bounded time (SEED=${SEED})`, async () => {
     const steps = fc.sample(step, { seed: SEED, numRuns: 400 });
     const whole = run(steps).file();
     const damage = fc.record({
       places: fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 6 }),
-      // Most bytes are padding: what matters is at the beginning of a page.
+      // Most bytes are padding, so also corrupt the beginnings of pages.
       heads: fc.array(fc.tuple(fc.nat(whole.length / 4096 - 1), fc.nat(80), fc.nat(255)), { maxLength: 4 }),
       length: fc.oneof(
         { weight: 4, arbitrary: fc.constant(whole.length) },
@@ -150,7 +150,7 @@ describe('an etcd’s database', () => {
       const source = new MemorySource(bytes.subarray(0, length));
       try {
         for await (const _ of new DatabaseReader(source).snapshot()) {
-          // Only read.
+          // Consume the output; only errors matter here.
         }
       } catch (error) {
         expect(error).toBeInstanceOf(BoltError);

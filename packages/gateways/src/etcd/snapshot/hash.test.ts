@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Machine } from './snapshot.fixture.ts';
 
-/** What etcd 3.4.23 says after the same. */
+/** The hashes that etcd 3.4.23 reports for the same history. */
 const HASHES = [
   { name: 'once the last version of a compacted revision has been replaced', revision: 3, hash: 1_483_641_527 },
   { name: 'at present', revision: 0, hash: 1_483_641_527 },
@@ -9,7 +9,7 @@ const HASHES = [
 ];
 
 for (const { name, revision, hash } of HASHES) {
-  test(`the hash ${name} is etcd’s`, () => {
+  test(`the hash ${name} equals etcd’s`, () => {
     const state = new Machine();
     state.put('a', '1');
     state.put('a', '2');

@@ -4,20 +4,20 @@ import { crc32c } from '@quorate/patterns/integrity';
 import { History } from './history.ts';
 import { VersionItem } from './version-item.ts';
 
-/** Bytes hashed between two pauses: well under a millisecond's worth. */
+/** The number of bytes to hash before yielding, which takes well under a millisecond. */
 const SLICE_BYTES = 128 * 1024;
 
-/** Its name. */
+/** The name of etcd's key bucket, which is the first input to the hash. */
 const BUCKET = Buffer.from('key');
 
 /**
- * etcd's hash of the key space up to `revision` (0: the present): CRC-32C of what its database has there. Equal on an etcd with the same history. Yields
- * now and then.
+ * Computes etcd's `HashKV`: the CRC-32C of the key bucket up to `revision`, where 0 means the current revision. It
+ * equals the hash of an etcd with the same history. Yields periodically.
  */
 export function* hashAsEtcd(view: StateView, revision: number): Generator<undefined, number> {
   if (revision > view.revision) throw coreError('future-revision');
   if (revision > 0 && revision <= view.compactRevision) throw coreError('compacted');
-  // Before the first revision there is nothing.
+  // A negative revision covers no keys.
   if (revision < 0) return crc32c(0, BUCKET);
   const upTo = revision === 0 ? view.revision : revision;
   const history = yield* History.gather(view, upTo);

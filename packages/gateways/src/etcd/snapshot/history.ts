@@ -1,29 +1,32 @@
 import type { StateView, VersionView } from '@quorate/cluster/core';
 
-/** A version and its place among the changes of its revision. One object is used for all. */
+/** A version and its sub-revision (`place`), the index among the changes of its revision. The object is reused. */
 export interface Placed {
   version: VersionView;
   place: number;
 }
 
-/** So many are sorted in one go: about a millisecond's worth. */
+/** The number of versions sorted in one step, which takes about a millisecond. */
 const RUN_LENGTH = 4096;
 
 /**
- * The versions that an etcd with the same history has, in the order of its database: by revision. Of those up to the compact revision these are the ones in
- * force at `keptAt`.
+ * Lists the versions that etcd would store for the same history, in its order: by revision. Up to the compact revision,
+ * only the versions that are current at `keptAt` are included.
  *
- * The state has old versions by key, so they are gathered and sorted first: 8 bytes for each, while this lives. Where the places of a revision whose other changes
- * were compacted are not known any more, they are counted from 0.
+ * The core stores those old versions by key, so they are first collected and sorted, which costs 8 bytes each. Where
+ * the original sub-revisions are no longer known, they are numbered from 0.
  */
 export class History {
   readonly #view: StateView;
-  /** Each sorted by revision and place. */
+  /** Runs of versions, each sorted by revision and sub-revision. */
   readonly #runs: VersionView[][] = [];
-  /** The kept ones of the compact revision itself: `changes` has them all, with their places. */
+  /**
+   * The retained versions of the compact revision itself. They are emitted from `changes`, which has their
+   * sub-revisions.
+   */
   readonly #kept = new Set<VersionView>();
 
-  /** Of a revision whose places are not known, they stay in the order of their keys. */
+  /** Orders versions. Those with unknown sub-revisions compare equal within a revision, so they stay in key order. */
   readonly #order: (a: VersionView, b: VersionView) => number;
 
   private constructor(view: StateView) {
@@ -32,17 +35,17 @@ export class History {
     this.#order = (a, b) => a.revision - b.revision || (a.revision < placesFrom ? 0 : a.place - b.place);
   }
 
-  /** Yields now and then. */
+  /** Collects and sorts the old versions. Yields periodically so that the caller can let other work run. */
   static *gather(view: StateView, keptAt: number = view.compactRevision): Generator<undefined, History> {
     const history = new History(view);
     if (view.compactRevision < 0) return history;
     const isAnyLeft = yield* history.#gather(keptAt);
-    // etcd drops nothing from its hash when no key is left.
+    // If no key exists at `keptAt`, etcd omits no version from its hash.
     if (!isAnyLeft) yield* history.#gather(view.compactRevision);
     return history;
   }
 
-  /** Returns whether there was any key. */
+  /** Collects the versions that are current at `keptAt`, and returns whether there were any. */
   *#gather(keptAt: number): Generator<undefined, boolean> {
     const { compactRevision } = this.#view;
     let isAnyLeft = false;
@@ -63,7 +66,7 @@ export class History {
     return isAnyLeft;
   }
 
-  /** All up to `revision`. The object is good until the next one is asked for. */
+  /** Yields all versions up to `revision`. The yielded object is valid only until the next is requested. */
   *versions(revision: number = this.#view.revision): Generator<Placed, void> {
     const { compactRevision, placesFrom } = this.#view;
     const placed: Placed = { version: NONE, place: 0 };
@@ -90,13 +93,13 @@ const NONE: VersionView = {
   copyValue() {},
 };
 
-/** The versions of all runs, each of which is in order; those that are equal, in the order of the runs. */
+/** Merges sorted runs. The merge is stable: equal versions keep the order of their runs. */
 function* merged(
   runs: readonly VersionView[][],
   compare: (a: VersionView, b: VersionView) => number,
 ): Generator<VersionView, void> {
   const places = runs.map(() => 0);
-  // A heap of runs by their next version.
+  // A min-heap of run indexes, ordered by each run's next version.
   const heap = runs.map((_, i) => i);
   const isBefore = (a: number, b: number): boolean => {
     const order = compare(runs[a]![places[a]!]!, runs[b]![places[b]!]!);

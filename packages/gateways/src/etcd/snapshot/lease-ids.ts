@@ -1,18 +1,16 @@
 const OWN_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
 /**
- * For clusters of earlier releases, which take no longer ones.
+ * Maps etcd's 64-bit lease ids to ids of at most 2^53 − 1, for clusters of earlier releases. A longer id keeps its
+ * lower 53 bits, which contain etcd's counter, or gets the next free number on a collision.
  *
- * @deprecated All ids of etcd's leases can be kept: see `leaseIdOf` of `@quorate/cluster/core`.
- *
- * Lease ids there are at most 2^53 − 1; etcd picks longer ones. Those keep their lower 53 bits, which is where etcd counts, or get the next number that is
- * free.
+ * @deprecated All etcd lease ids are now supported. Use `leaseIdOf` from `@quorate/cluster/core`.
  */
 export class LeaseIds {
   readonly #own = new Map<bigint, number>();
   readonly #taken = new Set<number>();
 
-  /** For a lease that exists. Short ones first, so that they can stay as they are. */
+  /** Assigns an id to an existing lease. Add the short ids first, so that they stay unchanged. */
   add(id: bigint): number {
     let own = lowerBits(id);
     while (own === 0 || this.#taken.has(own)) own = own === Number.MAX_SAFE_INTEGER ? 1 : own + 1;
@@ -21,7 +19,7 @@ export class LeaseIds {
     return own;
   }
 
-  /** For a lease that a version names, and that may be gone. Never that of another lease. */
+  /** Returns the id of a lease that a key version refers to, which may have expired. It is never another lease's id. */
   of(id: bigint): number {
     if (id === 0n) return 0;
     const own = this.#own.get(id);

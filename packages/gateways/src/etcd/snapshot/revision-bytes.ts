@@ -1,4 +1,7 @@
-/** How etcd names a version in its database: revision and place within it, 8 bytes each, big-endian, a `_` between, and a `t` behind one that deletes. */
+/**
+ * The key format of etcd's `key` bucket: the revision, `_` and the sub-revision, followed by `t` for a tombstone. Both
+ * numbers are 8 bytes, big-endian.
+ */
 export const REVISION_BYTES = 17;
 export const TOMBSTONE_BYTES = 18;
 const SEPARATOR = 0x5f;

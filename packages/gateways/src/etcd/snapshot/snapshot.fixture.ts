@@ -7,7 +7,7 @@ import { hashAsEtcd } from './hash.ts';
 
 const text = (value: string): Buffer => Buffer.from(value);
 
-/** A state with the core's own rules, without Raft or a disk. */
+/** The core's state machine, without Raft or a disk. */
 export class Machine {
   readonly machine = new CoreMachine();
   #index = 0;
@@ -30,7 +30,7 @@ export class Machine {
     });
   }
 
-  /** With a role of his own. */
+  /** Adds a user together with a new role. */
   addUser(user: string, hash: string, role: string): void {
     const change = { kind: 'users', user, role, secret: hash } as const;
     const permission = { access: 'read', key: text('a'), rangeEnd: text('b') } as const;
@@ -43,7 +43,7 @@ export class Machine {
     this.do({ kind: 'compact', revision });
   }
 
-  /** etcd's hash, now. */
+  /** Returns etcd's hash at `revision`, by default the current one. */
   hash(revision = 0): number {
     using view = this.machine.freeze();
     const steps = hashAsEtcd(view, revision);
@@ -53,7 +53,7 @@ export class Machine {
     }
   }
 
-  /** etcd's database file, without the checksum. */
+  /** Returns the state as an etcd database file, without the trailing checksum. */
   file(): Buffer {
     using view = this.machine.freeze();
     const parts = Array.from(databaseFile(view, []), ({ bytes }) => Buffer.from(bytes));

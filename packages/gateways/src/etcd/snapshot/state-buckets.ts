@@ -1,4 +1,4 @@
-/** What an etcd with the same keys, leases and users has in its database. */
+/** Builds the buckets that etcd's database would contain for the same keys, leases and users. */
 import { exactLeaseId, type MemberStatus, type StateView, type StoredUsers } from '@quorate/cluster/core';
 import type { BoltBucket } from '../bolt/file-writer.ts';
 import { peerUrlOf } from '../peer-url.ts';
@@ -24,7 +24,7 @@ export const StoredLease: MessageType<StoredLease> = message('Lease', {
   remainingTtl: int64(3, 'RemainingTTL'),
 });
 
-/** A database has these, whether there is something in them or not. */
+/** Buckets that etcd requires even if they are empty. */
 const OTHERS: readonly string[] = ['alarm', 'members_removed'];
 const NO_USERS: StoredUsers = { enabled: false, authRevision: 1, users: [], roles: [] };
 

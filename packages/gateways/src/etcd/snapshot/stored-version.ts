@@ -8,7 +8,7 @@ import { placeIn, REVISION_BYTES, TOMBSTONE_BYTES, TOMBSTONE_MARK } from './revi
 const EMPTY: Uint8Array = new Uint8Array(0);
 const LEASE_FIELD = 6;
 
-/** The revision that the key of an item in etcd's `key` bucket names. */
+/** Returns the revision encoded in the key of an item of etcd's `key` bucket. */
 export function revisionOf({ key, page }: StoredItem): number {
   const isWhole =
     key.length === REVISION_BYTES || (key.length === TOMBSTONE_BYTES && key[REVISION_BYTES] === TOMBSTONE_MARK);
@@ -25,7 +25,7 @@ function placeOf({ key, page }: StoredItem): number {
 
 export const isTombstone = ({ key }: StoredItem): boolean => key.length === TOMBSTONE_BYTES;
 
-/** The key that an item is about, and nothing else of it. */
+/** Decodes an item of the `key` bucket. For a tombstone, only the key and the revision are meaningful. */
 export function readVersion(item: StoredItem): ForeignVersion {
   const revision = revisionOf(item);
   const version = { key: EMPTY, value: EMPTY, revision, createRevision: 0, version: 0, lease: 0, place: placeOf(item) };
@@ -40,7 +40,7 @@ export function readVersion(item: StoredItem): ForeignVersion {
   const { createRevision, version: count } = version;
   const isPossible = createRevision >= 1 && createRevision <= revision && Number.isSafeInteger(count) && count >= 1;
   if (!isPossible)
-    throw damaged(item.page, `revision ${revision} is version ${count}, made at revision ${createRevision}`);
+    throw damaged(item.page, `revision ${revision} has an impossible version (${count}) or creation revision (${createRevision})`);
   return version;
 }
 

@@ -36,22 +36,22 @@ async function restored(stored: StoredUsers): Promise<CoreMachine> {
   return machine;
 }
 
-test('users, roles, and whether they count, come through etcd’s file and back into one', async () => {
+test('users, roles and the authentication setting survive a round trip through etcd’s file', async () => {
   const machine = await restored(STORED);
   using view = machine.freeze();
   const parts = Array.from(databaseFile(view, []), (part) => Buffer.from(part.bytes));
   expect(new DatabaseReader(new MemorySource(Buffer.concat(parts.slice(0, -1)))).storedUsers).toEqual(STORED);
-  // Members that cannot keep users, the ids of leases, or the order of changes are not to join.
+  // The version excludes members that lack support for users, long lease ids or sub-revisions.
   expect(machine.commonVersion).toBe(6);
 });
 
-test('a permission that permits nothing in etcd does not permit everything here', async () => {
+test('a permission that grants nothing in etcd does not grant everything after import', async () => {
   const permissions = [{ access: 'read-write', key: bytes(''), rangeEnd: bytes('\0') }] as const;
   const machine = await restored({ ...STORED, roles: [{ name: 'a', permissions }, STORED.roles[1]!] });
   expect(machine.users.roles.find(({ name }) => name === 'a')?.permissions).toEqual([]);
 });
 
-test('what tokens are signed with is in nobody’s reach: a hash, and nothing as long as nobody has a password', async () => {
+test('the token secret is a password hash, or stays unset without authentication or a password', async () => {
   expect((await restored(STORED)).users.secret).toBe('$2a$10$hash');
   expect((await restored({ ...STORED, enabled: false })).users.secret).toBe('');
   const machine = await restored({ ...STORED, users: STORED.users.slice(1) });
@@ -60,19 +60,19 @@ test('what tokens are signed with is in nobody’s reach: a hash, and nothing as
   expect([refusal, machine.users.secret]).toEqual([undefined, 'hers']);
 });
 
-test('an etcd that never had users leaves none behind, and one that has lost count of their changes keeps them', async () => {
+test('imports no users from an etcd without any, and keeps users whose auth revision is missing', async () => {
   const never = await restored({ enabled: false, authRevision: 1, users: [], roles: [] });
   expect([never.commonVersion, never.users.isUnused]).toEqual([6, true]);
   const uncounted = await restored({ ...STORED, authRevision: 0 });
   expect(uncounted.users.isUnused).toBe(false);
 });
 
-test('users that cannot be read are damage, and not left out', () => {
+test('undecodable users are reported as corruption instead of skipped', () => {
   const refused = (bucket: string, value: readonly number[]) => () =>
     new DatabaseReader(new MemorySource(fileOf([bucketOf(bucket, [[bytes('x'), Buffer.from(value)]])])));
   expect(refused('authUsers', [0x12, 9])).toThrow(
     /^damaged at page \d+: x cannot be read: field at byte 2 claims 9 bytes/,
   );
-  expect(refused('authRoles', [0x12, 2, 8, 7])).toThrow(/x cannot be read: 7 is no type of permission/);
+  expect(refused('authRoles', [0x12, 2, 8, 7])).toThrow(/x cannot be read: permission type 7 is not known/);
   expect(refused('authUsers', [0x12, 9])).toThrow(BoltError);
 });

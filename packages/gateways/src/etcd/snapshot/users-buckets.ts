@@ -1,4 +1,6 @@
-/** Users, roles, and whether they count, in etcd's database: passwords are bcrypt's hashes there as here. */
+/**
+ * Reads and writes etcd's buckets for users, roles and the authentication setting. Both systems store bcrypt hashes.
+ */
 import { CoreError, type StoredUser, type StoredUsers } from '@quorate/cluster/core';
 import { damaged } from '../bolt/damage.ts';
 import type { BoltFileReader, StoredItem } from '../bolt/file-reader.ts';
@@ -66,7 +68,7 @@ export function usersBuckets({ enabled, authRevision, users, roles }: StoredUser
   ];
 }
 
-/** Throws `BoltError`. */
+/** Reads the users and roles. Throws `BoltError` if they are corrupt. */
 export function readUsers(file: BoltFileReader): StoredUsers {
   const settings = new Map(Array.from(file.items('auth'), (item) => [item.key.toString('latin1'), item]));
   return {
@@ -76,7 +78,7 @@ export function readUsers(file: BoltFileReader): StoredUsers {
     roles: Array.from(file.items('authRoles'), (item) => ({
       name: item.key.toString(),
       permissions: decoded(item, () =>
-        // One from the empty key on permits nothing in etcd, and everything here.
+        // Drop permissions that start at the empty key: they grant nothing in etcd, but would grant everything here.
         RoleRecord.decode(item.value)
           .keyPermission.map(permissionFrom)
           .filter(({ key }) => key.length > 0),
@@ -89,7 +91,7 @@ function revisionIn(item: StoredItem | undefined): number {
   if (item === undefined) return 1;
   const revision = item.value.length === 8 ? Number(item.value.readBigUInt64BE()) : Number.NaN;
   if (Number.isSafeInteger(revision)) return Math.max(1, revision);
-  throw damaged(item.page, `${item.value.toString('hex')} is no count of changes of the users`);
+  throw damaged(item.page, `${item.value.toString('hex')} is not a valid auth revision`);
 }
 
 function userIn(item: StoredItem): StoredUser {

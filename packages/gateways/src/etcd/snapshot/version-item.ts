@@ -3,7 +3,7 @@ import type { BoltItem } from '../bolt/tree-writer.ts';
 import type { Placed } from './history.ts';
 import { REVISION_BYTES, TOMBSTONE_BYTES, TOMBSTONE_MARK, writeRevision } from './revision-bytes.ts';
 
-/** Tags of `mvccpb.KeyValue`, in the order in which etcd writes its fields. What is 0 or empty is left out. */
+/** The field tags of `mvccpb.KeyValue`, in the order that etcd writes them. Zero and empty fields are omitted. */
 const KEY = 0x0a;
 const CREATE_REVISION = 0x10;
 const MOD_REVISION = 0x18;
@@ -11,7 +11,7 @@ const VERSION = 0x20;
 const VALUE = 0x2a;
 const LEASE = 0x30;
 
-/** A version as etcd stores it. One object is filled for each in turn. */
+/** Encodes a key version as etcd stores it. One instance is reused for all versions. */
 export class VersionItem implements BoltItem {
   #placed: Placed = undefined as unknown as Placed;
   keyBytes = 0;
@@ -66,7 +66,7 @@ function varintBytes(value: number): number {
   return size;
 }
 
-/** Of ids beyond the safe integers. */
+/** Returns the varint size of an id that exceeds the safe integer range. */
 const longBytes = (value: bigint): number => Math.ceil(value.toString(2).length / 7);
 
 function writeLong(target: Buffer, at: number, value: bigint): void {
@@ -76,7 +76,7 @@ function writeLong(target: Buffer, at: number, value: bigint): void {
   target[end] = Number(rest);
 }
 
-/** Returns the place behind it. */
+/** Writes a varint and returns the offset after it. */
 function writeVarint(target: Buffer, at: number, value: number): number {
   let end = at;
   let rest = value;

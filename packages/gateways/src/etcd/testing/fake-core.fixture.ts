@@ -18,7 +18,7 @@ export interface FakeWatcher {
   disposed: boolean;
 }
 
-/** A core that does what the test tells it to, and remembers what it was asked. */
+/** A scripted core that records its calls. */
 export class FakeCore {
   readonly core: Core;
   leader: number | undefined = 7;
@@ -26,7 +26,7 @@ export class FakeCore {
   readonly watchers: FakeWatcher[] = [];
   readonly writes: { readonly request: WriteRequest; readonly options: CallOptions | undefined }[] = [];
   readonly ranges: { readonly request: RangeRequest; readonly options: CallOptions | undefined }[] = [];
-  /** Answers writes; the default is a put's answer. */
+  /** Handles writes. By default it returns a put response. */
   onWrite: (request: WriteRequest) => Promise<unknown> = () => Promise.resolve({ kind: 'put', revision: 2 });
   onRange: (request: RangeRequest) => Promise<unknown> = () =>
     Promise.resolve({ kind: 'range', revision: 2, kvs: [], more: false, count: 0 });

@@ -8,7 +8,7 @@ import type {
   WriteRequest,
 } from '@quorate/cluster/core';
 
-/** The least that answers Put and Range of single keys: what the gateway itself costs is measured against it. */
+/** A minimal core for Put and Range on single keys, used to measure the gateway's own overhead. */
 export function trivialCore(): Core {
   const store = new Map<string, KeyValue>();
   let revision = 1;

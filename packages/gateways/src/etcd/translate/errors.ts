@@ -1,6 +1,6 @@
 /**
- * From the core's errors to etcd's. Clients match the texts word for word (etcd's `rpctypes`), so they are etcd's; what the core
- * said itself goes to the log.
+ * Translates core errors to etcd's. Clients compare the messages with etcd's `rpctypes` package, so they must match
+ * exactly. Where the table has no message, the core's own is sent.
  */
 import { CoreError, type CoreErrorCode } from '@quorate/cluster/core';
 import type { Log } from '@quorate/env';
@@ -67,7 +67,7 @@ const TABLE: Readonly<Record<CoreErrorCode, readonly [code: number, message: str
   'root-needed': [invalidArgument, 'etcdserver: invalid auth management'],
 };
 
-/** As Go's gRPC prints an error: what etcd gives for the reason of a watch's end. */
+/** Formats an error as grpc-go prints it, which is the form that etcd uses for a watch's cancel reason. */
 export function asStatusText({ code, message }: CoreError): string {
   const [status] = TABLE[code];
   const name = Object.entries(GrpcCode).find(([, value]) => value === status)?.[0] ?? 'unknown';
@@ -80,19 +80,25 @@ const OF_ACCESS: Readonly<Partial<Record<CoreErrorCode, string>>> = {
   'invalid-token': 'auth: invalid auth token',
 };
 
-/** What etcd's Maintenance service says of its callers: it hands on the error of its users' store as it is. */
+/**
+ * Converts authentication and permission errors for the Maintenance service. etcd returns them there untranslated, with
+ * the code `unknown`.
+ */
 export function ofMaintenance(error: unknown): unknown {
   const text = error instanceof CoreError ? OF_ACCESS[error.code] : undefined;
   return text === undefined ? error : new GrpcError(GrpcCode.unknown, text, { cause: error });
 }
 
-/** Of errors that another member would answer with as well. */
+/** The status codes of permanent errors, which any other member would return too. */
 const LASTING: readonly number[] = [
   ...[invalidArgument, outOfRange, notFound, failedPrecondition],
   ...[GrpcCode.permissionDenied, GrpcCode.unauthenticated],
 ];
 
-/** etcd's server speaks to itself as a client for locks and elections, and hands on its errors as text alone. */
+/**
+ * Converts permanent errors for the Lock and Election services to the code `unknown`. etcd implements those services
+ * with an internal client, and only the error text survives.
+ */
 export function asText(error: unknown): unknown {
   if (!(error instanceof CoreError)) return error;
   const [code, message] = TABLE[error.code];
@@ -111,12 +117,15 @@ export function toGrpcError(error: unknown, context: CallContext, log: Log): Grp
   return new GrpcError(GrpcCode.unknown, "etcdserver: internal error, see the server's log");
 }
 
-/** A call that times out before the server's own limit did so because the client's deadline passed. */
+/**
+ * Converts a core error. If the client's deadline is within the server's own limit, a timeout is reported as
+ * `deadlineExceeded`.
+ */
 function ofCore(error: CoreError, { timeoutMs }: CallContext): GrpcError {
   if (error.code === 'timed-out' && timeoutMs !== undefined && timeoutMs <= REQUEST_TIMEOUT_MS) {
     return new GrpcError(GrpcCode.deadlineExceeded, 'context deadline exceeded');
   }
-  // A request that was carried out was not too large: its answer is, and the error says how.
+  // The request was applied, so it is the response that is too large. The core's message has the details.
   if (error.code === 'request-too-large' && error.outcome === 'applied') {
     return new GrpcError(resourceExhausted, error.message);
   }

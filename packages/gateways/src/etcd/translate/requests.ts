@@ -1,4 +1,4 @@
-/** From etcd's messages to the core's requests. */
+/** Converts etcd's request messages to core requests. */
 import type {
   CompareResult,
   Compare as CoreCompare,
@@ -17,20 +17,20 @@ const SORT_ORDERS: readonly SortOrder[] = ['none', 'ascend', 'descend'];
 const SORT_TARGETS: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
 const COMPARE_RESULTS: readonly CompareResult[] = ['equal', 'greater', 'less', 'not-equal'];
 
-/** etcd's 64-bit integers reach beyond the safe ones, which no revision or version here ever does. */
+/** Clamps a 64-bit integer to the safe range. No revision or version ever reaches those bounds. */
 export function safe(value: number): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
 }
 
 /**
- * One that cannot exist here becomes one that nobody has: so it is refused where one that does not exist would be, and only there. In a
- * transaction, for instance, whose other branch runs, nobody asks for it.
+ * Maps an unsupported lease id to one that never exists. The request then fails only where a missing lease would make
+ * it fail, and not, for example, in a transaction branch that does not run.
  */
 export function leaseOf(id: number): number {
   return isLeaseId(id) ? id : NONEXISTENT_LEASE;
 }
 
-/** Any integer can be compared with, also one that no lease has. */
+/** Converts the operand of a lease comparison, which may be any integer and need not be a valid lease id. */
 const operandOf = (lease: number): number => (isLeaseId(lease) ? lease : safe(lease));
 
 export function toCorePut(request: PutRequest): CorePut {

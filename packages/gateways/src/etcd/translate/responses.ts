@@ -1,4 +1,4 @@
-/** From the core's answers to etcd's messages. The core's `KeyValue` already has the shape of etcd's. */
+/** Converts core responses to etcd's messages. The core's `KeyValue` already has etcd's shape. */
 import type {
   DeleteRangeResponse as CoreDeleteRange,
   PutResponse as CorePut,
@@ -15,7 +15,7 @@ import type {
   TxnResponse,
 } from '../messages/kv.ts';
 
-/** Answers inside a transaction carry the revision alone. */
+/** The header of a response nested in a transaction, which carries only the revision. */
 const innerHeader = (revision: number): ResponseHeader => ({ clusterId: 0, memberId: 0, revision, raftTerm: 0 });
 
 export function fromCorePut(response: CorePut, header: ResponseHeader): PutResponse {

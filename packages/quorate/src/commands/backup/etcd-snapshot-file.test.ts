@@ -59,5 +59,5 @@ test('accepts a database without a checksum only with skipHashCheck', async () =
   await expect(opened(database())).rejects.toThrow(/has no checksum: it is truncated, or was copied/);
   expect((await opened(database(), true)).fileBytes).toBe(4 * PAGE);
   const cut = database().subarray(0, 3 * PAGE);
-  await expect(opened(cut, true)).rejects.toThrow(/snapshot.db is cut off: it says that it has 16384 bytes/);
+  await expect(opened(cut, true)).rejects.toThrow(/snapshot.db is truncated: expected 16384 bytes/);
 });

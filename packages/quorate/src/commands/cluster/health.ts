@@ -117,11 +117,11 @@ async function timeRead(client: Client, signal: AbortSignal): Promise<number> {
 }
 
 export function problemsOf({ removed, starting, raft, alarms }: CoreStatus): readonly string[] {
-  if (removed === true) return ['it was removed from the cluster'];
+  if (removed === true) return ['this node was removed from the cluster'];
   return [
-    ...(raft.leader === undefined ? ['it knows no leader'] : []),
-    ...(starting === true ? ['it is still starting: shared data may be catching up'] : []),
-    ...(raft.damaged ? ['its data is damaged or not complete yet: it waits to be repaired by a leader'] : []),
-    ...alarms.map(({ alarm }) => `alarm ${alarm}: make room, then quorate alarm disarm`),
+    ...(raft.leader === undefined ? ['no leader is known'] : []),
+    ...(starting === true ? ['this node is still starting: its shared data may be catching up'] : []),
+    ...(raft.damaged ? ['the log is damaged or incomplete: waiting for the leader to repair it'] : []),
+    ...alarms.map(({ alarm }) => `alarm ${alarm} is active: fix the cause, then run quorate alarm disarm`),
   ];
 }

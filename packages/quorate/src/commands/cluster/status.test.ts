@@ -12,8 +12,8 @@ const members = ['a', 'b', 'c', 'd'].map((name, at) => ({
 
 test('summarises a refused connection and leaves other errors unchanged', () => {
   const refused = 'status: no answer within 2000 ms (10.0.0.1:7410: connect ECONNREFUSED 10.0.0.1:7410)';
-  expect(describeFailure(refused)).toBe('nothing listens there: start that node');
-  expect(describeFailure('answered 500')).toBe('answered 500');
+  expect(describeFailure(refused)).toBe('connection refused: check that the node is running');
+  expect(describeFailure('HTTP status 500')).toBe('HTTP status 500');
 });
 test('reports how many voters are needed when there is no leader', () => {
   expect(adviceFor([{ leaderId: null, members }])).toMatch(

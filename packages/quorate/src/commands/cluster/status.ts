@@ -48,7 +48,7 @@ export async function runStatus(options: StatusOptions): Promise<number> {
 async function ask(endpoint: string, { timeoutMs, tls = {} }: StatusOptions): Promise<NodeResult> {
   try {
     const { status, text } = await getPage(endpoint, '/status', tlsOf(tls), timeoutMs);
-    const reason = status === 403 ? text.trim() : `answered ${status}`;
+    const reason = status === 403 ? text.trim() : `HTTP status ${status}`;
     if (status !== 200) return { endpoint, status: undefined, problem: reason };
     return { endpoint, status: JSON.parse(text) as NodeStatus, problem: undefined };
   } catch (error) {
@@ -74,9 +74,9 @@ async function askNatively(endpoint: string, { timeoutMs, tls }: StatusOptions):
 }
 
 const NO_ANSWER: readonly (readonly [RegExp, string])[] = [
-  [/ECONNREFUSED/, 'nothing listens there: start that node'],
-  [/ENOTFOUND|EAI_AGAIN/, 'no such host is known'],
-  [/EHOSTUNREACH|ENETUNREACH/, 'there is no way to that address'],
+  [/ECONNREFUSED/, 'connection refused: check that the node is running'],
+  [/ENOTFOUND|EAI_AGAIN/, 'host not found'],
+  [/EHOSTUNREACH|ENETUNREACH/, 'no route to host'],
 ];
 
 /** Summarises common connection errors by their system error code. Returns any other message unchanged. */
