@@ -97,7 +97,7 @@ async function fill(port: number): Promise<void> {
  * Records the responses that each user, and an anonymous client, gets from a server. Users that cannot log in are not
  * probed.
  */
-async function portrait(port: number, isEnabled = true): Promise<readonly unknown[]> {
+async function accessResults(port: number, isEnabled = true): Promise<readonly unknown[]> {
   const seen: unknown[] = [];
   const tokens = new Map<string, string | undefined>([['nobody', undefined]]);
   for (const [name, password] of Object.entries(PASSWORDS)) {
@@ -153,11 +153,11 @@ describe.skipIf(isMissing)('migrating users by snapshot from etcd and back', () 
   }
 
   /** Migrates to Quorate and back, and returns the access results of each of the three servers. */
-  async function around(name: string, isEnabled: boolean): Promise<readonly (readonly unknown[])[]> {
+  async function roundTrip(name: string, isEnabled: boolean): Promise<readonly (readonly unknown[])[]> {
     const login = isEnabled ? `root:${PASSWORDS['root']}` : undefined;
     const first = join(directory, `${name}.db`);
     const second = join(directory, `${name}-back.db`);
-    const seen = [await portrait(theirs.port, isEnabled)];
+    const seen = [await accessResults(theirs.port, isEnabled)];
     const kept = await save(theirs.port, first, login);
     await using cluster = await ProcessCluster.prepare(1);
     const [node] = cluster.nodes;
@@ -166,7 +166,7 @@ describe.skipIf(isMissing)('migrating users by snapshot from etcd and back', () 
     expect(restored.out).toContain(`restored 5 etcd users with their passwords and roles; `);
     cluster.spawn(node!);
     await cluster.untilLeader();
-    seen.push(await portrait(node!.etcdPort, isEnabled));
+    seen.push(await accessResults(node!.etcdPort, isEnabled));
     const [users, hash] = await save(node!.etcdPort, second, login);
     // The new cluster generates its own token secret, which increases the auth revision.
     expect([{ ...(users as object), authRevision: expect.any(Number) }, hash]).toEqual([
@@ -175,7 +175,7 @@ describe.skipIf(isMissing)('migrating users by snapshot from etcd and back', () 
     ]);
     const last = await EtcdProcess.restored(etcd!, etcdctl!, second);
     try {
-      seen.push(await portrait(last.port, isEnabled));
+      seen.push(await accessResults(last.port, isEnabled));
     } finally {
       await last.stop();
     }
@@ -183,14 +183,14 @@ describe.skipIf(isMissing)('migrating users by snapshot from etcd and back', () 
   }
 
   test('with authentication disabled, users are preserved until it is enabled', async () => {
-    const [first, ours, last] = await around('off', false);
+    const [first, ours, last] = await roundTrip('off', false);
     expect(ours).toEqual(first);
     expect(last).toEqual(first);
   }, 240_000);
 
   test('users keep their passwords and permissions', async () => {
     await must(theirs.port, 'auth/enable', {});
-    const [first, ours, last] = await around('on', true);
+    const [first, ours, last] = await roundTrip('on', true);
     expect(ours).toEqual(first);
     expect(last).toEqual(first);
   }, 240_000);

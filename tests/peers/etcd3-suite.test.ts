@@ -15,7 +15,7 @@ if (!isThere) console.warn(`skipped: ${archive} does not exist`);
 const run = promisify(execFile);
 const MINUTE_MS = 60_000;
 /** Retries, because the suite's two-second leases can expire on a busy machine. */
-const PATIENTLY = { timeout: 20 * MINUTE_MS, retry: 2 };
+const SUITE_OPTIONS = { timeout: 20 * MINUTE_MS, retry: 2 };
 /** Development dependencies for linting, formatting and documentation, which the tests do not need. */
 const NOT_FOR_TESTS =
   'typedoc typedoc-plugin-no-inherit eslint eslint-plugin-header @typescript-eslint/eslint-plugin @typescript-eslint/parser nyc prettier concurrently ts-node';
@@ -40,7 +40,7 @@ describe.skipIf(!isThere)('the tests of the npm package etcd3', () => {
   }, 15 * MINUTE_MS);
   afterAll(() => rmSync(suite, { recursive: true, force: true }));
 
-  test.concurrent.each([1, 3])('pass on a %i-node Quorate cluster as they do on etcd', PATIENTLY, async (nodes) => {
+  test.concurrent.each([1, 3])('pass on a %i-node Quorate cluster as they do on etcd', SUITE_OPTIONS, async (nodes) => {
     const cluster = await QuorateEtcd.start({ nodes, tls });
     try {
       // Use a follower, if there is one.

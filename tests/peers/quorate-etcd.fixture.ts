@@ -12,7 +12,7 @@ import { freePorts } from '../free-ports.ts';
 export const QUORATE: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
 /** Generous timeouts, so that a busy machine does not cause spurious elections. */
-const PATIENT = ['--heartbeat-interval', '500', '--election-timeout', '5000'];
+const LONG_TIMEOUTS = ['--heartbeat-interval', '500', '--election-timeout', '5000'];
 
 export interface QuorateEtcdOptions {
   readonly nodes: number;
@@ -59,7 +59,7 @@ export class QuorateEtcd {
       ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
       ...['--listen-client-urls', url, '--advertise-client-urls', url],
       ...(tls === undefined ? [] : ['--cert-file', tls.cert, '--key-file', tls.key]),
-      ...PATIENT,
+      ...LONG_TIMEOUTS,
       ...flags,
     ];
     return spawn(process.execPath, [QUORATE, 'etcd', ...all], { stdio: ['ignore', 'ignore', 'inherit'] });
@@ -69,7 +69,7 @@ export class QuorateEtcd {
   join(variables: Readonly<Record<string, string>>, url: string): void {
     const peerUrl = variables['ETCD_INITIAL_ADVERTISE_PEER_URLS']!;
     const flags = [
-      ...['--data-dir', join(this.#directory, url.replace(/\W+/g, '-')), '--log-level', 'error', ...PATIENT],
+      ...['--data-dir', join(this.#directory, url.replace(/\W+/g, '-')), '--log-level', 'error', ...LONG_TIMEOUTS],
       ...['--listen-peer-urls', peerUrl, '--listen-client-urls', url, '--advertise-client-urls', url],
     ];
     const env = { ...process.env, ...variables };

@@ -9,5 +9,5 @@ export interface Difference {
   readonly etcd: unknown;
   readonly ours: unknown;
   /** Whether authentication was enabled. */
-  readonly namesCount: boolean;
+  readonly authEnabled: boolean;
 }

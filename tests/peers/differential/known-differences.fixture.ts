@@ -3,39 +3,39 @@
  */
 import type { Difference } from './difference.fixture.ts';
 
-export interface Known {
+export interface KnownDifference {
   readonly difference: string;
   readonly reason: string;
   readonly covers: (difference: Difference) => boolean;
   /** Only one server applied the request, so their states diverge and the sequence must stop. */
-  readonly parts?: true;
+  readonly diverges?: true;
 }
 
 const codeOf = (answer: unknown): number | undefined => (answer as { code?: number } | undefined)?.code;
 const [INVALID_ARGUMENT, PERMISSION_DENIED, UNAUTHENTICATED] = [3, 7, 16] as const;
-const lacksName = ({ ours }: Difference): boolean =>
+const lacksUser = ({ ours }: Difference): boolean =>
   codeOf(ours) === UNAUTHENTICATED ||
   (codeOf(ours) === INVALID_ARGUMENT && (ours as { message: string }).message === 'etcdserver: user name is empty');
 
-export const DISMISSED: Known = {
+export const WATCH_REVOKED: KnownDifference = {
   difference: 'a watch ends when its user loses read permission',
   reason: 'etcd checks permission only when the watch is created',
   covers: () => false,
 };
 
-export const KNOWN: readonly Known[] = [
+export const KNOWN: readonly KnownDifference[] = [
   {
     difference:
       'with authentication enabled, listing, inspecting and renewing leases, and UserGet with an empty name, need a user',
     reason: 'etcd 3.4 allows them for anyone',
-    covers: (one) => lacksName(one) && /Lease(?:TimeToLive|Leases)$|^renew$|UserGet$/.test(one.what),
+    covers: (one) => lacksUser(one) && /Lease(?:TimeToLive|Leases)$|^renew$|UserGet$/.test(one.what),
   },
   {
     difference:
       'with authentication enabled, granting and revoking leases, compaction and transactions need a user',
     reason: 'etcd 3.4 allows them for anyone, unless the transaction touches a key',
-    parts: true,
-    covers: (one) => lacksName(one) && /Lease(?:Grant|Revoke)$|Compact$|Txn$/.test(one.what),
+    diverges: true,
+    covers: (one) => lacksUser(one) && /Lease(?:Grant|Revoke)$|Compact$|Txn$/.test(one.what),
   },
   {
     difference: 'only root may transfer leadership, and activate or deactivate alarms',
@@ -51,7 +51,7 @@ export const KNOWN: readonly Known[] = [
   {
     difference: 'a watch without a range end needs permission for the whole range',
     reason: 'etcd 3.4 checks only the first key',
-    parts: true,
+    diverges: true,
     covers: ({ what, request, ours }) =>
       what === 'watch' &&
       (request as { rangeEnd: string }).rangeEnd === '\0' &&
@@ -60,27 +60,27 @@ export const KNOWN: readonly Known[] = [
   {
     difference: 'permissions are checked for nested transactions, and for leases that a transaction attaches',
     reason: 'etcd 3.4 checks neither',
-    parts: true,
+    diverges: true,
     covers: ({ what, ours }) => what.endsWith('Txn') && codeOf(ours) === PERMISSION_DENIED,
   },
-  DISMISSED,
+  WATCH_REVOKED,
   {
     difference: 'with authentication disabled, tokens are ignored',
     reason: 'etcd rejects a token until the client logs in again and learns that none is needed',
-    parts: true,
-    covers: ({ namesCount, etcd }) => !namesCount && /invalid auth token/.test(JSON.stringify(etcd)),
+    diverges: true,
+    covers: ({ authEnabled, etcd }) => !authEnabled && /invalid auth token/.test(JSON.stringify(etcd)),
   },
   {
     difference: 'a permission of an unknown type is rejected',
     reason: 'etcd stores it, and it grants nothing',
-    parts: true,
+    diverges: true,
     covers: ({ what, request }) =>
       what.endsWith('RoleGrantPermission') && (request as { perm: { permType: number } }).perm.permType === 3,
   },
 ];
 
 /** Requests that the sequences avoid because the two servers are known to differ, with the reason. */
-export const NOT_ASKED: Readonly<Record<string, string>> = {
+export const EXCLUDED: Readonly<Record<string, string>> = {
   'a watch that starts at the compact revision': 'etcd 3.4 may or may not have dropped a deletion at that revision',
   'a hash during a compaction': 'if no key is left, etcd hashes the versions that it has not deleted yet',
   'a put that keeps the value or lease of a key deleted in the same transaction': 'etcd 3.4 crashes',
@@ -89,4 +89,4 @@ export const NOT_ASKED: Readonly<Record<string, string>> = {
   'a grant request without a permission': 'etcd 3.4 crashes',
 };
 
-export const accepted = (difference: Difference): Known | undefined => KNOWN.find(({ covers }) => covers(difference));
+export const accepted = (difference: Difference): KnownDifference | undefined => KNOWN.find(({ covers }) => covers(difference));

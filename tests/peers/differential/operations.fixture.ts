@@ -202,7 +202,7 @@ function harmless(txn: object): object {
 const txn: fc.Arbitrary<Pending> = txnOf(2).map((pending) => (moment) => harmless(pending(moment)));
 
 /** A transaction with more operations than the limit. */
-const crowdedTxn: fc.Arbitrary<Pending> = fc
+const oversizedTxn: fc.Arbitrary<Pending> = fc
   .tuple(fc.integer({ min: 120, max: 135 }), fc.constantFrom('compare', 'success', 'failure'), compare, range)
   .map(([count, where, one, reading]) => (moment: Moment) => {
     const blank = { compare: [], success: [], failure: [] };
@@ -213,7 +213,7 @@ const crowdedTxn: fc.Arbitrary<Pending> = fc
 /**
  * A transaction with one empty operation. It has no other fault, because the servers may report different ones first.
  */
-const hollowTxn: fc.Arbitrary<Pending> = fc
+const emptyOperationTxn: fc.Arbitrary<Pending> = fc
   .tuple(fc.constantFrom('success', 'failure'), fc.nat(2))
   .map(([where, before]) => () => {
     const reading = { ...RANGE.request.create(), key: bytes('a') };
@@ -245,8 +245,8 @@ export const operation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 50, arbitrary: of(RANGE, range) },
   { weight: 24, arbitrary: of(DELETE_RANGE, deleteRange) },
   { weight: 60, arbitrary: of(TXN, txn) },
-  { weight: 1, arbitrary: of(TXN, crowdedTxn) },
-  { weight: 1, arbitrary: of(TXN, hollowTxn) },
+  { weight: 1, arbitrary: of(TXN, oversizedTxn) },
+  { weight: 1, arbitrary: of(TXN, emptyOperationTxn) },
   { weight: 4, arbitrary: of(COMPACT, compact) },
   { weight: 8, arbitrary: of(LEASE_GRANT, grant) },
   { weight: 4, arbitrary: of(LEASE_REVOKE, revoke) },

@@ -53,12 +53,12 @@ export class Side {
     const { client } = this;
     this.tokens.clear();
     this.tokens.set('a liar', 'x.1');
-    const namesCount = (): Promise<boolean> =>
+    const authEnabled = (): Promise<boolean> =>
       client.unary(USER_LIST, {}).then(
         () => false,
         () => true,
       );
-    if (await namesCount()) {
+    if (await authEnabled()) {
       const { token } = await client.unary(AUTHENTICATE, { name: 'root', password: ROOT_PASSWORD });
       await client.unary(AUTH_DISABLE, {}, { metadata: ['token', token] });
     }

@@ -15,7 +15,7 @@ import {
   TXN,
 } from '@quorate/gateways/etcd/client';
 import type { Difference } from './difference.fixture.ts';
-import { accepted, DISMISSED, type Known } from './known-differences.fixture.ts';
+import { accepted, WATCH_REVOKED, type KnownDifference } from './known-differences.fixture.ts';
 import { normal, type Outcome, outcome } from './normal.fixture.ts';
 import { at, type Moment, type Operation } from './operations.fixture.ts';
 import type { Pair, Side } from './pair.fixture.ts';
@@ -24,7 +24,7 @@ import { PASSWORDS, SETUP } from './user-operations.fixture.ts';
 import { Watching } from './watching.fixture.ts';
 
 /** An action to run on both servers. */
-interface Deed {
+interface Action {
   readonly what: string;
   readonly as: string;
   readonly request?: unknown;
@@ -44,15 +44,15 @@ const OPERATION = {
 const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 
 /** Stops a sequence after a known difference has made the states of the two servers diverge. */
-class Parted extends Error {}
+class Diverged extends Error {}
 
 export class Player {
   readonly #pair: Pair;
   #moment: Moment = { now: 1, compacted: 1 };
   #watching: readonly [Watching, Watching];
   /** How often each known difference has occurred. */
-  readonly known: Map<Known, number> = new Map();
-  #namesCount = false;
+  readonly known: Map<KnownDifference, number> = new Map();
+  #authEnabled = false;
   #hasPastWatch = false;
   /** Set this to an array to record the requests and etcd's responses, in order. */
   trail: string[] | undefined;
@@ -66,50 +66,50 @@ export class Player {
   async play({ users, steps }: Sequence): Promise<Difference | undefined> {
     const revision = await this.#pair.reset();
     this.#moment = { now: revision, compacted: revision };
-    this.#namesCount = false;
+    this.#authEnabled = false;
     this.#hasPastWatch = false;
     this.#watching = [new Watching(this.#pair.sides[0]), new Watching(this.#pair.sides[1])];
     try {
-      const before: Deed[] = users
+      const before: Action[] = users
         ? [...SETUP.map((one) => this.#call('nobody', one)), ...Object.keys(PASSWORDS).map(logIn)]
         : [];
-      for (const deed of before) {
-        const found = await this.#do(deed, -1);
+      for (const action of before) {
+        const found = await this.#do(action, -1);
         if (found !== undefined) return found;
       }
       for (const [i, step] of steps.entries()) {
-        const found = await this.#do(this.#deedOf(step), i);
+        const found = await this.#do(this.#actionOf(step), i);
         if (found !== undefined) return found;
       }
       return await this.#end(steps.length);
     } catch (error) {
-      if (error instanceof Parted) return undefined;
+      if (error instanceof Diverged) return undefined;
       throw error;
     } finally {
       for (const one of this.#watching) one.close();
     }
   }
 
-  async #do(deed: Deed, step: number): Promise<Difference | undefined> {
-    if (deed.settles === true) {
-      const found = await this.#settle(step, deed.what);
+  async #do(action: Action, step: number): Promise<Difference | undefined> {
+    if (action.settles === true) {
+      const found = await this.#settle(step, action.what);
       if (found !== undefined) return found;
     }
     const [etcd, ours] = await Promise.all(
-      this.#pair.sides.map((side, i) => deed.run(side, this.#watching[i]!)) as [Promise<Outcome>, Promise<Outcome>],
+      this.#pair.sides.map((side, i) => action.run(side, this.#watching[i]!)) as [Promise<Outcome>, Promise<Outcome>],
     );
     if (step >= 0)
       this.trail?.push(
-        `${deed.as} ${deed.what} ${JSON.stringify(normal(deed.request))} → ${JSON.stringify(etcd.shown)}`,
+        `${action.as} ${action.what} ${JSON.stringify(normal(action.request))} → ${JSON.stringify(etcd.shown)}`,
       );
-    const found = this.#judge(deed, step, etcd.shown, ours.shown);
-    this.#note(deed, etcd.answer);
+    const found = this.#judge(action, step, etcd.shown, ours.shown);
+    this.#note(action, etcd.answer);
     return found;
   }
 
-  #judge(deed: Omit<Deed, 'run'>, step: number, etcd: unknown, ours: unknown): Difference | undefined {
+  #judge(action: Omit<Action, 'run'>, step: number, etcd: unknown, ours: unknown): Difference | undefined {
     if (isDeepStrictEqual(etcd, ours)) return undefined;
-    const { what, as, request } = deed;
+    const { what, as, request } = action;
     const difference = {
       step,
       what,
@@ -117,23 +117,23 @@ export class Player {
       request: normal(request),
       etcd,
       ours,
-      namesCount: this.#namesCount,
+      authEnabled: this.#authEnabled,
     };
     const known = accepted(difference);
     if (known === undefined) return difference;
     this.#meet(known);
-    if (known.parts === true) throw new Parted();
+    if (known.diverges === true) throw new Diverged();
     return undefined;
   }
 
-  #meet(known: Known): void {
+  #meet(known: KnownDifference): void {
     this.known.set(known, (this.known.get(known) ?? 0) + 1);
   }
 
-  #note({ what, request }: Deed, answer: unknown): void {
+  #note({ what, request }: Action, answer: unknown): void {
     if (answer === undefined) return;
-    if (what === AUTH_ENABLE.path) this.#namesCount = true;
-    if (what === AUTH_DISABLE.path) this.#namesCount = false;
+    if (what === AUTH_ENABLE.path) this.#authEnabled = true;
+    if (what === AUTH_DISABLE.path) this.#authEnabled = false;
     const { header } = answer as { header?: { revision: number } };
     const now = Math.max(this.#moment.now, header?.revision ?? 0);
     const compacted = what === COMPACT.path ? (request as { revision: number }).revision : this.#moment.compacted;
@@ -141,20 +141,20 @@ export class Player {
     this.#moment = { now, compacted, leader };
   }
 
-  #call(as: string, { method, request: pending }: Operation): Deed {
+  #call(as: string, { method, request: pending }: Operation): Action {
     const wanted = pending(this.#moment);
-    // See `NOT_ASKED`.
+    // See `EXCLUDED`.
     const request = method === COMPACT ? { ...wanted, physical: true } : wanted;
     return {
       ...{ what: method.path, as, request, settles: method === COMPACT || method.path.includes('Auth/') },
       async run(side) {
-        const waits = (method === LOCK || method === CAMPAIGN) && (await isLineUsed(side, request));
+        const waits = (method === LOCK || method === CAMPAIGN) && (await hasQueue(side, request));
         return waits ? { shown: 'not asked' } : outcome(side.client, method, request, side.callAs(as));
       },
     };
   }
 
-  #deedOf(step: Step): Deed {
+  #actionOf(step: Step): Action {
     switch (step.do) {
       case 'call':
         return this.#call(step.as, step.operation);
@@ -186,7 +186,7 @@ export class Player {
     this.#hasPastWatch ||= startRevision !== 0 && startRevision <= this.#moment.now;
     return {
       ...{ ...rest, key: latin1(key), rangeEnd: latin1(rangeEnd) },
-      // See `NOT_ASKED`.
+      // See `EXCLUDED`.
       startRevision: startRevision === this.#moment.compacted ? startRevision + 1 : startRevision,
     };
   }
@@ -199,12 +199,12 @@ export class Player {
       this.#hasPastWatch = false;
       await new Promise((resolve) => setTimeout(resolve, CATCHING_UP_MS));
     }
-    await etcd.likewise(ours);
-    for (const { as, watchId } of ours.dismissed.splice(0)) {
-      this.#meet(DISMISSED);
+    await etcd.waitUntilEqual(ours);
+    for (const { as, watchId } of ours.revoked.splice(0)) {
+      this.#meet(WATCH_REVOKED);
       for (const one of [etcd, ours]) await one.forget(as, watchId);
     }
-    return this.#judge({ what: 'heard', as: '', request: `before ${before}` }, step, etcd.told, ours.told);
+    return this.#judge({ what: 'heard', as: '', request: `before ${before}` }, step, etcd.received, ours.received);
   }
 
   /**
@@ -217,7 +217,7 @@ export class Player {
     const puts = KEYS.map((key) => ({ ...OPERATION, requestPut: { ...PUT.request.create(), key: latin1(key) } }));
     const { now, compacted } = this.#moment;
     const half = compacted + Math.floor((now - compacted) / 2);
-    const deeds = [
+    const actions = [
       () => this.#settle(step, 'the end'),
       // The sequence may have enabled authentication.
       () => this.#do(logIn('root'), step),
@@ -229,8 +229,8 @@ export class Player {
       call(COMPACT, { revision: half, physical: true }),
       call(HASH_KV, { revision: 0 }),
     ];
-    for (const deed of deeds) {
-      const found = await deed();
+    for (const action of actions) {
+      const found = await action();
       if (found !== undefined) return found;
     }
     return undefined;
@@ -238,22 +238,22 @@ export class Player {
 }
 
 /** Whether a lock or election already has a queue. Calls that would block are skipped here and tested elsewhere. */
-async function isLineUsed(side: Side, asked: object): Promise<boolean> {
+async function hasQueue(side: Side, asked: object): Promise<boolean> {
   const { name } = asked as { name: Buffer };
   const line = { key: Buffer.concat([name, latin1('/')]), rangeEnd: Buffer.concat([name, latin1('0')]) };
   const request = { ...RANGE.request.create(), ...line, countOnly: true };
   let { answer } = await outcome(side.client, RANGE, request);
   if (answer === undefined) {
     // Authentication is enabled.
-    await sayPassword(side, 'root');
+    await authenticate(side, 'root');
     answer = (await outcome(side.client, RANGE, request, side.callAs('root'))).answer;
   }
   return (answer as { count: number }).count > 0;
 }
 
-const logIn = (name: string): Deed => ({ what: 'log in', as: name, run: (side) => sayPassword(side, name) });
+const logIn = (name: string): Action => ({ what: 'log in', as: name, run: (side) => authenticate(side, name) });
 
-async function sayPassword(side: Side, name: string): Promise<Outcome> {
+async function authenticate(side: Side, name: string): Promise<Outcome> {
   const result = await outcome(side.client, AUTHENTICATE, { name, password: PASSWORDS[name] });
   const token = (result.answer as { token: string } | undefined)?.token;
   if (token !== undefined) side.tokens.set(name, token);

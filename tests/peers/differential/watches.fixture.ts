@@ -12,7 +12,7 @@ import {
 import fc from 'fast-check';
 
 type MessageOf<M> = M extends MethodRef<unknown, infer A> ? A : never;
-type Heard = MessageOf<typeof WATCH>;
+type WatchResponse = MessageOf<typeof WATCH>;
 
 const KEYS = ['a', 'b', 'c'] as const;
 
@@ -77,7 +77,7 @@ const text = (some: Uint8Array): string => Buffer.from(some).toString('latin1');
 /** Runs scripts against one server, one after the other. */
 export class WatchRunner {
   readonly #client: GrpcClient;
-  #heard: Heard[] = [];
+  #heard: WatchResponse[] = [];
   #watches = new Map<number, ScriptedWatch>();
   #wake: () => void = () => {};
   #compacted: number | undefined;
@@ -118,7 +118,7 @@ export class WatchRunner {
         await this.#change(one);
       }
     }
-    await this.#everybodyServed();
+    await this.#waitForAllWatchers();
     stream.cancel();
     return this.#summary();
   }
@@ -168,7 +168,7 @@ export class WatchRunner {
   }
 
   /** Puts and deletes every key once more, and waits until each remaining watcher has received its matching events. */
-  async #everybodyServed(): Promise<void> {
+  async #waitForAllWatchers(): Promise<void> {
     const from = await this.#revision();
     for (const one of KEYS) await this.#put(one, 'end');
     await this.#client.unary(DELETE_RANGE, { key: bytes('a'), rangeEnd: bytes('z'), prevKv: false });
@@ -180,7 +180,7 @@ export class WatchRunner {
     });
   }
 
-  async #until(condition: (heard: readonly Heard[]) => boolean): Promise<readonly Heard[]> {
+  async #until(condition: (heard: readonly WatchResponse[]) => boolean): Promise<readonly WatchResponse[]> {
     const deadline = performance.now() + 5000;
     while (!condition(this.#heard)) {
       if (performance.now() > deadline) return this.#heard;
@@ -210,7 +210,7 @@ export class WatchRunner {
   }
 }
 
-function isOver(heard: readonly Heard[], id: number): boolean {
+function isOver(heard: readonly WatchResponse[], id: number): boolean {
   const mine = heard.filter((r) => r.watchId === id);
   return mine.some((r) => r.canceled) && !(mine.at(-1)?.created === true);
 }
@@ -225,7 +225,7 @@ function lastFor({ key: first, rangeEnd: end, filters }: ScriptedWatch, from: nu
   return filters.includes(1) ? from + 1 + KEYS.indexOf(heardKeys.at(-1)!) : from + KEYS.length + 1;
 }
 
-function revisionServed(heard: readonly Heard[], id: number): number {
+function revisionServed(heard: readonly WatchResponse[], id: number): number {
   const events = heard.filter((r) => r.watchId === id).flatMap((r) => r.events);
   return events.at(-1)?.kv?.modRevision ?? 0;
 }
@@ -233,7 +233,7 @@ function revisionServed(heard: readonly Heard[], id: number): number {
 const CANCELED = 'canceled, compacted 0, ""';
 const isControl = (line: string): boolean => line === CANCELED || line.startsWith('created');
 
-function describe(response: Heard): string[] {
+function describe(response: WatchResponse): string[] {
   const out: string[] = [];
   if (response.created)
     out.push(response.canceled ? `refused: ${response.cancelReason}` : `created at ${response.header!.revision}`);

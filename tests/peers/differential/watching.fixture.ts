@@ -5,16 +5,16 @@ import type { Side } from './pair.fixture.ts';
 type RequestOf<M> = M extends { readonly request: { create(): infer Q } } ? Q : never;
 type Request = RequestOf<typeof WATCH>;
 type Creation = NonNullable<Request['createRequest']>;
-type Heard = ReturnType<typeof WATCH.response.create>;
+type WatchResponse = ReturnType<typeof WATCH.response.create>;
 
-const PATIENCE_MS = 1000;
+const TIMEOUT_MS = 1000;
 
 interface Stream {
   readonly calls: ClientStream<Request>;
   /** The responses to requests, in order. */
-  readonly answers: Heard[];
+  readonly answers: WatchResponse[];
   /** The events received, by watch id. */
-  readonly told: Map<number, unknown[]>;
+  readonly received: Map<number, unknown[]>;
   readonly live: Set<number>;
   /** Watches whose cancellation has been requested but not confirmed. */
   readonly canceling: Set<number>;
@@ -26,7 +26,7 @@ export class Watching {
   readonly #side: Side;
   readonly #streams = new Map<string, Stream>();
   /** Watches that ended because their user lost permission. */
-  readonly dismissed: { readonly as: string; readonly watchId: number }[] = [];
+  readonly revoked: { readonly as: string; readonly watchId: number }[] = [];
   #wake: (() => void)[] = [];
 
   constructor(side: Side) {
@@ -50,7 +50,7 @@ export class Watching {
     const stream: Stream = {
       calls,
       answers: [],
-      told: new Map(),
+      received: new Map(),
       live: new Set(),
       canceling: new Set(),
       end: undefined,
@@ -59,15 +59,15 @@ export class Watching {
     return stream;
   }
 
-  #hear(as: string, stream: Stream, response: Heard): void {
+  #hear(as: string, stream: Stream, response: WatchResponse): void {
     const { watchId, events, created, canceled, cancelReason } = response;
     const isProgress = !created && !canceled && events.length === 0;
     if (created || isProgress || (canceled && stream.canceling.delete(watchId))) {
       stream.answers.push(response);
     } else {
-      const lines = stream.told.get(watchId) ?? [];
-      stream.told.set(watchId, lines);
-      if (/permission denied|invalid auth token/.test(cancelReason)) this.dismissed.push({ as, watchId });
+      const lines = stream.received.get(watchId) ?? [];
+      stream.received.set(watchId, lines);
+      if (/permission denied|invalid auth token/.test(cancelReason)) this.revoked.push({ as, watchId });
       if (canceled) lines.push(normal(response));
       // The grouping of events into responses depends on timing.
       for (const event of events) lines.push(normal(event));
@@ -93,7 +93,7 @@ export class Watching {
   }
 
   async #answer(stream: Stream, before: number): Promise<Outcome> {
-    const deadline = performance.now() + PATIENCE_MS;
+    const deadline = performance.now() + TIMEOUT_MS;
     while (stream.answers.length === before && stream.end === undefined && performance.now() < deadline)
       await this.next();
     const answer = stream.answers[before];
@@ -124,19 +124,19 @@ export class Watching {
     return this.#answer(stream, before);
   }
 
-  get told(): unknown {
+  get received(): unknown {
     return Object.fromEntries(
-      Array.from(this.#streams, ([as, { told, answers, end }]) => [
+      Array.from(this.#streams, ([as, { received, answers, end }]) => [
         as,
-        { told: Object.fromEntries([...told].sort(([a], [b]) => a - b)), answers: answers.length, end },
+        { received: Object.fromEntries([...received].sort(([a], [b]) => a - b)), answers: answers.length, end },
       ]),
     );
   }
 
   /** Waits until both servers have delivered the same events, or the timeout passes. */
-  async likewise(other: Watching): Promise<void> {
-    const deadline = performance.now() + PATIENCE_MS;
-    while (JSON.stringify(this.told) !== JSON.stringify(other.told) && performance.now() < deadline) {
+  async waitUntilEqual(other: Watching): Promise<void> {
+    const deadline = performance.now() + TIMEOUT_MS;
+    while (JSON.stringify(this.received) !== JSON.stringify(other.received) && performance.now() < deadline) {
       await Promise.race([this.next(), other.next()]);
     }
   }
@@ -148,7 +148,7 @@ export class Watching {
       await this.cancel(as, watchId);
       stream.answers.pop();
     }
-    stream?.told.delete(watchId);
+    stream?.received.delete(watchId);
   }
 
   close(): void {

@@ -16,18 +16,18 @@ import { Http1Server } from './http1/server.ts';
 import { MethodsByCaller } from './methods-by-caller.ts';
 import { OpenStreams } from './open-streams.ts';
 import { listen } from './port.ts';
-import { Headers } from './services/answers.ts';
+import { Headers } from './services/call-support.ts';
 import { authService } from './services/auth.ts';
 import { clusterService } from './services/cluster.ts';
 import { electionService } from './services/election.ts';
-import { healthService, isSound } from './services/health.ts';
+import { healthService, isServing } from './services/health.ts';
 import { kvService } from './services/kv.ts';
 import { leaseService } from './services/lease.ts';
 import { lockService } from './services/lock.ts';
 import { maintenanceService } from './services/maintenance.ts';
-import { Turns } from './services/turn.ts';
+import { Waiters } from './services/waiters.ts';
 import { watchService } from './services/watch.ts';
-import { expectWait } from './timers.ts';
+import { checkDuration } from './timers.ts';
 import { toGrpcError } from './translate/errors.ts';
 import { checkEtcdVersion, ETCD_VERSION } from './version.ts';
 
@@ -82,13 +82,13 @@ export async function startEtcdGateway(core: Core, options: EtcdGatewayOptions):
   checkSites(options.allowedSites);
   const { etcdVersion = ETCD_VERSION } = options;
   checkEtcdVersion(etcdVersion);
-  expectWait('progressIntervalMs', options.progressIntervalMs);
-  expectWait('leaderLossToleranceMs', options.leaderLossToleranceMs);
+  checkDuration('progressIntervalMs', options.progressIntervalMs);
+  checkDuration('leaderLossToleranceMs', options.leaderLossToleranceMs);
   const streams = new OpenStreams(core, options.leaderLossToleranceMs ?? LEADER_LOSS_TOLERANCE_MS);
-  const isHealthy = (): boolean => isSound(core) && isAnnounced(core, options.clientUrl);
-  const turns: Turns[] = [];
+  const isHealthy = (): boolean => isServing(core) && isAnnounced(core, options.clientUrl);
+  const waiters: Waiters[] = [];
   const methods = new MethodsByCaller(core, (callersCore) =>
-    methodsOf(callersCore, turns, { ...options, etcdVersion }, isHealthy),
+    methodsOf(callersCore, waiters, { ...options, etcdVersion }, isHealthy),
   );
   const grpc: GrpcServerOptions = {
     methods: new Map(
@@ -137,7 +137,7 @@ export async function startEtcdGateway(core: Core, options: EtcdGatewayOptions):
     const closed = port.close();
     // Watches and lock waits can last indefinitely, so end them explicitly.
     streams[Symbol.dispose]();
-    for (const waiting of turns) waiting[Symbol.dispose]();
+    for (const waiting of waiters) waiting[Symbol.dispose]();
     await closeConnections(connections, http1);
     await closed;
   };
@@ -152,13 +152,13 @@ export async function startEtcdGateway(core: Core, options: EtcdGatewayOptions):
 
 function methodsOf(
   core: Core,
-  allTurns: Turns[],
+  allWaiters: Waiters[],
   options: EtcdGatewayOptions & { readonly etcdVersion: string },
   isHealthy: () => boolean,
 ): ReadonlyMap<string, Method> {
   const headers = new Headers(core);
-  const turns = new Turns(core);
-  allTurns.push(turns);
+  const waiters = new Waiters(core);
+  allWaiters.push(waiters);
   const { progressIntervalMs } = options;
   const methods = [
     ...kvService(core, headers),
@@ -167,8 +167,8 @@ function methodsOf(
     ...clusterService(core, headers, options.hasSecurePeers),
     ...maintenanceService(core, headers, options),
     ...authService(core, headers),
-    ...lockService(core, headers, turns),
-    ...electionService(core, headers, turns),
+    ...lockService(core, headers, waiters),
+    ...electionService(core, headers, waiters),
     ...healthService(isHealthy),
   ];
   return new Map(methods);
@@ -190,7 +190,7 @@ function logEnd(log: Log, socket: Socket, reason: Error): void {
 
 /** Gives calls in flight a short grace period, then closes the remaining connections. */
 async function closeConnections(connections: ReadonlySet<Http2Connection>, http1: Http1Server): Promise<void> {
-  for (const connection of [...connections]) connection.closeGently();
+  for (const connection of [...connections]) connection.closeGracefully();
   const deadline = performance.now() + CLOSE_GRACE_MS;
   while (connections.size + http1.connectionCount > 0 && performance.now() < deadline) {
     http1.closeIdle();

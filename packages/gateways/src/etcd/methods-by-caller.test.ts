@@ -14,7 +14,7 @@ test('identifies a caller by certificate before the member learns that authentic
       caller: { address: 'here', certificate },
       timeoutMs: undefined,
       metadata: () => undefined,
-      whenGone() {},
+      onCancel() {},
     };
     return (all.get('/who') as UnaryMethod<object, unknown>).handle({}, context);
   };

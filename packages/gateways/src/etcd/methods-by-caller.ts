@@ -16,18 +16,18 @@ const CALLERS_MAX = 1000;
 export class MethodsByCaller {
   readonly #make: (core: Core) => Methods;
   readonly #users: CoreUsers | undefined;
-  readonly #forNobody: Methods;
+  readonly #anonymous: Methods;
   readonly #byCaller: Map<string, Methods> = new Map();
 
   constructor(core: Core, make: (core: Core) => Methods) {
     this.#make = make;
     this.#users = core.users;
-    this.#forNobody = make(core.users?.as(undefined) ?? core);
+    this.#anonymous = make(core.users?.as(undefined) ?? core);
   }
 
   get all(): Methods {
-    if (this.#users === undefined) return this.#forNobody;
-    return new Map(Array.from(this.#forNobody, ([path, method]) => [path, this.#checked(path, method)]));
+    if (this.#users === undefined) return this.#anonymous;
+    return new Map(Array.from(this.#anonymous, ([path, method]) => [path, this.#checked(path, method)]));
   }
 
   #checked(path: string, method: Method): Method {
@@ -46,8 +46,8 @@ export class MethodsByCaller {
   }
 
   #methodsFor(context: CallContext): Methods {
-    const who = whoCalls(this.#users!, context);
-    if (who === undefined) return this.#forNobody;
+    const who = identifyCaller(this.#users!, context);
+    if (who === undefined) return this.#anonymous;
     const key = typeof who === 'string' ? who : `${who.generation} ${who.name}`;
     let methods = this.#byCaller.get(key);
     if (methods === undefined) {
@@ -64,16 +64,16 @@ export class MethodsByCaller {
  * Stands in for a caller with an invalid token. It looks like a deleted user, so the error arises where it does in
  * etcd: after request validation, and only for calls that require authentication.
  */
-const STRANGER: Caller = { name: 'stranger', generation: -1 };
+const INVALID_TOKEN_CALLER: Caller = { name: 'stranger', generation: -1 };
 
 /** Identifies the caller of a request. A token takes precedence over a client certificate. */
-export function whoCalls(users: CoreUsers, context: CallContext): Principal {
+export function identifyCaller(users: CoreUsers, context: CallContext): Principal {
   const token = context.metadata('token') ?? context.metadata('authorization');
   if (token === undefined) return context.caller?.certificate;
   try {
     return users.callerOf(token);
   } catch (error) {
-    if (error instanceof CoreError && error.code === 'invalid-token') return STRANGER;
+    if (error instanceof CoreError && error.code === 'invalid-token') return INVALID_TOKEN_CALLER;
     throw error;
   }
 }

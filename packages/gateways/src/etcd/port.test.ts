@@ -63,7 +63,7 @@ for (const [name, bytes, said] of strangers) {
     expect(await say(bytes)).toBe('');
     expect(warnings).toEqual([
       {
-        message: expect.stringContaining('does not speak'),
+        message: expect.stringContaining('unsupported protocol'),
         fields: { peer: expect.any(String), received: expect.stringMatching(said) },
       },
     ]);

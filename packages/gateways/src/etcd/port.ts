@@ -64,7 +64,7 @@ function describeForeign(head: Buffer): string {
 export async function listen(options: PortOptions): Promise<Port> {
   const undecided = new Set<Socket>();
   const places = new ClientPlaces(options.connectionsMax);
-  const tell = rateLimitedWarning(options.log);
+  const warn = rateLimitedWarning(options.log);
   const take = (socket: Socket): void => sniff(socket, undecided, options);
   const secure = options.credentials && new SecurePort(options.credentials, { protocols: PROTOCOLS, take });
   const server: Server = createServer({ noDelay: true, ...TCP_KEEP_ALIVE }, (socket) => {
@@ -79,7 +79,7 @@ export async function listen(options: PortOptions): Promise<Port> {
     }
     socket.on('error', () => {});
     socket.destroy();
-    tell(`etcd port: refusing connections, ${objection}`);
+    warn(`etcd port: refusing connections, ${objection}`);
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { after, every, expectWait } from './timers.ts';
+import { after, every, checkDuration } from './timers.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -43,8 +43,8 @@ test('a 30-day interval fires 12 times a year', () => {
 });
 
 test('an invalid duration is rejected with the option’s name', () => {
-  expectWait('timeoutMs', undefined);
-  expectWait('timeoutMs', Number.POSITIVE_INFINITY);
+  checkDuration('timeoutMs', undefined);
+  checkDuration('timeoutMs', Number.POSITIVE_INFINITY);
   for (const wrong of [-1, Number.NaN])
-    expect(() => expectWait('timeoutMs', wrong)).toThrow(`timeoutMs: expected a non-negative number of milliseconds, got ${wrong}`);
+    expect(() => checkDuration('timeoutMs', wrong)).toThrow(`timeoutMs: expected a non-negative number of milliseconds, got ${wrong}`);
 });

@@ -33,7 +33,7 @@ export function every(intervalMs: number, act: () => void): NodeJS.Timeout {
 }
 
 /** @throws TypeError if the duration is negative or NaN. */
-export function expectWait(name: string, valueMs: number | undefined): void {
+export function checkDuration(name: string, valueMs: number | undefined): void {
   if (valueMs === undefined || valueMs >= 0) return;
   throw new TypeError(`${name}: expected a non-negative number of milliseconds, got ${valueMs}`);
 }

@@ -44,7 +44,7 @@ afterAll(async () => {
 });
 
 /** Returns the entries recorded since the last call, without their undefined fields. */
-const heard = (): unknown[] => JSON.parse(JSON.stringify(entries.splice(0))) as unknown[];
+const takeEntries = (): unknown[] => JSON.parse(JSON.stringify(entries.splice(0))) as unknown[];
 
 async function json(port: number, path: string, body: object, token?: string): Promise<Record<string, unknown>> {
   const headers = token === undefined ? {} : { authorization: token };
@@ -65,7 +65,7 @@ test('audits changes identically for gRPC, JSON and the dashboard, and does not 
   await v3('kv/txn', { success: [{ requestRange: { key: a } }] });
   await v3('kv/txn', { success: [{ requestDeleteRange: { key: a, range_end: 'AA==' } }] });
   await json(pages.address.port, '/members', { change: 'remove', id: 5 });
-  expect(heard()).toEqual([
+  expect(takeEntries()).toEqual([
     { protocol: 'etcd', ...from, command: 'put', keys: ['a'], revision: 2 },
     { protocol: 'json', ...from, command: 'txn', keys: [{ from: 'a' }], revision: 3 },
     {
@@ -82,7 +82,7 @@ test('with authentication, records the user, logins and denied requests', async 
   for (const name of ['root', 'ann']) await v3('auth/user/add', { name, password: 'a secret' });
   await v3('auth/user/grant', { user: 'root', role: 'root' });
   await v3('auth/enable', {});
-  expect(heard()).toMatchObject([
+  expect(takeEntries()).toMatchObject([
     { command: 'add-user', about: 'user root' },
     { command: 'add-user', about: 'user ann' },
     { command: 'grant-role', about: 'user root, role root' },
@@ -93,7 +93,7 @@ test('with authentication, records the user, logins and denied requests', async 
   await v3('kv/range', { key: a }, String(token));
   await v3('kv/put', { key: a, value: a }, String(token));
   await v3('kv/put', { key: a, value: a }, 'no token');
-  const told = heard();
+  const told = takeEntries();
   expect(told).toMatchObject([
     { user: 'ann', command: 'login' },
     { user: 'ann', command: 'login', error: expect.stringMatching(/invalid user ID/) },
@@ -112,7 +112,7 @@ test('audits denied watches, and watches that end because a permission was revok
   await v3('auth/role/grant', { name: 'reader', perm: { permType: 'READ', key: a } }, root);
   await v3('auth/user/grant', { user: 'ann', role: 'reader' }, root);
   const client = await GrpcClient.connect(etcd.address);
-  heard();
+  takeEntries();
   const answers: WatchResponse[] = [];
   const listener = { message: (answer: WatchResponse) => answers.push(answer), ended() {} };
   const stream = client.stream(WATCH, listener, { metadata: ['token', ann] });
@@ -124,20 +124,20 @@ test('audits denied watches, and watches that end because a permission was revok
   watch('a');
   await expect.poll(() => answers.length).toBe(2);
   const refusal = { protocol: 'etcd', ...from, user: 'ann', command: 'watch', error: 'etcdserver: permission denied' };
-  expect(heard()).toEqual([{ ...refusal, keys: [{ from: 'b', to: 'c' }] }]);
+  expect(takeEntries()).toEqual([{ ...refusal, keys: [{ from: 'b', to: 'c' }] }]);
   await v3('auth/role/delete', { role: 'reader' }, root);
   await expect.poll(() => answers.length).toBe(3);
-  expect(heard()).toContainEqual({ ...refusal, keys: ['a'] });
+  expect(takeEntries()).toContainEqual({ ...refusal, keys: ['a'] });
   client.close();
 });
 
 test('audits denials however a service wraps them, and records a snapshot only if it was allowed', async () => {
   const { token } = await v3('auth/authenticate', { name: 'ann', password: 'a secret' });
-  heard();
+  takeEntries();
   await v3('maintenance/hash', {}, String(token));
   await v3('election/leader', { name: a }, String(token));
   await v3('maintenance/snapshot', {}, String(token));
-  expect(heard()).toMatchObject([
+  expect(takeEntries()).toMatchObject([
     { command: 'hash-kv', error: 'auth: permission denied' },
     { command: 'leader', error: 'etcdserver: permission denied' },
     { command: 'snapshot', error: 'auth: permission denied' },

@@ -1,9 +1,9 @@
 import { type Audit, type AuditEntry, type Core, isAuthError } from '@quorate/cluster/core';
 import type { CallContext, Method, Methods, StreamMethod, UnaryMethod } from '../grpc/method.ts';
 import { GrpcError } from '../grpc/status.ts';
-import { whoCalls } from '../methods-by-caller.ts';
+import { identifyCaller } from '../methods-by-caller.ts';
 import { type Change, changeOf, readOf } from './changes.ts';
-import { HeardStream } from './heard-stream.ts';
+import { AuditedStream } from './audited-stream.ts';
 
 /** Wraps the methods so that changes and authorisation failures are audited. Returns them unchanged without `audit`. */
 export function audited(methods: Methods, core: Core, audit: Audit | undefined, protocol?: 'page'): Methods {
@@ -17,31 +17,31 @@ export function audited(methods: Methods, core: Core, audit: Audit | undefined, 
       ...outcome,
     });
   };
-  return new Map(Array.from(methods, ([path, method]) => [path, heard(path, method, record)]));
+  return new Map(Array.from(methods, ([path, method]) => [path, auditedMethod(path, method, record)]));
 }
 
 type Record = (change: Change, context: CallContext, outcome: Pick<AuditEntry, 'revision' | 'error'>) => void;
 
-function heard(path: string, method: Method, record: Record): Method {
-  return method.kind === 'unary' ? heardCall(path, method, record) : heardStreams(path, method, record);
+function auditedMethod(path: string, method: Method, record: Record): Method {
+  return method.kind === 'unary' ? auditedUnaryMethod(path, method, record) : auditedStreamMethod(path, method, record);
 }
 
-function heardStreams<Q, A>(path: string, method: StreamMethod<Q, A>, record: Record): StreamMethod<Q, A> {
+function auditedStreamMethod<Q, A>(path: string, method: StreamMethod<Q, A>, record: Record): StreamMethod<Q, A> {
   return {
     ...method,
     open(stream) {
       const { context } = stream;
-      const heard = new HeardStream(stream, (request, error) => {
-        if (!concernsRights(error)) return;
+      const wrapper = new AuditedStream(stream, (request, error) => {
+        if (!isDenial(error)) return;
         record(changeOf(path, request) ?? readOf(path, request), context, { error: (error as Error).message });
       });
-      const listener = heard.opened(() => method.open(heard));
+      const listener = wrapper.opened(() => method.open(wrapper));
       return {
         message(request) {
-          heard.asked = request;
+          wrapper.lastRequest = request;
           listener.message(request);
           // Records snapshot downloads when they start, because only the client knows whether one completes.
-          const change = heard.hasFailed ? undefined : changeOf(path, request);
+          const change = wrapper.hasFailed ? undefined : changeOf(path, request);
           if (change !== undefined) record(change, context, {});
         },
         ended: () => listener.ended(),
@@ -52,7 +52,7 @@ function heardStreams<Q, A>(path: string, method: StreamMethod<Q, A>, record: Re
   };
 }
 
-function heardCall<Q, A>(path: string, method: UnaryMethod<Q, A>, record: Record): UnaryMethod<Q, A> {
+function auditedUnaryMethod<Q, A>(path: string, method: UnaryMethod<Q, A>, record: Record): UnaryMethod<Q, A> {
   return {
     ...method,
     async handle(request, context) {
@@ -64,7 +64,7 @@ function heardCall<Q, A>(path: string, method: UnaryMethod<Q, A>, record: Record
         if (change !== undefined) record(change, context, { revision: revisionOf(answer) });
         return answer;
       } catch (error) {
-        if (change !== undefined || concernsRights(error)) {
+        if (change !== undefined || isDenial(error)) {
           record(change ?? read!, context, { error: (error as Error).message });
         }
         throw error;
@@ -74,7 +74,7 @@ function heardCall<Q, A>(path: string, method: UnaryMethod<Q, A>, record: Record
 }
 
 /** Whether this is an authentication or permission error. Some services wrap those in a `GrpcError`. */
-function concernsRights(error: unknown): boolean {
+function isDenial(error: unknown): boolean {
   return isAuthError(error instanceof GrpcError ? error.cause : error);
 }
 
@@ -86,7 +86,7 @@ function revisionOf(answer: unknown): number | undefined {
 function callerName({ users }: Core, context: CallContext): string | undefined {
   if (users?.enabled !== true) return undefined;
   try {
-    const who = whoCalls(users, context);
+    const who = identifyCaller(users, context);
     return typeof who === 'string' ? who : who?.name;
   } catch {
     return undefined;

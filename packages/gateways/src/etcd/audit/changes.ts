@@ -28,7 +28,7 @@ const lease = (command: string): Describe => {
 const named = (command: string): Describe => {
   return ({ name }: { readonly name: Uint8Array }) => ({ command, keys: [auditedKey(name)] });
 };
-const led = (command: string): Describe => {
+const withLeaderKey = (command: string): Describe => {
   return ({ leader }: { readonly leader: LeaderKey | undefined }) => ({
     command,
     ...(leader === undefined ? {} : { keys: [auditedKey(leader.key)] }),
@@ -46,7 +46,7 @@ function txn(request: TxnRequest): Change | undefined {
   }
 }
 
-const DESCRIBED: ReadonlyMap<string, Describe> = new Map<string, Describe>([
+const DESCRIBERS: ReadonlyMap<string, Describe> = new Map<string, Describe>([
   ['/etcdserverpb.KV/Put', ({ key }: PutRequest) => ({ command: 'put', keys: [auditedKey(key)] })],
   [
     '/etcdserverpb.KV/DeleteRange',
@@ -120,13 +120,13 @@ const DESCRIBED: ReadonlyMap<string, Describe> = new Map<string, Describe>([
     ({ key }: { readonly key: Uint8Array }) => ({ command: 'unlock', keys: [auditedKey(key)] }),
   ],
   ['/v3electionpb.Election/Campaign', named('campaign')],
-  ['/v3electionpb.Election/Proclaim', led('proclaim')],
-  ['/v3electionpb.Election/Resign', led('resign')],
+  ['/v3electionpb.Election/Proclaim', withLeaderKey('proclaim')],
+  ['/v3electionpb.Election/Resign', withLeaderKey('resign')],
 ]);
 
 /** Describes the change that a call makes. Returns undefined for a read-only call. */
 export function changeOf(path: string, request: unknown): Change | undefined {
-  return DESCRIBED.get(path)?.(request);
+  return DESCRIBERS.get(path)?.(request);
 }
 
 /** Describes a read-only call that was denied. The command is the method name: `/etcdserverpb.KV/Range` is `range`. */

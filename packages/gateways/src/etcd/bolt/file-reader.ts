@@ -1,4 +1,4 @@
-import { damaged } from './damage.ts';
+import { damaged } from './errors.ts';
 import { BUCKET_BYTES } from './format.ts';
 import { type BoltSource, type Meta, readMeta } from './meta.ts';
 import { Page, readPage } from './page-reader.ts';
@@ -48,20 +48,20 @@ export class BoltFileReader {
       const index = page.count - 1;
       if (page.isLeaf) return { key: page.key(index), value: page.value(index), page: page.number };
       if (depth === DEPTH_MAX) throw damaged(page.number, `the tree is more than ${depth} pages deep`);
-      page = readPage(this.#source, this.#meta, page.below(index));
+      page = readPage(this.#source, this.#meta, page.child(index));
     }
     return undefined;
   }
 
   *#walk(root: Page | undefined, from?: Buffer): Generator<StoredItem, void> {
-    const way: { readonly page: Page; next: number }[] = root === undefined ? [] : [{ page: root, next: 0 }];
+    const path: { readonly page: Page; next: number }[] = root === undefined ? [] : [{ page: root, next: 0 }];
     let pagesLeft = this.#meta.end;
     let before: Buffer | undefined;
-    for (let here = way.at(-1); here !== undefined; here = way.at(-1)) {
-      const { page, next } = here;
-      here.next += 1;
+    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
+      const { page, next } = top;
+      top.next += 1;
       if (next >= page.count) {
-        way.pop();
+        path.pop();
       } else if (page.isLeaf) {
         const key = page.key(next);
         if (before !== undefined && Buffer.compare(before, key) >= 0) {
@@ -71,9 +71,9 @@ export class BoltFileReader {
         yield { key, value: page.value(next), page: page.number };
       } else if (from === undefined || next + 1 === page.count || Buffer.compare(page.key(next + 1), from) > 0) {
         pagesLeft -= 1;
-        if (way.length === DEPTH_MAX || pagesLeft < 0)
+        if (path.length === DEPTH_MAX || pagesLeft < 0)
           throw damaged(page.number, 'its child pages form a cycle');
-        way.push({ page: readPage(this.#source, this.#meta, page.below(next)), next: 0 });
+        path.push({ page: readPage(this.#source, this.#meta, page.child(next)), next: 0 });
       }
     }
   }

@@ -1,4 +1,4 @@
-import { BoltError } from './damage.ts';
+import { BoltError } from './errors.ts';
 import {
   META_BYTES,
   META_MAGIC,
@@ -26,17 +26,17 @@ export interface Meta {
 const PAGE_BYTES_MIN = 1024;
 const PAGE_BYTES_MAX = 64 * 1024;
 /** Candidate offsets of a meta page. The second meta page starts one page into the file, and page sizes vary. */
-const PLACES: readonly number[] = [0, PAGE_BYTES, 1024, 2048, 8192, 16_384, 32_768, 65_536];
+const META_PAGE_OFFSETS: readonly number[] = [0, PAGE_BYTES, 1024, 2048, 8192, 16_384, 32_768, 65_536];
 
 /** Whether the file has bbolt's magic number in one of its meta pages. */
 export function isBolt(source: BoltSource): boolean {
-  return PLACES.some((at) => bytesAt(source, at)?.readUInt32LE(META_OFFSETS.magic) === META_MAGIC);
+  return META_PAGE_OFFSETS.some((at) => bytesAt(source, at)?.readUInt32LE(META_OFFSETS.magic) === META_MAGIC);
 }
 
 /** Returns the newer of the valid meta pages. Throws `BoltError` if neither is valid or the file is truncated. */
 export function readMeta(source: BoltSource): Meta {
   let newest: (Meta & { readonly transaction: bigint }) | undefined;
-  for (const at of PLACES) {
+  for (const at of META_PAGE_OFFSETS) {
     const meta = metaAt(source, at);
     if (meta === undefined || (at !== 0 && at !== meta.pageBytes)) continue;
     if (newest === undefined || meta.transaction > newest.transaction) newest = meta;

@@ -1,4 +1,4 @@
-import { damaged } from './damage.ts';
+import { damaged } from './errors.ts';
 import { ELEMENT_BYTES, PAGE_HEADER_BYTES, PageKind } from './format.ts';
 import type { BoltSource, Meta } from './meta.ts';
 
@@ -42,7 +42,7 @@ export class Page {
   }
 
   /** Returns the child page number of an element. Branch pages only. */
-  below(index: number): number {
+  child(index: number): number {
     return Number(this.#bytes.readBigUInt64LE(this.#elementAt(index) + 8));
   }
 

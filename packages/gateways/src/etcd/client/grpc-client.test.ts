@@ -56,7 +56,7 @@ test('maps HTTP errors and stream resets to the status codes in the gRPC specifi
     ['418', 2],
   ]) {
     answer = (stream) => stream.end({ fields: [':status', String(status)] });
-    expect(await call()).toEqual([code, 'no status']);
+    expect(await call()).toEqual([code, 'the response has no status message']);
     answer = (stream) => stream.headers({ fields: [':status', String(status), 'content-type', 'text/html'] });
     expect(await call()).toEqual([code, `the response is not gRPC: HTTP status ${status}`]);
   }
@@ -71,7 +71,7 @@ test('maps HTTP errors and stream resets to the status codes in the gRPC specifi
     expect(await call()).toEqual([code, expect.stringContaining(`HTTP/2 error ${reset}`)]);
   }
   answer = (stream) => stream.end(OK, ['grpc-status', '17']);
-  expect(await call()).toEqual([2, 'no status']);
+  expect(await call()).toEqual([2, 'the response has no status message']);
 });
 
 test('an undecodable response fails only its own call', async () => {

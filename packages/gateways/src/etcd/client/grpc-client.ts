@@ -110,7 +110,7 @@ export class GrpcClient {
   /** Makes a unary call. Rejects with `GrpcError`. */
   unary<Q, A>(method: MethodRef<Q, A>, request: Q, options?: ClientCallOptions): Promise<A> {
     return new Promise((resolve, reject) => {
-      const answer = new Answer<A>(resolve, reject);
+      const answer = new UnaryListener<A>(resolve, reject);
       const call = new ClientCall<A>(this.#headersOf(method.path), method.response, options, answer);
       const message = frame(method.request, request);
       this.#start(call as ClientCall<unknown>);
@@ -179,7 +179,7 @@ export class GrpcClient {
 }
 
 /** Settles the promise of a unary call. */
-class Answer<Response> implements ClientStreamListener<Response> {
+class UnaryListener<Response> implements ClientStreamListener<Response> {
   readonly #resolve: (response: Response) => void;
   readonly #reject: (error: GrpcError) => void;
   #response: Response | undefined;
@@ -342,8 +342,8 @@ class ClientCall<Response> implements StreamListener {
 
   reset(code: number): void {
     if (this.#connection?.closed) return this.lost();
-    const said = code === ErrorCode.refusedStream ? 'the server refused the stream' : 'the stream was reset';
-    this.#end(new GrpcError(codeOfReset(code), `${said} (HTTP/2 error ${code})`));
+    const text = code === ErrorCode.refusedStream ? 'the server refused the stream' : 'the stream was reset';
+    this.#end(new GrpcError(codeOfReset(code), `${text} (HTTP/2 error ${code})`));
   }
 
   drained(): void {}

@@ -32,7 +32,7 @@ export class Context implements CallContext {
   readonly #headers: HeaderList;
   readonly timeoutMs: number | undefined;
   readonly caller: ConnectionCaller | undefined;
-  #whenGone: (() => void) | undefined;
+  #onCancel: (() => void) | undefined;
 
   constructor(headers: HeaderList, caller: ConnectionCaller | undefined) {
     this.#headers = headers;
@@ -45,12 +45,12 @@ export class Context implements CallContext {
     return header(this.#headers, name);
   }
 
-  whenGone(act: () => void): void {
-    this.#whenGone = act;
+  onCancel(act: () => void): void {
+    this.#onCancel = act;
   }
 
   gone(): void {
-    this.#whenGone?.();
+    this.#onCancel?.();
   }
 }
 

@@ -10,7 +10,7 @@ export type FrameFault =
   | { readonly kind: 'too-much-held' };
 
 /** A limit on the bytes buffered by several assemblers together. */
-export interface HoldBudget {
+export interface BufferBudget {
   heldBytes: number;
   readonly maxBytes: number;
 }
@@ -21,13 +21,13 @@ export interface HoldBudget {
  */
 export class MessageAssembler {
   readonly #maxBytes: number;
-  readonly #budget: HoldBudget | undefined;
+  readonly #budget: BufferBudget | undefined;
   #parts: Uint8Array[] = [];
   #held = 0;
   /** The size of the buffered message including its prefix, or `PREFIX_BYTES` until the prefix is complete. */
   #needed = PREFIX_BYTES;
 
-  constructor(maxBytes: number, budget?: HoldBudget) {
+  constructor(maxBytes: number, budget?: BufferBudget) {
     this.#maxBytes = maxBytes;
     this.#budget = budget;
   }

@@ -20,7 +20,7 @@ export interface CallContext {
    * Registers a callback for when the client cancels or disconnects. It may also run after the response has been sent.
    * Used by methods that block for a long time.
    */
-  whenGone(act: () => void): void;
+  onCancel(act: () => void): void;
 }
 
 export interface UnaryMethod<Request, Response> {
@@ -72,7 +72,7 @@ export interface StreamListener<Request> {
 export interface StreamMethod<Request, Response> {
   readonly kind: 'stream';
   /** The client sends a single request and then only receives. */
-  readonly asksOnce?: true;
+  readonly singleRequest?: true;
   readonly request: MessageType<Request>;
   readonly response: MessageType<Response>;
   open(stream: ServerStream<Response>): StreamListener<Request>;

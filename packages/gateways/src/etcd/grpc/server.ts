@@ -4,7 +4,7 @@ import { Http2Connection } from '../h2/connection.ts';
 import { type HeaderList, header } from '../h2/header-list.ts';
 import type { HeaderSet } from '../h2/hpack-encoder.ts';
 import type { Http2Stream, StreamListener } from '../h2/stream.ts';
-import type { HoldBudget } from './frames.ts';
+import type { BufferBudget } from './frames.ts';
 import type { Method, Methods } from './method.ts';
 import type { GrpcServerOptions } from './server-options.ts';
 import { encodeMessage, GrpcCode, GrpcError } from './status.ts';
@@ -18,7 +18,7 @@ export function serveGrpc(
   options: GrpcServerOptions,
   closed: (reason: Error | undefined) => void,
 ): Http2Connection {
-  const budget: HoldBudget = { heldBytes: 0, maxBytes: HELD_MAX_BYTES };
+  const budget: BufferBudget = { heldBytes: 0, maxBytes: HELD_MAX_BYTES };
   // The HPACK decoder returns the same array for a repeated header block, so the method lookup can be cached.
   let known: HeaderList | undefined;
   let method: Method | undefined;
@@ -55,12 +55,12 @@ function methodFor(stream: Http2Stream, headers: HeaderList, options: GrpcServer
   const contentType = header(headers, 'content-type') ?? '';
   const isPost = header(headers, ':method') === 'POST';
   if (!isPost || !CONTENT_TYPE.test(contentType)) {
-    const said = `expected POST with content-type application/grpc, got "${contentType}"`;
+    const text = `expected POST with content-type application/grpc, got "${contentType}"`;
     stream.end(isPost ? NOT_GRPC : NOT_POST, [
       'grpc-status',
       String(GrpcCode.unknown),
       'grpc-message',
-      encodeMessage(said),
+      encodeMessage(text),
     ]);
     return undefined;
   }
@@ -71,8 +71,8 @@ function methodFor(stream: Http2Stream, headers: HeaderList, options: GrpcServer
     return refuse(stream, new GrpcError(GrpcCode.unimplemented, unknownMethod(path, options.methods)));
   const encoding = header(headers, 'grpc-encoding') ?? 'identity';
   if (encoding !== 'identity') {
-    const said = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
-    return refuse(stream, new GrpcError(GrpcCode.unimplemented, said), ['grpc-accept-encoding', 'identity']);
+    const text = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
+    return refuse(stream, new GrpcError(GrpcCode.unimplemented, text), ['grpc-accept-encoding', 'identity']);
   }
   const timeout = header(headers, 'grpc-timeout');
   if (timeout !== undefined && parseTimeout(timeout) === undefined)

@@ -3,7 +3,7 @@ import { ErrorCode } from '../h2/protocol.ts';
 import type { StreamListener as Http2Listener, Http2Stream } from '../h2/stream.ts';
 import { after } from '../timers.ts';
 import { Context, faultError, frame, OK_TRAILERS, RESPONSE_HEADERS, sendError } from './call.ts';
-import { type HoldBudget, MessageAssembler } from './frames.ts';
+import { type BufferBudget, MessageAssembler } from './frames.ts';
 import type { CallContext, ServerStream, StreamListener, StreamMethod } from './method.ts';
 import type { GrpcServerOptions } from './server-options.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from './status.ts';
@@ -25,7 +25,7 @@ export class ServerStreamCall<Request, Response> implements Http2Listener, Serve
     headers: HeaderList,
     method: StreamMethod<Q, A>,
     options: GrpcServerOptions,
-    budget: HoldBudget,
+    budget: BufferBudget,
   ): Http2Listener {
     const call = new ServerStreamCall(stream, headers, method, options, budget);
     call.#start();
@@ -37,7 +37,7 @@ export class ServerStreamCall<Request, Response> implements Http2Listener, Serve
     headers: HeaderList,
     method: StreamMethod<Request, Response>,
     options: GrpcServerOptions,
-    budget: HoldBudget,
+    budget: BufferBudget,
   ) {
     this.#stream = stream;
     this.context = new Context(headers, options.caller);

@@ -3,7 +3,7 @@ import type { HeaderList } from '../h2/header-list.ts';
 import type { Http2Stream, StreamListener } from '../h2/stream.ts';
 import { after, endOfTurn } from '../timers.ts';
 import { Context, faultError, frame, OK_TRAILERS, RESPONSE_HEADERS, sendError } from './call.ts';
-import { type HoldBudget, isWhole, MessageAssembler, PREFIX_BYTES } from './frames.ts';
+import { type BufferBudget, isWhole, MessageAssembler, PREFIX_BYTES } from './frames.ts';
 import type { UnaryMethod } from './method.ts';
 import type { GrpcServerOptions } from './server-options.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from './status.ts';
@@ -15,7 +15,7 @@ export class UnaryCall<Request, Response> implements StreamListener {
   readonly #context: Context;
   readonly #method: UnaryMethod<Request, Response>;
   readonly #options: GrpcServerOptions;
-  readonly #budget: HoldBudget;
+  readonly #budget: BufferBudget;
   /** Created only if the request does not arrive in a single DATA frame. */
   #assembler: MessageAssembler | undefined;
   #message: Uint8Array | undefined;
@@ -32,7 +32,7 @@ export class UnaryCall<Request, Response> implements StreamListener {
     headers: HeaderList,
     method: UnaryMethod<Request, Response>,
     options: GrpcServerOptions,
-    budget: HoldBudget,
+    budget: BufferBudget,
   ) {
     this.#connection = connection;
     this.#stream = stream;

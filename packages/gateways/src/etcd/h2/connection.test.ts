@@ -471,7 +471,7 @@ describe('closing', () => {
     peer.greet();
     peer.request(1, REQUEST, Flag.endHeaders | Flag.endStream);
     await peer.settle();
-    connection.closeGently();
+    connection.closeGracefully();
     peer.request(3, REQUEST, Flag.endHeaders | Flag.endStream);
     await peer.settle();
     expect(peer.goaway).toEqual({ code: ErrorCode.none, text: '' });

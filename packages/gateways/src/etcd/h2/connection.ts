@@ -8,13 +8,13 @@ import type { Duplex } from 'node:stream';
 import { after, endOfTurn } from '../timers.ts';
 import { FrameReader } from './frame-reader.ts';
 import type { HeaderList } from './header-list.ts';
-import { faultOfRequest, faultOfResponse, faultOfTrailers } from './heads.ts';
+import { faultOfRequest, faultOfResponse, faultOfTrailers } from './header-validation.ts';
 import { HEADER_LIST_MAX_BYTES, HpackDecoder } from './hpack-decoder.ts';
 import { Output } from './output.ts';
 import {
   goaway,
   type HeaderBlock,
-  HeaderGatherer,
+  HeaderBlockAssembler,
   isCircular,
   isWholeBlock,
   PRIORITY_BYTES,
@@ -35,7 +35,7 @@ import { BACKLOG_PAUSE_BYTES, Sender } from './sender.ts';
 import { decodeSettings, encodeSettings, type SettingEntry } from './settings.ts';
 import { Http2Stream, type StreamHost, type StreamListener } from './stream.ts';
 import { StreamIds } from './stream-ids.ts';
-import { Work } from './work.ts';
+import { InFlightRequests } from './in-flight.ts';
 
 interface ConnectionOptions {
   readonly role: 'server' | 'client';
@@ -68,7 +68,7 @@ export class Http2Connection implements StreamHost {
   readonly #sender: Sender;
   readonly #reader: FrameReader;
   readonly #decoder = new HpackDecoder();
-  readonly #gatherer = new HeaderGatherer();
+  readonly #blocks = new HeaderBlockAssembler();
   readonly #streams = new Map<number, Http2Stream>();
   readonly #ids = new StreamIds();
   readonly #preface: PrefaceReader | undefined;
@@ -80,7 +80,7 @@ export class Http2Connection implements StreamHost {
   #nextOwnId = 1;
   #abandoned = 0;
   /** Server only: the requests that are being handled. */
-  readonly work: Work = new Work();
+  readonly work: InFlightRequests = new InFlightRequests();
   #headersDue: NodeJS.Timeout | undefined;
   #draining = false;
   #over = false;
@@ -98,10 +98,10 @@ export class Http2Connection implements StreamHost {
     socket.on('end', () => this.#shutdown(undefined));
     socket.on('error', (error: Error) => this.#shutdown(error));
     socket.on('close', () => this.#shutdown(undefined));
-    this.#greet();
+    this.#sendPreface();
   }
 
-  #greet(): void {
+  #sendPreface(): void {
     const settings: SettingEntry[] = [[Setting.initialWindowSize, STREAM_WINDOW_BYTES]];
     if (this.role === 'client') {
       this.#output.raw(PREFACE);
@@ -138,13 +138,13 @@ export class Http2Connection implements StreamHost {
 
   /** Server only: counts a request of the given size whose handler has started (+1) or finished (−1). */
   countWork(change: 1 | -1, bytes: number): void {
-    const wasTooMuch = this.work.isTooMuch;
+    const wasOverLimit = this.work.isOverLimit;
     this.work.count(change, bytes);
-    if (wasTooMuch && !this.work.isTooMuch) this.#readOn();
+    if (wasOverLimit && !this.work.isOverLimit) this.#resumeReading();
   }
 
   /** Shuts down gracefully: refuses new streams, and closes once the open ones have ended. */
-  closeGently(): void {
+  closeGracefully(): void {
     if (this.#over || this.#draining) return;
     this.#draining = true;
     this.#sendGoaway(ErrorCode.none, '');
@@ -165,7 +165,7 @@ export class Http2Connection implements StreamHost {
       const rest = this.#preface?.isDone === false ? this.#preface.take(chunk) : chunk;
       if (rest.length > 0) this.#reader.push(rest);
       this.#checkBacklog();
-      if (this.#gatherer.open !== (this.#headersDue !== undefined)) this.#timeHeaders();
+      if (this.#blocks.open !== (this.#headersDue !== undefined)) this.#timeHeaders();
     } catch (error) {
       this.#fail(error);
     }
@@ -180,17 +180,17 @@ export class Http2Connection implements StreamHost {
     if (backlogBytes > BACKLOG_MAX_BYTES) {
       throw new ConnectionError(ErrorCode.enhanceYourCalm, `the peer left ${backlogBytes} bytes unread`);
     }
-    if (this.work.isTooMuch || (backlogBytes > BACKLOG_PAUSE_BYTES && this.role === 'server')) this.#socket.pause();
+    if (this.work.isOverLimit || (backlogBytes > BACKLOG_PAUSE_BYTES && this.role === 'server')) this.#socket.pause();
   }
 
-  #readOn(): void {
-    if (!this.work.isTooMuch && this.#output.backlogBytes <= BACKLOG_PAUSE_BYTES) this.#socket.resume();
+  #resumeReading(): void {
+    if (!this.work.isOverLimit && this.#output.backlogBytes <= BACKLOG_PAUSE_BYTES) this.#socket.resume();
   }
 
   #timeHeaders(): void {
     clearTimeout(this.#headersDue);
     this.#headersDue = undefined;
-    if (!this.#gatherer.open) return;
+    if (!this.#blocks.open) return;
     const late = `a header block took more than ${HEADERS_TIMEOUT_MS / 1000} seconds`;
     this.#headersDue = after(HEADERS_TIMEOUT_MS, () =>
       this.#fail(new ConnectionError(ErrorCode.enhanceYourCalm, late)),
@@ -200,12 +200,12 @@ export class Http2Connection implements StreamHost {
   #drained(): void {
     if (this.#over) return;
     this.#sender.pump();
-    this.#readOn();
+    this.#resumeReading();
   }
 
   #frame(type: number, flags: number, id: number, buffer: Buffer, start: number, end: number): void {
     if (this.#over) return;
-    if (this.#gatherer.open && type !== FrameType.continuation) {
+    if (this.#blocks.open && type !== FrameType.continuation) {
       throw new ConnectionError(ErrorCode.protocol, 'a header block was not finished before the next frame');
     }
     if (!this.#settingsSeen && type !== FrameType.settings) {
@@ -220,7 +220,7 @@ export class Http2Connection implements StreamHost {
   #otherFrame(type: number, flags: number, id: number, payload: Buffer): void {
     switch (type) {
       case FrameType.continuation:
-        this.#onGathered(this.#gatherer.continuation(flags, id, payload));
+        this.#onAssembled(this.#blocks.continuation(flags, id, payload));
         return;
       case FrameType.windowUpdate:
         this.#onWindowUpdate(id, payload);
@@ -249,10 +249,10 @@ export class Http2Connection implements StreamHost {
   #onHeaders(flags: number, id: number, buffer: Buffer, start: number, end: number): void {
     if ((id & 1) === 0) throw new ConnectionError(ErrorCode.protocol, `HEADERS on stream ${id}`);
     if (isWholeBlock(flags)) this.#onBlock(id, (flags & Flag.endStream) !== 0, buffer, start, end);
-    else this.#onGathered(this.#gatherer.headers(flags, id, buffer.subarray(start, end)));
+    else this.#onAssembled(this.#blocks.headers(flags, id, buffer.subarray(start, end)));
   }
 
-  #onGathered(complete: HeaderBlock | undefined): void {
+  #onAssembled(complete: HeaderBlock | undefined): void {
     if (complete === undefined) return;
     const { streamId, ended, block } = complete;
     this.#onBlock(streamId, ended, block, 0, block.length);

@@ -48,7 +48,7 @@ export const isCircular = (streamId: number, priority: Buffer): boolean =>
   (priority.readUInt32BE(0) & 0x7fffffff) === streamId;
 
 /** Assembles header blocks from HEADERS and CONTINUATION frames. */
-export class HeaderGatherer {
+export class HeaderBlockAssembler {
   #open:
     | { readonly streamId: number; readonly ended: boolean; readonly parts: Buffer[]; sizeBytes: number }
     | undefined;

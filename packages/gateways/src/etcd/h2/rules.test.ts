@@ -72,7 +72,7 @@ describe('8.2, 8.3: a malformed request resets its stream', () => {
     ['a value with a trailing tab', [...REQUEST, 'x', 'a\t']],
     ['an unknown pseudo-header', [...PSEUDO, ':test', 'ok']],
     ['a response pseudo-header', [...PSEUDO, ':status', '200']],
-    ['a pseudo-header behind others', [...without(':path'), 'x', 'ok', ':path', '/x']],
+    ['a pseudo-header after a regular field', [...without(':path'), 'x', 'ok', ':path', '/x']],
     ['connection', [...REQUEST, 'connection', 'keep-alive']],
     ['keep-alive', [...REQUEST, 'keep-alive', 'timeout=5']],
     ['proxy-connection', [...REQUEST, 'proxy-connection', 'keep-alive']],
@@ -307,8 +307,8 @@ describe('6: malformed frames', () => {
 
 describe('a client reports a malformed response as a reset', () => {
   test.each<[string, HeaderList, number, boolean]>([
-    ['a whole one', [':status', '200', 'content-type', 'application/grpc'], Flag.endHeaders, true],
-    ['an interim one', [':status', '103'], Flag.endHeaders, true],
+    ['a valid response', [':status', '200', 'content-type', 'application/grpc'], Flag.endHeaders, true],
+    ['an informational response', [':status', '103'], Flag.endHeaders, true],
     ['no status', ['content-type', 'application/grpc'], Flag.endHeaders, false],
     ['a non-numeric status', [':status', 'ok'], Flag.endHeaders, false],
     ['a request pseudo-header', [':status', '200', ':path', '/'], Flag.endHeaders, false],

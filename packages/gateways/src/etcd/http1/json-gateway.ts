@@ -42,7 +42,7 @@ class HttpContext implements CallContext {
     return typeof value === 'string' ? value : undefined;
   }
 
-  whenGone(act: () => void): void {
+  onCancel(act: () => void): void {
     this.#response.once('close', act);
   }
 }

@@ -90,7 +90,7 @@ function measured({ measured }: Core): Metric[] {
 
 function typeOf(method: Method): string {
   if (method.kind === 'unary') return 'unary';
-  return method.asksOnce === true ? 'server_stream' : 'bidi_stream';
+  return method.singleRequest === true ? 'server_stream' : 'bidi_stream';
 }
 
 /** Returns call counts and durations. Only completed calls are included, so a watch is counted when it ends. */

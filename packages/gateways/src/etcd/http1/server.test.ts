@@ -4,7 +4,7 @@ import { CoreError } from '@quorate/cluster/core';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { GrpcClient, RANGE, SNAPSHOT } from '../client/index.ts';
 import { type EtcdGateway, startEtcdGateway } from '../index.ts';
-import { isSound } from '../services/health.ts';
+import { isServing } from '../services/health.ts';
 import { FakeCore } from '../testing/fake-core.fixture.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { Http1Server } from './server.ts';
@@ -80,7 +80,7 @@ test('an alarm fails /health unless excluded, and never fails the gRPC health ch
   raise('no-space');
   expect(await get('/health')).toEqual([503, { health: 'false', reason: 'ALARM NOSPACE' }]);
   expect(await get('/health?exclude=NOSPACE')).toEqual([200, { health: 'true' }]);
-  expect(isSound(fake.core)).toBe(true);
+  expect(isServing(fake.core)).toBe(true);
   raise('no-space', 'corrupt');
   expect(await get('/health?exclude=NOSPACE')).toEqual([503, { health: 'false', reason: 'ALARM CORRUPT' }]);
   expect(await get('/health?exclude=NOSPACE&exclude=CORRUPT')).toEqual([200, { health: 'true' }]);

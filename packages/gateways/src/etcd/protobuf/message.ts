@@ -44,7 +44,7 @@ export interface Field {
   readonly oneof: string | undefined;
   readonly tag: number;
   /** The other properties of its oneof. */
-  readonly rivals: readonly string[] | undefined;
+  readonly siblings: readonly string[] | undefined;
 }
 
 /** A message's schema and codec. */
@@ -74,11 +74,11 @@ function fieldsOf(table: Record<string, FieldSpec<unknown>>): Field[] {
     type: spec.type,
     oneof: spec.oneof,
     tag: spec.number * 8 + spec.type.wireType,
-    rivals: spec.oneof === undefined ? undefined : rivalsOf(name, spec.oneof, entries),
+    siblings: spec.oneof === undefined ? undefined : siblingsOf(name, spec.oneof, entries),
   }));
 }
 
-function rivalsOf(name: string, oneof: string, entries: [string, FieldSpec<unknown>][]): string[] {
+function siblingsOf(name: string, oneof: string, entries: [string, FieldSpec<unknown>][]): string[] {
   return entries.filter(([other, spec]) => other !== name && spec.oneof === oneof).map(([other]) => other);
 }
 
@@ -119,7 +119,7 @@ class TableMessage implements MessageType<Properties> {
       // A dynamic property read is the most expensive step here, so skip it unless the field merges values.
       if (field.type.gathers) target[field.name] = field.type.read(reader, target[field.name]);
       else target[field.name] = field.type.read(reader, undefined);
-      if (field.rivals !== undefined) for (const rival of field.rivals) target[rival] = undefined;
+      if (field.siblings !== undefined) for (const sibling of field.siblings) target[sibling] = undefined;
     }
     return target;
   }

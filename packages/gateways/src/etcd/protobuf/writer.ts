@@ -2,8 +2,10 @@ const SLAB_BYTES = 64 * 1024;
 const TWO_32 = 4294967296;
 
 /**
- * Writes protobuf's wire format from the end towards the front, so that the length of an embedded message is known when it
- * is written and nothing is measured or copied twice. Fields therefore go in reverse order: the last field first, and of
+ * Writes protobuf's wire format from the end towards the front, so that the length of an embedded message is known when
+ * it
+ * is written and nothing is measured or copied twice. Fields therefore go in reverse order: the last field first, and
+ * of
  * each field the value before the tag.
  *
  * Finished messages are views into slabs that are never reused; a slab is freed with the last message in it.

@@ -5,7 +5,7 @@ import * as pb from '../messages/auth.ts';
 import type { HeaderOnly, ResponseHeader } from '../messages/kv.ts';
 import type { MessageType } from '../protobuf/message.ts';
 import { permissionFrom, toPermission } from '../translate/permissions.ts';
-import { callOptions, type Headers } from './answers.ts';
+import { callOptions, type Headers } from './call-support.ts';
 import { NO_USERS } from './no-users.ts';
 
 type Users = Omit<CoreUsers, 'as'>;

@@ -4,7 +4,7 @@ import type { Method, UnaryMethod } from '../grpc/method.ts';
 import { GrpcCode, GrpcError } from '../grpc/status.ts';
 import * as pb from '../messages/cluster.ts';
 import { peerUrlOf } from '../peer-url.ts';
-import { callOptions, changeOptions, type Headers } from './answers.ts';
+import { callOptions, changeOptions, type Headers } from './call-support.ts';
 
 /** etcd's Cluster service. `hasSecurePeers` says whether connections between nodes use TLS. */
 export function clusterService(core: Core, headers: Headers, hasSecurePeers = false): [path: string, method: Method][] {

@@ -1,7 +1,7 @@
 import type { UnaryMethod } from '../grpc/method.ts';
 import { GrpcCode, GrpcError } from '../grpc/status.ts';
 import * as pb from '../messages/maintenance.ts';
-import type { Headers } from './answers.ts';
+import type { Headers } from './call-support.ts';
 
 const { failedPrecondition, invalidArgument, unimplemented } = GrpcCode;
 

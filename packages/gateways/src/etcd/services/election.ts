@@ -2,18 +2,18 @@ import type { Core, TxnOperation } from '@quorate/cluster/core';
 import type { CallContext, Method, StreamMethod, UnaryMethod } from '../grpc/method.ts';
 import * as pb from '../messages/election.ts';
 import type { HeaderOnly } from '../messages/kv.ts';
-import { asText } from '../translate/errors.ts';
+import { toLockServiceError } from '../translate/errors.ts';
 import { leaseOf } from '../translate/requests.ts';
-import { callOptions, type Headers } from './answers.ts';
-import { Observation } from './observation.ts';
-import { Places } from './places.ts';
-import { plain, type Turns } from './turn.ts';
+import { callOptions, type Headers } from './call-support.ts';
+import { LeaderObserver } from './leader-observer.ts';
+import { LockQueue } from './lock-queue.ts';
+import { unknownError, type Waiters } from './waiters.ts';
 
 /**
  * etcd's Election service, for clients without their own election recipe. It interoperates with `etcdctl elect` and
  * with Quorate's client.
  */
-export function electionService(core: Core, headers: Headers, turns: Turns): [path: string, method: Method][] {
+export function electionService(core: Core, headers: Headers, waiters: Waiters): [path: string, method: Method][] {
   const campaign: UnaryMethod<pb.CampaignRequest, pb.CampaignResponse> = {
     kind: 'unary',
     request: pb.CampaignRequest,
@@ -22,11 +22,11 @@ export function electionService(core: Core, headers: Headers, turns: Turns): [pa
     async handle(request, context) {
       try {
         const name = Uint8Array.from(request.name);
-        const wish = { name, lease: leaseOf(request.lease), value: Uint8Array.from(request.value) };
-        const { place, lease, revision } = await turns.wait(wish, context);
-        return { header: headers.at(revision), leader: { name, key: place.key, rev: place.token, lease } };
+        const wanted = { name, lease: leaseOf(request.lease), value: Uint8Array.from(request.value) };
+        const { entry, lease, revision } = await waiters.wait(wanted, context);
+        return { header: headers.at(revision), leader: { name, key: entry.key, rev: entry.token, lease } };
       } catch (error) {
-        throw asText(error);
+        throw toLockServiceError(error);
       }
     },
   };
@@ -35,7 +35,7 @@ export function electionService(core: Core, headers: Headers, turns: Turns): [pa
     request: pb.ProclaimRequest,
     response: pb.ProclaimResponse,
     async handle({ leader, value }, context) {
-      const { key, lease } = given(leader);
+      const { key, lease } = requireLeader(leader);
       // If the request has no lease, the key keeps its current one.
       const put = {
         kind: 'put',
@@ -43,8 +43,8 @@ export function electionService(core: Core, headers: Headers, turns: Turns): [pa
         value,
         ...(lease === 0 ? { ignoreLease: true } : { lease: leaseOf(lease) }),
       } as const;
-      const { succeeded, revision } = await whileInOffice(core, given(leader), put, context);
-      if (!succeeded) throw plain('election: not leader');
+      const { succeeded, revision } = await writeIfLeader(core, requireLeader(leader), put, context);
+      if (!succeeded) throw unknownError('election: not leader');
       return { header: headers.at(revision) };
     },
   };
@@ -53,8 +53,8 @@ export function electionService(core: Core, headers: Headers, turns: Turns): [pa
     request: pb.ResignRequest,
     response: pb.ResignResponse,
     async handle({ leader }, context) {
-      const { key } = given(leader);
-      const { revision } = await whileInOffice(core, given(leader), { kind: 'delete-range', key }, context);
+      const { key } = requireLeader(leader);
+      const { revision } = await writeIfLeader(core, requireLeader(leader), { kind: 'delete-range', key }, context);
       return { header: headers.at(revision) };
     },
   };
@@ -63,19 +63,19 @@ export function electionService(core: Core, headers: Headers, turns: Turns): [pa
     request: pb.LeaderRequest,
     response: pb.LeaderResponse,
     async handle({ name }) {
-      const { places, revision } = await new Places(core, name).first().catch((error: unknown) => {
-        throw asText(error);
+      const { entries, revision } = await new LockQueue(core, name).first().catch((error: unknown) => {
+        throw toLockServiceError(error);
       });
-      if (places[0] === undefined) throw plain('election: no leader');
-      return { header: headers.at(revision), kv: places[0] };
+      if (entries[0] === undefined) throw unknownError('election: no leader');
+      return { header: headers.at(revision), kv: entries[0] };
     },
   };
   const observe: StreamMethod<pb.LeaderRequest, pb.LeaderResponse> = {
     kind: 'stream',
-    asksOnce: true,
+    singleRequest: true,
     request: pb.LeaderRequest,
     response: pb.LeaderResponse,
-    open: (stream) => new Observation(core, headers, stream),
+    open: (stream) => new LeaderObserver(core, headers, stream),
   };
   return [
     ['/v3electionpb.Election/Campaign', campaign],
@@ -86,18 +86,18 @@ export function electionService(core: Core, headers: Headers, turns: Turns): [pa
   ];
 }
 
-function given(leader: pb.LeaderKey | undefined): pb.LeaderKey {
-  if (leader === undefined) throw plain('"leader" field must be provided');
+function requireLeader(leader: pb.LeaderKey | undefined): pb.LeaderKey {
+  if (leader === undefined) throw unknownError('"leader" field must be provided');
   return leader;
 }
 
 /** Applies `operation` only if the candidate's key still exists with the same creation revision. */
-async function whileInOffice(core: Core, { key, rev }: pb.LeaderKey, operation: TxnOperation, context: CallContext) {
+async function writeIfLeader(core: Core, { key, rev }: pb.LeaderKey, operation: TxnOperation, context: CallContext) {
   // A missing key has creation revision 0, so replace 0 with a value that never matches.
   const compare = [{ key, target: 'create', result: 'equal', operand: rev > 0 ? rev : -1 } as const];
   try {
     return await core.write({ kind: 'txn', compare, success: [operation], failure: [] }, callOptions(context));
   } catch (error) {
-    throw asText(error);
+    throw toLockServiceError(error);
   }
 }

@@ -4,7 +4,7 @@ import * as pb from '../messages/watch.ts';
 import type { MessageType } from '../protobuf/message.ts';
 import { Writer } from '../protobuf/writer.ts';
 import { endOfTurn } from '../timers.ts';
-import type { Headers } from './answers.ts';
+import type { Headers } from './call-support.ts';
 import { fragment } from './fragments.ts';
 import { fromCoreEvent } from './watcher.ts';
 

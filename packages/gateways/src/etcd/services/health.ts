@@ -10,7 +10,7 @@ const SERVICES = new Set(['', 'etcdserverpb.KV', 'etcdserverpb.Watch', 'etcdserv
  * Whether a leader is known and this member's data is intact and current. Alarms are ignored: they apply to every
  * member, and reads still work.
  */
-export function isSound(core: Core): boolean {
+export function isServing(core: Core): boolean {
   const { raft } = core.status;
   return raft.leader !== undefined && !raft.damaged && core.isCurrent !== false;
 }
@@ -33,7 +33,7 @@ export function healthService(isHealthy: () => boolean): [path: string, method: 
   };
   const watch: StreamMethod<pb.HealthCheckRequest, pb.HealthCheckResponse> = {
     kind: 'stream',
-    asksOnce: true,
+    singleRequest: true,
     request: pb.HealthCheckRequest,
     response: pb.HealthCheckResponse,
     open(stream) {

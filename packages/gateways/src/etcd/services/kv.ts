@@ -10,7 +10,7 @@ import type { Method, UnaryMethod } from '../grpc/method.ts';
 import * as pb from '../messages/kv.ts';
 import { safe, toCoreDeleteRange, toCorePut, toCoreRange, toCoreTxn } from '../translate/requests.ts';
 import { fromCoreDeleteRange, fromCorePut, fromCoreRange, fromCoreTxn } from '../translate/responses.ts';
-import { callOptions, type Headers } from './answers.ts';
+import { callOptions, type Headers } from './call-support.ts';
 
 /** etcd's maximum size of a write request (1.5 MiB). */
 const WRITE_BYTES_MAX = 1_572_864;

@@ -4,7 +4,7 @@ import type { Method, ServerStream, StreamListener, StreamMethod, UnaryMethod } 
 import type { HeaderOnly } from '../messages/kv.ts';
 import * as pb from '../messages/lease.ts';
 import { safe } from '../translate/requests.ts';
-import { callOptions, type Headers } from './answers.ts';
+import { callOptions, type Headers } from './call-support.ts';
 
 /** etcd's Lease service. Negative ids cannot be granted, and other methods treat them as leases that do not exist. */
 export function leaseService(core: Core, headers: Headers): [path: string, method: Method][] {

@@ -2,10 +2,10 @@ import type { Core } from '@quorate/cluster/core';
 import type { Method, UnaryMethod } from '../grpc/method.ts';
 import type { HeaderOnly } from '../messages/kv.ts';
 import * as pb from '../messages/lock.ts';
-import { asText } from '../translate/errors.ts';
+import { toLockServiceError } from '../translate/errors.ts';
 import { leaseOf } from '../translate/requests.ts';
-import { callOptions, type Headers } from './answers.ts';
-import type { Turns } from './turn.ts';
+import { callOptions, type Headers } from './call-support.ts';
+import type { Waiters } from './waiters.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -13,7 +13,7 @@ const NOTHING = new Uint8Array(0);
  * etcd's Lock service, for clients without their own lock recipe. It interoperates with `etcdctl lock` and with
  * Quorate's client.
  */
-export function lockService(core: Core, headers: Headers, turns: Turns): [path: string, method: Method][] {
+export function lockService(core: Core, headers: Headers, waiters: Waiters): [path: string, method: Method][] {
   const lock: UnaryMethod<pb.LockRequest, pb.LockResponse> = {
     kind: 'unary',
     request: pb.LockRequest,
@@ -21,11 +21,11 @@ export function lockService(core: Core, headers: Headers, turns: Turns): [path: 
     waits: true,
     async handle({ name, lease }, context) {
       try {
-        const wish = { name: Uint8Array.from(name), lease: leaseOf(lease), value: NOTHING };
-        const { place, revision } = await turns.wait(wish, context);
-        return { header: headers.at(revision), key: place.key };
+        const wanted = { name: Uint8Array.from(name), lease: leaseOf(lease), value: NOTHING };
+        const { entry, revision } = await waiters.wait(wanted, context);
+        return { header: headers.at(revision), key: entry.key };
       } catch (error) {
-        throw asText(error);
+        throw toLockServiceError(error);
       }
     },
   };
@@ -38,7 +38,7 @@ export function lockService(core: Core, headers: Headers, turns: Turns): [path: 
         const { revision } = await core.write({ kind: 'delete-range', key }, callOptions(context));
         return { header: headers.at(revision) };
       } catch (error) {
-        throw asText(error);
+        throw toLockServiceError(error);
       }
     },
   };

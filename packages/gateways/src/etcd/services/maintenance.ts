@@ -6,10 +6,10 @@ import * as pb from '../messages/maintenance.ts';
 import { etcdMemberId } from '../protobuf/ids.ts';
 import { hashAsEtcd } from '../snapshot/hash.ts';
 import { endOfTurn } from '../timers.ts';
-import { ofMaintenance } from '../translate/errors.ts';
+import { toMaintenanceError } from '../translate/errors.ts';
 import { safe } from '../translate/requests.ts';
 import { clusterVersionOf, ETCD_VERSION } from '../version.ts';
-import { callOptions, type Headers } from './answers.ts';
+import { callOptions, type Headers } from './call-support.ts';
 import { downgradeMethod } from './downgrade.ts';
 import { snapshotMethod } from './snapshot.ts';
 
@@ -92,10 +92,10 @@ export function maintenanceService(
   };
   return [
     ['/etcdserverpb.Maintenance/Status', status],
-    ['/etcdserverpb.Maintenance/Alarm', outspoken(alarm)],
-    ['/etcdserverpb.Maintenance/Defragment', outspoken(defragment)],
-    ['/etcdserverpb.Maintenance/Hash', outspoken(hash)],
-    ['/etcdserverpb.Maintenance/HashKV', outspoken(hashKv)],
+    ['/etcdserverpb.Maintenance/Alarm', withMaintenanceErrors(alarm)],
+    ['/etcdserverpb.Maintenance/Defragment', withMaintenanceErrors(defragment)],
+    ['/etcdserverpb.Maintenance/Hash', withMaintenanceErrors(hash)],
+    ['/etcdserverpb.Maintenance/HashKV', withMaintenanceErrors(hashKv)],
     ['/etcdserverpb.Maintenance/Snapshot', snapshotMethod(core, hasSecurePeers)],
     ['/etcdserverpb.Maintenance/MoveLeader', moveLeader],
     ['/etcdserverpb.Maintenance/Downgrade', downgradeMethod(headers, clusterVersionOf(etcdVersion))],
@@ -103,12 +103,12 @@ export function maintenanceService(
 }
 
 /** Wraps a method so that authentication and permission errors have the form that etcd's Maintenance service uses. */
-function outspoken<Q, A>(method: UnaryMethod<Q, A>): UnaryMethod<Q, A> {
+function withMaintenanceErrors<Q, A>(method: UnaryMethod<Q, A>): UnaryMethod<Q, A> {
   const handle = async (request: Q, context: CallContext): Promise<A> => {
     try {
       return await method.handle(request, context);
     } catch (error) {
-      throw ofMaintenance(error);
+      throw toMaintenanceError(error);
     }
   };
   return { ...method, handle };

@@ -7,7 +7,7 @@ import { ETCD_VERSION, type EtcdGateway, startEtcdGateway } from '../index.ts';
 import type { LeaseId } from '../messages/lease.ts';
 import { DowngradeAction } from '../messages/maintenance.ts';
 import { FakeCore } from '../testing/fake-core.fixture.ts';
-import { Headers } from './answers.ts';
+import { Headers } from './call-support.ts';
 import { leaseService } from './lease.ts';
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };

@@ -12,7 +12,7 @@ afterEach(() => {
 
 /** A client that becomes congested after `room` messages. */
 class Client implements ServerStream<SnapshotResponse> {
-  readonly context = { timeoutMs: undefined, metadata: () => undefined, whenGone() {} };
+  readonly context = { timeoutMs: undefined, metadata: () => undefined, onCancel() {} };
   readonly got: Buffer[] = [];
   readonly left: number[] = [];
   room = 5;

@@ -5,7 +5,7 @@ import { GrpcCode, GrpcError } from '../grpc/status.ts';
 import * as pb from '../messages/maintenance.ts';
 import { databaseFile, type FilePart } from '../snapshot/database-file.ts';
 import { after, endOfTurn } from '../timers.ts';
-import { ofMaintenance } from '../translate/errors.ts';
+import { toMaintenanceError } from '../translate/errors.ts';
 
 /** The maximum number of concurrent downloads. Each one keeps compacted data from being freed while it runs. */
 const SNAPSHOTS_MAX = 4;
@@ -17,7 +17,7 @@ export function snapshotMethod(core: Core, hasSecurePeers: boolean): StreamMetho
   const open = new Set<SnapshotStream>();
   return {
     kind: 'stream',
-    asksOnce: true,
+    singleRequest: true,
     request: pb.SnapshotRequest,
     response: pb.SnapshotResponse,
     open(stream) {
@@ -57,7 +57,7 @@ class SnapshotStream implements StreamListener<pb.Empty> {
     try {
       this.#view = this.#core.freeze!();
     } catch (error) {
-      this.#stream.fail(ofMaintenance(error));
+      this.#stream.fail(toMaintenanceError(error));
       return;
     }
     this.#parts = databaseFile(this.#view, this.#core.members, this.#hasSecurePeers);

@@ -5,7 +5,7 @@ import type { ServerStream, StreamListener, StreamMethod } from '../grpc/method.
 import { WatchCreateRequest, WatchRequest, WatchResponse } from '../messages/watch.ts';
 import type { MessageType } from '../protobuf/message.ts';
 import { Writer } from '../protobuf/writer.ts';
-import { Headers } from './answers.ts';
+import { Headers } from './call-support.ts';
 import { fragment } from './fragments.ts';
 import { watchService } from './watch.ts';
 import { fromCoreEvent } from './watcher.ts';

@@ -4,7 +4,7 @@ import type { ResponseHeader } from '../messages/kv.ts';
 import * as pb from '../messages/watch.ts';
 import { every } from '../timers.ts';
 import { asStatusText } from '../translate/errors.ts';
-import type { Headers } from './answers.ts';
+import type { Headers } from './call-support.ts';
 import { EventResponses, WatchResponseType } from './event-responses.ts';
 import { isEmptyRange, type ProgressRound, toCoreWatch, Watcher } from './watcher.ts';
 

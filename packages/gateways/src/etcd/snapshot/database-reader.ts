@@ -3,7 +3,7 @@ import type { StoredUsers } from '@quorate/cluster/core';
 import { leaseIdOf } from '@quorate/cluster/core';
 import { type ForeignState, type ForeignVersion, foreignSnapshot } from '@quorate/cluster/core/machine';
 import { binaryFromBytes } from '@quorate/patterns/base';
-import { damaged } from '../bolt/damage.ts';
+import { damaged } from '../bolt/errors.ts';
 import { BoltFileReader, type StoredItem } from '../bolt/file-reader.ts';
 import type { BoltSource } from '../bolt/meta.ts';
 import { ProtobufError } from '../protobuf/reader.ts';

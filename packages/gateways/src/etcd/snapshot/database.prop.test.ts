@@ -4,7 +4,7 @@ import { plainResponse } from '@quorate/cluster/core/machine';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fileOf, MemorySource } from '../bolt/bolt.fixture.ts';
-import { BoltError } from '../bolt/damage.ts';
+import { BoltError } from '../bolt/errors.ts';
 import { bucketOf, type Entry } from './bucket-of.ts';
 import { DatabaseReader } from './database-reader.ts';
 import { writeRevision } from './revision-bytes.ts';

@@ -1,6 +1,6 @@
 import { leaseIdOf } from '@quorate/cluster/core';
 import type { ForeignVersion } from '@quorate/cluster/core/machine';
-import { damaged } from '../bolt/damage.ts';
+import { damaged } from '../bolt/errors.ts';
 import type { StoredItem } from '../bolt/file-reader.ts';
 import { ProtobufError, Reader } from '../protobuf/reader.ts';
 import { placeIn, REVISION_BYTES, TOMBSTONE_BYTES, TOMBSTONE_MARK } from './revision-bytes.ts';

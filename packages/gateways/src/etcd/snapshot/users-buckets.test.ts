@@ -2,7 +2,7 @@ import type { StoredUsers } from '@quorate/cluster/core';
 import { CoreMachine } from '@quorate/cluster/core/machine';
 import { expect, test } from 'vitest';
 import { fileOf, MemorySource } from '../bolt/bolt.fixture.ts';
-import { BoltError } from '../bolt/damage.ts';
+import { BoltError } from '../bolt/errors.ts';
 import { bucketOf } from './bucket-of.ts';
 import { databaseFile } from './database-file.ts';
 import { DatabaseReader } from './database-reader.ts';

@@ -2,7 +2,7 @@
  * Reads and writes etcd's buckets for users, roles and the authentication setting. Both systems store bcrypt hashes.
  */
 import { CoreError, type StoredUser, type StoredUsers } from '@quorate/cluster/core';
-import { damaged } from '../bolt/damage.ts';
+import { damaged } from '../bolt/errors.ts';
 import type { BoltFileReader, StoredItem } from '../bolt/file-reader.ts';
 import type { BoltBucket } from '../bolt/file-writer.ts';
 import { Permission, UserAddOptions } from '../messages/auth.ts';

@@ -7,7 +7,7 @@ import type { Log } from '@quorate/env';
 import type { CallContext } from '../grpc/method.ts';
 import { GrpcCode, GrpcError } from '../grpc/status.ts';
 import { ProtobufError } from '../protobuf/reader.ts';
-import { REQUEST_TIMEOUT_MS } from '../services/answers.ts';
+import { REQUEST_TIMEOUT_MS } from '../services/call-support.ts';
 
 const { invalidArgument, outOfRange, resourceExhausted, notFound, failedPrecondition, unavailable } = GrpcCode;
 
@@ -74,7 +74,7 @@ export function asStatusText({ code, message }: CoreError): string {
   return `rpc error: code = ${name[0]!.toUpperCase()}${name.slice(1)} desc = ${message}`;
 }
 
-const OF_ACCESS: Readonly<Partial<Record<CoreErrorCode, string>>> = {
+const MAINTENANCE_AUTH_MESSAGES: Readonly<Partial<Record<CoreErrorCode, string>>> = {
   'permission-denied': 'auth: permission denied',
   'user-empty': 'auth: user name is empty',
   'invalid-token': 'auth: invalid auth token',
@@ -84,13 +84,13 @@ const OF_ACCESS: Readonly<Partial<Record<CoreErrorCode, string>>> = {
  * Converts authentication and permission errors for the Maintenance service. etcd returns them there untranslated, with
  * the code `unknown`.
  */
-export function ofMaintenance(error: unknown): unknown {
-  const text = error instanceof CoreError ? OF_ACCESS[error.code] : undefined;
+export function toMaintenanceError(error: unknown): unknown {
+  const text = error instanceof CoreError ? MAINTENANCE_AUTH_MESSAGES[error.code] : undefined;
   return text === undefined ? error : new GrpcError(GrpcCode.unknown, text, { cause: error });
 }
 
 /** The status codes of permanent errors, which any other member would return too. */
-const LASTING: readonly number[] = [
+const PERMANENT_CODES: readonly number[] = [
   ...[invalidArgument, outOfRange, notFound, failedPrecondition],
   ...[GrpcCode.permissionDenied, GrpcCode.unauthenticated],
 ];
@@ -99,10 +99,10 @@ const LASTING: readonly number[] = [
  * Converts permanent errors for the Lock and Election services to the code `unknown`. etcd implements those services
  * with an internal client, and only the error text survives.
  */
-export function asText(error: unknown): unknown {
+export function toLockServiceError(error: unknown): unknown {
   if (!(error instanceof CoreError)) return error;
   const [code, message] = TABLE[error.code];
-  return message !== undefined && LASTING.includes(code)
+  return message !== undefined && PERMANENT_CODES.includes(code)
     ? new GrpcError(GrpcCode.unknown, message, { cause: error })
     : error;
 }

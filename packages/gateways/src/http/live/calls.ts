@@ -8,7 +8,7 @@ import type { GrpcServerOptions } from '../../etcd/grpc/server-options.ts';
 import { serveJson } from '../../etcd/http1/json-gateway.ts';
 import { JSON_ROUTES } from '../../etcd/http1/routes.ts';
 import { MethodsByCaller } from '../../etcd/methods-by-caller.ts';
-import { Headers } from '../../etcd/services/answers.ts';
+import { Headers } from '../../etcd/services/call-support.ts';
 import { clusterService } from '../../etcd/services/cluster.ts';
 import { kvService } from '../../etcd/services/kv.ts';
 import { leaseService } from '../../etcd/services/lease.ts';

@@ -1,12 +1,12 @@
 import type { CallContext, ServerStream } from '../grpc/method.ts';
 
 /** Wraps a server stream to report each failure once, together with the request that caused it. */
-export class HeardStream<Response> implements ServerStream<Response> {
+export class AuditedStream<Response> implements ServerStream<Response> {
   readonly context: CallContext;
   readonly #stream: ServerStream<Response>;
   readonly refused: (request: unknown, error: unknown) => void;
   /** The client's most recent request. */
-  asked: unknown = {};
+  lastRequest: unknown = {};
   hasFailed = false;
 
   constructor(stream: ServerStream<Response>, refused: (request: unknown, error: unknown) => void) {
@@ -20,13 +20,13 @@ export class HeardStream<Response> implements ServerStream<Response> {
     try {
       return open();
     } catch (error) {
-      this.refused(this.asked, error);
+      this.refused(this.lastRequest, error);
       throw error;
     }
   }
 
   fail(error: unknown): void {
-    if (!this.hasFailed) this.refused(this.asked, error);
+    if (!this.hasFailed) this.refused(this.lastRequest, error);
     this.hasFailed = true;
     this.#stream.fail(error);
   }

@@ -14,7 +14,7 @@ type Decoded = Pick<HpackDecoder, 'form' | 'tooLarge'>;
 export function faultOfRequest(stream: Http2Stream, headers: HeaderList, ended: boolean, decoded: Decoded): number {
   const { form, tooLarge } = decoded;
   if (tooLarge) return ErrorCode.enhanceYourCalm;
-  return isRequest(form, headers) ? promise(stream, bodyLengthOf(form, headers), ended) : ErrorCode.protocol;
+  return isRequest(form, headers) ? expectBodyLength(stream, bodyLengthOf(form, headers), ended) : ErrorCode.protocol;
 }
 
 export function faultOfResponse(stream: Http2Stream, headers: HeaderList, ended: boolean, decoded: Decoded): number {
@@ -24,7 +24,7 @@ export function faultOfResponse(stream: Http2Stream, headers: HeaderList, ended:
   // An informational (1xx) response must be followed by the final one (RFC 9110, section 15.2).
   if (header(headers, ':status')!.startsWith('1')) return ended ? ErrorCode.protocol : ErrorCode.none;
   stream.answered = true;
-  return promise(stream, bodyLengthOf(form, headers), ended);
+  return expectBodyLength(stream, bodyLengthOf(form, headers), ended);
 }
 
 export function faultOfTrailers(stream: Http2Stream, ended: boolean, { form, tooLarge }: Decoded): number {
@@ -33,7 +33,7 @@ export function faultOfTrailers(stream: Http2Stream, ended: boolean, { form, too
 }
 
 /** Records the declared `content-length`. It must not be positive if the headers have already ended the stream. */
-function promise(stream: Http2Stream, length: number | undefined, ended: boolean): number {
+function expectBodyLength(stream: Http2Stream, length: number | undefined, ended: boolean): number {
   if (length === undefined || (ended && length > 0)) return ErrorCode.protocol;
   stream.bodyLeft = length;
   return ErrorCode.none;

@@ -1,15 +1,15 @@
 import type { Core, KeyValue, WatchHandle, WatchMessage, WatchRequest } from '@quorate/cluster/core';
 import type { ServerStream, StreamListener } from '../grpc/method.ts';
 import type { LeaderRequest, LeaderResponse } from '../messages/election.ts';
-import type { Headers } from './answers.ts';
-import { Places } from './places.ts';
+import type { Headers } from './call-support.ts';
+import { LockQueue } from './lock-queue.ts';
 
 /** Implements `Election.Observe`: sends the leader's key whenever the leader or its proclaimed value changes. */
-export class Observation implements StreamListener<LeaderRequest> {
+export class LeaderObserver implements StreamListener<LeaderRequest> {
   readonly #core: Core;
   readonly #headers: Headers;
   readonly #stream: ServerStream<LeaderResponse>;
-  #places: Places | undefined;
+  #queue: LockQueue | undefined;
   #watch: WatchHandle | undefined;
   #closed = false;
 
@@ -20,19 +20,19 @@ export class Observation implements StreamListener<LeaderRequest> {
   }
 
   message({ name }: LeaderRequest): void {
-    if (this.#places !== undefined) return;
-    this.#places = new Places(this.#core, Uint8Array.from(name));
-    this.#look();
+    if (this.#queue !== undefined) return;
+    this.#queue = new LockQueue(this.#core, Uint8Array.from(name));
+    this.#read();
   }
 
-  #look(): void {
-    this.#places!.first().then(
-      ({ places: [leader], revision }) => {
+  #read(): void {
+    this.#queue!.first().then(
+      ({ entries: [leader], revision }) => {
         if (this.#closed) return;
-        if (leader !== undefined) this.#tell(leader, revision);
+        if (leader !== undefined) this.#sendLeader(leader, revision);
         const startRevision = revision + 1;
         // Without a leader, watch for the first candidate. With one, only the leader's key matters.
-        if (leader === undefined) this.#follow({ ...this.#places!.range, startRevision, withoutDeletes: true });
+        if (leader === undefined) this.#follow({ ...this.#queue!.range, startRevision, withoutDeletes: true });
         else this.#follow({ key: leader.key, startRevision });
       },
       (error: unknown) => this.#stream.fail(error),
@@ -41,25 +41,25 @@ export class Observation implements StreamListener<LeaderRequest> {
 
   #follow(request: WatchRequest): void {
     const hasLeader = request.rangeEnd === undefined;
-    this.#watch = this.#core.watch(request, (message) => this.#hear(message, hasLeader));
+    this.#watch = this.#core.watch(request, (message) => this.#onMessage(message, hasLeader));
     if (this.#stream.congested) this.#watch.pause();
   }
 
-  #hear(message: WatchMessage, hasLeader: boolean): void {
+  #onMessage(message: WatchMessage, hasLeader: boolean): void {
     if (message.kind === 'created' || message.kind === 'progress') return;
     if (message.kind === 'events' && hasLeader) {
-      const told = message.events.every(({ type, kv }) => {
-        if (type === 'put') this.#tell(kv, message.revision);
+      const isStillLeader = message.events.every(({ type, kv }) => {
+        if (type === 'put') this.#sendLeader(kv, message.revision);
         return type === 'put';
       });
-      if (told) return;
+      if (isStillLeader) return;
     }
     this.#watch?.[Symbol.dispose]();
     this.#watch = undefined;
-    this.#look();
+    this.#read();
   }
 
-  #tell(kv: KeyValue, revision: number): void {
+  #sendLeader(kv: KeyValue, revision: number): void {
     this.#stream.send({ header: this.#headers.at(revision), kv });
     if (this.#stream.congested) this.#watch?.pause();
   }

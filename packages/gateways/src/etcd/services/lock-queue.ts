@@ -1,7 +1,10 @@
-/** The server-side wait queue of a lock or an election. Each entry is a key below the name, as defined by `isWaitQueueKey`. */
+/**
+ * The server-side wait queue of a lock or an election. Each entry is a key below the name, as defined by
+ * `isWaitQueueKey`.
+ */
 import { type Core, exactLeaseId, isWaitQueueKey, type KeyValue } from '@quorate/cluster/core';
 
-export interface Place {
+export interface QueueEntry {
   readonly key: Uint8Array;
   /** The revision that created the key. The queue is ordered by it. */
   readonly token: number;
@@ -9,8 +12,8 @@ export interface Place {
   readonly written: number;
 }
 
-interface Seen {
-  readonly places: readonly KeyValue[];
+interface QueueView {
+  readonly entries: readonly KeyValue[];
   readonly revision: number;
 }
 
@@ -21,7 +24,7 @@ const LEAVE_TRIES = 12;
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 
-export class Places {
+export class LockQueue {
   readonly #core: Core;
   readonly #prefix: Buffer;
   readonly #end: Buffer;
@@ -39,15 +42,15 @@ export class Places {
   }
 
   /** Reads the head of the queue, if there is one, including its value. */
-  first(): Promise<Seen> {
-    return this.#look({ sortOrder: 'ascend' }, 1);
+  first(): Promise<QueueView> {
+    return this.#read({ sortOrder: 'ascend' }, 1);
   }
 
   /**
    * Appends an entry for `lease`, or reuses its existing one. An existing entry is rewritten, so that the delayed
    * cleanup of a cancelled call cannot delete the entry that the client's next call is waiting with.
    */
-  async take(lease: number, value: Uint8Array): Promise<Place> {
+  async enqueue(lease: number, value: Uint8Array): Promise<QueueEntry> {
     const key = Buffer.concat([this.#prefix, Buffer.from(exactLeaseId(lease).toString(16))]);
     const put = { kind: 'put', key, value, lease } as const;
     const { revision, responses } = await this.#core.write({
@@ -65,15 +68,15 @@ export class Places {
    * Waits until the entry is first in the queue, and resolves to a revision at which it was. Resolves to undefined if
    * the entry is deleted or `signal` aborts.
    */
-  async turn({ key, token }: Place, signal: AbortSignal): Promise<number | undefined> {
+  async waitUntilFirst({ key, token }: QueueEntry, signal: AbortSignal): Promise<number | undefined> {
     while (!signal.aborted) {
-      const { places, revision } = await this.#look(
+      const { entries, revision } = await this.#read(
         { sortOrder: 'descend', maxCreateRevision: token, keysOnly: true },
         2,
       );
-      if (places[0]?.createRevision !== token) return undefined;
-      if (places[1] === undefined) return revision;
-      await this.#untilOneGoes([key, places[1].key], revision, signal);
+      if (entries[0]?.createRevision !== token) return undefined;
+      if (entries[1] === undefined) return revision;
+      await this.#untilDeleted([key, entries[1].key], revision, signal);
     }
     return undefined;
   }
@@ -82,15 +85,15 @@ export class Places {
    * Reads at least `count` entries, if that many exist. If unrelated keys below the name fill the first page, it reads
    * the whole range.
    */
-  async #look(
+  async #read(
     order: { sortOrder: 'ascend' | 'descend'; maxCreateRevision?: number; keysOnly?: boolean },
     count: number,
-  ): Promise<Seen> {
+  ): Promise<QueueView> {
     const request = { kind: 'range', ...this.range, sortTarget: 'create', ...order } as const;
     for (const limit of [count, 0]) {
       const { kvs, more, revision } = await this.#core.range({ ...request, limit });
-      const places = kvs.filter((kv) => isWaitQueueKey(latin1(this.#prefix), latin1(kv.key), kv.lease));
-      if (places.length >= count || !more) return { places, revision };
+      const entries = kvs.filter((kv) => isWaitQueueKey(latin1(this.#prefix), latin1(kv.key), kv.lease));
+      if (entries.length >= count || !more) return { entries, revision };
     }
     throw new Error('a range request without a limit returned an incomplete result');
   }
@@ -99,7 +102,7 @@ export class Places {
    * Resolves when one of `keys` is deleted after `revision`. It also resolves if a watch is cancelled or `signal`
    * aborts, so the caller must check again.
    */
-  #untilOneGoes(keys: readonly Uint8Array[], revision: number, signal: AbortSignal): Promise<void> {
+  #untilDeleted(keys: readonly Uint8Array[], revision: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
         for (const handle of handles) handle[Symbol.dispose]();
@@ -117,7 +120,7 @@ export class Places {
   }
 
   /** Removes the entry, unless another call has rewritten it since. */
-  async leave({ key, written }: Place): Promise<void> {
+  async leave({ key, written }: QueueEntry): Promise<void> {
     const compare = [{ key, target: 'mod', result: 'equal', operand: written } as const];
     for (let tries = 0; tries < LEAVE_TRIES; tries++) {
       try {

@@ -5,18 +5,18 @@ import { type Core, CoreError } from '@quorate/cluster/core';
 import type { CallContext } from '../grpc/method.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from '../grpc/status.ts';
 import { after, every } from '../timers.ts';
-import { callOptions } from './answers.ts';
-import { type Place, Places } from './places.ts';
+import { callOptions } from './call-support.ts';
+import { type QueueEntry, LockQueue } from './lock-queue.ts';
 
-interface Wish {
+interface WaitRequest {
   readonly name: Uint8Array;
   /** With 0, a new lease of `OWN_LEASE_SECONDS` is granted. */
   readonly lease: number;
   readonly value: Uint8Array;
 }
 
-interface Turn {
-  readonly place: Place;
+interface Acquisition {
+  readonly entry: QueueEntry;
   readonly lease: number;
   readonly revision: number;
 }
@@ -25,7 +25,7 @@ interface Turn {
 const OWN_LEASE_SECONDS = 60;
 
 /** Tracks the calls on this member that are waiting for a lock or for leadership. */
-export class Turns implements Disposable {
+export class Waiters implements Disposable {
   readonly #core: Core;
   readonly #waiting = new Set<AbortController>();
 
@@ -33,28 +33,28 @@ export class Turns implements Disposable {
     this.#core = core;
   }
 
-  async wait(wish: Wish, context: CallContext): Promise<Turn> {
+  async wait(wanted: WaitRequest, context: CallContext): Promise<Acquisition> {
     const core = this.#core;
-    const given = new AbortController();
-    const giveUp = (): void => given.abort(deadlineExceeded());
-    context.whenGone(giveUp);
-    this.#waiting.add(given);
+    const controller = new AbortController();
+    const giveUp = (): void => controller.abort(deadlineExceeded());
+    context.onCancel(giveUp);
+    this.#waiting.add(controller);
     const deadline = context.timeoutMs === undefined ? undefined : after(context.timeoutMs, giveUp);
     let renewal: NodeJS.Timeout | undefined;
     try {
-      const lease = wish.lease === 0 ? await ownLease(core, context) : wish.lease;
-      if (wish.lease === 0) renewal = every((OWN_LEASE_SECONDS * 1000) / 3, () => renew(core, lease));
-      return await stand(core, { ...wish, lease }, given.signal);
+      const lease = wanted.lease === 0 ? await ownLease(core, context) : wanted.lease;
+      if (wanted.lease === 0) renewal = every((OWN_LEASE_SECONDS * 1000) / 3, () => renew(core, lease));
+      return await waitInQueue(core, { ...wanted, lease }, controller.signal);
     } finally {
       clearTimeout(deadline);
       clearInterval(renewal);
-      this.#waiting.delete(given);
+      this.#waiting.delete(controller);
     }
   }
 
   /** Fails all waiting calls with a retryable error. Each first leaves its queue, while this member can still write. */
   [Symbol.dispose](): void {
-    for (const given of this.#waiting) given.abort(new CoreError('stopped', 'this member is shutting down', { retryable: true }));
+    for (const controller of this.#waiting) controller.abort(new CoreError('stopped', 'this member is shutting down', { retryable: true }));
   }
 }
 
@@ -66,25 +66,25 @@ function renew(core: Core, lease: number): void {
   core.keepAlive(lease).catch(() => {});
 }
 
-async function stand(core: Core, { name, lease, value }: Wish, signal: AbortSignal): Promise<Turn> {
-  const line = new Places(core, name);
+async function waitInQueue(core: Core, { name, lease, value }: WaitRequest, signal: AbortSignal): Promise<Acquisition> {
+  const queue = new LockQueue(core, name);
   for (;;) {
-    const place = await line.take(lease, value);
+    const entry = await queue.enqueue(lease, value);
     let revision: number | undefined;
     try {
-      revision = await line.turn(place, signal);
+      revision = await queue.waitUntilFirst(entry, signal);
     } catch (error) {
-      void line.leave(place);
+      void queue.leave(entry);
       throw error;
     }
     if (signal.aborted) {
-      const left = line.leave(place);
+      const left = queue.leave(entry);
       if (signal.reason instanceof CoreError) await left;
       throw signal.reason;
     }
-    if (revision !== undefined) return { place, lease, revision };
+    if (revision !== undefined) return { entry, lease, revision };
     // The entry was deleted, so queue again. If its lease has expired too, that fails with the appropriate error.
   }
 }
 
-export const plain = (message: string): GrpcError => new GrpcError(GrpcCode.unknown, message);
+export const unknownError = (message: string): GrpcError => new GrpcError(GrpcCode.unknown, message);
