@@ -181,7 +181,9 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     expect(got).toEqual(wanted);
   });
 
-  test(`${WATCH_SCRIPTS} random watch scripts receive the same events (SEED=${SEED})`, { timeout: 120_000 }, async () => {
+  test(`${WATCH_SCRIPTS} random watch scripts receive the same events (SEED=${SEED})`, {
+    timeout: 120_000,
+  }, async () => {
     const scripts: WatchScript[] = fc.sample(watchScript, { seed: SEED, numRuns: WATCH_SCRIPTS });
     const runners = pair.clients.map((client) => new WatchRunner(client));
     for (const script of scripts) {

@@ -31,8 +31,7 @@ export const KNOWN: readonly KnownDifference[] = [
     covers: (one) => lacksUser(one) && /Lease(?:TimeToLive|Leases)$|^renew$|UserGet$/.test(one.what),
   },
   {
-    difference:
-      'with authentication enabled, granting and revoking leases, compaction and transactions need a user',
+    difference: 'with authentication enabled, granting and revoking leases, compaction and transactions need a user',
     reason: 'etcd 3.4 allows them for anyone, unless the transaction touches a key',
     diverges: true,
     covers: (one) => lacksUser(one) && /Lease(?:Grant|Revoke)$|Compact$|Txn$/.test(one.what),
@@ -85,8 +84,10 @@ export const EXCLUDED: Readonly<Record<string, string>> = {
   'a hash during a compaction': 'if no key is left, etcd hashes the versions that it has not deleted yet',
   'a put that keeps the value or lease of a key deleted in the same transaction': 'etcd 3.4 crashes',
   'a proclamation by a leader key with revision 0': 'etcd accepts it if the key does not exist',
-  'a permission that starts at the empty key': 'it grants nothing in etcd, while Quorate treats it as starting at the first key',
+  'a permission that starts at the empty key':
+    'it grants nothing in etcd, while Quorate treats it as starting at the first key',
   'a grant request without a permission': 'etcd 3.4 crashes',
 };
 
-export const accepted = (difference: Difference): KnownDifference | undefined => KNOWN.find(({ covers }) => covers(difference));
+export const accepted = (difference: Difference): KnownDifference | undefined =>
+  KNOWN.find(({ covers }) => covers(difference));

@@ -15,7 +15,7 @@ import {
   TXN,
 } from '@quorate/gateways/etcd/client';
 import type { Difference } from './difference.fixture.ts';
-import { accepted, WATCH_REVOKED, type KnownDifference } from './known-differences.fixture.ts';
+import { accepted, type KnownDifference, WATCH_REVOKED } from './known-differences.fixture.ts';
 import { normal, type Outcome, outcome } from './normal.fixture.ts';
 import { at, type Moment, type Operation } from './operations.fixture.ts';
 import type { Pair, Side } from './pair.fixture.ts';

@@ -163,7 +163,7 @@ describe('errors', () => {
     await grpc.unary(client.PUT, { ...put(), lease });
     expect(fake.writes[0]!.request).toMatchObject({ lease: Number.MAX_SAFE_INTEGER });
     const [code, message] = (await failure(grpc.unary(client.LEASE_GRANT, { id: lease, ttl: 5 }))) as [number, string];
-    expect([code, message]).toEqual([3, expect.stringMatching(/choose a positive one/)]);
+    expect([code, message]).toEqual([3, expect.stringMatching(/use a positive id/)]);
     expect(await grpc.unary(client.LEASE_TIME_TO_LIVE, { id: lease, keys: false })).toMatchObject({
       id: lease,
       ttl: -1,

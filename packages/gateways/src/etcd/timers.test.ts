@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { after, every, checkDuration } from './timers.ts';
+import { after, checkDuration, every } from './timers.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -46,5 +46,7 @@ test('an invalid duration is rejected with the option’s name', () => {
   checkDuration('timeoutMs', undefined);
   checkDuration('timeoutMs', Number.POSITIVE_INFINITY);
   for (const wrong of [-1, Number.NaN])
-    expect(() => checkDuration('timeoutMs', wrong)).toThrow(`timeoutMs: expected a non-negative number of milliseconds, got ${wrong}`);
+    expect(() => checkDuration('timeoutMs', wrong)).toThrow(
+      `timeoutMs: expected a non-negative number of milliseconds, got ${wrong}`,
+    );
 });

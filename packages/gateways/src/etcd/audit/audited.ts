@@ -2,8 +2,8 @@ import { type Audit, type AuditEntry, type Core, isAuthError } from '@quorate/cl
 import type { CallContext, Method, Methods, StreamMethod, UnaryMethod } from '../grpc/method.ts';
 import { GrpcError } from '../grpc/status.ts';
 import { identifyCaller } from '../methods-by-caller.ts';
-import { type Change, changeOf, readOf } from './changes.ts';
 import { AuditedStream } from './audited-stream.ts';
+import { type Change, changeOf, readOf } from './changes.ts';
 
 /** Wraps the methods so that changes and authorisation failures are audited. Returns them unchanged without `audit`. */
 export function audited(methods: Methods, core: Core, audit: Audit | undefined, protocol?: 'page'): Methods {

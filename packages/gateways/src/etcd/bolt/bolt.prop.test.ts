@@ -76,9 +76,7 @@ describe('a bbolt file', () => {
   test('is rejected with the location of the damage if it is truncated or corrupt', () => {
     const file = fileOf([bucketOf('key', many(1000, 17))]);
     const read = (bytes: Buffer) => () => Array.from(new BoltFileReader(new MemorySource(bytes)).items('key'));
-    expect(read(file.subarray(0, file.length - 1))).toThrow(
-      /^truncated: expected \d+ bytes, found \d+$/,
-    );
+    expect(read(file.subarray(0, file.length - 1))).toThrow(/^truncated: expected \d+ bytes, found \d+$/);
     const lost = Buffer.from(file);
     lost.fill(0, 6 * PAGE_BYTES, 7 * PAGE_BYTES);
     expect(read(lost)).toThrow(/^damaged at page 6: its header has the page number 0$/);

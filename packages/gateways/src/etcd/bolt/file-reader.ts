@@ -71,8 +71,7 @@ export class BoltFileReader {
         yield { key, value: page.value(next), page: page.number };
       } else if (from === undefined || next + 1 === page.count || Buffer.compare(page.key(next + 1), from) > 0) {
         pagesLeft -= 1;
-        if (path.length === DEPTH_MAX || pagesLeft < 0)
-          throw damaged(page.number, 'its child pages form a cycle');
+        if (path.length === DEPTH_MAX || pagesLeft < 0) throw damaged(page.number, 'its child pages form a cycle');
         path.push({ page: readPage(this.#source, this.#meta, page.child(next)), next: 0 });
       }
     }

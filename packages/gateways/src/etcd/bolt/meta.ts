@@ -59,7 +59,8 @@ function metaAt(source: BoltSource, at: number): (Meta & { readonly transaction:
   if (bytes === undefined || bytes.readUInt32LE(META_OFFSETS.magic) !== META_MAGIC) return undefined;
   if (bytes.readBigUInt64LE(META_OFFSETS.checksum) !== metaChecksum(bytes)) return undefined;
   const version = bytes.readUInt32LE(META_OFFSETS.version);
-  if (version !== META_VERSION) throw new BoltError(`in unsupported format version ${version}: only version ${META_VERSION} can be read`);
+  if (version !== META_VERSION)
+    throw new BoltError(`in unsupported format version ${version}: only version ${META_VERSION} can be read`);
   const pageBytes = bytes.readUInt32LE(META_OFFSETS.pageBytes);
   if (pageBytes < PAGE_BYTES_MIN || pageBytes > PAGE_BYTES_MAX) return undefined;
   return {

@@ -58,13 +58,15 @@ export class Page {
   #part(index: number, skipped: number, length: number): Buffer {
     const element = this.#elementAt(index);
     const start = element + this.#bytes.readUInt32LE(element + (this.isLeaf ? 4 : 0)) + skipped;
-    if (start + length > this.#bytes.length) throw damaged(this.number, `element ${index} extends beyond the end of the page`);
+    if (start + length > this.#bytes.length)
+      throw damaged(this.number, `element ${index} extends beyond the end of the page`);
     return this.#bytes.subarray(start, start + length);
   }
 }
 
 export function readPage(source: BoltSource, { pageBytes, end }: Meta, number: number): Page {
-  if (number < 2 || number >= end) throw damaged(number, `the page number is out of range (the last page is ${end - 1})`);
+  if (number < 2 || number >= end)
+    throw damaged(number, `the page number is out of range (the last page is ${end - 1})`);
   const header = source.read(number * pageBytes, PAGE_HEADER_BYTES);
   if (Number(header.readBigUInt64LE(0)) !== number) {
     throw damaged(number, `its header has the page number ${header.readBigUInt64LE(0)}`);

@@ -330,7 +330,9 @@ class ClientCall<Response> implements StreamListener {
     const status = header(trailers, 'grpc-status');
     if (status === '0') return this.#end(undefined);
     const code = status === undefined ? codeOfHttpStatus(header(trailers, ':status') ?? '') : parseStatus(status);
-    this.#end(new GrpcError(code, decodeMessage(header(trailers, 'grpc-message') ?? 'the response has no status message')));
+    this.#end(
+      new GrpcError(code, decodeMessage(header(trailers, 'grpc-message') ?? 'the response has no status message')),
+    );
   }
 
   #end(error: GrpcError | undefined): void {

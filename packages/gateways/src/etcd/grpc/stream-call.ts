@@ -128,7 +128,8 @@ export class ServerStreamCall<Request, Response> implements Http2Listener, Serve
 
   #ended(): void {
     if (this.#over) return;
-    if (this.#assembler.partial) this.fail(new GrpcError(GrpcCode.internal, 'the request ended in the middle of a message'));
+    if (this.#assembler.partial)
+      this.fail(new GrpcError(GrpcCode.internal, 'the request ended in the middle of a message'));
     else this.#listener?.ended();
   }
 

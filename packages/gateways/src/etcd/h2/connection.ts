@@ -10,6 +10,7 @@ import { FrameReader } from './frame-reader.ts';
 import type { HeaderList } from './header-list.ts';
 import { faultOfRequest, faultOfResponse, faultOfTrailers } from './header-validation.ts';
 import { HEADER_LIST_MAX_BYTES, HpackDecoder } from './hpack-decoder.ts';
+import { InFlightRequests } from './in-flight.ts';
 import { Output } from './output.ts';
 import {
   goaway,
@@ -35,7 +36,6 @@ import { BACKLOG_PAUSE_BYTES, Sender } from './sender.ts';
 import { decodeSettings, encodeSettings, type SettingEntry } from './settings.ts';
 import { Http2Stream, type StreamHost, type StreamListener } from './stream.ts';
 import { StreamIds } from './stream-ids.ts';
-import { InFlightRequests } from './in-flight.ts';
 
 interface ConnectionOptions {
   readonly role: 'server' | 'client';

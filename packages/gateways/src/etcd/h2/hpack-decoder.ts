@@ -193,7 +193,10 @@ export class HpackDecoder {
     const start = this.#pos;
     const end = start + length;
     if (end > this.#end) {
-      throw new ConnectionError(ErrorCode.compression, `a header string of ${length} bytes extends beyond the end of its block`);
+      throw new ConnectionError(
+        ErrorCode.compression,
+        `a header string of ${length} bytes extends beyond the end of its block`,
+      );
     }
     this.#pos = end;
     return huffman ? decodeHuffman(buffer, start, end) : buffer.toString('latin1', start, end);

@@ -53,7 +53,12 @@ function serverMetrics({ status }: Core, etcdVersion: string): Metric[] {
     // The name used by dashboards written before etcd 3.4.
     one('gauge', 'etcd_debugging_mvcc_db_total_size_in_bytes', 'Size of the stored data in bytes.', status.sizeBytes),
     one('gauge', 'etcd_debugging_mvcc_current_revision', 'The current revision.', status.revision),
-    one('gauge', 'etcd_debugging_mvcc_compact_revision', 'The revision of the last compaction.', status.compactRevision),
+    one(
+      'gauge',
+      'etcd_debugging_mvcc_compact_revision',
+      'The revision of the last compaction.',
+      status.compactRevision,
+    ),
     {
       name: 'etcd_server_version',
       help: 'The etcd version reported to clients.',

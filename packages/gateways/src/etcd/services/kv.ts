@@ -38,7 +38,10 @@ function* partsOf(response: pb.RangeResponse): Generator<pb.RangeResponse, void>
 
 function admitWrite(sizeBytes: number): void {
   if (sizeBytes <= WRITE_BYTES_MAX) return;
-  throw new CoreError('request-too-large', `the request has ${sizeBytes} bytes, more than the limit of ${WRITE_BYTES_MAX}`);
+  throw new CoreError(
+    'request-too-large',
+    `the request has ${sizeBytes} bytes, more than the limit of ${WRITE_BYTES_MAX}`,
+  );
 }
 
 /**

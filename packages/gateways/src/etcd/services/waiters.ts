@@ -6,7 +6,7 @@ import type { CallContext } from '../grpc/method.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from '../grpc/status.ts';
 import { after, every } from '../timers.ts';
 import { callOptions } from './call-support.ts';
-import { type QueueEntry, LockQueue } from './lock-queue.ts';
+import { LockQueue, type QueueEntry } from './lock-queue.ts';
 
 interface WaitRequest {
   readonly name: Uint8Array;
@@ -54,7 +54,8 @@ export class Waiters implements Disposable {
 
   /** Fails all waiting calls with a retryable error. Each first leaves its queue, while this member can still write. */
   [Symbol.dispose](): void {
-    for (const controller of this.#waiting) controller.abort(new CoreError('stopped', 'this member is shutting down', { retryable: true }));
+    for (const controller of this.#waiting)
+      controller.abort(new CoreError('stopped', 'this member is shutting down', { retryable: true }));
   }
 }
 

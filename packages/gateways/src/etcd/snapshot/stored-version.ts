@@ -40,7 +40,10 @@ export function readVersion(item: StoredItem): ForeignVersion {
   const { createRevision, version: count } = version;
   const isPossible = createRevision >= 1 && createRevision <= revision && Number.isSafeInteger(count) && count >= 1;
   if (!isPossible)
-    throw damaged(item.page, `revision ${revision} has an impossible version (${count}) or creation revision (${createRevision})`);
+    throw damaged(
+      item.page,
+      `revision ${revision} has an impossible version (${count}) or creation revision (${createRevision})`,
+    );
   return version;
 }
 
