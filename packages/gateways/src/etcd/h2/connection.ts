@@ -156,9 +156,7 @@ export class Http2Connection implements StreamHost {
     this.#shutdown(undefined);
   }
 
-  /**
-   * Processes bytes from the peer. Callers use it for bytes that they read from the socket before creating this object.
-   */
+  /** Processes bytes from the peer, including any that were read from the socket before this object existed. */
   receive(chunk: Buffer): void {
     if (this.#over) return;
     try {
@@ -171,10 +169,7 @@ export class Http2Connection implements StreamHost {
     }
   }
 
-  /**
-   * Applies backpressure: a server stops reading from a peer that does not read. A client keeps reading, or the two
-   * could deadlock.
-   */
+  /** A server stops reading from a peer that does not read. A client keeps reading, or the two could deadlock. */
   #checkBacklog(): void {
     const { backlogBytes } = this.#output;
     if (backlogBytes > BACKLOG_MAX_BYTES) {
