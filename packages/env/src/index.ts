@@ -1,3 +1,4 @@
+export { type CertificateValidityReason, certificateValidityReason } from './certificate-validity.ts';
 export { ClientPlaces } from './client-places.ts';
 export type { Clock, EventLoop, Tasks, Timers } from './clock.ts';
 export { type Disk, DiskError, type DiskErrorCode, type DiskErrorReason, type File } from './disk.ts';

@@ -41,6 +41,7 @@ export type {
   WriteResponse,
   WriteResponseOf,
 } from '../protocol/requests.ts';
+export { RETRY_HINTS, type RetryReason, retryReason } from '../protocol/retry-hints.ts';
 export type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../protocol/statuses.ts';
 export type {
   Access,

@@ -1,5 +1,6 @@
 import { withoutStack } from '@quorate/patterns/base';
 import { CoreError, type CoreErrorCode, type Outcome } from './errors.ts';
+import { RETRY_HINTS } from './retry-hints.ts';
 
 /**
  * The standard message for each code. It is etcd's text where one exists, because etcd clients compare it.
@@ -24,7 +25,7 @@ const TEXT: Readonly<Record<CoreErrorCode, string>> = {
   'too-many-requests': 'etcdserver: too many requests',
   'invalid-request': 'the request cannot be read',
   'session-expired': 'the session is not known any more: open a new one',
-  'no-leader': 'etcdserver: no leader',
+  'no-leader': `etcdserver: ${RETRY_HINTS['no-leader']}`,
   'leader-changed': 'etcdserver: leader changed',
   'not-leader': 'etcdserver: not leader',
   'timed-out': 'etcdserver: request timed out',
@@ -34,13 +35,13 @@ const TEXT: Readonly<Record<CoreErrorCode, string>> = {
   'member-exists': 'etcdserver: member ID already exist',
   'member-not-learner': 'etcdserver: can only promote a learner member',
   'learner-not-ready': 'etcdserver: can only promote a learner member which is in sync with leader',
-  'configuration-in-progress': 'another change of the configuration is in progress: try again when it is done',
+  'configuration-in-progress': `another change of the configuration is in progress: ${RETRY_HINTS['temporarily-unavailable']} when it is done`,
   'unhealthy-cluster': 'etcdserver: unhealthy cluster',
   'bad-leader-transferee': 'etcdserver: bad leader transferee',
   corrupt: 'etcdserver: corrupt cluster',
   'wrong-cluster': 'the other side belongs to another cluster',
   'wrong-protocol': 'the other side does not speak this protocol',
-  unavailable: 'the node cannot serve this at present: try again',
+  unavailable: `the node cannot serve this at present: ${RETRY_HINTS['temporarily-unavailable']}`,
   'lease-lost': 'the lease was lost',
   'not-trusted': 'a certificate is not accepted',
   'user-empty': 'etcdserver: user name is empty',

@@ -1,6 +1,6 @@
 import type { Log } from '@quorate/env';
 import type { Configuration, Entry, HardState, RaftRestart, SnapshotMark } from '@quorate/patterns/consensus/raft';
-import { NEW_DISK } from '../storage/first-start.ts';
+import { damageReason } from '../storage/first-start.ts';
 import type { GroupId, LogStore, PersistRequest, RecoveredGroup, SnapshotStore } from '../storage/types.ts';
 import type { StateMachine } from './types.ts';
 
@@ -45,13 +45,14 @@ export function recover(group: GroupId, stores: Stores, initial: Configuration, 
     found === undefined
       ? stores.log.damage
       : (missing(found, mark) ?? unreadable(stores.snapshots.damaged.get(group), found));
+  const reason = damageReason(damage);
   // A node that has voted but has no entries is still founding, even though its disk is no longer new.
-  const founding = (damage === undefined || damage === NEW_DISK) && mark.index === 0 && entries.length === 0;
-  if (damage === NEW_DISK && !founding) {
+  const founding = reason !== 'data-loss' && mark.index === 0 && entries.length === 0;
+  if (reason === 'new-disk' && !founding) {
     log.warn('this node started with an empty disk and has not caught up yet: until then it neither votes nor leads', {
       group,
     });
-  } else if (damage !== undefined && !founding) {
+  } else if (reason === 'data-loss') {
     log.error(
       'acknowledged log entries are lost on this node: it will neither vote nor lead until repaired by its peers',
       {

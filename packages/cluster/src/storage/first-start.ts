@@ -10,6 +10,12 @@ import type { DataDirectory } from './data-directory.ts';
 export const NEW_DISK =
   'there was nothing in this directory: it is the first start of this member, or its disk was replaced';
 
+/** Decodes the damage marker of a log. Returns `undefined` for an intact log, which has none. */
+export function damageReason(damage: string | undefined): 'new-disk' | 'data-loss' | undefined {
+  if (damage === undefined) return undefined;
+  return damage === NEW_DISK ? 'new-disk' : 'data-loss';
+}
+
 const MARK_FILE = 'begun';
 /** Every release writes this file, and an initial snapshot, soon after the first start. */
 const MEMBERS_FILE = 'members.json';

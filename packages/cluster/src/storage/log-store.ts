@@ -9,7 +9,7 @@ import type { Env, File, Histogram } from '@quorate/env';
 import { assert, Instant } from '@quorate/patterns/base';
 import { BatchWriter, type LowWaterMark, SEGMENT_HEADER_BYTES } from '@quorate/patterns/log';
 import { StorageError } from './errors.ts';
-import { NEW_DISK } from './first-start.ts';
+import { damageReason } from './first-start.ts';
 import { LogDirectory } from './log-directory.ts';
 import { LogGroup } from './log-group.ts';
 import { writeLoss } from './log-records.ts';
@@ -101,7 +101,7 @@ class SegmentedLogStore implements LogStore {
       const group = recovering.finish();
       recovered.set(GroupId.of(id), group);
       this.#groups.set(GroupId.of(id), LogGroup.recovered(recovering, group));
-      if (group.damage !== undefined && group.damage !== NEW_DISK)
+      if (damageReason(group.damage) === 'data-loss')
         this.#env.log.error('a group lost acknowledged records', { group: id, damage: group.damage });
     }
     this.recovered = recovered;

@@ -1,4 +1,5 @@
 import { CoreError } from '../protocol/errors.ts';
+import { RETRY_HINTS } from '../protocol/retry-hints.ts';
 import type { Change } from './records.ts';
 import { Waiting } from './waiting.ts';
 
@@ -56,7 +57,7 @@ export class Batch {
     const message =
       wanted > Math.max(1, this.#others)
         ? `copies: ${wanted + 1} needs as many processes, and ${there === 1 ? 'this one is alone' : `only ${there} are connected`}: the write is kept and will replicate later; start more processes, or set fewer copies`
-        : `${this.taken + 1} of ${wanted + 1} processes have it: the write is kept and will replicate when others are reachable`;
+        : `${this.taken + 1} of ${wanted + 1} ${RETRY_HINTS['too-few-replicas']}: the write is kept and will replicate when others are reachable`;
     return new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' });
   }
 }

@@ -1,19 +1,22 @@
 /**
  * The refusal for a store that is used with two types, for example by two releases of an application.
  *
- * The start of this text is part of the wire format: replicas of all releases send it, and `expectSameType` recognises
- * it. Do not reword it.
+ * The text up to the second type is part of the wire format: a refusal carries no code, so processes of all releases
+ * recognise it by this text. Do not reword it.
  */
 import type { KindName } from './kinds.ts';
 
 /** The type's name in the public API. */
 const typeOf = (kind: KindName): string => (kind === 'cells' ? 'expiring' : kind);
 
+/** The fixed part of the text. It contains no characters that are special in a regular expression. */
+const prefix = (store: string, held: string): string => `store "${store}" holds values of type ${held}, not `;
+
+const PATTERN = new RegExp(`^${prefix('.*', '\\w+')}`, 's');
+
 export function otherType(store: string, held: KindName, asked: KindName): string {
-  return `store "${store}" holds values of type ${typeOf(held)}, not ${typeOf(asked)}: give the new one another name`;
+  return `${prefix(store, typeOf(held))}${typeOf(asked)}: give the new one another name`;
 }
 
-/** Throws a `TypeError` if a replica refused a request because of the store's type. */
-export function expectSameType(why: string): void {
-  if (/^store ".*" holds values of type \w+, not /s.test(why)) throw new TypeError(why);
-}
+/** Whether a refusal from another process is the text of {@link otherType}. */
+export const isOtherType = (why: string): boolean => PATTERN.test(why);

@@ -1,4 +1,5 @@
 /** The native client of Quorate's own cluster, by its shape: what `connect()` gives, and `node.client()`. Nothing of it is imported. */
+import { certificateValidityReason } from '@quorate/env';
 import { EngineError, type EngineErrorReason, invalid, shown } from '../engine-error.ts';
 import {
   type ChangeBatch,
@@ -189,9 +190,7 @@ function translated(error: unknown): EngineError {
   if ((code as string) === 'stopped')
     return new EngineError('refused', `Quorate: ${message}: connect again and create a new coordinator`, details);
   // An expired certificate is transient: it can be renewed, or a clock corrected, without restarting this process.
-  // A server's handshake refusal carries only a code and a text, so this has to match the text. The test
-  // packages/env/src/node/certificate-wording.test.ts fails if that wording changes.
-  const isOutOfDate = (code as string) === 'not-trusted' && /has expired|is not valid (?:yet|before)/.test(message);
+  const isOutOfDate = (code as string) === 'not-trusted' && certificateValidityReason(message) !== undefined;
   if (isOutOfDate) return new EngineError('unavailable', `Quorate: ${message}`, details);
   // A lease may end between the grant and the key, and the client opens a new session by itself.
   const isPassing =

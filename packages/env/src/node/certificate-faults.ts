@@ -1,6 +1,9 @@
 /** What is wrong with a certificate, in words that say which one it is and what to do. Node.js names neither. */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { CERTIFICATE_VALIDITY_TEXT } from '../certificate-validity.ts';
+
+const { expired, notValidYet, notValidBefore } = CERTIFICATE_VALIDITY_TEXT;
 
 /** The certificate, or what this side has in its place, cannot be used. The message names it. */
 export class CertificateError extends Error {
@@ -34,15 +37,15 @@ const day = (text: string): string =>
 /** Undefined while it is valid. `its`: which certificate, as a sentence begins. */
 export function faultOfTime(its: string, { validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {
   const clock = `the clock here says ${day(new Date(nowMs).toISOString())}`;
-  if (nowMs > Date.parse(validTo)) return `${its} has expired on ${day(validTo)} (${clock}): renew it`;
-  if (nowMs < Date.parse(validFrom)) return `${its} is not valid before ${day(validFrom)}, and ${clock}: is it wrong?`;
+  if (nowMs > Date.parse(validTo)) return `${its} ${expired} on ${day(validTo)} (${clock}): renew it`;
+  if (nowMs < Date.parse(validFrom)) return `${its} ${notValidBefore} ${day(validFrom)}, and ${clock}: is it wrong?`;
   return undefined;
 }
 
 /** What OpenSSL has found (`code`), in words. `trusted`: the option that names the authorities of this side. */
 export function faultOfChain(its: string, certificate: X509Certificate, code: string, trusted: string): string {
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
-    const when = code === 'CERT_HAS_EXPIRED' ? 'has expired' : 'is not valid yet';
+    const when = code === 'CERT_HAS_EXPIRED' ? expired : notValidYet;
     // When it is not itself the one, it is that of an authority above it.
     return faultOfTime(its, certificate, Date.now()) ?? `${its} comes from an authority whose own certificate ${when}`;
   }

@@ -2,6 +2,7 @@
  * A write to a key that has expired takes away what that was, at all nodes. One that has been away may not know yet that the key has got a later end: so while it catches up, such
  * a write waits, and is refused when that takes long.
  */
+import { RETRY_HINTS } from '@quorate/cluster/core';
 import { keySpecOf, keysAmong } from './commands/specs.ts';
 import { nameOf } from './keyspace.ts';
 import { whileLoading } from './loading.ts';
@@ -9,7 +10,7 @@ import type { Port } from './port.ts';
 import { Refusal } from './reply.ts';
 
 /** Not `LOADING`, for which clients send their whole pipeline again: the commands beside it have been run. */
-const UNSURE = 'ERR this node is catching up, and cannot tell yet whether that key has expired: try again';
+const UNSURE = `ERR this node is catching up, and cannot tell yet whether that key has expired: ${RETRY_HINTS['temporarily-unavailable']}`;
 /** They leave nothing of what a key was, expired or not. */
 const REPLACING = /^(DEL|UNLINK|M?SET|P?SETEX)$/;
 const LOOKING_BACK = /^(XX|GET|KEEPTTL)$/i;

@@ -1,5 +1,6 @@
 /** One client: its commands in their order, and the answers in the same. */
 
+import { RETRY_HINTS } from '@quorate/cluster/core';
 import type { Connection, ConnectionHandler } from '@quorate/env';
 import { type RandomNumber, reasonOf } from '@quorate/patterns/base';
 import type { Kind } from './channels.ts';
@@ -160,7 +161,9 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.#reader.push(chunk, this.#commands);
       this.#work();
       if (this.heldBytes > STRANGER_BYTES_MAX && this.port.freeBytes === 0)
-        throw new ProtocolError('clients have begun so much that there is no room for this command: try again later');
+        throw new ProtocolError(
+          `clients have begun so much that there is no room for this command: ${RETRY_HINTS['temporarily-unavailable']} later`,
+        );
       if (this.queued === 0) return;
       this.#queuedBytes = this.#commands.slice(this.#next).reduce((sum, command) => sum + sizeOf(command), 0);
       // Again, for it may be too much.

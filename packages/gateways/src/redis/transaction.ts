@@ -1,3 +1,4 @@
+import { RETRY_HINTS } from '@quorate/cluster/core';
 import { keySpecOf } from './commands/specs.ts';
 import type { Consistent, Work } from './consistent/consistent.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -67,7 +68,7 @@ export class Transaction {
       const why =
         this.#bytes > BYTES_MAX
           ? 'a transaction may have 64 MB here: make several of it'
-          : 'clients have sent so much that is not done yet that there is no room: try again later';
+          : `clients have sent so much that is not done yet that there is no room: ${RETRY_HINTS['temporarily-unavailable']} later`;
       this.#queue = [];
       this.#bytes = 0;
       this.spoil();

@@ -1,5 +1,7 @@
 /** Copies keys, with their remaining time to live, from a Redis server to another one or to a node's Redis port. */
+
 import { setMaxListeners } from 'node:events';
+import { retryReason } from '@quorate/cluster/core';
 import { reasonOf } from '@quorate/patterns/base';
 import { CONSISTENT_PREFIXES } from '../config/settings.ts';
 import { type Argument, hasCode, type RedisConnection } from './redis-connection.ts';
@@ -162,12 +164,9 @@ async function hasExpiringField(source: RedisConnection, key: Buffer, elements: 
   return false;
 }
 
-/**
- * Whether a write may succeed on retry: a replica was slow, the node is starting, or the leader changed. The node's
- * Redis gateway sends most of these as plain `ERR` replies, so only the text on the wire identifies them.
- */
+/** Whether a write may succeed on retry: a replica was slow, the node is starting, or the leader changed. */
 const isTransient = (error: unknown): boolean =>
-  hasCode(error, 'LOADING') || /processes have it|outcome unknown|try again|no leader/.test(reasonOf(error));
+  hasCode(error, 'LOADING') || retryReason(reasonOf(error)) !== undefined;
 
 type Commands = readonly (readonly Argument[])[];
 

@@ -131,8 +131,9 @@ export class CoreRun {
         this.#cluster.ended(failure.node, failure.error);
         return 'exit';
       },
-      onLog: ({ message, fields }) => {
-        if (message === 'received a snapshot' && Number(fields?.['chunks']) > 1) {
+      onLog: ({ fields }) => {
+        // Only the log entry for a received snapshot has this field.
+        if (Number(fields?.['chunks']) > 1) {
           world.mark('snapshot of several chunks received');
         }
       },

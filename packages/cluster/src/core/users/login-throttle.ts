@@ -1,6 +1,7 @@
 import { type Env, networkOf } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { coreError } from '../../protocol/messages.ts';
+import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 
 interface ThrottleLimits {
   /** The number of wrong passwords without a delay, to allow for typos. */
@@ -166,5 +167,5 @@ export class LoginThrottle {
 }
 
 function tooMany(detail: string): Error {
-  return coreError('too-many-requests', { detail: `${detail}: try again` });
+  return coreError('too-many-requests', { detail: `${detail}: ${RETRY_HINTS['temporarily-unavailable']}` });
 }

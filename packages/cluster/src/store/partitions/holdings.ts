@@ -14,6 +14,7 @@ import { type Answer, Asked, type Question } from './line.ts';
 import type { News } from './news.ts';
 import type { Pace } from './pace.ts';
 import { keyOf, type Place } from './placement.ts';
+import type { Refusal } from './refusals.ts';
 import type { Ring } from './ring.ts';
 import type { StoreTypes } from './store-types.ts';
 
@@ -28,8 +29,6 @@ export interface HoldingsOptions {
   readonly pace: Pick<Pace, 'served'>;
   readonly warn: (what: string, details: Readonly<Record<string, string>>) => void;
 }
-
-type Refusal = Extract<Answer, { kind: 'refused' }>;
 
 const NOT_YET: Refusal = { kind: 'refused', why: 'this process has not received all of the partition yet' };
 
@@ -127,7 +126,7 @@ export class Holdings {
     const held = others.flatMap(({ records }) => records.kindOf(namespace) ?? []);
     const kinds = [...held, ...types.of(place.replicas, namespace)];
     if (kinds.length > 0 && !kinds.includes(kind))
-      return { kind: 'refused', why: otherType(namespace, kinds[0]!, kind) };
+      return { kind: 'refused', reason: 'other-type', why: otherType(namespace, kinds[0]!, kind) };
     types.note(place.replicas, namespace, kind);
     return undefined;
   }
@@ -234,7 +233,7 @@ export class Holdings {
 
   #objection({ place, namespace, kind }: Omit<Target, 'key'>): Refusal | undefined {
     const held = this.at(place)?.records.kindOf(namespace) ?? kind;
-    return held === kind ? undefined : { kind: 'refused', why: otherType(namespace, held, kind) };
+    return held === kind ? undefined : { kind: 'refused', reason: 'other-type', why: otherType(namespace, held, kind) };
   }
 
   #keys(holding: Holding, body: ByteReader): Uint8Array | Refusal {

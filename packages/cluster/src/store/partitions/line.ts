@@ -2,6 +2,7 @@
  * What processes that keep partitions ask each other. Each question names a partition, and who keeps it as far as the asker knows; whoever knows better answers with that, and does
  * nothing else. So nothing is written to, or read from, an owner of the past.
  */
+
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { sameBytes } from '@quorate/patterns/integrity';
@@ -9,6 +10,7 @@ import type { PeerFailureDetector } from '../../membership/index.ts';
 import type { Outcome } from '../../protocol/errors.ts';
 import { Channels, type PeerTransport, TransportError } from '../../transport/index.ts';
 import { type Place, Placement } from './placement.ts';
+import { decodeRefusal, type Refusal } from './refusals.ts';
 import type { Ring } from './ring.ts';
 
 /** By their number on the wire. A number is never reused. */
@@ -48,8 +50,7 @@ export type Answer =
   | { readonly kind: 'done'; readonly body: Uint8Array }
   /** The partition is kept by others than the asker thought; who it is has been noted. */
   | { readonly kind: 'moved' }
-  /** Nothing has been done. */
-  | { readonly kind: 'refused'; readonly why: string }
+  | Refusal
   | { readonly kind: 'failed'; readonly outcome: Outcome; readonly why: string };
 
 export interface Question {
@@ -183,7 +184,7 @@ export class Line {
         this.#options.ring.adopt(place, Placement.read(body));
         return { kind: 'moved' };
       case Status.refused:
-        return { kind: 'refused', why: new TextDecoder().decode(body) };
+        return decodeRefusal(new TextDecoder().decode(body));
       default:
         return { kind: 'failed', outcome: 'unknown', why: new TextDecoder().decode(body) };
     }

@@ -10,7 +10,6 @@ import { isKeptWithin } from '../disk-in-time.ts';
 import { stateOf } from '../entry.ts';
 import { correctionOf } from '../expiring-record.ts';
 import { type KindName, kinds, type States } from '../kinds.ts';
-import { expectSameType } from '../other-type.ts';
 import { BEHIND, type Sight, seenOf } from '../seen.ts';
 import { pause, within } from '../within.ts';
 import { Attempts } from './attempts.ts';
@@ -19,6 +18,7 @@ import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './h
 import { type Answer, Asked, type Line } from './line.ts';
 import type { News } from './news.ts';
 import { majority, type Place, type Placement } from './placement.ts';
+import { expectSameType } from './refusals.ts';
 import type { Ring } from './ring.ts';
 import { sloppily, standingIn } from './standing-in.ts';
 import { unasked } from './unasked.ts';
@@ -325,7 +325,7 @@ function questionOf(target: Target, answers: number): [asked: number, body: Uint
 /** Of an answer of this process or another one; undefined when there is none. Throws `TypeError` when the store is of another type there. */
 export function bodyOf(answer: Uint8Array | Answer): Uint8Array | undefined {
   if (answer instanceof Uint8Array) return answer;
-  if (answer.kind === 'refused') expectSameType(answer.why);
+  if (answer.kind === 'refused') expectSameType(answer);
   return answer.kind === 'done' ? answer.body : undefined;
 }
 

@@ -2,18 +2,19 @@
  * Writes to a key that some processes keep. One of them makes the change, from what it has, and gives it to the others; so who writes is always one of few, and what a key remembers of
  * its writers stays small. The caller may be any process: it asks one of the owners.
  */
+
 import { ByteWriter, Instant, reasonOf } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { decodeCrdt, enableWinsFlag, encodeCrdt } from '@quorate/patterns/crdt';
 import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
+import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 import { writeChanges } from '../codec.ts';
 import { Taken } from '../comparing.ts';
 import { isKeptWithin } from '../disk-in-time.ts';
 import { authorOf, deltaOf, type Edit, isReplacing, keysIn, needsState } from '../edits.ts';
 import { stateOf } from '../entry.ts';
 import type { KindName } from '../kinds.ts';
-import { expectSameType } from '../other-type.ts';
 import type { Change } from '../records.ts';
 import { Sight, seenOf } from '../seen.ts';
 import type { Standstill } from '../standstill.ts';
@@ -22,15 +23,13 @@ import { pause, within } from '../within.ts';
 import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import { byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped, unplaced } from './reads.ts';
+import { expectSameType, PROCESS_PAUSED } from './refusals.ts';
 import { sloppily, standingIn } from './standing-in.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 /** After which somebody else is given what an owner has not answered for, where that is allowed. */
 const PATIENCE_MS = 500;
-/** Its caller may have written the key again meanwhile, through another owner, and a late write would replace that. */
-/** Part of the wire format: a coordinator sends this text as its reason, and the caller compares it. Do not reword. */
-const STOOD_STILL = 'the process that was to write it has stood still';
 
 export type WriteSettings = ReadSettings;
 
@@ -131,7 +130,7 @@ export class Writes {
       return undefined;
     }
     if (up.length === 0) throw notWritten(target, 'none of its replicas can be reached');
-    let why: string | undefined;
+    let last: Extract<Answer, { kind: 'refused' | 'failed' }> | undefined;
     for (const owner of up) {
       // What it is given cannot be given to another one when it stays silent: it may have made the change.
       const unsure = line.ascertain(owner);
@@ -146,11 +145,11 @@ export class Writes {
       }
       if (answer.kind === 'moved') return 'its partition is moving';
       if (answer.kind === 'failed' && answer.outcome !== 'not-applied') throw uncertain(target, answer.why);
-      why = answer.why;
-      expectSameType(why);
+      if (answer.kind === 'refused') expectSameType(answer);
+      last = answer;
     }
-    if (why === STOOD_STILL) return why;
-    if (why !== undefined) throw notWritten(target, why);
+    if (last?.kind === 'refused' && last.reason === 'process-paused') return last.why;
+    if (last !== undefined) throw notWritten(target, last.why);
     if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of its replicas responds';
     await this.#make(target, edit, settings);
     return undefined;
@@ -172,9 +171,9 @@ export class Writes {
     const { ring, line, holdings, news } = this.#options;
     const { place, namespace, kind, key } = target;
     const keys = keysIn(kind, edit);
-    if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
+    if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
     const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
-    if (mayBeLate?.() === true) throw notWritten(target, STOOD_STILL);
+    if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
     // Its disk takes nothing then, and what is in memory alone must not be acknowledged.
     if (this.#options.isClosed()) throw stopped();
     const placement = ring.at(place)!;
@@ -270,7 +269,7 @@ export class Writes {
             uncertain(
               target,
               has.size < copies
-                ? `${has.size} of ${copies} processes have it`
+                ? `${has.size} of ${copies} ${RETRY_HINTS['too-few-replicas']}`
                 : 'its partition is moving, and too few of its replicas have it',
             ),
           );

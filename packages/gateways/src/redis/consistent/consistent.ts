@@ -1,5 +1,7 @@
 /** Keys that only one may change at a time. They begin as the node was told, and are in the core: what is decided there holds for all nodes. */
+
 import type { Core } from '@quorate/cluster/core';
+import { RETRY_HINTS } from '@quorate/cluster/core';
 import type { Env } from '@quorate/env';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { keySpecOf, keysAmong } from '../commands/specs.ts';
@@ -106,7 +108,9 @@ export class Consistent {
       const { changes } = view;
       if (changes.length === 0 || (await writeKeys(core, held, changes))) return result;
     }
-    throw new Refusal('ERR others change this key all the time: nothing was done, try again');
+    throw new Refusal(
+      `ERR others change this key all the time: nothing was done, ${RETRY_HINTS['temporarily-unavailable']}`,
+    );
   }
 
   /** Asked of every argument of every command. */

@@ -1,6 +1,6 @@
 /** Reads and writes keys of the core. Each expires with a lease of its own, which nobody's clock can shorten. */
 import type { Compare, Core, KeyValue, TxnOperation } from '@quorate/cluster/core';
-import { CoreError, coreError } from '@quorate/cluster/core';
+import { CoreError, coreError, RETRY_HINTS } from '@quorate/cluster/core';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { plainReason, Refusal } from '../reply.ts';
 import type { Change, Held } from './view.ts';
@@ -80,7 +80,7 @@ function asNotDone(error: unknown): never {
 /** A client of Redis has only the text to tell that from a refusal. */
 function sayIfUnknown(error: unknown): never {
   if (error instanceof CoreError && error.outcome === 'unknown')
-    throw new Refusal(`ERR outcome unknown: ${plainReason(error)}`);
+    throw new Refusal(`ERR ${RETRY_HINTS['outcome-unknown']}: ${plainReason(error)}`);
   throw error;
 }
 

@@ -1,4 +1,4 @@
-import { CoreError } from '@quorate/cluster/core';
+import { CoreError, RETRY_HINTS } from '@quorate/cluster/core';
 import type { Env } from '@quorate/env';
 
 /** Longer than a change of leader, and shorter than a question to the core may take. */
@@ -20,7 +20,10 @@ export class Outage {
   async ask<T>(question: () => Promise<T>): Promise<T> {
     const askedAt = this.#clock.monotonic();
     if (askedAt < this.#refusingUntil)
-      throw new CoreError('unavailable', 'the core does not answer: nothing was done, try again');
+      throw new CoreError(
+        'unavailable',
+        `the core does not answer: nothing was done, ${RETRY_HINTS['temporarily-unavailable']}`,
+      );
     try {
       const answer = await question();
       this.#answeredAt = this.#clock.monotonic();
