@@ -130,7 +130,7 @@ describe('the manual', () => {
       let cluster: KafkaCluster;
       beforeAll(async () => {
         cluster = await KafkaCluster.start(path!, 'orders', library);
-        vi.stubEnv('KAFKA_BROKER', cluster.greeter);
+        vi.stubEnv('KAFKA_BROKER', cluster.bootstrapAddress);
       });
       afterAll(() => cluster?.stop());
       for (const example of examples.filter(needsKafka))

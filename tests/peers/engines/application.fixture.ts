@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
 
-/** A folder in which only that package is installed, until the test ends. */
+/** Creates a temporary directory in which only the given package is installed. It is removed when the test ends. */
 export async function applicationWith(name: string): Promise<string> {
   const cwd = await mkdtemp(join(tmpdir(), 'quorate-application-'));
   onTestFinished(() => rm(cwd, { recursive: true }));

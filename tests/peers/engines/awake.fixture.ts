@@ -1,31 +1,33 @@
 import { setTimeout } from 'node:timers/promises';
 
-const LOOK_EVERY_MS = 20;
+const SAMPLE_INTERVAL_MS = 20;
 const ATTEMPTS_MAX = 5;
 
 /**
- * Runs what judges by leases of `ttlMs`. A process that stood still for a good part of one loses it rightly, and proves nothing about an engine: what failed then is
- * run again, on what is left behind once its leases are over. Whatever fails on a machine that keeps up has failed.
+ * Runs a test that depends on leases of `ttlMs`, and retries it if it fails after this process was paused.
+ *
+ * A process that is paused for a tenth of the TTL or more may rightly lose its lease, so that failure says nothing
+ * about the engine. The retry starts once the earlier leases have expired. Any other failure is final.
  */
-export async function whileAwake(ttlMs: number, run: () => Promise<void>): Promise<void> {
+export async function retryIfPaused(ttlMs: number, run: () => Promise<void>): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     let longestMs = 0;
     let seenAt = performance.now();
-    const look = setInterval(() => {
+    const sampler = setInterval(() => {
       const now = performance.now();
-      longestMs = Math.max(longestMs, now - seenAt - LOOK_EVERY_MS);
+      longestMs = Math.max(longestMs, now - seenAt - SAMPLE_INTERVAL_MS);
       seenAt = now;
-    }, LOOK_EVERY_MS);
+    }, SAMPLE_INTERVAL_MS);
     try {
       return await run();
     } catch (error) {
       longestMs = Math.max(longestMs, performance.now() - seenAt);
       if (attempt === ATTEMPTS_MAX || longestMs < ttlMs / 10) throw error;
       console.warn(
-        `run again: this process stood still for ${longestMs.toFixed()} ms of a lease of ${ttlMs} ms (${error})`,
+        `retrying: this process was paused for ${longestMs.toFixed()} ms with a lease TTL of ${ttlMs} ms (${error})`,
       );
     } finally {
-      clearInterval(look);
+      clearInterval(sampler);
     }
     await setTimeout(1.5 * ttlMs);
   }

@@ -1,41 +1,48 @@
 import { type EngineCase, type EngineSubject, engineConformance } from '@quorate/engines/conformance';
 import { describe, test } from 'vitest';
-import { whileAwake } from './awake.fixture.ts';
+import { retryIfPaused } from './awake.fixture.ts';
 
-/** They mostly wait for leases to end. The runner's own bound is five, for tests that compute. */
-const AT_ONCE = 10;
-/** Each begins with opening its clients, which keeps the process from renewing the leases of others. */
-const APART_MS = 60;
+/** Cases mostly wait for leases to expire, so more can run concurrently than Vitest's default of five. */
+const CONCURRENCY = 10;
+/** Delay between the first cases. Each starts by opening clients, which delays the lease renewals of the others. */
+const STAGGER_MS = 60;
 
-/** One test for each case of the suite; `beside others` where a case disturbs nobody. `subjectOf` is asked for each run of one, from 1: a later one must not find what an earlier one has left. */
+/**
+ * Defines one test per conformance case. Cases that do not disturb each other run concurrently.
+ *
+ * `subjectOf` is called for every run of a case, counted from 1. A retry must not see the data of an earlier run.
+ */
 export function testCases<Tx>(ttlMs: number, subjectOf: (each: EngineCase, run: number) => EngineSubject<Tx>): void {
   const run = (each: EngineCase): Promise<void> => {
     let runs = 0;
-    return whileAwake(ttlMs, () => each.run(subjectOf(each, ++runs) as EngineSubject));
+    return retryIfPaused(ttlMs, () => each.run(subjectOf(each, ++runs) as EngineSubject));
   };
-  describe('beside others', () => {
+  describe('concurrent cases', () => {
     const cases = engineConformance.filter(({ alone }) => alone !== true);
-    let ends: Map<EngineCase, Promise<void>> | undefined;
+    let results: Map<EngineCase, Promise<void>> | undefined;
     for (const each of cases) {
       test(each.name, ({ task }) => {
-        // The first begins all that are not left out of this run.
+        // The first test starts all cases that are selected for this run.
         const chosen = (): EngineCase[] => cases.filter((_, i) => task.suite!.tasks[i]!.mode === 'run');
-        ends ??= begun(chosen(), run);
-        return ends.get(each);
+        results ??= startAll(chosen(), run);
+        return results.get(each);
       });
     }
   });
   for (const each of engineConformance) if (each.alone === true) test(each.name, () => run(each));
 }
 
-function begun(cases: readonly EngineCase[], run: (each: EngineCase) => Promise<void>): Map<EngineCase, Promise<void>> {
-  const turns: (() => void)[] = [];
-  const next = (): void => turns.shift()?.();
-  const ends = cases.map((each) => {
-    const end = new Promise<void>((resolve) => turns.push(resolve)).then(() => run(each));
-    end.then(next, next);
-    return [each, end] as const;
+function startAll(
+  cases: readonly EngineCase[],
+  run: (each: EngineCase) => Promise<void>,
+): Map<EngineCase, Promise<void>> {
+  const queue: (() => void)[] = [];
+  const next = (): void => queue.shift()?.();
+  const results = cases.map((each) => {
+    const result = new Promise<void>((resolve) => queue.push(resolve)).then(() => run(each));
+    result.then(next, next);
+    return [each, result] as const;
   });
-  for (let i = 0; i < AT_ONCE; i++) setTimeout(next, i * APART_MS);
-  return new Map(ends);
+  for (let i = 0; i < CONCURRENCY; i++) setTimeout(next, i * STAGGER_MS);
+  return new Map(results);
 }

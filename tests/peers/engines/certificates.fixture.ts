@@ -9,7 +9,7 @@ export interface Certificate {
   readonly key: Buffer;
 }
 
-/** A certificate authority for one test, in a folder of its own. */
+/** A certificate authority for one test, with its own directory. */
 export class Authority {
   readonly #directory: string;
   readonly #own: Certificate;
@@ -29,7 +29,10 @@ export class Authority {
     return this.#own.certFile;
   }
 
-  /** `names`: as `IP:127.0.0.1,DNS:localhost`. `uses`: as `clientAuth`; default all. */
+  /**
+   * Issues a certificate for `names`, such as `IP:127.0.0.1,DNS:localhost`. `uses` restricts the extended key usage,
+   * for example to `clientAuth`. By default it is unrestricted.
+   */
   issue(
     file: string,
     names: string,

@@ -6,7 +6,7 @@ import { freePorts } from '../../free-ports.ts';
 import { OwnServer, program } from '../own-server.fixture.ts';
 import { JAVA_FLAGS } from './zookeeper-server.fixture.ts';
 
-/** One server of several. */
+/** One server of a cluster. */
 export class Member extends OwnServer {
   #program = '';
   #flags: readonly string[] = [];
@@ -24,20 +24,20 @@ export class Member extends OwnServer {
     this.#flags = flags;
   }
 
-  /** Also after `kill`, with what is on its disk. */
+  /** Starts the server. After `kill`, restarts it with the data on its disk. */
   begin(): void {
     this.launch(this.#program, this.#flags, { stdio: 'ignore' });
   }
 }
 
-/** Three servers that agree by a majority. */
-export class OwnCluster {
+/** A cluster of three servers that decide by majority. */
+export class ServerCluster {
   readonly members: readonly Member[];
-  readonly #leads: (member: Member) => Promise<boolean>;
+  readonly #isLeader: (member: Member) => Promise<boolean>;
 
-  constructor(members: readonly Member[], leads: (member: Member) => Promise<boolean>) {
+  constructor(members: readonly Member[], isLeader: (member: Member) => Promise<boolean>) {
     this.members = members;
-    this.#leads = leads;
+    this.#isLeader = isLeader;
   }
 
   async begin(): Promise<this> {
@@ -46,14 +46,14 @@ export class OwnCluster {
     return this;
   }
 
-  /** Where the others follow now. */
+  /** Waits up to a minute for a leader, and returns it. */
   async leader(): Promise<Member> {
     for (let attempt = 0; attempt < 1200; attempt++) {
-      for (const member of this.members) if (await this.#leads(member).catch(() => false)) return member;
+      for (const member of this.members) if (await this.#isLeader(member).catch(() => false)) return member;
       await setTimeout(50);
     }
     await this.stop();
-    throw new Error('nobody led within a minute');
+    throw new Error('no leader was elected within a minute');
   }
 
   async kill(): Promise<void> {
@@ -74,7 +74,7 @@ async function places(program: string, ports: readonly number[]): Promise<Place[
 const url = ({ host, port }: Member, path: string): string => `http://${host}:${port}${path}`;
 const within = (ms: number): { signal: AbortSignal } => ({ signal: AbortSignal.timeout(ms) });
 
-export async function etcdCluster(path: string): Promise<OwnCluster> {
+export async function etcdCluster(path: string): Promise<ServerCluster> {
   const found = await places(path, await freePorts(3));
   const peers = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
   const all = peers.map((peer, i) => `m${i}=${peer}`).join(',');
@@ -86,16 +86,16 @@ export async function etcdCluster(path: string): Promise<OwnCluster> {
       ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
     ]);
   });
-  const leads = async (member: Member): Promise<boolean> => {
+  const isLeader = async (member: Member): Promise<boolean> => {
     const answer = await fetch(url(member, '/v3/maintenance/status'), { method: 'POST', body: '{}', ...within(1000) });
     const { header, leader } = (await answer.json()) as { header: { member_id: string }; leader?: string };
     return header.member_id === leader;
   };
   const members = found.map(({ member }) => member);
-  return new OwnCluster(members, leads).begin();
+  return new ServerCluster(members, isLeader).begin();
 }
 
-export async function zookeeperCluster(classes: string): Promise<OwnCluster> {
+export async function zookeeperCluster(classes: string): Promise<ServerCluster> {
   const found = await places('zookeeper', await freePorts(3));
   const ports = await freePorts(6);
   const peers = [0, 1, 2].map((i) => `server.${i + 1}=127.0.0.1:${ports[2 * i]}:${ports[2 * i + 1]}\n`);
@@ -113,23 +113,25 @@ export async function zookeeperCluster(classes: string): Promise<OwnCluster> {
     member.set(program('java')!, [...JAVA_FLAGS, '-cp', classes, main, 'zoo.cfg']);
   }
   const members = found.map(({ member }) => member);
-  return new OwnCluster(members, async (member) => (await said(member, 'srvr')).includes('Mode: leader')).begin();
+  return new ServerCluster(members, async (member) =>
+    (await sendCommand(member, 'srvr')).includes('Mode: leader'),
+  ).begin();
 }
 
-function said({ host, port }: Member, words: string): Promise<string> {
+function sendCommand({ host, port }: Member, command: string): Promise<string> {
   return new Promise((resolve) => {
-    let heard = '';
-    const socket = connect(port, host, () => socket.write(words));
+    let reply = '';
+    const socket = connect(port, host, () => socket.write(command));
     socket.setTimeout(1000, () => socket.destroy());
     socket.on('data', (chunk) => {
-      heard += chunk;
+      reply += chunk;
     });
     socket.on('error', () => {});
-    socket.on('close', () => resolve(heard));
+    socket.on('close', () => resolve(reply));
   });
 }
 
-export async function consulCluster(path: string): Promise<OwnCluster> {
+export async function consulCluster(path: string): Promise<ServerCluster> {
   const found = await places(path, await freePorts(3));
   const ports = await freePorts(9);
   const join3 = [0, 1, 2].map((i) => `127.0.0.1:${ports[3 * i + 1]}`);
@@ -151,11 +153,11 @@ export async function consulCluster(path: string): Promise<OwnCluster> {
     await writeFile(join(directory, 'consul.json'), JSON.stringify(settings));
     member.set(path, ['agent', '-config-file', join(directory, 'consul.json')]);
   }
-  const leads = async (member: Member): Promise<boolean> => {
+  const isLeader = async (member: Member): Promise<boolean> => {
     const answer = await fetch(url(member, '/v1/agent/self'), within(1000));
     const { Stats } = (await answer.json()) as { Stats: { consul: { leader: string } } };
     return Stats.consul.leader === 'true';
   };
   const members = found.map(({ member }) => member);
-  return new OwnCluster(members, leads).begin();
+  return new ServerCluster(members, isLeader).begin();
 }

@@ -7,11 +7,11 @@ import { testCases } from './cases.fixture.ts';
 export interface Subject<Tx = never> {
   readonly env: Env;
   readonly ttlMs: number;
-  /** Known once the tests run. */
+  /** Returns the server's address, which is known only once the tests run. */
   server(): { readonly host: string; readonly port: number };
-  /** A client of its own through that port. `prefix`: of a case, which nothing else has used. */
+  /** Opens a new client on the given port. `prefix` is unique to the case. */
   open(port: number, prefix: string, env: Env): Opened<Tx> | Promise<Opened<Tx>>;
-  /** All cases have one prefix, unless they are run again: where a new one costs much. */
+  /** Uses one prefix for all cases except retries. Set it for engines where a new prefix is expensive. */
   readonly sharesPrefix?: true;
   readonly restart?: EngineSubject['restart'];
   outdate?(prefix: string, name: string): Promise<void>;
@@ -23,10 +23,10 @@ export interface Opened<Tx = never> {
   close?(): Promise<void>;
 }
 
-/** Of all the suites in this process: several may ask one server. */
+/** Numbers the prefixes across all suites in this process, because several suites may share a server. */
 let count = 0;
 
-/** The whole suite. */
+/** Defines the tests of the whole conformance suite. */
 export function testConformance<Tx = never>(options: Subject<Tx>): void {
   const { env, ttlMs, server, open, sharesPrefix, restart, outdate } = options;
   const subject = (prefix: string): EngineSubject<Tx> => ({

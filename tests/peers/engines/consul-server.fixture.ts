@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { freePorts } from '../../free-ports.ts';
 import { OwnServer, program } from '../own-server.fixture.ts';
 
-/** In `QUORATE_CONSUL_BIN`, or else on the path. */
+/** Finds Consul in `QUORATE_CONSUL_BIN`, or on the `PATH` if that is unset. */
 export function consulProgram(): string | undefined {
   const own = process.env['QUORATE_CONSUL_BIN'];
   return program('consul', own === undefined ? undefined : [own]);
 }
 
-/** A development agent, which is server and client in one and keeps nothing on disk. It speaks to nobody outside this machine. */
+/** A Consul development agent. It is both server and client, stores nothing on disk, and contacts no other machine. */
 export class ConsulServer extends OwnServer {
-  /** `more`: settings of its own. */
+  /** Starts an agent. `more` holds additional Consul settings. */
   static async start(path: string, more: object = {}): Promise<ConsulServer> {
     const [http, server, lan, wan] = (await freePorts(4)) as [number, number, number, number];
     const consul = new ConsulServer(await OwnServer.place(path, http));
@@ -36,11 +36,11 @@ export class ConsulServer extends OwnServer {
         (response) => response.text(),
         () => '',
       );
-      // It gives no sessions before it knows itself.
+      // Consul creates no sessions until the node's own health check is registered.
       if (nodes.includes('serfHealth')) return;
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     await this.stop();
-    throw new Error('Consul did not answer within 15 s');
+    throw new Error('Consul did not respond within 15 s');
   }
 }

@@ -29,7 +29,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     open: (port, prefix, env) => ({ shared: consul({ endpoints: endpoints(port), prefix, ttlMinMs: 1000, env }) }),
   });
 
-  test('a lease keeps its time, which the server must allow', async () => {
+  test('a lease cannot change its TTL, and the TTL must be one that the server allows', async () => {
     const { leases } = consul({ endpoints: endpoints() }).backend;
     const request = { name: 'longer', attempt: '0'.repeat(24), ttlMs: 3000, waits: false };
     await leases.acquire(request);
@@ -38,7 +38,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     expect(() => consul({ endpoints: endpoints() }).lock('x', { ttlMs: 9000 })).toThrow('at least 10000 on consul');
   });
 
-  test('a lease that Consul ends early, as when its agent leaves, goes to nobody before its holder has heard', async () => {
+  test('a lease that Consul revokes early, as when its agent leaves, is not granted again before its holder is notified', async () => {
     const open = () => consul({ endpoints: endpoints(), ttlMinMs: 1000 }).lock('early', { ttlMs: 2500 });
     const first = await open().acquire();
     const [{ Session }] = (await (await fetch(`${endpoints()[0]}/v1/kv/quorate/lock/early`)).json()) as [
@@ -47,7 +47,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     await fetch(`${endpoints()[0]}/v1/session/destroy/${Session}`, { method: 'PUT' });
     const second = await open().acquire();
     expect(first.signal.aborted).toBe(true);
-    // Tokens count all writes: who waits out the delay makes one session, however often he asks.
+    // Tokens count all writes. A caller that waits out the lock delay creates one session, however often it polls.
     expect(second.token - first.token).toBeLessThan(10);
     await second.release();
     const third = await open().tryAcquire();
@@ -55,7 +55,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     await third?.release();
   });
 
-  test('the key of a folder is no entry of a log', async () => {
+  test('a folder key is not read as a log entry', async () => {
     const { logs } = consul({ endpoints: endpoints(server.port), prefix: 'folders' }).backend;
     await logs.append('x', 0n, Uint8Array.of(1));
     await fetch(`${endpoints(server.port)[0]}/v1/kv/folders/log/x/`, { method: 'PUT' });
@@ -74,7 +74,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     await shared.close();
   });
 
-  test('what a token may not read is not taken for absent', async () => {
+  test('a key that the ACL token may not read is not reported as absent', async () => {
     const acl = { enabled: true, default_policy: 'allow', tokens: { master: 'master' } };
     const guarded = await ConsulServer.start(path!, { primary_datacenter: 'dc1', acl });
     onTestFinished(() => guarded.stop());
@@ -104,7 +104,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     await expect(blind.logs.read('x', 0n, 9)).rejects.toThrow(/permission denied/i);
   });
 
-  test('a lock has its true token behind a proxy that sends each request twice', async () => {
+  test('a lock gets the correct fencing token behind a proxy that sends each request twice', async () => {
     await using proxy = createServer(async (request, response) => {
       const body = Buffer.concat(await request.toArray());
       const pass = (): Promise<Response> => fetch(endpoints()[0]! + request.url, { method: 'PUT', body });
@@ -118,7 +118,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     expect(await shared.locks('twice')).toMatchObject([{ token: held.token }]);
   });
 
-  test('who meets a lock delay asks again soon, since nobody tells of its end', async () => {
+  test('a waiter polls again soon during a lock delay, because Consul does not announce its end', async () => {
     const { leases } = consul({ endpoints: endpoints() }).backend;
     const request = { name: 'delayed', attempt: '1'.repeat(24), ttlMs: 30_000, waits: true };
     await leases.acquire(request);
@@ -128,7 +128,7 @@ describe.skipIf(path === undefined)('Consul', () => {
     expect(await leases.acquire({ ...request, attempt: '2'.repeat(24) })).toEqual({ kind: 'busy', retryAfterMs: 500 });
   });
 
-  test('a key that another program has written is no lock, and one that it overwrites is lost', async () => {
+  test('a key written by another program is not a lock, and a lock that it overwrites is lost', async () => {
     const shared = consul({ endpoints: endpoints() });
     const write = async (): Promise<unknown> =>
       fetch(`${endpoints()[0]}/v1/kv/quorate/lock/theirs`, { method: 'PUT', body: 'x' }).then((answer) =>

@@ -40,9 +40,9 @@ describe.skipIf(path === undefined)('etcd', () => {
   });
 
   test.each([
-    ['refuses', 'cut'],
-    ['stays silent', 'hold'],
-  ] as const)('of several endpoints one may fail: the first %s', async (_what, mode) => {
+    ['refuses connections', 'cut'],
+    ['does not respond', 'hold'],
+  ] as const)('fails over to the next endpoint when the first %s', async (_what, mode) => {
     const link = await TcpLink.open(server);
     link.set(mode);
     const endpoints = [`http://127.0.0.1:${link.port}`, `127.0.0.1:${server.port}`];
@@ -54,7 +54,7 @@ describe.skipIf(path === undefined)('etcd', () => {
     await link.close();
   });
 
-  test('a holder hears that the server has lost its data, though the next one has his token', async () => {
+  test('a holder is notified when the server has lost its data, even if the next holder has the same token', async () => {
     const own = await EtcdProcess.start(path!);
     onTestFinished(() => own.stop());
     const acquire = () =>
@@ -69,13 +69,13 @@ describe.skipIf(path === undefined)('etcd', () => {
     expect(present.signal.aborted).toBe(false);
   });
 
-  test('who has asked for the end of his lease does not win while that may still arrive', async () => {
+  test('a caller does not acquire a lock while the revocation of its lease may still be in flight', async () => {
     const open = () => etcd({ endpoints: [`127.0.0.1:${server.port}`] }).backend.leases;
     const [leases, others] = [open(), open()];
     const request = { name: 'race', attempt: '1'.repeat(24), ttlMs: 30_000, waits: false };
     const rival = { ...request, attempt: '2'.repeat(24) };
     await others.acquire(rival);
-    // As after a race: its key is the second.
+    // Simulate a lost race: this caller's key is second in the queue.
     await leases.acquire({ ...request, waits: true });
     vi.spyOn(leases, 'release').mockRejectedValueOnce(new Error('no answer'));
     await expect(leases.acquire(request)).rejects.toThrow('no answer');
@@ -84,7 +84,7 @@ describe.skipIf(path === undefined)('etcd', () => {
     expect(await leases.held!('race')).toEqual([]);
   });
 
-  test('a revocation that the server repeats does not end the next lease of that waiter', async () => {
+  test("a revocation that the server repeats does not revoke the waiter's next lease", async () => {
     const url = `http://127.0.0.1:${server.port}`;
     const open = () => etcd({ endpoints: [url] }).backend.leases;
     const post = (path: string, body: object) =>
@@ -106,7 +106,7 @@ describe.skipIf(path === undefined)('etcd', () => {
   });
 
   test.each([`lock('queue')`, `election('queue')`, `lockAll(['before', 'queue'])`])(
-    'SIGTERM without a handler gives up the place of %s',
+    'SIGTERM without a handler removes the waiter of %s from the queue',
     async (wanted) => {
       const options = { endpoints: [`127.0.0.1:${server.port}`] };
       await using shared = etcd(options);
@@ -124,14 +124,14 @@ describe.skipIf(path === undefined)('etcd', () => {
 
   test.each([
     [
-      'a holder who waits at another engine, so that he gives back',
+      'a holder that waits on another coordinator, so that it releases its lock',
       `await lock('outer').run(() => lock('inner').run(() => {}));`,
     ],
     [
-      'a waiter only when his place is given up',
+      'a waiter only after it has left the queue',
       `await lock('kept').acquire(); await lock('inner').acquire().catch(() => process.exit(1));`,
     ],
-  ])('SIGTERM sends away %s', async (_whom, lines) => {
+  ])('SIGTERM cancels %s', async (_whom, lines) => {
     const options = { endpoints: [`127.0.0.1:${server.port}`] };
     await using shared = etcd(options);
     await using _held = await shared.lock('inner').acquire();
@@ -147,14 +147,14 @@ describe.skipIf(path === undefined)('etcd', () => {
     expect(await shared.locks('inner')).toMatchObject([{ waiting: 0 }]);
   });
 
-  test('a lease keeps its time', async () => {
+  test('a lease cannot change its TTL', async () => {
     const { leases } = etcd({ endpoints: [`127.0.0.1:${server.port}`] }).backend;
     const request = { name: 'longer', attempt: '0'.repeat(24), ttlMs: 3000, waits: false };
     await leases.acquire(request);
     await expect(leases.acquire({ ...request, ttlMs: 9000 })).rejects.toThrow('use the same ttlMs each time');
   });
 
-  test('the records of an instance expire, however often they were written', async () => {
+  test('the records of a registered instance expire, however often they were written', async () => {
     const shared = etcd({ endpoints: [`127.0.0.1:${server.port}`], prefix: 'expiring' });
     const { records } = shared.backend;
     const registration = await shared.register('web', 'before', { id: 'a' });
@@ -168,7 +168,7 @@ describe.skipIf(path === undefined)('etcd', () => {
     await shared.close();
   });
 
-  test('history that is gone costs a watch nothing but the steps in between', async () => {
+  test('after a compaction, a watch misses only the intermediate values', async () => {
     const link = await TcpLink.open(server);
     const { records } = etcd({ endpoints: [`127.0.0.1:${link.port}`] }).backend;
     const direct = etcd({ endpoints: [`127.0.0.1:${server.port}`] }).backend.records;
@@ -190,7 +190,7 @@ describe.skipIf(path === undefined)('etcd', () => {
     await link.close();
   });
 
-  test('one that asks for a name and a password', async () => {
+  test('works with a server that requires a username and password', async () => {
     const endpoints = [`127.0.0.1:${server.port}`];
     await ask('/v3/auth/user/add', { name: 'root', password: 'secret' });
     await ask('/v3/auth/user/grant', { user: 'root', role: 'root' });

@@ -6,7 +6,7 @@ import { etcd } from '@quorate/engines/etcd';
 import { zookeeper } from '@quorate/engines/zookeeper';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { program } from '../own-server.fixture.ts';
-import { consulCluster, etcdCluster, type Member, type OwnCluster, zookeeperCluster } from './clusters.fixture.ts';
+import { consulCluster, etcdCluster, type Member, type ServerCluster, zookeeperCluster } from './clusters.fixture.ts';
 import { consulProgram } from './consul-server.fixture.ts';
 import { zookeeperClasses } from './zookeeper-server.fixture.ts';
 
@@ -14,7 +14,7 @@ interface Kind {
   readonly name: string;
   readonly path: string | undefined;
   readonly from: string;
-  start(path: string): Promise<OwnCluster>;
+  start(path: string): Promise<ServerCluster>;
   open(endpoints: readonly string[]): Coordinator;
 }
 
@@ -44,17 +44,17 @@ const kinds: readonly Kind[] = [
 for (const { name, path, from } of kinds)
   if (path === undefined) console.log(`skipped: ${name} is not installed (${from})`);
 
-/** Longer than three servers need to elect another leader. */
+/** Longer than a leader election among three servers takes. */
 const TTL_MS = 8000;
-/** Servers start anew several times, so one test at a time has them. */
+/** The tests restart servers, so only one test at a time may use a cluster. */
 const limit = { timeout: 300_000, concurrent: false };
 
 describe.each(kinds.map((kind) => [kind.name, kind] as const))(
-  '%s of three servers',
-  // They mostly wait for elections and leases.
+  '%s with three servers',
+  // The tests mostly wait for elections and lease expiry.
   { concurrent: true },
   (_name, { path, start, open }) => {
-    let cluster: OwnCluster | undefined;
+    let cluster: ServerCluster | undefined;
     let links: TcpLink[] = [];
     beforeAll(async () => {
       if (path === undefined) return;
@@ -66,14 +66,14 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
       await cluster?.stop();
     });
 
-    /** Each process begins at another server. */
+    /** Opens one coordinator per server. Each tries a different server first. */
     function processes(): Coordinator[] {
       const endpoints = links.map((link) => `127.0.0.1:${link.port}`);
       return endpoints.map((_, i) => open([...endpoints.slice(i), ...endpoints.slice(0, i)]));
     }
 
     test.skipIf(path === undefined)(
-      'a lock that is held and waited for outlives the leader, and all servers',
+      'a lock with a holder and a waiter survives the loss of the leader, and a restart of all servers',
       limit,
       async () => {
         const [holder, waiting, other] = processes() as [Coordinator, Coordinator, Coordinator];
@@ -92,7 +92,7 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
         await leader.kill();
         expect(await cluster!.leader()).not.toBe(leader);
         await pause(TTL_MS);
-        // It keeps the lock, or is told before another has it.
+        // The holder keeps the lock, or is notified before the waiter acquires it.
         const isOneAtMost = (): boolean => held.signal.aborted || next === undefined;
         expect(isOneAtMost()).toBe(true);
         leader.begin();
@@ -108,7 +108,7 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
     );
 
     test.skipIf(path === undefined)(
-      'never two have a lock, tokens rise and everybody gets a turn, whatever breaks',
+      'under faults, a lock has at most one holder, tokens increase, and every process gets a turn',
       limit,
       async () => {
         const all = processes();
@@ -129,7 +129,7 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
               ended.add(held);
               turns[i]! += 1;
             };
-            // What could not be given back ends by itself.
+            // A lock that could not be released expires.
             await shared
               .lock('shared', options)
               .run(work)
@@ -165,7 +165,7 @@ describe.each(kinds.map((kind) => [kind.name, kind] as const))(
 );
 
 test.skipIf(zookeeperClasses() === undefined)(
-  'on ZooKeeper, holders whose follower dies with news of their sessions are told before another has their locks',
+  'on ZooKeeper, holders whose follower dies before forwarding their heartbeats are notified before their locks are granted again',
   limit,
   async () => {
     const cluster = await zookeeperCluster(zookeeperClasses()!);
@@ -176,7 +176,7 @@ test.skipIf(zookeeperClasses() === undefined)(
     const [holder, other] = [at(follower), at(leader)];
     const options = { ttlMs: TTL_MS, timeoutMs: 60_000 };
     await holder.lock('before', options).run(() => {});
-    // The leader is about to end that session.
+    // Wait until the leader is about to expire that session.
     await pause(0.75 * TTL_MS);
     const held = await holder.lock('late', options).acquire();
     await follower.kill();

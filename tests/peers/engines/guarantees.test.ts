@@ -12,8 +12,8 @@ import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, test } from 'vitest';
 
-test('the manual has what each engine says of itself', async () => {
-  // None of them is asked anything.
+test('the manual lists the guarantees that each engine declares', async () => {
+  // No request is sent, so no server is needed.
   const nowhere = { host: '127.0.0.1', port: 31_000 };
   const endpoints = [`${nowhere.host}:${nowhere.port}`];
   const client = { txn() {}, lease() {}, cluster: { keepLeaseAlive() {} } };

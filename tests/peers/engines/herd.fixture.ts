@@ -2,34 +2,39 @@ import { setTimeout } from 'node:timers/promises';
 import type { Coordinator } from '@quorate/engines';
 import { expect, test } from 'vitest';
 
-/** For engines whose client would send all that it is given, before any renewal. */
-export async function expectFewLeavers(shared: Coordinator): Promise<void> {
+/**
+ * Checks that few of 1,000 cancelled acquisitions are in flight at once. This matters for engines whose client would
+ * send all queued requests before any lease renewal.
+ */
+export async function expectBoundedAcquires(shared: Coordinator): Promise<void> {
   const { leases } = shared.backend;
   const acquire = leases.acquire.bind(leases);
-  let [underWay, most] = [0, 0];
+  let [inFlight, peak] = [0, 0];
   leases.acquire = async (request) => {
-    most = Math.max(most, ++underWay);
+    peak = Math.max(peak, ++inFlight);
     await setTimeout(500);
-    return acquire(request).finally(() => underWay--);
+    return acquire(request).finally(() => inFlight--);
   };
-  const impatience = new AbortController();
-  const takes = Array.from({ length: 1000 }, (_, i) => shared.lock(`left ${i}`).acquire({ signal: impatience.signal }));
+  const cancellation = new AbortController();
+  const acquisitions = Array.from({ length: 1000 }, (_, i) =>
+    shared.lock(`left ${i}`).acquire({ signal: cancellation.signal }),
+  );
   await setTimeout(0);
-  impatience.abort();
-  await Promise.allSettled(takes);
+  cancellation.abort();
+  await Promise.allSettled(acquisitions);
   await shared.lock('patient').run(() => {});
-  expect(most).toBe(leases.maxConcurrentAcquires);
+  expect(peak).toBe(leases.maxConcurrentAcquires);
   await expect.poll(() => shared.locks('left '), { timeout: 20_000 }).toEqual([]);
 }
 
-/** For engines that keep their waiters in order. */
+/** Defines tests against thundering herds, for engines that queue their waiters. */
 export function testNoHerd(open: () => Coordinator | Promise<Coordinator>): void {
-  test('of many who give up at different locks, few have asked', async () => {
+  test('when many callers cancel on different locks, few requests are in flight at once', async () => {
     await using shared = await open();
-    await expectFewLeavers(shared);
+    await expectBoundedAcquires(shared);
   });
 
-  test('a lock that is given back wakes the next in line alone, also behind one who has left', async () => {
+  test('releasing a lock wakes only the next waiter, even if an earlier waiter has left the queue', async () => {
     await using shared = await open();
     const { leases } = shared.backend;
     const attempts = [0, 1, 2, 3, 4].map((at) => String(at).repeat(24));

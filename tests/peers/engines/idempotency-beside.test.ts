@@ -1,4 +1,4 @@
-/** Beside other middleware: what signs the sender in, what ends a request that takes too long, and what reads its body later. */
+/** Idempotency combined with other middleware: authentication, request timeouts, and body parsers that run later. */
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idempotency } from '@quorate/engines';
@@ -18,7 +18,7 @@ async function served(app: Express): Promise<(body?: URLSearchParams) => Promise
   return async (body) => (await fetch(url, { method: 'POST', headers, ...(body && { body }) })).status;
 }
 
-test.each(['a route', 'a plugin'])('Fastify signs the sender in first, by a preHandler of %s', async (where) => {
+test.each(['a route', 'a plugin'])('Fastify authenticates the sender first, in a preHandler of %s', async (where) => {
   const app = fastify();
   const users = new WeakMap<object, string>();
   const signIn = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> =>
@@ -37,7 +37,7 @@ test.each(['a route', 'a plugin'])('Fastify signs the sender in first, by a preH
 });
 
 test.each(['after the route', 'without await', 'before a plugin that hooks routes'])(
-  'Fastify signs the sender in first when it is registered %s',
+  'Fastify authenticates the sender first when the plugin is registered %s',
   async (how) => {
     const app = fastify();
     const signIn = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> =>
@@ -62,7 +62,7 @@ test.each(['after the route', 'without await', 'before a plugin that hooks route
   },
 );
 
-test('in Fastify the options may also be given to register', async () => {
+test('in Fastify, the options may also be passed to register', async () => {
   const app = fastify();
   await app.register(idempotency(memory()), {
     required: true,
@@ -74,13 +74,13 @@ test('in Fastify the options may also be given to register', async () => {
   expect([(await post({ ...KEY, user: 'ben' })).body, (await post({ user: 'ben' })).statusCode]).toEqual(['ben', 400]);
 });
 
-test('in Fastify a route that there is not is none of its business', async () => {
+test('in Fastify, a request for an unknown route is ignored', async () => {
   const app = fastify();
   await app.register(idempotency(memory(), { sender: (request) => request.user.id }));
   expect((await app.inject({ method: 'POST', url: '/', headers: KEY })).statusCode).toBe(404);
 });
 
-test('in Fastify it is also before routes that were there first', async () => {
+test('in Fastify, it also covers routes that were added earlier', async () => {
   const app = fastify();
   let paid = 0;
   app.post('/', async () => ++paid);
@@ -88,7 +88,7 @@ test('in Fastify it is also before routes that were there first', async () => {
   for (let i = 0; i < 2; i++) expect((await app.inject({ method: 'POST', url: '/', headers: KEY })).body).toBe('1');
 });
 
-test('what goes on after the handlerTimeout of Fastify is not begun again', async () => {
+test("a handler that continues after Fastify's handlerTimeout is not started again", async () => {
   const app = fastify({ handlerTimeout: 200 });
   let begun = 0;
   await app.register(idempotency(memory()));
@@ -97,7 +97,7 @@ test('what goes on after the handlerTimeout of Fastify is not begun again', asyn
   expect([await post(), await post(), begun]).toEqual([503, 500, 1]);
 });
 
-test('what goes on after connect-timeout has answered is not begun again', async () => {
+test('a handler that continues after connect-timeout has responded is not started again', async () => {
   const app = express();
   let begun = 0;
   app.use(idempotency(memory()));
@@ -110,7 +110,7 @@ test('what goes on after connect-timeout has answered is not begun again', async
   expect([await post(), await post(), begun]).toEqual([503, 500, 1]);
 });
 
-test('a body of which Express 4 has made {} is compared as its route reads it', async () => {
+test('a body that Express 4 has defaulted to {} is compared as its route reads it', async () => {
   const app = express();
   const paid: string[] = [];
   app.use((request, _response, next) => {
@@ -124,7 +124,7 @@ test('a body of which Express 4 has made {} is compared as its route reads it', 
   expect([await pay('20'), await pay('20'), await pay('999'), paid]).toEqual([200, 200, 422, ['20']]);
 });
 
-test('Fastify compares a body as it came, whatever a preHandler makes of it', async () => {
+test('Fastify compares the body as received, even if a preHandler changes it', async () => {
   const app = fastify();
   let count = 0;
   await app.register(idempotency(memory()));
@@ -135,7 +135,7 @@ test('Fastify compares a body as it came, whatever a preHandler makes of it', as
   expect([await post('ann'), await post('ann'), await post('ben')]).toEqual([200, 200, 422]);
 });
 
-test('a request that times out before its handler has begun leaves its key free', async () => {
+test('a request that times out before its handler starts leaves its key free', async () => {
   const app = fastify({ handlerTimeout: 300 });
   const [slow, begun] = [[500], [] as number[]];
   await app.register(idempotency(memory(), { sender: () => sleep(slow.pop() ?? 0, 'ann') }));
@@ -146,7 +146,7 @@ test('a request that times out before its handler has begun leaves its key free'
   expect([await post(), begun]).toEqual([200, [1]]);
 });
 
-test('no onSend hook of Fastify runs for a repetition, of which a route with a transaction is warned', async () => {
+test('Fastify runs no onSend hook for a replay, and warns about that on a route with a transaction', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const app = fastify();
   let sent = 0;
@@ -158,7 +158,7 @@ test('no onSend hook of Fastify runs for a repetition, of which a route with a t
   expect([sent, warn.mock.calls.map(([text]) => text)]).toEqual([1, [expect.stringContaining('pg.transact()')]]);
 });
 
-test('Fastify warns when middleware does the work of a request, and not when it refuses one', async () => {
+test('Fastify warns when middleware handles a request, but not when it rejects one', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const app = fastify();
   await app.register(idempotency(memory()));
@@ -175,7 +175,7 @@ test('Fastify warns when middleware does the work of a request, and not when it 
   expect(warnings).toEqual([0, 0, 0, 1, 1]);
 });
 
-test('an answer arrives though its handler ends the connection behind it', async () => {
+test('a response is delivered even if its handler then closes the connection', async () => {
   const app = express().use(idempotency(memory()));
   const ended = vi.fn();
   app.post('/', ({ socket }, response) => {

@@ -1,4 +1,4 @@
-/** Answers of Hono that are not there at once. */
+/** Streamed and delayed responses in Hono. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idempotency } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
@@ -12,7 +12,7 @@ function served(handler: Handler): (signal?: AbortSignal) => Promise<Response> {
     app.request('/payments/7/refund', { method: 'POST', headers: { 'idempotency-key': 'k' }, signal: signal ?? null });
 }
 
-test('events leave as they come, and are kept when the last has', async () => {
+test('events are sent as they are produced, and stored after the last one', async () => {
   let goOn!: () => void;
   const read = new Promise<void>((resolve) => {
     goOn = resolve;
@@ -28,7 +28,7 @@ test('events leave as they come, and are kept when the last has', async () => {
   expect(await (await post()).text()).toBe('data: first\n\ndata: last\n\n');
 });
 
-test('a stream of texts, which servers of Node.js send, is kept', async () => {
+test('a stream of strings, which Node.js servers accept, is stored', async () => {
   const start = (controller: ReadableStreamDefaultController): void => {
     for (const text of ['1,', 'ä']) controller.enqueue(text);
     controller.close();
@@ -42,7 +42,7 @@ test.each([
   ['stops', 500],
   ['goes on', 200],
   ['looks, and writes one more row', 500],
-])('after a handler that %s when its client leaves, a repetition gets %d', async (what, status) => {
+])('if the handler %s when its client disconnects, a retry gets %d', async (what, status) => {
   const client = new AbortController();
   const post = served((c) =>
     stream(c, async (rows) => {
@@ -57,19 +57,22 @@ test.each([
   expect((await post()).status).toBe(status);
 });
 
-test.each(['', 'paid'])('the answer %j is kept though its client has left and its handler knows', async (text) => {
-  const client = new AbortController();
-  const post = served((c) => {
-    client.abort();
-    return c.text(text, c.req.raw.signal.aborted ? 201 : 200);
-  });
-  await post(client.signal);
-  const again = await post();
-  expect([again.status, await again.text()]).toEqual([201, text]);
-});
+test.each(['', 'paid'])(
+  'the response %j is stored even if the handler knows that its client has disconnected',
+  async (text) => {
+    const client = new AbortController();
+    const post = served((c) => {
+      client.abort();
+      return c.text(text, c.req.raw.signal.aborted ? 201 : 200);
+    });
+    await post(client.signal);
+    const again = await post();
+    expect([again.status, await again.text()]).toEqual([201, text]);
+  },
+);
 
 test.each([stream, streamSSE])(
-  'a handler that would write for ever is told in the end that its client has left: %o',
+  'a handler that would write forever is eventually told that its client has disconnected: %o',
   async (streamed) => {
     const client = new AbortController();
     let hasEnded = false;
@@ -88,13 +91,13 @@ test.each([stream, streamSSE])(
   },
 );
 
-test('an answer that was written past Hono is not repeated as a success', async () => {
+test('a response that bypassed Hono is not replayed as a success', async () => {
   const post = served(() => new Response(null, { headers: { 'x-hono-already-sent': 'true' } }));
   await post();
   expect((await post()).status).toBe(500);
 });
 
-test('an answer whose clone is itself reaches the first client too', async () => {
+test('a response whose clone() returns itself also reaches the first client', async () => {
   const app = new Hono().use(idempotency(memory())).post('/', () => {
     const answer = new Response('paid');
     return Object.assign(answer, { clone: () => answer });
@@ -103,7 +106,7 @@ test('an answer whose clone is itself reaches the first client too', async () =>
   expect([await ask(), await ask()]).toEqual(['paid', 'paid']);
 });
 
-test('the body of a 204 is not looked at', async () => {
+test('the body of a 204 response is not read', async () => {
   const post = served(() => Object.assign(new Response(null, { status: 204 }), { clone: () => expect.unreachable() }));
   expect([(await post()).status, (await post()).status]).toEqual([204, 204]);
 });

@@ -6,7 +6,7 @@ import Fastify, { type FastifyRequest } from 'fastify';
 import { Hono } from 'hono';
 import { expect, onTestFinished, test } from 'vitest';
 
-/** A client of HTTP/2 leaves at that point, and asks again until it is not told to wait. */
+/** Disconnects an HTTP/2 client at the given point, then retries until the request is no longer in progress. */
 async function repeated(
   point: 'before' | 'within',
   body: string,
@@ -42,23 +42,23 @@ async function repeated(
 const store = async ({ raw }: FastifyRequest): Promise<string> =>
   `stored ${(await raw.toArray().catch(() => [])).join('')}`;
 
-test('an upload that was dropped before its handler began is left to the repetition', async () => {
+test('an upload aborted before its handler started is handled on retry', async () => {
   expect(await repeated('before', 'photo', store)).toEqual({ status: 200, text: 'stored photo' });
 });
 
-test('the answer to an upload that was dropped before its handler read it is not repeated', async () => {
+test('the response to an upload aborted before its handler read it is not replayed', async () => {
   expect(await repeated('within', 'photo', store)).toMatchObject({ status: 500 });
 });
 
-test('a stream for a client that had left before does not keep its key in progress', async () => {
+test('a stream for a client that had already disconnected does not keep its key in progress', async () => {
   expect(await repeated('before', '', () => new ReadableStream())).toMatchObject({ status: 500 });
 });
 
-test('the answer to a dropped upload of which no header told is not repeated', async () => {
+test('the response to an aborted upload that no header announced is not replayed', async () => {
   expect(await repeated('before', 'photo', store, '')).toMatchObject({ status: 500 });
 });
 
-test('JSON without a length is handled for the client that has left', async () => {
+test('JSON without a Content-Length is handled even though its client has disconnected', async () => {
   const handle = ({ body, raw }: FastifyRequest) => ({ body, hasLeft: raw.aborted });
   expect(await repeated('before', '[20]', handle, 'application/json')).toEqual({
     status: 200,
@@ -70,7 +70,7 @@ test.each([
   ['dropped', ''],
   ['cut', 'pay'],
   ['whole', 'pay 20'],
-])('Hono pays once for a client of HTTP/2 that has left, and whose body was %s', async (_, first) => {
+])('Hono pays once for an HTTP/2 client that has disconnected, and whose body was %s', async (_, first) => {
   await using shared = memory();
   const paid: string[] = [];
   const app = new Hono()
@@ -78,7 +78,7 @@ test.each([
     .post('/', async (context) => context.json(paid.push(await context.req.text())))
     .onError((_error, context) => context.text('', 500));
   const headers = { 'idempotency-key': 'k', 'content-length': '6' };
-  // As its server for Node.js hands them over.
+  // The third argument imitates what Hono's Node.js server passes.
   const send = (body: string, destroyed: boolean) =>
     app.request('/', { method: 'POST', headers, body }, { incoming: { headers, stream: { destroyed } } });
   await send(first, true);

@@ -12,19 +12,19 @@ import { Hono } from 'hono';
 import { streamText } from 'hono/streaming';
 import { expect, onTestFinished, test } from 'vitest';
 
-/** That of Express. */
+/** The copy of `on-finished` that Express uses. */
 const onFinished = createRequire(createRequire(import.meta.url).resolve('express'))('on-finished');
 
 type Handler = (raw: ServerResponse, request: FastifyRequest, closed: Promise<unknown>) => Promise<unknown>;
 type Options = { readonly http2?: true; readonly handlerTimeout?: number; readonly http?: object };
 
-/** `ask` gives the status of a request, and leaves then. `result`: of the handler. */
+/** Serves a handler. `ask` sends a request, returns its status and disconnects. `result` is the handler's result. */
 async function served(options: Options, handle: Handler) {
   const shared = memory();
   const app = Fastify(options as object);
   let closed: Promise<unknown>;
   app.addHook('onRequest', async (_request, { raw }) => {
-    // As a logger does.
+    // Imitate a request logger.
     if (!options.http2) onFinished(raw, () => {});
     closed ??= once(raw, 'close').then(() => sleep(1));
   });
@@ -53,25 +53,28 @@ test.each<[string, Options, (request: FastifyRequest, raw: ServerResponse) => un
   ['nothing', {}, () => {}, 200],
   ['aborted, once', {}, ({ raw }) => raw.once('aborted', () => {}), 500],
   ['an error', {}, ({ raw }) => raw.on('error', () => {}), 500],
-  ['the signal of a time limit', { handlerTimeout: 60_000 }, ({ signal }) => signal, 500],
+  ['the timeout signal', { handlerTimeout: 60_000 }, ({ signal }) => signal, 500],
   ['on-finished', {}, (_request, raw) => onFinished(raw, () => {}), 500],
   ['a callback', {}, (_request, raw) => raw.write(' ', () => {}), 500],
   ['nothing, over HTTP/2', { http2: true }, () => {}, 200],
   ['close, once, over HTTP/2', { http2: true }, ({ raw }) => raw.once('close', () => {}), 500],
   ['the signal, over HTTP/2', { http2: true }, ({ signal }) => signal, 500],
-])('an answer in pieces whose client leaves, and whose handler hears %s', async (_, options, listen, status) => {
-  const { ask, result } = await served(options, async (raw, asked, closed) => {
-    listen(asked, raw);
-    raw.write('[1');
-    await closed;
-    if (!options.http2) raw.flushHeaders();
-    raw.end(']');
-  });
-  await Promise.all([ask(), result]);
-  expect(await ask()).toBe(status);
-});
+])(
+  'a streamed response whose client disconnects, with a handler that listens for %s',
+  async (_, options, listen, status) => {
+    const { ask, result } = await served(options, async (raw, asked, closed) => {
+      listen(asked, raw);
+      raw.write('[1');
+      await closed;
+      if (!options.http2) raw.flushHeaders();
+      raw.end(']');
+    });
+    await Promise.all([ask(), result]);
+    expect(await ask()).toBe(status);
+  },
+);
 
-test('a write to an answer that was given up calls back', async () => {
+test('a write to an abandoned response calls its callback', async () => {
   const { ask, result } = await served({}, async (raw, _asked, closed) => {
     raw.write('begun');
     await closed;
@@ -81,7 +84,7 @@ test('a write to an answer that was given up calls back', async () => {
   expect(await result).toMatchObject({ code: 'ERR_STREAM_DESTROYED' });
 });
 
-test('so does its end, over HTTP/2', async () => {
+test('ending an abandoned HTTP/2 response calls its callback', async () => {
   const { ask, result } = await served({ http2: true }, async (raw, _asked, closed) => {
     raw.write('begun');
     await closed;
@@ -92,7 +95,7 @@ test('so does its end, over HTTP/2', async () => {
   expect(await result).toBe('ended');
 });
 
-test('so do a write and an end after the end', async () => {
+test('write and end call their callbacks after the response has ended', async () => {
   const { ask, result } = await served({}, (raw) => {
     raw.end('all');
     const ended = new Promise((resolve) => raw.end(() => resolve('ended')));
@@ -102,14 +105,14 @@ test('so do a write and an end after the end', async () => {
   expect(await result).toMatchObject([{ code: 'ERR_STREAM_WRITE_AFTER_END' }, 'ended']);
 });
 
-test('a 204 is repeated by a server that refuses its body', async () => {
+test('a 204 response is replayed by a server that rejects body writes for it', async () => {
   const { ask } = await served({ http: { rejectNonStandardBodyWrites: true } }, async (raw) =>
     raw.writeHead(204).end(),
   );
   expect([await ask(), await ask()]).toEqual([204, 204]);
 });
 
-test('an answer in pieces that ends between the loss of its socket and close has broken off', async () => {
+test('a streamed response that ends between the loss of its socket and the close event counts as interrupted', async () => {
   const { ask } = await served({}, async (raw, { socket }) => {
     raw.write('[1');
     await sleep(1);
@@ -120,7 +123,7 @@ test('an answer in pieces that ends between the loss of its socket and close has
   expect(await ask()).toBe(500);
 });
 
-test('an end calls back whose connection breaks while it is held back', async () => {
+test('end calls its callback if the connection breaks while the response is held back', async () => {
   const { ask, result } = await served({}, (raw, { socket }) => {
     const ended = new Promise((resolve) => raw.end('all', () => resolve('ended')));
     socket.destroy(new Error('reset'));
@@ -130,7 +133,7 @@ test('an end calls back whose connection breaks while it is held back', async ()
   expect([await result, await ask()]).toEqual(['ended', 200]);
 });
 
-test('pieces of a known length are taken to their end after a client of HTTP/2 has left', async () => {
+test('a streamed response of known length is consumed to its end after an HTTP/2 client disconnects', async () => {
   const { ask } = await served({ http2: true }, async (raw) => {
     raw.writeHead(200, { 'content-length': 4_000_000 });
     for (let i = 0; i < 4; i++) if (!raw.write(Buffer.alloc(1_000_000))) await once(raw, 'drain');
@@ -144,14 +147,14 @@ const POST = { method: 'POST', headers: { 'idempotency-key': 'k' } };
 test.each([
   [4, 200],
   [3, 500],
-])('with an answerMaxBytes of %i, four bytes are sent, and a repetition gets %i', async (answerMaxBytes, status) => {
+])('with answerMaxBytes %i, four bytes are sent, and a retry gets %i', async (answerMaxBytes, status) => {
   await using shared = memory();
   const app = new Hono().use(idempotency(shared, { answerMaxBytes })).post('/', (context) => context.text('four'));
   expect(await (await app.request('/', POST)).text()).toBe('four');
   expect((await app.request('/', POST)).status).toBe(status);
 });
 
-test('a stream of Hono that has looked at the response of Node.js may have stopped', async () => {
+test('a Hono stream that has accessed the Node.js response may have stopped early', async () => {
   await using shared = memory();
   const client = new AbortController();
   const app = new Hono().use(idempotency(shared)).post('/', (context) =>
@@ -166,49 +169,58 @@ test('a stream of Hono that has looked at the response of Node.js may have stopp
   expect((await app.request('/', POST)).status).toBe(500);
 });
 
-test.each<Options>([{}, { http2: true }])('more than its length, for nobody, is no answer: %j', async (options) => {
-  const { ask } = await served(options, async (raw, _asked, closed) => {
-    raw.writeHead(200, { 'content-length': 9 }).write('id');
-    await closed;
-    raw.write(',name');
-    raw.end('it has failed');
-  });
-  expect([await ask(), await ask()]).toEqual([200, 500]);
-});
+test.each<Options>([{}, { http2: true }])(
+  'a response that exceeds its Content-Length after its client disconnected is not replayed: %j',
+  async (options) => {
+    const { ask } = await served(options, async (raw, _asked, closed) => {
+      raw.writeHead(200, { 'content-length': 9 }).write('id');
+      await closed;
+      raw.write(',name');
+      raw.end('it has failed');
+    });
+    expect([await ask(), await ask()]).toEqual([200, 500]);
+  },
+);
 
 test.each([
   [false, 2],
   [true, 1],
-])('with keepsAll %s, a 429 of another service after the charge makes %i of them', async (keepsAll, expected) => {
-  await using shared = memory();
-  let charges = 0;
-  const app = express()
-    .use(idempotency(shared, { keepsAll }))
-    .post('/', () => {
-      charges += 1;
-      throw Object.assign(new Error('too much mail'), { status: 429, headers: { 'retry-after': '5' } });
-    });
-  await using server = app.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const ask = async (): Promise<number> =>
-    (await fetch(`http://127.0.0.1:${Object(server.address()).port}`, POST)).status;
-  expect([await ask(), await ask(), charges]).toEqual([429, 429, expected]);
-  server.closeAllConnections();
-});
+])(
+  'with keepsAll %s, a 429 from another service after the charge results in %i charges',
+  async (keepsAll, expected) => {
+    await using shared = memory();
+    let charges = 0;
+    const app = express()
+      .use(idempotency(shared, { keepsAll }))
+      .post('/', () => {
+        charges += 1;
+        throw Object.assign(new Error('too much mail'), { status: 429, headers: { 'retry-after': '5' } });
+      });
+    await using server = app.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const ask = async (): Promise<number> =>
+      (await fetch(`http://127.0.0.1:${Object(server.address()).port}`, POST)).status;
+    expect([await ask(), await ask(), charges]).toEqual([429, 429, expected]);
+    server.closeAllConnections();
+  },
+);
 
 test.each([
   [200, { 'content-encoding': 'gzip' }],
   [503, {}],
-])('an answer %i of Hono with %j that is shorter than it says has broken off', async (status, coding) => {
-  await using shared = memory();
-  const headers = { ...coding, 'content-length': '900' };
-  const app = new Hono().use(idempotency(shared, { keepsAll: true }));
-  app.post('/', () => new Response(gzipSync('rows'), { status, headers }));
-  await app.request('/', POST);
-  expect((await app.request('/', POST)).status).toBe(500);
-});
+])(
+  'a Hono response %i with %j that is shorter than its Content-Length counts as interrupted',
+  async (status, coding) => {
+    await using shared = memory();
+    const headers = { ...coding, 'content-length': '900' };
+    const app = new Hono().use(idempotency(shared, { keepsAll: true }));
+    app.post('/', () => new Response(gzipSync('rows'), { status, headers }));
+    await app.request('/', POST);
+    expect((await app.request('/', POST)).status).toBe(500);
+  },
+);
 
-test('Fastify heeds a sender that its options inherit', async () => {
+test('Fastify uses a sender option that the options object inherits', async () => {
   await using shared = memory();
   class Settings {
     readonly #header = 'user';

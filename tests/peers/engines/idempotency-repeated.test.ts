@@ -1,4 +1,4 @@
-/** What of a repetition is its own: the headers of earlier middleware, and a body that is still to be read. */
+/** The parts of a retry that are not replayed: headers set by earlier middleware, and a body that is still unread. */
 import { once } from 'node:events';
 import { request } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -15,7 +15,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 type Ask = () => Promise<Response>;
 const POST = { method: 'POST', headers: { 'idempotency-key': 'a', connection: 'close' } };
 
-/** Each has middleware that numbers the requests, and a handler that adds a cookie and replaces a header. */
+/** Each app has middleware that numbers the requests, and a handler that adds a cookie and replaces a header. */
 const frameworks: Record<string, (next: () => string) => Promise<Ask>> = {
   async Express(next) {
     const app = express();
@@ -50,7 +50,7 @@ const frameworks: Record<string, (next: () => string) => Promise<Ask>> = {
     app.use((context, go) => {
       const number = next();
       context.header('set-cookie', `csrf=${number}`);
-      // As its own middleware for CORS does.
+      // Hono's own CORS middleware sets headers this way.
       context.res.headers.set('x-request-id', number);
       context.header('cache-control', 'no-store');
       return go();
@@ -66,7 +66,7 @@ const frameworks: Record<string, (next: () => string) => Promise<Ask>> = {
 };
 
 test.each(Object.entries(frameworks))(
-  'with %s a repetition has its own headers of earlier middleware, and the first ones of the handler',
+  'with %s, a replay has fresh headers from earlier middleware and the stored headers from the handler',
   async (_name, serve) => {
     let count = 0;
     const ask = await serve(() => String(++count));
@@ -96,7 +96,7 @@ describe.each(['left to the handler', 'handed on'])('a body that is %s as a stre
     };
   }
 
-  test('is compared, however it is cut', async () => {
+  test('is compared regardless of how it is split into chunks', async () => {
     const ask = await served();
     expect(await ask(['ab', 'c'])).toBe('abc');
     expect([await ask(['a', 'bc']), await ask(['abd']), await ask(['ab']), await ask(['abcd'])]).toEqual([
@@ -107,14 +107,14 @@ describe.each(['left to the handler', 'handed on'])('a body that is %s as a stre
     ]);
   });
 
-  test('is the same form with another boundary', async () => {
+  test('matches the same form with another boundary', async () => {
     const ask = await served(async (stream) => (await buffer(stream)).length);
     expect(await ask(['--one\r\ntea\r\n--o', 'ne--'], 'multipart/form-data; boundary=one')).toBe('19');
     expect(await ask(['--oth', 'er\r\ntea\r\n--other--'], 'multipart/form-data; boundary="other"')).toBe('19');
     expect(await ask(['--one\r\nrum\r\n--one--'], 'multipart/form-data; boundary=one')).toBe(422);
   });
 
-  test('is not compared when nobody has read it', async () => {
+  test('is not compared if it was never read', async () => {
     const ask = await served(async () => 'unread');
     expect([await ask(['a']), await ask(['b'])]).toEqual(['unread', 'unread']);
   });
@@ -164,7 +164,7 @@ test.each<[string, (bytes: Buffer) => object]>([
   ['a file alone', (data) => ({ body: undefined, files: { scan: { name: 'a', size: 2, data } } })],
   ['fields beside the body', (bytes) => ({ files: {}, fields: { amount: String(bytes) } })],
   ['files by field', (data) => ({ files: { size: { name: 'a', size: 2, data } } })],
-])('in Express, what middleware has taken out of a form is compared: %s', async (_what, filesOf) => {
+])('in Express, the parts that middleware has extracted from a form are compared: %s', async (_what, filesOf) => {
   const app = express();
   app.use(async (request, _response, go) => {
     Object.assign(request, { body: {} }, filesOf(await buffer(request)));
@@ -192,31 +192,25 @@ test('in Hono, a form that earlier middleware has read is compared', async () =>
   expect([await ask('20'), await ask('20'), await ask('99')]).toEqual([200, 200, 422]);
 });
 
-test.each(['buffer', 'string'] as const)(
-  'a form that is read as a %s is the same under another boundary',
-  async (as) => {
-    const raw = express().use(
-      express[as === 'buffer' ? 'raw' : 'text']({ type: 'multipart/*' }),
-      idempotency(memory()),
-    );
-    await using server = raw.post('/', (_request, response) => void response.end()).listen(0, '127.0.0.1');
-    await new Promise((resolve) => server.once('listening', resolve));
-    await using app = fastify();
-    app.addContentTypeParser('multipart/form-data', { parseAs: as }, (_request, body, done) => done(null, body));
-    await app.register(idempotency(memory()));
-    await app.post('/', async () => '').listen({ port: 0, host: '127.0.0.1' });
-    for (const { port } of [server.address(), app.server.address()] as AddressInfo[]) {
-      const post = async (amount: string): Promise<number> => {
-        const body = new FormData();
-        body.set('amount', amount);
-        return (await fetch(`http://127.0.0.1:${port}`, { ...POST, body })).status;
-      };
-      expect([await post('20'), await post('20'), await post('21')]).toEqual([200, 200, 422]);
-    }
-  },
-);
+test.each(['buffer', 'string'] as const)('a form that is read as a %s matches with another boundary', async (as) => {
+  const raw = express().use(express[as === 'buffer' ? 'raw' : 'text']({ type: 'multipart/*' }), idempotency(memory()));
+  await using server = raw.post('/', (_request, response) => void response.end()).listen(0, '127.0.0.1');
+  await new Promise((resolve) => server.once('listening', resolve));
+  await using app = fastify();
+  app.addContentTypeParser('multipart/form-data', { parseAs: as }, (_request, body, done) => done(null, body));
+  await app.register(idempotency(memory()));
+  await app.post('/', async () => '').listen({ port: 0, host: '127.0.0.1' });
+  for (const { port } of [server.address(), app.server.address()] as AddressInfo[]) {
+    const post = async (amount: string): Promise<number> => {
+      const body = new FormData();
+      body.set('amount', amount);
+      return (await fetch(`http://127.0.0.1:${port}`, { ...POST, body })).status;
+    };
+    expect([await post('20'), await post('20'), await post('21')]).toEqual([200, 200, 422]);
+  }
+});
 
-test('a value of a form may contain its boundary', async () => {
+test('a form value may contain the boundary', async () => {
   const app = new Hono().use(idempotency(memory())).post('/', (context) => context.text('paid'));
   const headers = { ...POST.headers, 'content-type': 'multipart/form-data; boundary=0' };
   const post = async (amount: number): Promise<number> =>
@@ -233,23 +227,26 @@ test.each<[string, (reply: FastifyReply) => unknown]>([
     'stream',
     (reply) => reply.code(201).headers({ location: '/7', 'content-length': 4 }).send(new Response('paid').body),
   ],
-])('in Fastify, a whole %s that comes after its client has left is the answer', async (_kind, answerOf) => {
-  await using app = fastify();
-  const leaving = new AbortController();
-  await app.register(idempotency(memory()));
-  app.post('/', async (_request, reply) => {
-    await new Promise((resolve) => [reply.raw.once('close', resolve), leaving.abort()]);
-    return answerOf(reply);
-  });
-  const url = await app.listen({ port: 0, host: '127.0.0.1' });
-  await expect(fetch(url, { ...POST, signal: leaving.signal })).rejects.toThrow();
-  const again = (): Promise<unknown> =>
-    fetch(url, POST).then(async (answer) => [answer.status, answer.headers.get('location'), await answer.text()]);
-  await expect.poll(again, { timeout: 20_000 }).toEqual([201, '/7', 'paid']);
-});
+])(
+  'in Fastify, a complete %s that is returned after its client has disconnected is stored',
+  async (_kind, answerOf) => {
+    await using app = fastify();
+    const leaving = new AbortController();
+    await app.register(idempotency(memory()));
+    app.post('/', async (_request, reply) => {
+      await new Promise((resolve) => [reply.raw.once('close', resolve), leaving.abort()]);
+      return answerOf(reply);
+    });
+    const url = await app.listen({ port: 0, host: '127.0.0.1' });
+    await expect(fetch(url, { ...POST, signal: leaving.signal })).rejects.toThrow();
+    const again = (): Promise<unknown> =>
+      fetch(url, POST).then(async (answer) => [answer.status, answer.headers.get('location'), await answer.text()]);
+    await expect.poll(again, { timeout: 20_000 }).toEqual([201, '/7', 'paid']);
+  },
+);
 
 test.each(['throws', 'destroys'])(
-  'in Express, an answer that is being kept arrives though its handler then %s',
+  'in Express, a response that is being stored is delivered even if its handler then %s',
   async (how) => {
     const shared = memory();
     const { records } = shared.backend;
@@ -269,7 +266,7 @@ test.each(['throws', 'destroys'])(
   },
 );
 
-test('what Fastify says in place of a stream that it has cut off is not given as the answer', async () => {
+test('the response that Fastify substitutes for an aborted stream is not replayed', async () => {
   const app = fastify();
   onTestFinished(() => app.close());
   await app.register(idempotency(memory()));
@@ -286,7 +283,7 @@ test('what Fastify says in place of a stream that it has cut off is not given as
   await expect.poll(async () => (await fetch(url, post)).status, { timeout: 30_000 }).toBe(500);
 });
 
-test('in Hono, an answer that had to be read whole is no longer said to come in chunks', async () => {
+test('in Hono, a response that had to be buffered loses its chunked Transfer-Encoding', async () => {
   const app = new Hono().use(idempotency(memory())).post('/', () => {
     const answer = new Response('paid', { headers: { 'transfer-encoding': 'chunked' } });
     return Object.assign(answer, { clone: () => answer });
@@ -296,7 +293,7 @@ test('in Hono, an answer that had to be read whole is no longer said to come in 
 });
 
 test.each([{}, { 'idempotency-key': { type: 'integer' } }])(
-  'in Fastify, the key outlasts a schema for the headers %j',
+  'in Fastify, the key survives the header schema %j',
   async (properties) => {
     await using app = fastify();
     let paid = 0;
@@ -314,10 +311,10 @@ test.each([{}, { 'idempotency-key': { type: 'integer' } }])(
 test.each([
   ['10', 500],
   ['4', 200],
-])('in Hono, four bytes with a Content-Length of %s are repeated as %i', async (length, status) => {
+])('in Hono, four bytes with a Content-Length of %s are replayed as %i', async (length, status) => {
   const leaving = new AbortController();
   const app = new Hono().use(idempotency(memory())).post('/', ({ req }) => {
-    // Its length counts, not that the handler knows of this.
+    // The length decides, even though the handler has looked at the abort signal.
     if (!req.raw.signal.aborted && status === 200) leaving.abort();
     const body = Readable.toWeb(Readable.from([Buffer.from('pa'), Buffer.from('id')]));
     return new Response(body as ReadableStream, { headers: { 'content-length': length } });
@@ -326,7 +323,7 @@ test.each([
   expect((await app.request('/', POST)).status).toBe(status);
 });
 
-test('in Express, a 503 that is given as text is not kept either', async () => {
+test('in Express, a status of 503 is not stored even when passed as a string', async () => {
   const statuses = ['503', '200'];
   const app = express().use(idempotency(memory()));
   app.post('/', (_request, response) => void response.writeHead(statuses.shift() as never).end());
@@ -336,7 +333,7 @@ test('in Express, a 503 that is given as text is not kept either', async () => {
   expect([await post(), await post()]).toEqual([503, 200]);
 });
 
-test('in Fastify, a stream that comes after its client has left, and is shorter than it says, has broken off', async () => {
+test('in Fastify, a stream returned after its client has disconnected counts as interrupted if it is shorter than declared', async () => {
   await using app = fastify();
   const leaving = new AbortController();
   await app.register(idempotency(memory()));

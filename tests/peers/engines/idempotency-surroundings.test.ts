@@ -1,4 +1,4 @@
-/** Requests at a deployment, and without a server. */
+/** Requests during a shutdown, and requests in a serverless environment. */
 import { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { idempotency } from '@quorate/engines';
@@ -6,21 +6,21 @@ import { memory } from '@quorate/engines/memory';
 import { Hono } from 'hono';
 import { expect, test } from 'vitest';
 
-test('the 503 of a request that is turned away at the end does not become that of one which has paid', async () => {
+test('the 503 for a request rejected during shutdown is not reused for a request that has paid', async () => {
   const shared = memory();
   const post = async (key: string): Promise<number> =>
     (await app.request('/', { method: 'POST', headers: { 'idempotency-key': key } })).status;
-  let turnedAway: number | undefined;
+  let rejected: number | undefined;
   const app = new Hono().use(idempotency(shared)).post('/', async (c) => {
     void shared.close();
-    turnedAway = await post('second');
+    rejected = await post('second');
     return shared.lock('stock').run(() => c.text('done'));
   });
   app.onError((error, c) => c.text('failed', 'status' in error ? 503 : 500));
-  expect([await post('first'), turnedAway]).toEqual([500, 503]);
+  expect([await post('first'), rejected]).toEqual([500, 503]);
 });
 
-test('a request with a socket that is made up, as for a serverless function, reaches its handler', async () => {
+test('a request with a fake socket, as in a serverless function, reaches its handler', async () => {
   const request = Object.assign(new IncomingMessage({ readable: false } as Socket), {
     method: 'POST',
     headers: { 'idempotency-key': 'k' },

@@ -15,8 +15,8 @@ afterEach(async () => {
   for (const close of open.splice(0)) await close();
 });
 
-describe('a request that is never answered', () => {
-  /** Of the last response. Its handler has not listened for it. */
+describe('a request without a complete response', () => {
+  /** Resolves when the last response closes. The handler itself does not listen for that event. */
   let closed: Promise<unknown>;
   const served = async (handle: (response: ServerResponse, count: number) => void): Promise<string> => {
     const answering = idempotency(memory());
@@ -31,7 +31,7 @@ describe('a request that is never answered', () => {
   };
   const headers = { 'idempotency-key': 'a', connection: 'close' };
 
-  test('is not carried out again: it had paid before the file for its answer turned out to be missing', async () => {
+  test('is not executed again if it paid before the file for its response turned out to be missing', async () => {
     let paid = 0;
     const url = await served((response) => {
       paid += 1;
@@ -47,9 +47,9 @@ describe('a request that is never answered', () => {
   });
 
   test.each<[string, (response: ServerResponse) => void]>([
-    ['has destroyed the response', (response) => void response.destroy()],
-    ['has failed, for which Express cuts the connection', (response) => void response.req.socket.destroy()],
-  ])('is not carried out again when its answer had begun before its handler %s', async (_how, fail) => {
+    ['destroyed the response', (response) => void response.destroy()],
+    ['failed, which makes Express close the connection', (response) => void response.req.socket.destroy()],
+  ])('is not executed again if its response had started before its handler %s', async (_how, fail) => {
     let count = 0;
     const url = await served((response, times) => {
       count = times;
@@ -65,7 +65,7 @@ describe('a request that is never answered', () => {
     ]);
   });
 
-  test('is not carried out again: its client had gone, and its handler gave the answer to nobody', async () => {
+  test('is not executed again if its client disconnected and its handler never ended the response', async () => {
     let begun = (): void => {};
     const url = await served((response, count) => void (count === 1 ? begun() : response.end(`${count}`)));
     const client = new AbortController();
@@ -82,8 +82,8 @@ describe('a request that is never answered', () => {
     expect([answer.status, await answer.json()]).toMatchObject([500, { title: 'The first request was interrupted' }]);
   });
 
-  /** Leaves once the first part has come, and asks again when the server has seen that. */
-  async function askedAgain(handle: (response: ServerResponse) => void): Promise<Response> {
+  /** Disconnects after the first chunk, and retries once the server has noticed. */
+  async function retried(handle: (response: ServerResponse) => void): Promise<Response> {
     const url = await served(handle);
     const client = new AbortController();
     await fetch(url, { method: 'POST', headers, signal: client.signal });
@@ -93,8 +93,8 @@ describe('a request that is never answered', () => {
     return fetch(url, { method: 'POST', headers });
   }
 
-  test('is whole when its client left with the last of the bytes that it was told', async () => {
-    const again = await askedAgain((response) => {
+  test('counts as complete if its client disconnected after the last declared byte', async () => {
+    const again = await retried((response) => {
       const file = new PassThrough();
       file.pipe(response.setHeader('content-length', 4));
       file.write('paid');
@@ -106,12 +106,12 @@ describe('a request that is never answered', () => {
     [200, 500],
     [201, 201],
     [204, 204],
-  ])('that is ended with %d and nothing else when its client has left is repeated as %d', async (status, repeated) => {
+  ])('that ends with an empty %d after its client has disconnected is replayed as %d', async (status, repeated) => {
     const client = new AbortController();
     const url = await served((response) => {
       response.statusCode = status;
       response.on('close', () => {
-        // As express-session does.
+        // Imitate express-session.
         if (status === 204) response.write('');
         response.end();
       });
@@ -127,15 +127,15 @@ describe('a request that is never answered', () => {
     ['stands still', 500, (response) => void Readable.from(['pa', 'i', 'd']).pipe(response)],
     ['is destroyed, as by sendFile', 500, (response) => void new PassThrough().destroy().pipe(response)],
     [
-      'has all that it said in one piece',
+      'delivers all declared bytes in one chunk',
       200,
       (response) => void new PassThrough().end('paid').pipe(response.setHeader('content-length', 4)),
     ],
   ])(
-    'is not left in progress by a stream that is piped after its client has left, and %s',
+    'is not left in progress by a stream that is piped after its client has disconnected, and %s',
     async (_how, status, pipe) => {
       const client = new AbortController();
-      // Not to be collected.
+      // Keep references, so that the responses are not garbage-collected.
       const kept: ServerResponse[] = [];
       const url = await served((response) => {
         kept.push(response);
@@ -150,7 +150,7 @@ describe('a request that is never answered', () => {
     },
   );
 
-  /** The client leaves while the second is waited for. */
+  /** Writes three rows. The client disconnects before the second. */
   async function writeRows(response: ServerResponse, hasLeft: () => boolean): Promise<void> {
     response.write('first,');
     await closed;
@@ -159,14 +159,14 @@ describe('a request that is never answered', () => {
   }
 
   test.each<[string, (response: ServerResponse) => void]>([
-    ['its handler stopped for that', (response) => void response.on('close', () => response.end())],
-    ['a stream stopped for that', (response) => void new PassThrough().pipe(response)],
+    ['its handler stopped as a result', (response) => void response.on('close', () => response.end())],
+    ['a stream stopped as a result', (response) => void new PassThrough().pipe(response)],
     ['a write failed', (response) => void closed.then(() => response.write('id', () => response.end()))],
-    ['its handler said so', (response) => void response.on('close', () => response.end('stopped'))],
-    ['its handler asked the response', (response) => void writeRows(response, () => response.destroyed)],
-    ['its handler asked the socket', (response) => void writeRows(response, () => response.req.socket.destroyed)],
-  ])('has broken off when its client left in the middle, and %s', async (_how, handle) => {
-    const again = await askedAgain((response) => {
+    ['its handler wrote a final message', (response) => void response.on('close', () => response.end('stopped'))],
+    ['its handler checked the response', (response) => void writeRows(response, () => response.destroyed)],
+    ['its handler checked the socket', (response) => void writeRows(response, () => response.req.socket.destroyed)],
+  ])('counts as interrupted if its client disconnected midway, and %s', async (_how, handle) => {
+    const again = await retried((response) => {
       response.write('pa');
       handle(response);
     });
@@ -176,27 +176,27 @@ describe('a request that is never answered', () => {
     ]);
   });
 
-  test('has broken off when its handler stopped before the first piece', async () => {
-    const again = await askedAgain((response) => response.on('close', () => response.end()).flushHeaders());
+  test('counts as interrupted if its handler stopped before the first chunk', async () => {
+    const again = await retried((response) => response.on('close', () => response.end()).flushHeaders());
     expect(again.status).toBe(500);
   });
 
-  test('is answered in full when its handler went on after its client had left in the middle', async () => {
-    const again = await askedAgain((response) => void writeRows(response, () => false));
+  test('is replayed in full if its handler continued after its client disconnected midway', async () => {
+    const again = await retried((response) => void writeRows(response, () => false));
     expect([again.status, await again.text()]).toEqual([200, 'first,second,third']);
   });
 
-  test('has broken off when its answer was shorter than it said', async () => {
+  test('counts as interrupted if its response was shorter than its Content-Length', async () => {
     const url = await served((response) => void response.writeHead(200, { 'content-length': 4 }).end('pa'));
     await expect(fetch(url, { method: 'POST', headers }).then((answer) => answer.text())).rejects.toThrow();
     expect((await fetch(url, { method: 'POST', headers })).status).toBe(500);
   });
 
   test.each<[string, (response: ServerResponse) => void]>([
-    ['a body that is no text', (response) => void response.end({ paid: true })],
-    ['an encoding that there is not', (response) => void response.end('paid', 'morse' as never)],
-    ['a status that there is not', (response) => void Object.assign(response, { statusCode: 42 }).end('paid')],
-  ])('can still be answered with an error after its handler tried %s', async (_what, mistake) => {
+    ['a body of an invalid type', (response) => void response.end({ paid: true })],
+    ['an unknown encoding', (response) => void response.end('paid', 'morse' as never)],
+    ['an invalid status code', (response) => void Object.assign(response, { statusCode: 42 }).end('paid')],
+  ])('can still get an error response after its handler tried %s', async (_what, mistake) => {
     const url = await served((response) => {
       try {
         mistake(response);
@@ -210,7 +210,7 @@ describe('a request that is never answered', () => {
     }
   });
 
-  test('is not carried out a second time while its handler still works, though its client has gone', async () => {
+  test('is not executed again while its handler is still running, even if its client has disconnected', async () => {
     let finish = (): void => {};
     let begun = (): void => {};
     const url = await served((response, count) => {

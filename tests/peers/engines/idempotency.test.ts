@@ -15,7 +15,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 interface Payment {
   readonly amount: number;
 }
-/** What the handler does, in each of the frameworks. Gives the status, and the number of the payment. */
+/** The handler's work, shared by all frameworks. Returns the status and the payment's number. */
 type Pay = (payment: Payment) => Promise<readonly [status: number, id: number]>;
 type Ask = (
   path: string,
@@ -90,7 +90,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     };
   }
 
-  test('a key is the same with parameters, and when its header is there twice', async () => {
+  test('a key is the same with parameters, and when its header is sent twice', async () => {
     let paid = 0;
     const ask = await served({}, async () => [201, ++paid]);
     for (const key of ['"k"', '"k", "k"', 'k,"k"', '"k";attempt=3', '"k", "k";attempt=2'])
@@ -98,7 +98,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect(paid).toBe(1);
   });
 
-  test('a repeated request gets the first answer, and is not carried out again', async () => {
+  test('a retry gets the first response, and is not executed again', async () => {
     let paid = 0;
     const ask = await served({}, async () => [201, ++paid]);
     const [first, second, other] = [await ask('a'), await ask('"a"'), await ask('b')];
@@ -127,7 +127,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([statuses, paid]).toEqual([[201, 422, 201], 1]);
   });
 
-  test('409 while the first is in progress, 422 for another body', async () => {
+  test('responds 409 while the first request is in progress, and 422 to a different body', async () => {
     let finish = (): void => {};
     const finished = new Promise<void>((resolve) => {
       finish = resolve;
@@ -151,7 +151,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([other.status, await other.json()]).toMatchObject([422, { detail: 'Use a new key for each request.' }]);
   });
 
-  test('400 without a key where one is required; elsewhere, and for GET, it is none of its business', async () => {
+  test('responds 400 if a required key is missing, and otherwise ignores GET and requests without a key', async () => {
     const ask = await serve(memory(), { required: true }, async () => [201, 1]);
     const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"amount":5}' };
     expect((await ask('/payments', post)).status).toBe(400);
@@ -161,7 +161,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([(await free()).status, (await free()).status, paid]).toEqual([201, 201, 2]);
   });
 
-  test('a 503 says that nothing was done, and a 500 does not', async () => {
+  test('a 503 allows the request to be executed again, but a 500 does not', async () => {
     let asked = 0;
     const ask = await served({}, async () => [asked++ === 0 ? 503 : 500, asked]);
     expect([(await ask('a')).status, (await ask('a')).status, (await ask('a')).status, asked]).toEqual([
@@ -169,7 +169,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     ]);
   });
 
-  test('who asks is found out in its time, and must be found out', async () => {
+  test('the sender may be resolved asynchronously, and a missing sender is an error', async () => {
     let paid = 0;
     const senders = ['ann', 'bob', undefined, 'ann'];
     const ask = await served({ sender: async () => senders.shift()! }, async () => [201, ++paid]);
@@ -178,14 +178,14 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([await answers[3]!.json(), paid]).toEqual([{ id: 1 }, 2]);
   });
 
-  test('a sender that is an object, whose fields may change, is one warning', async () => {
+  test('a sender that is an object, whose fields may change, causes one warning', async () => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const ask = await served({ sender: () => ({ id: 1 }) as never }, async () => [201, 1]);
     await Promise.all([ask('a'), ask('b')]);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('return its id'), { code: 'QUORATE_IDEMPOTENCY' }]]);
   });
 
-  test('503 when the engine does not answer: nothing was done', async () => {
+  test('responds 503 without running the handler when the engine is unavailable', async () => {
     const shared = memory();
     const { get } = shared.backend.records;
     shared.backend.records.get = () => Promise.reject(new EngineError('unavailable', 'away'));
@@ -199,7 +199,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect((await ask('/payments', post)).status).toBe(201);
   });
 
-  test('what was carried out is not carried out again because its answer was too large to be kept', async () => {
+  test('a request is not executed again because its response was too large to store', async () => {
     const shared = memory();
     const { records } = shared.backend;
     const { put } = records;
@@ -216,7 +216,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([answers.map(({ status }) => status), paid]).toEqual([[201, 500], 1]);
   });
 
-  test('500 after the process of the first has vanished, and its answer should that still come', async () => {
+  test("responds 500 after the first request's process has vanished, and replays its response if that still arrives", async () => {
     const engine = memory().backend;
     const link = new PortLink();
     const env = createNodeEnv({ log: { level: 'silent' } });
@@ -245,7 +245,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect(paid).toBe(1);
   });
 
-  test('a key of 255 characters will do, however many bytes they take', async () => {
+  test('accepts a key of 255 characters, whatever their size in bytes', async () => {
     let paid = 0;
     const ask = await served({}, async () => [201, ++paid]);
     const [key, other] = ['ä'.repeat(255), `${'ä'.repeat(254)}b`];
@@ -253,7 +253,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect(await Promise.all(ids)).toEqual([{ id: 1 }, { id: 2 }, { id: 1 }]);
   });
 
-  test('the keys of two senders are two keys', async () => {
+  test('equal keys of different senders are independent', async () => {
     let paid = 0;
     const senders = ['ann', 'bob', 'ann'];
     const ask = await served({ sender: () => senders.shift()! }, async () => [201, ++paid]);
@@ -262,7 +262,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
   });
 });
 
-test('Express without a parser before it is told so, since another body could not be noticed', async () => {
+test('Express without an earlier body parser gets an error, because a different body could not be detected', async () => {
   const app = express();
   app.use(idempotency(memory()));
   app.use(
@@ -283,7 +283,7 @@ test('Express without a parser before it is told so, since another body could no
 test.each([
   ['trailer', 'x-sum'],
   ['transfer-encoding', 'chunked'],
-])('an answer with %s gets no length besides', async (name, value) => {
+])('a response with %s gets no additional Content-Length', async (name, value) => {
   const answering = idempotency(memory());
   const server = createServer(
     (request, response) => void answering(request, response, () => response.setHeader(name, value).end('paid')),
@@ -296,11 +296,11 @@ test.each([
   expect([await ask(), await ask()]).toEqual(['paid', 'paid']);
 });
 
-test('keepMs is refused at the start by an engine that removes nothing', () => {
+test('keepMs is rejected at setup if the engine cannot expire records', () => {
   expect(() => idempotency(consul({ endpoints: ['127.0.0.1:1'] }), { keepMs: 1000 })).toThrow('remove keepMs');
 });
 
-test("headers that Node.js's own writeHead gets belong to the answer", async () => {
+test("headers passed to Node.js's writeHead are stored with the response", async () => {
   const answering = idempotency(memory());
   const server = createServer(
     (request, response) =>
@@ -320,7 +320,7 @@ test("headers that Node.js's own writeHead gets belong to the answer", async () 
 
 const POST = { method: 'POST', headers: { 'idempotency-key': 'a' } } as const;
 
-test('what others do to an answer on its way is not kept, and is done again', async () => {
+test('changes that other middleware makes to an outgoing response are not stored, and are applied again', async () => {
   const answering = idempotency(memory());
   const server = createServer((request, response) => {
     const { write, writeHead } = response;
@@ -359,11 +359,11 @@ describe('Fastify', () => {
   };
 
   test.each<[string, number, string, RouteHandlerMethod]>([
-    ['which it writes itself', 200, 'paid', (_request, reply) => void reply.hijack().raw.end('paid')],
+    ['that the handler writes itself', 200, 'paid', (_request, reply) => void reply.hijack().raw.end('paid')],
     ['of another page', 404, 'nothing is here', (_request, reply) => void reply.callNotFound()],
     ['as a Response', 201, 'paid', async () => new Response('paid', { status: 201 })],
     ['as a stream', 200, 'paid', async () => Readable.from(['pa', 'id'])],
-  ])('keeps an answer %s', async (_what, status, body, handler) => {
+  ])('stores a response %s', async (_what, status, body, handler) => {
     let count = 0;
     const app = await served((routes) => {
       routes.setNotFoundHandler((_request, reply) => reply.code(404).send('nothing is here'));
@@ -380,9 +380,9 @@ describe('Fastify', () => {
   });
 
   test.each([
-    ['before a Response began', true],
+    ['before a Response started', true],
     ['in the middle of a Response', false],
-  ])('keeps no part of an answer as all of it when the client left %s', async (_when, isEarly) => {
+  ])('does not store a partial response as complete if the client disconnected %s', async (_when, isEarly) => {
     const client = new AbortController();
     let cancel = (): void => {};
     const cancelled = new Promise<void>((resolve) => {
@@ -406,9 +406,9 @@ describe('Fastify', () => {
   });
 });
 
-test('Fastify knows a form again whose parts speak of one another', async () => {
+test('Fastify recognises a form whose parts have circular references', async () => {
   const app = fastify();
-  // As `@fastify/multipart` leaves it with `attachFieldsToBody`.
+  // Imitate `@fastify/multipart` with `attachFieldsToBody`.
   app.addContentTypeParser('multipart/form-data', { parseAs: 'string' }, async (_request: unknown, value: string) => {
     const fields: Record<string, object> = {};
     fields['name'] = { type: 'field', value, fields };
@@ -429,7 +429,7 @@ describe('Hono', () => {
   const served = (handler: Handler): Hono => {
     const app = new Hono();
     const shared = memory();
-    // For all, and once more for some of it.
+    // Registered twice: for all routes, and again for one of them.
     app.use(idempotency(shared));
     app.use('/', idempotency(shared, { required: true }));
     app.onError((error, context) => context.text(error.message, 500));
@@ -437,12 +437,12 @@ describe('Hono', () => {
     return app;
   };
 
-  test('leaves the body to handlers that hand the raw request on', async () => {
+  test('leaves the body readable for handlers that use the raw request', async () => {
     const app = served(async (context) => context.text(await context.req.raw.text()));
     for (const _ of [1, 2]) expect(await (await app.request('/', { ...POST, body: 'hello' })).text()).toBe('hello');
   });
 
-  test('knows a form again, which comes with another boundary each time', async () => {
+  test('recognises a form although its boundary changes with each request', async () => {
     const app = served(async (context) => context.json(await context.req.parseBody()));
     const statuses: number[] = [];
     for (const name of ['ann', 'ann', 'bob']) {
@@ -454,10 +454,13 @@ describe('Hono', () => {
   });
 
   test.each<[string, Handler]>([
-    ['breaks off', () => new Response(new ReadableStream({ start: (stream) => stream.error(new Error('no paper')) }))],
+    [
+      'fails midway',
+      () => new Response(new ReadableStream({ start: (stream) => stream.error(new Error('no paper')) })),
+    ],
     ['is missing', (() => {}) as never],
-    ['its handler throws, though it is no Error', () => Promise.reject('no paper')],
-  ])('does not carry out again what has an answer that %s', async (_what, handler) => {
+    ['is replaced by a thrown value that is not an Error', () => Promise.reject('no paper')],
+  ])('does not execute a request again whose response %s', async (_what, handler) => {
     let count = 0;
     const app = served((context, next) => {
       count += 1;

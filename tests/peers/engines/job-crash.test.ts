@@ -11,7 +11,7 @@ if (programs === undefined) console.log('skipped: PostgreSQL is not installed (D
 const EVERY_MS = 500;
 const KILLS = 4;
 
-/** One machine of an application: it runs a report for every half second, and each takes a moment. */
+/** One instance of an application. It runs a short report job every half second. */
 const PROGRAM = `
   import pg from 'pg';
   import { setTimeout } from 'node:timers/promises';
@@ -48,7 +48,7 @@ describe.skipIf(programs === undefined)('a job on PostgreSQL', () => {
     await server?.stop();
   });
 
-  test('whose machines are killed in the middle of it leaves out nothing, and writes each report once', async () => {
+  test('skips no run and writes each report once when its processes are killed mid-run', async () => {
     const { postgres } = await import('@quorate/engines/postgres');
     await postgres(pool).prepare();
     for (let i = 0; i < 3; i++) start();
@@ -65,7 +65,7 @@ describe.skipIf(programs === undefined)('a job on PostgreSQL', () => {
       killed += 1;
       start();
     }
-    // Until the reports of a second after the last one was killed are there.
+    // Wait until the reports reach one second past the last kill.
     const target = Number((await last())!.at) + 1000;
     const done = async (): Promise<number[]> =>
       (await pool.query('select at from done order by at')).rows.map(({ at }) => Number(at));

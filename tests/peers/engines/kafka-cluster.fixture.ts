@@ -5,44 +5,45 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { foldersOnPath, program } from '../own-server.fixture.ts';
 
-/** What a consumer has read. */
+/** A record that the consumer has read. */
 export interface KafkaRecord {
   readonly partition: number;
   readonly offset: number;
   readonly key: string;
   readonly payload: string;
-  /** Names and values by turns. */
+  /** Alternating names and values. */
   readonly headers: readonly string[];
 }
 
-/** `kcat`, with the library that it is installed with. */
+/** Finds `kcat`, which by default uses the librdkafka that it was installed with. */
 export const kcat = (): string | undefined => program('kcat') ?? program('kafkacat');
 
 /**
- * Where a newer librdkafka is, besides: conda-forge has one. Debian's speaks the protocol of Kafka 2 only, which `@platformatic/kafka` does not.
+ * Finds the directory of a newer librdkafka, such as conda-forge's. Debian's supports only the Kafka 2 protocol, which
+ * `@platformatic/kafka` does not.
  */
 export const newerLibrary = (): string | undefined =>
   foldersOnPath()
     .map((folder) => join(folder, '../lib'))
     .find((folder) => existsSync(join(folder, 'librdkafka.so.1')));
 
-/** Kafka's protocol, spoken by the brokers that librdkafka has for tests: three of them in one process, which reads one topic of four partitions as well. */
+/** Three of librdkafka's mock brokers in one process, which also consumes one topic with four partitions. */
 export class KafkaCluster {
   readonly brokers: readonly string[];
   readonly records: KafkaRecord[] = [];
   readonly #process: ChildProcess;
-  readonly #greeter: Server;
+  readonly #proxy: Server;
   #versions: readonly Versions[] = [];
-  #heard: () => void = () => {};
+  #onRecord: () => void = () => {};
 
   private constructor(process: ChildProcess, brokers: readonly string[]) {
     this.#process = process;
     this.brokers = brokers;
-    this.#greeter = createServer((client) => this.#greet(client));
+    this.#proxy = createServer((client) => this.#serve(client));
   }
 
   static async start(path: string, topic: string, library?: string): Promise<KafkaCluster> {
-    // The name of a broker must be given, and is not looked at.
+    // `kcat` requires a broker name, but ignores it with mock brokers.
     const options = ['-b', 'none', '-X', 'test.mock.num.brokers=3', '-X', 'allow.auto.create.topics=true'];
     const env = library === undefined ? process.env : { ...process.env, LD_LIBRARY_PATH: library };
     const flags = [...options, '-d', 'mock', '-C', '-t', topic, '-J', '-u', '-E'];
@@ -58,32 +59,34 @@ export class KafkaCluster {
     const cluster = new KafkaCluster(child, brokers);
     createInterface(child.stdout).on('line', (line) => {
       cluster.records.push(JSON.parse(line));
-      cluster.#heard();
+      cluster.#onRecord();
     });
     cluster.#versions = await cluster.#askVersions();
-    await new Promise<void>((resolve) => cluster.#greeter.listen(0, '127.0.0.1', resolve));
+    await new Promise<void>((resolve) => cluster.#proxy.listen(0, '127.0.0.1', resolve));
     return cluster;
   }
 
-  /** Resolves once that many have been read. */
+  /** Resolves once `count` records have been consumed. */
   async read(count: number): Promise<readonly KafkaRecord[]> {
-    while (this.records.length < count) await new Promise<void>((resolve) => (this.#heard = resolve));
+    while (this.records.length < count) await new Promise<void>((resolve) => (this.#onRecord = resolve));
     return this.records;
   }
 
   /**
-   * The address of one that can be asked for versions of the protocol as clients do today. These brokers know that question up to its version 2, and a client that
-   * asks in version 3 only goes away. All other addresses it learns from there.
+   * The address of a bootstrap proxy that supports version 3 of the ApiVersions request.
+   *
+   * The mock brokers support it only up to version 2, and a client that sends only version 3 disconnects. The client
+   * learns the other addresses through the proxy.
    */
-  get greeter(): string {
-    return `127.0.0.1:${(this.#greeter.address() as { port: number }).port}`;
+  get bootstrapAddress(): string {
+    return `127.0.0.1:${(this.#proxy.address() as { port: number }).port}`;
   }
 
   async stop(): Promise<void> {
     const gone = new Promise((resolve) => this.#process.once('exit', resolve));
     this.#process.kill('SIGKILL');
     await gone;
-    await new Promise((resolve) => this.#greeter.close(resolve));
+    await new Promise((resolve) => this.#proxy.close(resolve));
   }
 
   #dial(): Socket {
@@ -93,33 +96,35 @@ export class KafkaCluster {
 
   async #askVersions(): Promise<Versions[]> {
     const socket = this.#dial();
-    // The size, the question in version 0, a number to know the answer by, and no name of a client.
+    // The size, ApiVersions version 0, a correlation ID, and a null client ID.
     socket.write(Buffer.from([0, 0, 0, 10, 0, API_VERSIONS, 0, 0, 0, 0, 0, 1, 0xff, 0xff]));
     for await (const answer of framesOf(socket)) {
       const count = answer.readInt32BE(10);
       return Array.from({ length: count }, (_, i) => answer.subarray(14 + 6 * i, 20 + 6 * i));
     }
-    throw new Error('a broker did not say what it speaks');
+    throw new Error('a broker did not respond to the ApiVersions request');
   }
 
-  async #greet(client: Socket): Promise<void> {
+  async #serve(client: Socket): Promise<void> {
     const broker = this.#dial();
     client.on('error', () => {}).on('close', () => broker.destroy());
     broker.on('close', () => client.destroy()).pipe(client);
     for await (const request of framesOf(client)) {
       if (request.readInt16BE(4) !== API_VERSIONS) broker.write(request);
-      else client.write(versionsAnswer(request.subarray(8, 12), this.#versions));
+      else client.write(versionsResponse(request.subarray(8, 12), this.#versions));
     }
   }
 }
 
 const API_VERSIONS = 18;
 
-/** A kind of request, the first and the last version of it: six bytes. */
+/** Six bytes: an API key with its minimum and maximum version. */
 type Versions = Buffer;
 
-/** In version 3: with a short count, and no tagged fields after each and at the end. */
-function versionsAnswer(correlation: Buffer, versions: readonly Versions[]): Buffer {
+/**
+ * Encodes a version 3 ApiVersions response: a compact array, with empty tagged fields after each item and at the end.
+ */
+function versionsResponse(correlation: Buffer, versions: readonly Versions[]): Buffer {
   const none = Buffer.from([0]);
   const noError = Buffer.from([0, 0]);
   const noDelay = Buffer.alloc(4);
@@ -130,7 +135,7 @@ function versionsAnswer(correlation: Buffer, versions: readonly Versions[]): Buf
   return Buffer.concat([size, ...body]);
 }
 
-/** Each with the four bytes of its size. */
+/** Yields each frame, including its four-byte size prefix. */
 async function* framesOf(socket: Socket): AsyncGenerator<Buffer> {
   let rest = Buffer.alloc(0);
   try {
@@ -143,6 +148,6 @@ async function* framesOf(socket: Socket): AsyncGenerator<Buffer> {
       }
     }
   } catch {
-    // The other side has gone.
+    // The peer has disconnected.
   }
 }

@@ -10,11 +10,11 @@ const path = kcat();
 const library = newerLibrary();
 if (path === undefined) console.log('skipped: kcat is not installed (Debian: kcat)');
 else if (library === undefined)
-  console.log('skipped for @platformatic/kafka: there is no newer librdkafka than Debian’s (conda-forge: librdkafka)');
+  console.log('skipped for @platformatic/kafka: it needs a newer librdkafka than Debian’s (conda-forge: librdkafka)');
 
 const TOPIC = 'orders';
 const KEYS = ['21', 'foobar', 'ü', 'customer 7', ''];
-const EACH = 20;
+const MESSAGES_PER_KEY = 20;
 
 let cluster: KafkaCluster | undefined;
 afterEach(async () => {
@@ -22,11 +22,11 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-/** Sends messages of several keys by turns, and compares what a consumer reads. */
+/** Sends interleaved messages for several keys, and checks what the consumer reads. */
 async function relayed(producer: KafkaProducer | KafkaJsProducer): Promise<void> {
   const shared = memory();
   const outbox = shared.outbox<{ n: number }>();
-  const numbers = Array.from({ length: EACH }, (_, n) => n);
+  const numbers = Array.from({ length: MESSAGES_PER_KEY }, (_, n) => n);
   const messages = numbers.flatMap((n) => KEYS.map((key) => ({ key, body: { n } })));
   await outbox.send(undefined, ...messages);
   const relaying = outbox.relay(kafkaTarget(producer, { topic: TOPIC }));
@@ -44,7 +44,7 @@ async function relayed(producer: KafkaProducer | KafkaJsProducer): Promise<void>
 }
 
 describe.skipIf(path === undefined)('Kafka', () => {
-  test('gets the messages of an outbox in the order of each key, where Java puts them, by KafkaJS', async () => {
+  test('with KafkaJS: outbox messages arrive in order per key, in the partitions that the Java client would choose', async () => {
     cluster = await KafkaCluster.start(path!, TOPIC);
     const kafka = new Kafka({ brokers: [...cluster.brokers], logLevel: logLevel.NOTHING });
     const producer = kafka.producer();
@@ -53,24 +53,35 @@ describe.skipIf(path === undefined)('Kafka', () => {
     await producer.disconnect();
   });
 
-  test.skipIf(library === undefined)('with @platformatic/kafka: the same', async () => {
-    cluster = await KafkaCluster.start(path!, TOPIC, library);
-    const producer = new Producer({
-      clientId: 'outbox',
-      bootstrapBrokers: [cluster.greeter],
-      serializers: stringSerializers,
-    });
-    await relayed(producer);
-    await producer.close();
-  });
+  test.skipIf(library === undefined)(
+    'with @platformatic/kafka: outbox messages arrive in order per key, in the same partitions',
+    async () => {
+      cluster = await KafkaCluster.start(path!, TOPIC, library);
+      const producer = new Producer({
+        clientId: 'outbox',
+        bootstrapBrokers: [cluster.bootstrapAddress],
+        serializers: stringSerializers,
+      });
+      await relayed(producer);
+      await producer.close();
+    },
+  );
 
-  test.skipIf(library === undefined)('with @platformatic/kafka: a producer that takes no text is told of', async () => {
-    cluster = await KafkaCluster.start(path!, TOPIC, library);
-    const options = { clientId: 'outbox', bootstrapBrokers: [cluster.greeter], retries: 0, autocreateTopics: true };
-    const producer = new Producer(options);
-    const deliver = kafkaTarget(producer as unknown as KafkaProducer, { topic: TOPIC });
-    const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
-    await expect(deliver(delivery)).rejects.toThrow('with { serializers: stringSerializers }');
-    await producer.close();
-  });
+  test.skipIf(library === undefined)(
+    'with @platformatic/kafka: a producer that cannot serialise strings is reported',
+    async () => {
+      cluster = await KafkaCluster.start(path!, TOPIC, library);
+      const options = {
+        clientId: 'outbox',
+        bootstrapBrokers: [cluster.bootstrapAddress],
+        retries: 0,
+        autocreateTopics: true,
+      };
+      const producer = new Producer(options);
+      const deliver = kafkaTarget(producer as unknown as KafkaProducer, { topic: TOPIC });
+      const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
+      await expect(deliver(delivery)).rejects.toThrow('with { serializers: stringSerializers }');
+      await producer.close();
+    },
+  );
 });

@@ -22,35 +22,35 @@ const limited = () => memory().limit('calls', { max: 2, windowMs: 300 });
 
 test.each<[string, (limit: ReturnType<typeof limited>) => () => Promise<string>]>([
   [
-    'the fetch of Node.js',
+    "Node.js's fetch",
     (limit) => {
       const calls: typeof fetch = limitFetch(fetch, limit);
       return async () => (await calls(new Request(url))).text();
     },
   ],
   [
-    'the fetch of undici',
+    "undici's fetch",
     (limit) => {
       const calls = limitFetch(fetchOfUndici, limit);
       return async () => (await calls(url)).text();
     },
   ],
   [
-    'a dispatcher of undici',
+    'an undici dispatcher',
     (limit) => {
       const dispatcher = new Agent().compose(limitDispatch(limit));
       return async () => (await request(url, { dispatcher })).body.text();
     },
   ],
-])('%s keeps to a limit', async (_name, open) => {
+])('%s respects a rate limit', async (_name, open) => {
   asked.length = 0;
   const call = open(limited());
   expect(await Promise.all([1, 2, 3].map(call))).toEqual(['thanks', 'thanks', 'thanks']);
-  // The first may arrive late.
+  // The bound is loose because the first request may arrive late.
   expect(asked[2]! - asked[0]!).toBeGreaterThan(100);
 });
 
-test('a request that may not wait is refused, and one whose signal aborts waits no more; neither is sent', async () => {
+test('a request that may not wait is rejected, an aborted one stops waiting, and neither is sent', async () => {
   asked.length = 0;
   const limit = limited();
   await limit.acquire({ amount: 2 });

@@ -1,4 +1,4 @@
-/** Engines end up in logs, as a part of some context. None of these connects. */
+/** Coordinators can end up in logs as part of a context object. None of the ones here opens a connection. */
 import { inspect } from 'node:util';
 import { consul } from '@quorate/engines/consul';
 import { etcd } from '@quorate/engines/etcd';
@@ -26,7 +26,7 @@ test.each(
     consul: () => consul({ endpoints, token: password }),
     zookeeper: () => zookeeper({ endpoints: ['127.0.0.1:1'], digest: `shop:${password}` }),
   }),
-)('an engine on %s does not show its password', async (_, open) => {
+)('inspecting a coordinator on %s does not reveal its password', async (_, open) => {
   await using shared = open();
   expect(inspect(shared, { depth: null }) + JSON.stringify(shared)).not.toContain(password);
 });

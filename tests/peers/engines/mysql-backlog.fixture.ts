@@ -3,7 +3,7 @@ import { createPool, type PoolOptions, type RowDataPacket } from 'mysql2/promise
 import { expect } from 'vitest';
 import { outboxStoreOf } from './outbox-store.fixture.ts';
 
-/** Of 5,000 messages the first 299 and the last were delivered. */
+/** Checks that removing delivered messages (the first 299 and the last of 5,000) does not scan the backlog. */
 export async function expectRemovalAroundBacklog(settings: PoolOptions): Promise<void> {
   const pool = createPool({ ...settings, connectionLimit: 1 });
   const shared = mysql(pool, { database: 'around' });
@@ -13,7 +13,7 @@ export async function expectRemovalAroundBacklog(settings: PoolOptions): Promise
   const positions = Array.from({ length: 5000 }, (_, i) => i + 1);
   const rows = positions.map((position) => ['o', String(position), 'k', '1']);
   await pool.query('insert into around.quorate_outbox (name, id, word, body) values ?', [rows]);
-  // By these statistics all have one position.
+  // Freeze statistics in which all rows have the same position.
   await pool.query('alter table around.quorate_outbox stats_auto_recalc = 0');
   await pool.query('analyze table around.quorate_outbox');
   await pool.query('update around.quorate_outbox set pos = seq');

@@ -5,7 +5,7 @@ import { testGrowingQuota, testUnusedLimits } from './unused-limits.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** How the rows of limits are made, locked and removed. */
+/** Defines tests of how the rows of limits are created, locked and removed. */
 export function testLimitRows(settings: () => PoolOptions): void {
   async function prepared(database: string) {
     const pool = createPool({ ...settings(), connectionLimit: 6 });
@@ -15,20 +15,20 @@ export function testLimitRows(settings: () => PoolOptions): void {
     return { pool, open };
   }
 
-  test('rows of limits come as they are needed, and go when nobody has used them for an hour', async () => {
+  test('limit rows are created on demand, and removed after an hour without use', async () => {
     const { pool, open } = await prepared('limits');
     await testUnusedLimits(open, {
       age: (table, time) => pool.query(`update limits.${table} set ${time} = ${time} - 7200000000`),
       names: async (table) => (await pool.query<[]>(`select distinct name from limits.${table}`))[0],
     });
     await testGrowingQuota(open, async (where) => (await pool.query<[]>(`select 1 from limits.${where}`))[0]);
-    // As when its last place was taken while the others were removed.
+    // Simulate that the last slot was taken while the other rows were being removed.
     await pool.query(`delete from limits.quorate_quota where place < 2`);
     const quota = open().limit('daily', { max: 3, windowMs: 86_400_000 });
     expect(await quota.tryAcquire({ amount: 2 })).toMatchObject({ taken: true });
   });
 
-  test('of several who want most of a quota at once, one has it', async () => {
+  test('of several concurrent callers that each want most of a quota, one succeeds', async () => {
     const { open } = await prepared('large');
     const quotas = Array.from({ length: 6 }, () =>
       open().limit('x', { max: 5000, windowMs: HOUR_MS, timeoutMs: 60_000 }),
@@ -39,7 +39,7 @@ export function testLimitRows(settings: () => PoolOptions): void {
     expect([answers.filter(({ taken }) => taken).length, await quotas[0]!.remaining()]).toEqual([1, 2000]);
   });
 
-  test('a quota whose rows are just being removed as unused refuses nobody', async () => {
+  test('a quota rejects no caller while its rows are being removed as unused', async () => {
     const { pool, open } = await prepared('swept');
     const sweeper = await pool.getConnection();
     await sweeper.query(`insert into swept.quorate_quota values ('x', 0, 0), ('x', 1, 0), ('x', 2, 0)`);
@@ -51,7 +51,7 @@ export function testLimitRows(settings: () => PoolOptions): void {
     expect(await trying).toMatchObject({ taken: true });
   });
 
-  test('a reset that is slow to commit locks nothing that is free, of its name or the next', async () => {
+  test('a reset that is slow to commit locks no free rows of its own quota or the next', async () => {
     const { pool } = await prepared('resets');
     const quota = (name: string, client: MysqlClient = pool) =>
       mysql(client, { database: 'resets' }).limit(name, { max: 2, windowMs: HOUR_MS });
@@ -74,7 +74,7 @@ export function testLimitRows(settings: () => PoolOptions): void {
     expect(await quota('ann').remaining()).toBe(2);
   });
 
-  test('resets and takers of one quota do not deadlock', async () => {
+  test('concurrent resets and acquisitions of one quota do not deadlock', async () => {
     const { open } = await prepared('races');
     const quota = () => open().limit('x', { max: 5000, windowMs: HOUR_MS, timeoutMs: 60_000 });
     const repeat = async (call: () => Promise<unknown>): Promise<void> => {

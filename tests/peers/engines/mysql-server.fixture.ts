@@ -7,7 +7,10 @@ export interface MysqlProgram {
   readonly path: string;
 }
 
-/** The servers in `QUORATE_MYSQL_BIN`, or else on the path and where Debian has them. MariaDB comes with a link by the other name. */
+/**
+ * Finds the servers in `QUORATE_MYSQL_BIN`, or else on the `PATH` and in `/usr/sbin`. MariaDB also installs a link
+ * named `mysqld`.
+ */
 export function mysqlPrograms(): readonly MysqlProgram[] {
   const own = process.env['QUORATE_MYSQL_BIN'];
   const folders = own === undefined ? [...foldersOnPath(), '/usr/sbin'] : own.split(':');
@@ -20,8 +23,8 @@ export function mysqlPrograms(): readonly MysqlProgram[] {
   ];
 }
 
-/** Of MySQL: what takes most of its start and of each `create table`, and makes no difference to a client. */
-const LEAN = [
+/** Turns off the MySQL features that dominate startup and `create table`, and that clients cannot observe. */
+const FAST_FLAGS = [
   '--innodb-flush-method=nosync',
   '--innodb-doublewrite=OFF',
   '--innodb-redo-log-capacity=16M',
@@ -43,23 +46,23 @@ export class MysqlServer extends OwnServer {
     const own = ['--no-defaults', ...this.#folders, ...this.#user];
     const [path, flags] =
       this.#program.name === 'MySQL'
-        ? [this.#program.path, ['--initialize-insecure', ...LEAN]]
+        ? [this.#program.path, ['--initialize-insecure', ...FAST_FLAGS]]
         : ['mariadb-install-db', ['--auth-root-authentication-method=normal', '--skip-test-db']];
     const { status, stdout, stderr } = spawnSync(path, [...own, ...flags], { encoding: 'utf8' });
     if (status !== 0) throw new Error(`${path} ended with ${status}: ${stdout}${stderr}`);
   }
 
-  /** One that starts removes the temporary files that it finds, also those of another. */
+  /** Each server needs its own `tmpdir`, because it deletes the temporary files there at startup. */
   get #folders(): readonly string[] {
     return [`--datadir=${join(this.directory, 'data')}`, `--tmpdir=${this.directory}`];
   }
 
-  /** As root they want to be told. */
+  /** The servers run as root only if told to explicitly. */
   get #user(): readonly string[] {
     return process.getuid?.() === 0 ? ['--user=root'] : [];
   }
 
-  /** Also after `kill`. */
+  /** Starts the server, or restarts it after `kill`. */
   async begin(): Promise<void> {
     const flags = ['--no-defaults', ...this.#user, ...this.#folders];
     const address = [
@@ -67,8 +70,8 @@ export class MysqlServer extends OwnServer {
       `--port=${this.port}`,
       `--socket=${join(this.directory, 'socket')}`,
     ];
-    const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF', ...LEAN] : [];
-    // What is committed survives the end of the process, though not that of the machine.
+    const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF', ...FAST_FLAGS] : [];
+    // Commits survive a crash of the process, though not of the machine.
     const quick = ['--innodb-flush-log-at-trx-commit=2', '--sync-binlog=0'];
     await this.spawn(this.#program.path, [...flags, ...address, ...others, ...quick, '--max-connections=500']);
   }

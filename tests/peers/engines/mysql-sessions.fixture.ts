@@ -1,4 +1,4 @@
-/** What an application has set for its sessions, and expects of its transactions, stays so. */
+/** Defines tests that the engine preserves an application's session settings and transaction semantics. */
 import { mysql } from '@quorate/engines/mysql';
 import type { Connection } from 'mysql2';
 import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
@@ -22,7 +22,7 @@ export function testSessions(port: () => number): void {
     return { pool, tx, shared: mysql(pool) };
   };
 
-  test('a connection that has come back within a transaction is warned of, once', async () => {
+  test('warns once about a connection that was returned to the pool with an open transaction', async () => {
     const { pool, shared } = await opened('left_open');
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await shared.once('a', () => 1);
@@ -35,7 +35,7 @@ export function testSessions(port: () => number): void {
     });
   });
 
-  test('failed work that leaves a large stream unread frees its key, and the query behind it rejects', async () => {
+  test('failed work that leaves a large stream unread frees its key, and the query queued after it rejects', async () => {
     const { shared } = await opened('unread');
     let behind: Promise<unknown> | undefined;
     const failing = shared.once('export', (lent) => {
@@ -49,7 +49,7 @@ export function testSessions(port: () => number): void {
     await expect.poll(() => shared.once('export', () => 'done'), { timeout: 15_000 }).toBe('done');
   }, 40_000);
 
-  test('an open transaction is warned of also when it has come back and goes to once', async () => {
+  test('also warns about an open transaction when once gets that connection from the pool', async () => {
     const { pool, shared } = await opened('left_open');
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await pool.query('begin');
@@ -57,20 +57,23 @@ export function testSessions(port: () => number): void {
     expect(warn).toHaveBeenCalledOnce();
   });
 
-  test.each(['lease', 'fence'])('who does not wait gets a free name whose %s is locked for a moment', async (table) => {
-    const { pool, tx, shared } = await opened('passing');
-    const request = { name: table, attempt: 'first', ttlMs: 50_000, waits: false };
-    await shared.backend.leases.acquire(request);
-    await shared.backend.leases.release(table, 'first');
-    // As the `insert ignore` of another does, to whom the name is new.
-    await tx.query(`select 1 from quorate_${table} where name = ? lock in share mode`, [table]);
-    expect(await shared.backend.leases.acquire(request)).toMatchObject({ kind: 'busy' });
-    const query = (...given: Parameters<typeof pool.query>) => pool.query(...given).finally(() => tx.rollback());
-    const { leases } = mysql(Object.assign(Object.create(pool), { query }) as typeof pool).backend;
-    expect(await leases.acquire(request)).toMatchObject({ kind: 'taken' });
-  });
+  test.each(['lease', 'fence'])(
+    'a caller that does not wait acquires a free lock whose %s row is briefly locked',
+    async (table) => {
+      const { pool, tx, shared } = await opened('passing');
+      const request = { name: table, attempt: 'first', ttlMs: 50_000, waits: false };
+      await shared.backend.leases.acquire(request);
+      await shared.backend.leases.release(table, 'first');
+      // Imitate the `insert ignore` of another process that uses the name for the first time.
+      await tx.query(`select 1 from quorate_${table} where name = ? lock in share mode`, [table]);
+      expect(await shared.backend.leases.acquire(request)).toMatchObject({ kind: 'busy' });
+      const query = (...given: Parameters<typeof pool.query>) => pool.query(...given).finally(() => tx.rollback());
+      const { leases } = mysql(Object.assign(Object.create(pool), { query }) as typeof pool).backend;
+      expect(await leases.acquire(request)).toMatchObject({ kind: 'taken' });
+    },
+  );
 
-  test('a write that kill query has ended without an error is not taken for refused', async () => {
+  test('a write that kill query ended without an error is not reported as rejected', async () => {
     const { pool, shared } = await opened('killed');
     await using held = await shared.lock('x').acquire();
     const { logs, records } = shared.backend;
@@ -84,9 +87,9 @@ export function testSessions(port: () => number): void {
     expect(await logs.read('log', 0n, 1)).toEqual([]);
   });
 
-  test('a take or renewal that has waited for a locked table does not shorten what its repetition was given', async () => {
+  test('an acquisition or renewal delayed by a table lock does not shorten the lease that its retry obtained', async () => {
     const { leases } = (await opened('stale')).shared.backend;
-    // Its statements began a minute ago.
+    // This session's statements appear to have started a minute ago.
     const late = (await opened('stale', 'timestamp = unix_timestamp() - 60')).shared.backend.leases;
     const request = { name: 'x', attempt: 'first', ttlMs: 50_000, waits: false };
     const { token } = (await leases.acquire(request)) as { token: bigint };
@@ -95,7 +98,7 @@ export function testSessions(port: () => number): void {
     expect(await leases.acquire({ ...request, attempt: 'second' })).toMatchObject({ kind: 'busy' });
   });
 
-  test('work sees all that was committed before its own first read, as in a transaction without us', async () => {
+  test('work sees everything committed before its own first read, as in a plain transaction', async () => {
     const { pool, tx, shared } = await opened('sight');
     await pool.query('create table ledger (amount int)');
     const count = async (own: PoolConnection): Promise<number> => {
@@ -113,7 +116,7 @@ export function testSessions(port: () => number): void {
   });
 
   test.each(['read uncommitted', 'read committed', 'repeatable read', 'serializable'])(
-    'in %s an answer is given once it is committed, also while another is being given it',
+    'in %s, a result is returned once it is committed, even while another caller is reading it',
     async (level) => {
       const { tx, shared } = await opened('levels', `transaction isolation level ${level}`);
       const again = () => shared.once(level, () => 'twice').catch(({ code }) => code);
@@ -126,7 +129,7 @@ export function testSessions(port: () => number): void {
     },
   );
 
-  test('the first message of an import outlasts a duplicate that is ignored', async () => {
+  test('the first message of a bulk import survives an ignored duplicate', async () => {
     const { pool, shared } = await opened('bulk', 'unique_checks = 0, foreign_key_checks = 0');
     await pool.query('create table t (i int primary key) select 0 as i');
     await shared.once('import', async (given) => {
@@ -139,7 +142,7 @@ export function testSessions(port: () => number): void {
   });
 
   test.each(['drop primary key', 'add my_row_id int primary key, drop primary key', 'engine = MyISAM'])(
-    'tables are refused after %s',
+    'tables are rejected after %s',
     async (change) => {
       const { pool, shared } = await opened(`copied_${change.slice(0, 3)}`);
       await pool.query(`alter table quorate_lease ${change}`);
@@ -147,7 +150,7 @@ export function testSessions(port: () => number): void {
     },
   );
 
-  test('an index that was dropped is named, with where to find it', async () => {
+  test('the error for a dropped index names it and says where to find its definition', async () => {
     const { pool, shared } = await opened('without_index');
     await pool.query('alter table quorate_quota drop index free');
     await expect(shared.limit('x', { max: 1, windowMs: 1000 }).tryAcquire()).rejects.toThrow(
@@ -155,9 +158,9 @@ export function testSessions(port: () => number): void {
     );
   });
 
-  test('tables may have a further column, but not lose their auto_increment', async () => {
+  test('tables may have an additional column, but must keep their auto_increment', async () => {
     const { pool } = await opened('by_house_rule');
-    // As @fastify/mysql has it.
+    // The shape of the client that @fastify/mysql provides.
     const shared = mysql({ pool: pool.pool, query() {}, escapeId() {} } as never);
     for (const table of ['lease', 'fence', 'meter'])
       await pool.query(`alter table quorate_${table} add made int default 0`);
@@ -177,7 +180,7 @@ export function testSessions(port: () => number): void {
     expect(await limit.remaining()).toBe(20);
   });
 
-  test('lists are whole with sql_select_limit', async () => {
+  test('lists are complete with sql_select_limit', async () => {
     const { shared, tx } = await opened('few', 'sql_select_limit = 1');
     for (const name of 'ab') {
       await shared.lock(name).acquire();
@@ -189,7 +192,7 @@ export function testSessions(port: () => number): void {
     expect(lists.map(({ length }) => length)).toEqual([2, 2, 2]);
   });
 
-  test('nothing outlasts the rollback for another branch that has failed', async () => {
+  test('no write survives a rollback caused by the failure of a concurrent branch', async () => {
     const { pool, tx, shared } = await opened('branches');
     const send = (key: string) => shared.outbox().send(tx, { key, body: 1 });
     for (const branch of [send, (key: string) => shared.once(key, () => 1, { tx })])
@@ -206,7 +209,7 @@ export function testSessions(port: () => number): void {
     );
   });
 
-  test('a message fares as an insert would in its place, whatever another branch says meanwhile', async () => {
+  test('a message commits or rolls back like an insert, whatever a concurrent branch sends', async () => {
     const { pool, tx, shared } = await opened('ends');
     const send = () => shared.outbox().send({ query: tx.query.bind(tx) }, { key: 'k', body: 1 }, { key: 'k', body: 2 });
     await tx.query("set sql_mode = ''");
@@ -215,7 +218,7 @@ export function testSessions(port: () => number): void {
       ['do 1', 'rollback and chain', 'do 1', 'fulfilled', 0],
       ['do 1', 'commit and chain', 'rollback', 'fulfilled', 2],
       ['select 1', 'savepoint later', 'rollback to later', 'fulfilled', 2],
-      // On MariaDB a table that allows no savepoint.
+      // On MariaDB, reading this table prevents savepoints.
       ['select * from mysql.time_zone_name limit 1', 'do 1', 'do 1', 'fulfilled', 2],
       ['rollback', 'begin', 'do 1', 'rejected', 0],
     ] as const) {
@@ -228,7 +231,7 @@ export function testSessions(port: () => number): void {
     }
   });
 
-  test('no answer is kept by the next transaction, and no trace of work that has failed', async () => {
+  test('the next transaction does not store a result, and failed work leaves no record', async () => {
     const { pool, tx, shared } = await opened('next');
     await expect(shared.once('a', () => tx.query('rollback and chain'), { tx })).rejects.toThrow(
       'ended its transaction',
@@ -241,7 +244,7 @@ export function testSessions(port: () => number): void {
     expect([await shared.once('a', () => 1), await shared.once('b', () => 2, { tx })]).toEqual([1, 2]);
   });
 
-  test('a client that keeps no status is asked, and a branch that never rests holds up no other', async () => {
+  test('a client without a transaction status is queried for it, and a busy branch does not starve another', async () => {
     const { tx, shared } = await opened('busy');
     const send = (by: PoolConnection) => shared.outbox().send(by, { key: 'k', body: 1 });
     let isSent = false;
@@ -253,7 +256,7 @@ export function testSessions(port: () => number): void {
     await expect(send({ query: tx.query.bind(tx) } as PoolConnection)).rejects.toThrow('within a transaction');
   });
 
-  test('a trigger, which hides what was written, is named, and no message is lost to it', async () => {
+  test('a trigger that hides the result of a write is reported, and loses no message', async () => {
     const { pool, tx, shared } = await opened('triggers');
     const { leases, records, meters } = shared.backend;
     await shared.outbox('o').send(tx, { key: 'k', body: 1 });
@@ -278,7 +281,7 @@ export function testSessions(port: () => number): void {
     await held.release();
   });
 
-  test('close waits for calls of once, also for those that wait for a connection', async () => {
+  test('close waits for calls of once, including those that are waiting for a connection', async () => {
     const { shared } = await opened('closing');
     let done = 0;
     for (const key of 'abcdef') void shared.once(key, (own) => own.query('do sleep(0.1)').then(() => done++));

@@ -74,7 +74,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       const pool = createPromisePool(settings(server.port));
       const [lease, fence] = ['lease', 'fence'].map((table) => `\`${database}\`.quorate_${table}`);
       await pool.query(`update ${fence} set token = token - 7200000000 where name = ?`, [Buffer.from(name)]);
-      // Who adds a name has those after it looked at.
+      // Adding a name triggers the cleanup of the names that sort after it.
       await mysql(pool, { database })
         .lock(`! ${Math.random()}`)
         .run(() => {});
@@ -94,7 +94,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
 
   testLimitRows(() => settings(server.port));
 
-  test('names that nobody wants are removed past a guarded transaction, which holds up no other lock', async () => {
+  test('cleanup of unused names skips a guarded transaction, which blocks no other lock', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 3 });
     const shared = mysql(pool, { database: 'tidy' });
     await shared.prepare();
@@ -104,7 +104,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await shared.lock('d').run(async (held) => {
       await tx.beginTransaction();
       await held.guard(tx);
-      // Who adds a name has those after it looked at.
+      // Adding a name triggers the cleanup of the names that sort after it.
       await mysql(pool, { database: 'tidy' })
         .lock('a')
         .run(() => {});
@@ -118,10 +118,10 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
 
   testSessions(() => server.port);
 
-  // The rest on one of them only.
+  // The remaining tests run on the first server only.
   if (program !== programs[0]) return;
 
-  test('a pool with callbacks does as well, and what is missing is said', async () => {
+  test('a callback-style pool works too, and errors say what is missing', async () => {
     const pool = createPool(settings(server.port));
     const shared = mysql(pool, { database: 'callbacks' });
     await expect(shared.lock('x').acquire()).rejects.toMatchObject({ code: 'not-prepared' });
@@ -137,7 +137,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.promise().end();
   });
 
-  test('instances that prepare together, or again, keep no key from each other', async () => {
+  test("concurrent or repeated calls of prepare do not block each other's keys", async () => {
     const pool = createPromisePool(settings(server.port));
     const prepared = async () => {
       const shared = mysql(pool, { database: 'together' });
@@ -152,7 +152,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('with read uncommitted, prepare does not count on rows that another is still adding', async () => {
+  test('with read uncommitted, prepare does not rely on rows that another transaction is still adding', async () => {
     const pool = createPool(settings(server.port));
     pool.on('connection', (each) => void each.query('set session transaction isolation level read uncommitted'));
     const shared = mysql(pool, { database: 'dirty' });
@@ -165,7 +165,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.promise().end();
   });
 
-  test('who finds a key in progress is told so at once, also where every read locks', async () => {
+  test('a key in progress is reported immediately, even when every read takes a lock', async () => {
     const pool = createPool(settings(server.port));
     pool.on('connection', (each) => void each.query('set session transaction isolation level serializable'));
     const shared = mysql(pool, { database: 'serial' });
@@ -175,7 +175,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.promise().end();
   });
 
-  test('a relay passes over nothing when a failover has set the positions back', async () => {
+  test('a relay skips no message after a failover has reset the positions', async () => {
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'failover' });
     await shared.prepare();
@@ -185,7 +185,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('messages behind a parked row that is deleted by hand are delivered', async () => {
+  test('messages after a dead letter are delivered when its row is deleted manually', async () => {
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'by_hand' });
     await shared.prepare();
@@ -193,9 +193,10 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('to remove what was delivered, no backlog is read', () => expectRemovalAroundBacklog(settings(server.port)));
+  test('removing delivered messages does not scan the backlog', () =>
+    expectRemovalAroundBacklog(settings(server.port)));
 
-  test('once does not keep a connection that only reads', async () => {
+  test('once discards a read-only connection', async () => {
     await prepare('failover');
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
     await pool.query('set session transaction read only');
@@ -205,7 +206,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('a retry that the server undoes is repeated, and what is sent meanwhile neither overtakes it nor holds it up', async () => {
+  test('a retry that the server rolls back is repeated, and concurrent messages neither overtake nor block it', async () => {
     const pool = createPromisePool(settings(server.port));
     const other = createPromisePool(settings(server.port));
     let meanwhile: (() => Promise<unknown>) | undefined;
@@ -239,7 +240,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       await read();
       const again = await read();
       expect(again.map(({ body }) => body)).toEqual(['1', '2']);
-      // Nor does it wait for a transaction that sends, which the server might undo for that.
+      // A retry also does not wait for a transaction that sends, which the server might roll back as a deadlock.
       await store.park('x', again[0]!.position, true, 'no', held);
       await shared.once('open', async (tx) => {
         await outbox.send(tx, { key: 'a', body: 3 });
@@ -250,7 +251,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await Promise.all([pool.end(), other.end()]);
   });
 
-  test('no statement of a relay or an operator waits for a transaction that has sent and stays open', async () => {
+  test('relay and operator statements do not wait for an open transaction that has sent a message', async () => {
     const pool = createPromisePool(settings(server.port));
     pool.on('connection', (connection) => void connection.query('set innodb_lock_wait_timeout = 1'));
     const shared = mysql(pool, { database: 'beside' });
@@ -278,7 +279,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('neither a list nor a retry reads rows beyond its own', async () => {
+  test('listing and retrying read only their own rows', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
     const shared = mysql(pool, { database: 'listed' });
     await shared.prepare();
@@ -299,7 +300,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('a connection whose transaction has ended is refused: there a guard would protect nothing', async () => {
+  test('a connection whose transaction has ended is rejected, because a guard would protect nothing', async () => {
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'ended' });
     await shared.prepare();
@@ -319,7 +320,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('work that goes on after a deadlock has undone it leaves neither an answer nor a message', async () => {
+  test('work that continues after a deadlock rollback leaves neither a result nor a message', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 3 });
     const shared = mysql(pool, { database: 'undone' });
     await shared.prepare();
@@ -351,7 +352,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('work gets the connection as it is: values are taken at the call, and what follows an unseen end is not kept', async () => {
+  test('work gets the unmodified connection, values are captured at the call, and nothing is stored after its transaction ends unnoticed', async () => {
     const typeCast: PoolOptions['typeCast'] = (field, usual) => (field.type === 'BLOB' ? field.string() : usual());
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1, typeCast });
     const shared = mysql(pool, { database: 'unseen' });
@@ -377,7 +378,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('a server that begins a transaction with the end of each keeps what is written afterwards', async () => {
+  test('later writes are committed on a server that chains transactions', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
     const shared = mysql(pool, { database: 'chained' });
     await shared.prepare();
@@ -389,7 +390,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('many who want new names at once are all answered, and one gets each', async () => {
+  test('concurrent callers for new lock names all get a response, and one acquires each name', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 8 });
     const shared = mysql(pool, { database: 'newcomers' });
     await shared.prepare();
@@ -410,7 +411,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('a quota survives that the clock of the server is set back', async () => {
+  test("a quota survives a backward jump of the server's clock", async () => {
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'clock' });
     await shared.prepare();
@@ -423,7 +424,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('who waits for a rate takes what is still to come, unless somebody else has', async () => {
+  test('a caller that waits for a rate limit reserves the next permit, unless it is already reserved', async () => {
     const pool = createPromisePool(settings(server.port));
     const shared = mysql(pool, { database: 'clock' });
     await shared.prepare();
@@ -437,7 +438,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.end();
   });
 
-  test('work hands its transaction to what the application has for its own client, whose types it keeps', async () => {
+  test("work can pass its transaction to the application's functions, with the client's types preserved", async () => {
     const pool = createPool(settings(server.port));
     const own = createPromisePool(settings(server.port));
     const one = async (tx: PoolConnection): Promise<number> =>
@@ -448,7 +449,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await Promise.all([own.end(), pool.promise().end()]);
   });
 
-  test('who may not create tables needs no more than those that are there', async () => {
+  test('a user that may not create tables needs only the existing ones', async () => {
     const pool = createPromisePool(settings(server.port));
     await mysql(pool, { database: 'owned' }).prepare();
     await pool.query(`create user app`);
@@ -463,7 +464,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await pool.query('grant select, insert, update, delete on owned.* to app');
     await shared.prepare();
     expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
-    // As earlier versions left them.
+    // Restore the schema of earlier versions.
     await pool.query('drop table owned.quorate_quota');
     await shared.prepare();
     expect(await shared.lock('x').run(() => 'done')).toBe('done');
@@ -472,7 +473,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     await Promise.all([own.end(), pool.end()]);
   });
 
-  test('a name of whose two rows a failover has lost the first is taken', async () => {
+  test('a lock can be acquired after a failover has lost the first of its two rows', async () => {
     await prepare('halved');
     const pool = createPromisePool(settings(server.port));
     await pool.query(`insert into halved.quorate_lease values ('x', null, 0, 0)`);

@@ -12,7 +12,7 @@ if (programs === undefined) console.log('skipped: PostgreSQL is not installed (D
 const KILLER = 7;
 const STARTS_MAX = 20;
 
-/** Ends well when nothing waits any more. */
+/** Relays messages, and exits successfully when none is waiting. */
 const PROGRAM = `
   import pg from 'pg';
   import { setTimeout } from 'node:timers/promises';
@@ -42,7 +42,7 @@ describe.skipIf(programs === undefined)('an outbox on PostgreSQL', () => {
     await server?.stop();
   });
 
-  test('parks the message that kills its process, and delivers all others', async () => {
+  test('dead-letters a message that kills its process, and delivers all others', async () => {
     await using shared = postgres(pool);
     await shared.prepare();
     const outbox = shared.outbox<number>('mail');

@@ -17,14 +17,14 @@ async function opened<Tx>(shared: Coordinator<Tx>, name: string, bodies: readonl
 }
 
 function testReads<Tx>(open: () => Coordinator<Tx>): void {
-  test('a read numbers as many as it is asked for, in order', async () => {
+  test('a read assigns positions to as many messages as requested, in order', async () => {
     await using shared = open();
     const { store, held } = await opened(shared, 'many', upTo(700));
     expect(bodiesOf(await store.read('many', 0, 600, held, undefined))).toEqual(upTo(600));
     await held.release();
   });
 
-  test('a read gives what fits into its size, one in any case, and says when it has left some out', async () => {
+  test('a read returns what fits its size limit but at least one message, and reports truncation', async () => {
     await using shared = open();
     const { store, held } = await opened(shared, 'large', Array(3).fill('é'.repeat(49_999)));
     const cuts = async (sizeMax: number): Promise<boolean[]> =>
@@ -54,7 +54,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
 
   testReads(() => postgres(pool));
 
-  test('prepare() causes no notices of what is there already', async () => {
+  test('prepare() causes no notices about objects that already exist', async () => {
     const client = await pool.connect();
     const notices: unknown[] = [];
     client.on('notice', (notice) => notices.push(notice));
@@ -64,7 +64,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     expect(notices).toEqual([]);
   });
 
-  test('writes that are repeated do not keep their connections for as long as a row is locked', async () => {
+  test('retried writes do not hold their connections for as long as a row is locked', async () => {
     const plain = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
     const shared = postgres(plain);
     const { records, joined } = shared.backend;
@@ -89,7 +89,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     expect(settings).toMatchObject(Array(2).fill({ rows: [{ lock_timeout: '0' }] }));
   });
 
-  test('a read that was given up, and commits late, is neither waited for nor passed', async () => {
+  test('an abandoned read that commits late is neither waited for nor overtaken', async () => {
     await using shared = postgres(pool);
     const { store, held } = await opened(shared, 'late', upTo(4));
     const [first] = await store.read('late', 0, 1, held, undefined);
@@ -122,8 +122,10 @@ describe.each(mysqlPrograms())('$name', (program) => {
     await server?.stop();
   });
 
-  /** One that can open no transaction, and stands still before each change of messages. */
-  function halting(meanwhile: () => Promise<unknown>): MysqlBackend['outboxes'] {
+  /**
+   * Returns an outbox store that cannot open transactions, and that awaits `meanwhile` before each update of messages.
+   */
+  function pausingStore(meanwhile: () => Promise<unknown>): MysqlBackend['outboxes'] {
     const query = async (asked: { sql: string }): Promise<unknown> => {
       if (asked.sql.includes('update (')) await meanwhile();
       return pool.query(asked);
@@ -134,23 +136,23 @@ describe.each(mysqlPrograms())('$name', (program) => {
   testReads(() => mysql(pool, options));
 
   test.each(['numbers', 'parks'])(
-    'a relay that stands still while it %s is replaced, and changes nothing',
+    'a relay that is paused while it %s is replaced, and changes nothing',
     async (name) => {
       await using shared = mysql(pool, options);
       const { store, held } = await opened(shared, name, upTo(2));
       await store.read(name, 0, 1, held, undefined);
-      const stale = halting(() => held.release().then(() => shared.lock(name).run(() => {})));
+      const stale = pausingStore(() => held.release().then(() => shared.lock(name).run(() => {})));
       const call = name === 'parks' ? stale.park(name, 1, true, 'no', held) : stale.read(name, 0, 2, held, undefined);
       await expect(call).rejects.toMatchObject({ code: 'lease-lost' });
       expect(bodiesOf(await store.readOf!(name, 0, 2, ['k']))).toEqual([0]);
     },
   );
 
-  test('a read that goes on after its key was parked and retried does not pass the parked one', async () => {
+  test('a read that resumes after its key was dead-lettered and retried does not skip the retried message', async () => {
     await using shared = mysql(pool, options);
     const { store, held } = await opened(shared, 'retried', upTo(2));
     await store.read('retried', 0, 1, held, undefined);
-    const late = halting(() =>
+    const late = pausingStore(() =>
       store.park('retried', 1, true, 'no', held).then(() => shared.outbox('retried').retry('k')),
     );
     await late.read('retried', 1, 2, held, undefined);
@@ -158,10 +160,10 @@ describe.each(mysqlPrograms())('$name', (program) => {
     await held.release();
   });
 
-  test('a read that was given up, and goes on late, numbers nothing', async () => {
+  test('an abandoned read that resumes late assigns no positions', async () => {
     await using shared = mysql(pool, options);
     const { store, held } = await opened(shared, 'late', upTo(4));
-    await halting(() => store.read('late', 0, 2, held, undefined, 100)).read('late', 0, 4, held, undefined);
+    await pausingStore(() => store.read('late', 0, 2, held, undefined, 100)).read('late', 0, 4, held, undefined);
     expect(bodiesOf(await store.read('late', 0, 4, held, undefined))).toEqual(upTo(4));
     await held.release();
   });

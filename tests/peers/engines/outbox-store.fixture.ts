@@ -7,11 +7,14 @@ interface Store {
   park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<void>;
 }
 
-/** What a relay asks, so that a test can choose the moments. */
+/** Returns the store that a relay uses, so that a test can control the timing of its calls. */
 export const outboxStoreOf = ({ backend }: { readonly backend: object }): Store =>
   (backend as { outboxes: Store }).outboxes;
 
-/** `setBack`: empties the outbox, and lets its numbers begin anew, as a failover to a standby that is behind does. One delivery ends only after that. */
+/**
+ * Checks that a relay delivers every message after a failover. `setBack` empties the outbox and resets its positions,
+ * like a failover to a lagging standby. One delivery is still in flight at that point.
+ */
 export async function expectAllAfterFailover<Tx>(
   shared: Coordinator<Tx>,
   setBack: () => Promise<unknown>,
@@ -36,7 +39,10 @@ export async function expectAllAfterFailover<Tx>(
   await relaying;
 }
 
-/** `deleteParked`: as an operator does by hand, behind the back of a relay that runs. */
+/**
+ * Checks that a running relay delivers the remaining messages after `deleteParked` deletes a dead letter, as an
+ * operator would with SQL.
+ */
 export async function expectRestAfterDeletion<Tx>(
   shared: Coordinator<Tx>,
   deleteParked: () => Promise<unknown>,

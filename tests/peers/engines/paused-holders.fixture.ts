@@ -1,6 +1,6 @@
 /**
- * Processes that stand still, as a laptop's lid, a full garbage collection or a migrated virtual machine makes them, while they hold a lock and write to PostgreSQL; and
- * others that take over meanwhile.
+ * Pauses processes that hold a lock and write to PostgreSQL, while others take over. Real causes of such pauses are
+ * system sleep, a full garbage collection, or the migration of a virtual machine.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 
-/** How a program has the lock around `work(signal, guard)`. Only one of them has anything to guard a transaction with. */
+/** For each library, code that holds its lock around `work(signal, guard)`. Only Quorate can guard a transaction. */
 const LOCKS = {
   quorate: `
     const { postgres } = await import('@quorate/engines/postgres');
@@ -23,7 +23,7 @@ const LOCKS = {
     const redlock = new Redlock([redis], { retryCount: 0 });
     redlock.on('error', () => {});
     const locked = async (name, work) => {
-      // It counts a lease from the first of its own attempts: one that had waited would be over when it is given.
+      // Redlock counts the TTL from its first attempt, so a lease that it had waited for would already have expired.
       for (let hasBegun = false; !hasBegun; await setTimeout(50)) {
         const begin = (signal) => {
           hasBegun = true;
@@ -46,7 +46,7 @@ const LOCKS = {
 
 export type LockName = keyof typeof LOCKS;
 
-/** Reads "take NAME ROUND" and "end NAME", and says "wrote NAME" and "ended NAME". */
+/** The child's source. It reads "take NAME ROUND" and "end NAME", and prints "wrote NAME" and "ended NAME". */
 const program = (lock: LockName, ttlMs: number): string => `
   import pg from 'pg';
   import { createInterface } from 'node:readline';
@@ -95,10 +95,10 @@ const program = (lock: LockName, ttlMs: number): string => `
     else void take(name, Number(round));
   }`;
 
-class Machine {
+class ChildProgram {
   readonly process: ChildProcess;
-  readonly #said = new Map<string, () => void>();
-  readonly #gone: Promise<never>;
+  readonly #listeners = new Map<string, () => void>();
+  readonly #exited: Promise<never>;
 
   constructor(lock: LockName, ttlMs: number, env: NodeJS.ProcessEnv) {
     const cwd = fileURLToPath(new URL('../..', import.meta.url));
@@ -107,18 +107,20 @@ class Machine {
       env: { ...process.env, ...env },
       stdio: ['pipe', 'pipe', 'inherit'],
     });
-    createInterface({ input: this.process.stdout! }).on('line', (line) => this.#said.get(line)?.());
-    this.#gone = once(this.process, 'exit').then(() => Promise.reject(new Error(`a process with ${lock} has ended`)));
-    this.#gone.catch(() => {});
+    createInterface({ input: this.process.stdout! }).on('line', (line) => this.#listeners.get(line)?.());
+    this.#exited = once(this.process, 'exit').then(() =>
+      Promise.reject(new Error(`a process that uses ${lock} has exited`)),
+    );
+    this.#exited.catch(() => {});
   }
 
-  tell(line: string): void {
+  send(line: string): void {
     this.process.stdin!.write(`${line}\n`);
   }
 
-  /** From now on. */
-  says(line: string): Promise<void> {
-    return Promise.race([new Promise<void>((resolve) => this.#said.set(line, resolve)), this.#gone]);
+  /** Resolves the next time that the process prints the line. */
+  untilPrinted(line: string): Promise<void> {
+    return Promise.race([new Promise<void>((resolve) => this.#listeners.set(line, resolve)), this.#exited]);
   }
 
   async stop(): Promise<void> {
@@ -131,9 +133,9 @@ class Machine {
 
 export interface PausedHolders {
   readonly rounds: number;
-  /** In how many of them another had the lock and wrote while the first stood still. */
+  /** Number of rounds in which the second process acquired the lock and wrote while the first was paused. */
   readonly takenOver: number;
-  /** In how many the first wrote after another had. */
+  /** Number of rounds in which the first process wrote after the second had. */
   readonly stale: number;
 }
 
@@ -142,39 +144,42 @@ export interface PausedHoldersOptions {
   readonly redisPort?: number;
   readonly ttlMs: number;
   readonly rounds: number;
-  /** So many rounds at a time, each with a lock of its own. */
+  /** Number of rounds that run concurrently, each with its own lock. */
   readonly lanes: number;
 }
 
-/** PostgreSQL must have `track_commit_timestamp` on: which of two writes was the later one is seen by their commits. */
+/**
+ * Runs the rounds and counts stale writes. PostgreSQL needs `track_commit_timestamp` on, because writes are ordered by
+ * their commit times.
+ */
 export async function pauseHolders(lock: LockName, options: PausedHoldersOptions): Promise<PausedHolders> {
   const { postgres, redisPort, ttlMs, rounds, lanes } = options;
   const env = { PGHOST: postgres.host, PGPORT: String(postgres.port), PGUSER: 'postgres', REDIS_PORT: `${redisPort}` };
   const pool = new pg.Pool({ ...postgres, user: 'postgres' });
   await pool.query('drop table if exists written; create table written (name text, round int, pid int)');
-  const second = new Machine(lock, ttlMs, env);
-  const firsts = Array.from({ length: lanes }, () => new Machine(lock, ttlMs, env));
+  const second = new ChildProgram(lock, ttlMs, env);
+  const firsts = Array.from({ length: lanes }, () => new ChildProgram(lock, ttlMs, env));
   let next = 0;
   let takenOver = 0;
-  const run = async (first: Machine, name: string): Promise<void> => {
+  const run = async (first: ChildProgram, name: string): Promise<void> => {
     for (let round = next++; round < rounds; round = next++) {
-      const begun = first.says(`wrote ${name}`);
-      first.tell(`take ${name} ${round}`);
+      const begun = first.untilPrinted(`wrote ${name}`);
+      first.send(`take ${name} ${round}`);
       await begun;
-      // Wherever it is then: at its work, before its transaction or within it.
+      // Vary where the pause hits: during the work, before the transaction, or inside it.
       await pause((7 * round) % 23);
-      const ended = [first, second].map((machine) => machine.says(`ended ${name}`));
-      const replaced = second.says(`wrote ${name}`).then(() => true);
+      const ended = [first, second].map((machine) => machine.untilPrinted(`ended ${name}`));
+      const replaced = second.untilPrinted(`wrote ${name}`).then(() => true);
       first.process.kill('SIGSTOP');
-      second.tell(`take ${name} ${round}`);
+      second.send(`take ${name} ${round}`);
       if (await Promise.race([replaced, pause(2.5 * ttlMs, false)])) takenOver += 1;
       first.process.kill('SIGCONT');
-      // Time for it to do what it will.
+      // Give the resumed process time to attempt a stale write.
       await pause(100);
-      first.tell(`end ${name}`);
+      first.send(`end ${name}`);
       await ended[0];
       await replaced;
-      second.tell(`end ${name}`);
+      second.send(`end ${name}`);
       await ended[1];
     }
   };

@@ -29,7 +29,7 @@ describe.skipIf(programs === undefined || redisProgram === undefined)(`${ROUNDS}
 
   test.each<[LockName, (stale: number) => boolean]>([
     ['quorate', (stale) => stale === 0],
-    // What the two others do is printed, not judged.
+    // The results of the other two locks are printed, not asserted.
     ['redlock', () => true],
     ['pg_advisory_lock', () => true],
   ])('%s', async (lock, isRight) => {
@@ -40,9 +40,7 @@ describe.skipIf(programs === undefined || redisProgram === undefined)(`${ROUNDS}
       lanes: 8,
     };
     const { takenOver, stale } = await pauseHolders(lock, { ...options, rounds: ROUNDS });
-    console.log(
-      `${lock}: ${takenOver} of ${ROUNDS} were replaced while they stood still, ${stale} wrote after another had`,
-    );
+    console.log(`${lock}: ${takenOver} of ${ROUNDS} were replaced while paused, ${stale} made a stale write`);
     expect(isRight(stale)).toBe(true);
   });
 });

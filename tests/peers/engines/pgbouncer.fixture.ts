@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { foldersOnPath, OwnServer, program } from '../own-server.fixture.ts';
 import { unprivileged } from './postgres-server.fixture.ts';
 
-/** Debian puts it where only root looks. */
+/** Finds PgBouncer. Debian installs it in `/usr/sbin`, which is only on root's `PATH`. */
 export const pgbouncerProgram = (): string | undefined => program('pgbouncer', [...foldersOnPath(), '/usr/sbin']);
 
-/** Before a PostgreSQL, with a connection there for each transaction and none for each client. */
+/** PgBouncer in transaction mode: it assigns a server connection per transaction, not per client. */
 export class PgBouncer extends OwnServer {
   static async start(path: string, to: { readonly host: string; readonly port: number }): Promise<PgBouncer> {
     const pooler = new PgBouncer(await OwnServer.place(path));
@@ -16,7 +16,7 @@ export class PgBouncer extends OwnServer {
       ...{ listen_addr: host, listen_port: port, unix_socket_dir: '' },
       ...{ pool_mode: 'transaction', default_pool_size: 50, max_client_conn: 2000 },
       ...{ auth_type: 'trust', auth_file: join(directory, 'users') },
-      // Of a server that was away it would otherwise say so for 15 seconds more.
+      // By default, PgBouncer reports a server as down for another 15 seconds after it returns.
       ...{ server_login_retry: 1, ignore_startup_parameters: 'extra_float_digits' },
     };
     const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}\n`);

@@ -8,7 +8,7 @@ import { PgBouncer, pgbouncerProgram } from './pgbouncer.fixture.ts';
 import { drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresInstallations } from './postgres-server.fixture.ts';
 
-// Another version than the tests without a pooler have, where there is one.
+// If several versions are installed, use a different one from the tests without a pooler.
 const programs = postgresInstallations().at(-1);
 const path = pgbouncerProgram();
 if (programs === undefined || path === undefined)
@@ -34,10 +34,10 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
     driver: drivers['pg']!,
     schema: 'pooled',
     server: () => server,
-    door: () => pooler,
+    endpoint: () => pooler,
   });
 
-  test('what once acknowledges with postgres.js 3 is kept, and a pipeline that would lose writes is refused', async () => {
+  test('with postgres.js 3, results that once acknowledges are stored, and a pipeline that would lose writes is rejected', async () => {
     const settings = { host: '127.0.0.1', port: pooler.port, user: 'postgres', database: 'postgres', onnotice() {} };
     const sql = postgresJs3(settings);
     const shared = postgres(sql, { schema: 'three' });
@@ -53,7 +53,7 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
     ).rejects.toThrow('postgres.js 4');
   });
 
-  test('postgres.js gets all answers when it waits for each before it sends the next query', async () => {
+  test('postgres.js gets all responses when pipelining is disabled', async () => {
     const { client, close } = drivers['postgres.js']!.open(pooler.port, { max_pipeline: 1 });
     const shared = postgres(client, { schema: 'one by one' });
     await shared.prepare();

@@ -10,13 +10,13 @@ import { testCases } from './cases.fixture.ts';
 import type { PostgresServer } from './postgres-server.fixture.ts';
 
 export interface Driver {
-  /** `options`: more of its own. */
+  /** Opens a client. `options` holds additional driver options. */
   open(
     port: number,
     options?: object,
   ): {
     readonly client: PostgresClient;
-    /** Of one driver only: so that all cases run with it, and without. */
+    /** Only one driver provides this, so that all cases run both with and without a subscriber. */
     readonly subscriber?: PostgresSubscriber | undefined;
     transaction(work: (tx: PostgresClient) => Promise<void>): Promise<void>;
     close(): Promise<void>;
@@ -32,7 +32,7 @@ export const drivers: Record<string, Driver> = {
         client: pool,
         async transaction(work) {
           const client = await pool.connect();
-          // The query that finds it broken says so, when the server was killed.
+          // If the server was killed, the next query reports the error.
           const ignore = (): void => {};
           client.on('error', ignore);
           try {
@@ -76,24 +76,24 @@ export interface PostgresSubject {
   readonly env: Env;
   readonly driver: Driver;
   readonly schema: string;
-  /** Known once the tests run. */
+  /** Returns the server, which exists only once the tests run. */
   server(): PostgresServer;
-  /** Where applications go: that server, or a pooler before it. */
-  door(): { readonly host: string; readonly port: number };
+  /** Returns the address that applications connect to: the server's, or that of a pooler in front of it. */
+  endpoint(): { readonly host: string; readonly port: number };
 }
 
 const TTL_MS = 1500;
 
-/** The whole suite, in tables of its own. */
-export function testPostgresConformance({ env, driver, schema, server, door }: PostgresSubject): void {
+/** Defines the tests of the whole conformance suite, in a separate schema. */
+export function testPostgresConformance({ env, driver, schema, server, endpoint }: PostgresSubject): void {
   const prepare = (schema: string): Promise<void> =>
-    asked(door(), (client) => postgres(client, { schema, subscriber: client }).prepare());
+    withClient(endpoint(), (client) => postgres(client, { schema, subscriber: client }).prepare());
   const subject = (schema: string, prepared?: Promise<void>): EngineSubject<PostgresClient> => ({
     env,
     ttlMs: TTL_MS,
     async open({ wallAheadMs = 0 } = {}): Promise<EngineClient<PostgresClient>> {
       await prepared;
-      const link = await TcpLink.open(door());
+      const link = await TcpLink.open(endpoint());
       const { client, subscriber, transaction, close } = driver.open(link.port);
       const clock = {
         monotonic: () => env.clock.monotonic(),
@@ -110,14 +110,14 @@ export function testPostgresConformance({ env, driver, schema, server, door }: P
       };
     },
     plant: (name, token) =>
-      asked(door(), (client) =>
+      withClient(endpoint(), (client) =>
         client.query(`insert into "${schema}".quorate_lease (name, token) values ($1, $2)`, [name, String(token)]),
       ),
     outdate: (name) =>
-      asked(door(), async (client) => {
+      withClient(endpoint(), async (client) => {
         const lease = `"${schema}".quorate_lease`;
         await client.query(`update ${lease} set token = token - 7200000000 where name = $1`, [name]);
-        // Who adds a name has those after it looked at.
+        // Adding a name triggers the cleanup of the names that sort after it.
         await postgres(client, { schema })
           .lock(`! ${Math.random()}`)
           .run(() => {});
@@ -128,9 +128,9 @@ export function testPostgresConformance({ env, driver, schema, server, door }: P
       async now() {
         await server().kill();
         await server().begin();
-        // A pooler learns of it by its next attempt only.
+        // A pooler notices the restart only on its next connection attempt.
         const ask = (): Promise<boolean> =>
-          asked(door(), (client) => client.query('select')).then(
+          withClient(endpoint(), (client) => client.query('select')).then(
             () => true,
             () => false,
           );
@@ -138,15 +138,15 @@ export function testPostgresConformance({ env, driver, schema, server, door }: P
       },
     },
   });
-  // Several at once do no harm.
+  // Concurrent calls must be safe.
   beforeAll(() => Promise.all([1, 2, 3].map(() => prepare(schema))));
   testCases(TTL_MS, (_each, run) =>
     run === 1 ? subject(schema) : subject(`${schema} ${run}`, prepare(`${schema} ${run}`)),
   );
 }
 
-/** Work on one connection. */
-export async function asked(
+/** Runs `work` on a new connection, then closes it. */
+export async function withClient(
   { host, port }: { readonly host: string; readonly port: number },
   work: (client: pg.Client) => Promise<unknown>,
 ): Promise<void> {

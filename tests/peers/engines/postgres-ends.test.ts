@@ -6,7 +6,7 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
-describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () => {
+describe.skipIf(programs === undefined)('record expiry on PostgreSQL', () => {
   let server: PostgresServer;
   let pool: pg.Pool;
   beforeAll(async () => {
@@ -22,7 +22,7 @@ describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () 
     await server?.stop();
   });
 
-  /** `a` and `b` are over, and the transaction of a sweep has `a`. */
+  /** Creates the expired records `a` and `b`, and returns a transaction that has locked `a` as a sweep would. */
   async function sweeping(): Promise<pg.PoolClient> {
     for (const key of 'ab') await postgres(pool).backend.records.put(key, Uint8Array.of(1), 0n);
     await pool.query("insert into quorate_expiry (key, until) values ('a', 'epoch'), ('b', 'epoch')");
@@ -32,7 +32,7 @@ describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () 
     return tx;
   }
 
-  test('who waits for the end of his own has locked those of no others', async () => {
+  test('a call that waits for its own expiry row has locked no other expiry rows', async () => {
     const tx = await sweeping();
     const expiring = postgres(pool).backend.records.expire!('a', 60_000);
     const waiters = async () => (await pool.query('select from pg_locks where not granted')).rowCount;
@@ -42,7 +42,7 @@ describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () 
     await expiring;
   });
 
-  test('one that a sweep has is not taken for one that still counts', async () => {
+  test('an expired record that a sweep has locked is not mistaken for a live one', async () => {
     const tx = await sweeping();
     const { records } = postgres(pool).backend;
     await expect(records.removeIfOver!('a')).rejects.toMatchObject({ code: 'in-progress' });
@@ -50,7 +50,7 @@ describe.skipIf(programs === undefined)('the ends of records on PostgreSQL', () 
     expect(await records.removeIfOver!('a')).toBe(true);
   });
 
-  test('caches share their values where the tables know none', async () => {
+  test('caches share their values even without the expiry table', async () => {
     await pool.query('drop table quorate_expiry');
     let loads = 0;
     const get = () =>

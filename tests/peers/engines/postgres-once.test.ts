@@ -27,7 +27,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
   });
 
   test.each(['pg', 3, 4])(
-    'is not called done when a query that nobody awaits fails just before the commit: %s',
+    'is not reported as done when an unawaited query fails just before the commit: %s',
     async (client) => {
       const sql = client === 'pg' ? undefined : client === 3 ? postgresJs3(settings()) : postgresJs(settings());
       onTestFinished(() => sql?.end());
@@ -47,7 +47,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     },
   );
 
-  test('is a transaction on what @fastify/postgres wraps its pool in, which is none itself', async () => {
+  test('runs in a transaction on the pool wrapper of @fastify/postgres, which is not itself a transaction', async () => {
     const wrapped = { pool, query: pool.query.bind(pool), transact() {} };
     const shared = postgres(wrapped);
     await shared.once('a', (tx) => tx.query('insert into t values (1)').then(() => {}));
@@ -57,7 +57,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     );
   });
 
-  test('has tables with keys: those that were restored without are refused, and give no lock', async () => {
+  test('rejects tables that were restored without primary keys, and grants no lock on them', async () => {
     const shared = postgres(pool, { schema: 'restored' });
     await shared.prepare();
     await pool.query('alter table restored.quorate_lease drop constraint quorate_lease_pkey');
@@ -75,7 +75,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
   test.each([
     ['elsewhere', 'alter table elsewhere.quorate_lease add id serial primary key'],
     ['invalid', 'create unique index concurrently on invalid.quorate_lease (name)'],
-  ])('has no tables whose key is %s', async (schema, change) => {
+  ])('rejects tables whose key is %s', async (schema, change) => {
     const shared = postgres(pool, { schema });
     await shared.prepare();
     await pool.query(`alter table ${schema}.quorate_lease drop constraint quorate_lease_pkey`);
@@ -84,7 +84,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await expect(shared.prepare()).rejects.toMatchObject({ code: 'not-prepared' });
   });
 
-  test('that the server has ended meanwhile says why', async () => {
+  test('reports why the server terminated its session', async () => {
     const done = postgres(pool).once('slow', async (tx) => {
       await tx.query('set local idle_in_transaction_session_timeout = 10');
       await new Promise((ended) => tx.once('error', ended));
@@ -97,7 +97,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await pool.query('select pg_reload_conf()');
   };
 
-  test('is called done, also to who asks again, only when a synchronous standby has it', async () => {
+  test('is reported as done, also on retry, only once a synchronous standby has it', async () => {
     const own = new pg.Pool(settings());
     onTestFinished(() => own.end());
     const pay = () => postgres(own).once('pay', () => 'receipt');
@@ -116,7 +116,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(new Set(await Promise.all(calls))).toEqual(new Set(['receipt']));
   });
 
-  test('is in doubt, as a lock is, when postgres.js cancels the wait for that standby', async () => {
+  test('has an unknown outcome, as a lock does, when postgres.js cancels the wait for a synchronous standby', async () => {
     const sql = postgresJs({ ...settings(), query_timeout: 1, onnotice() {} });
     onTestFinished(() => standbys('').then(() => sql.end()));
     const shared = postgres(sql);
@@ -131,7 +131,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       await expect.poll(() => ask().catch((error) => error), { timeout: 30_000 }).toMatchObject(doubt);
   });
 
-  test('rejects while a query of it waits, and no second session takes the place of that', async () => {
+  test('rejects while one of its queries is blocked, and keeps the same session', async () => {
     const own = new pg.Pool(settings());
     onTestFinished(() => own.end());
     const session = async (): Promise<unknown> => (await own.query('select pg_backend_pid()')).rows;
@@ -146,7 +146,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect([await session(), await kept()]).toEqual([before, []]);
   });
 
-  test('rejects with its error though it has left something open', async () => {
+  test('rejects with its own error even if it has left a query open', async () => {
     const failed = postgres(pool).once('import', (tx) => {
       tx.query({ submit() {}, handleError() {} });
       throw new Error('bad row');
@@ -165,7 +165,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     return wide;
   };
 
-  test('does not fail in repeatable read because another has removed old answers', async () => {
+  test('does not fail in repeatable read because another call has removed expired results', async () => {
     const shared = postgres(widePool('repeatable read'));
     const month = { keepMs: 2_600_000_000 };
     await shared.once('yesterday', () => 1, { keepMs: 1 });
@@ -178,7 +178,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await shared.once('ann', work, month)).toBe('done');
   });
 
-  test('is not passed over for an old answer that an open transaction is removing', async () => {
+  test('is not skipped because of an expired result that an open transaction is removing', async () => {
     const wide = widePool('read committed');
     const shared = postgres(wide);
     const remind = (answer: string) => shared.once('remind', () => answer, { keepMs: 1 }).catch(({ code }) => code);
@@ -186,7 +186,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await pause(20);
     const tx = await wide.connect();
     await tx.query('begin');
-    // Without a pool it has nowhere else to do that.
+    // Without a pool, the cleanup has to run in this transaction.
     await postgres(tx).once('other', () => 1, { tx, keepMs: 1 });
     const during = await remind('new');
     await tx.query('commit');
@@ -194,7 +194,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect([during, await remind('new')]).toEqual(['in-progress', 'new']);
   });
 
-  test('removes old answers beside a transaction of the caller, which may stay open for long', async () => {
+  test("removes expired results outside the caller's transaction, which may stay open for a long time", async () => {
     const wide = widePool('read committed');
     const shared = postgres(wide);
     await shared.once('stale', () => 'old', { keepMs: 1 });
@@ -207,7 +207,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await shared.once('stale', () => 'new', { keepMs: 1 })).toBe('new');
   });
 
-  test('leaves few old answers, however many wait for a connection', async () => {
+  test('leaves few expired results, however many calls wait for a connection', async () => {
     const shared = postgres(pool);
     await pool.query("insert into quorate_expiry select 'old ' || n, now() from generate_series(1, 400) n");
     let left = 0;
@@ -218,7 +218,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(left).toBe(0);
   });
 
-  test('leaves no answer to the next transaction of its connection, and does not begin outside of any', async () => {
+  test("does not store its result in the connection's next transaction, and does not start outside a transaction", async () => {
     const wide = widePool('read committed');
     const [shared, tx] = [postgres(wide), await wide.connect()];
     onTestFinished(() => tx.release(true));
@@ -246,19 +246,22 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await kept()).toEqual([1, 2, 3, 4]);
   });
 
-  test.each([3, 4])('is refused on a reserved connection of postgres.js %i until it has begun', async (version) => {
-    const sql = version === 3 ? postgresJs3(settings()) : postgresJs(settings());
-    const tx = await sql.reserve();
-    const pay = () => postgres(tx).once('pay', () => 'paid', { tx });
-    await expect(pay()).rejects.toThrow('tx must be a client within a transaction');
-    await tx.unsafe('begin');
-    expect(await pay()).toBe('paid');
-    await tx.unsafe('commit');
-    tx.release();
-    await sql.end();
-  });
+  test.each([3, 4])(
+    'is rejected on a reserved connection of postgres.js %i until a transaction has begun',
+    async (version) => {
+      const sql = version === 3 ? postgresJs3(settings()) : postgresJs(settings());
+      const tx = await sql.reserve();
+      const pay = () => postgres(tx).once('pay', () => 'paid', { tx });
+      await expect(pay()).rejects.toThrow('tx must be a client within a transaction');
+      await tx.unsafe('begin');
+      expect(await pay()).toBe('paid');
+      await tx.unsafe('commit');
+      tx.release();
+      await sql.end();
+    },
+  );
 
-  test.each(['BEGIN;', 'start transaction', 'commit', 'rollback'])('is not kept when it says %s', async (text) => {
+  test.each(['BEGIN;', 'start transaction', 'commit', 'rollback'])('is not stored if it executes %s', async (text) => {
     let told: unknown;
     const paid = postgres(pool).once('pay', async (tx) => {
       await tx.query('insert into t values (1)');
@@ -272,7 +275,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     ['rollback()', (tx) => void tx.rollback()],
     ['a batch', (tx) => tx.batch([tx`commit`, tx`select 1`])],
     ['begin()', (tx) => tx.begin((inner) => inner`commit--now`)],
-  ])('does not end its transaction by %s of postgres.js 4', async (_way, end) => {
+  ])('cannot end its transaction with %s of postgres.js 4', async (_way, end) => {
     const sql = postgresJs(settings());
     onTestFinished(() => sql.end());
     const paid = postgres(sql).once('pay', async (tx) => {
@@ -283,7 +286,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await kept()).toEqual([]);
   });
 
-  test('does not hold up a migration that has nothing to do', async () => {
+  test('does not block a migration that has nothing to do', async () => {
     const other = new pg.Pool({ ...settings(), options: '-c lock_timeout=1s' });
     onTestFinished(() => other.end());
     const shared = postgres(pool);
@@ -294,7 +297,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await migrated).toBe('DO');
   });
 
-  test('is not done again after prepare() has added a table, where another schema has come first', async () => {
+  test('is not repeated after prepare() has added a table, when another schema is first in the search path', async () => {
     await postgres(pool).once('pay', () => 'first');
     await pool.query('create schema tenant; drop table quorate_quota');
     const other = new pg.Pool({ ...settings(), options: '-c search_path=tenant,public' });
@@ -308,7 +311,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(notices.at(-1)).toContain('in tenant hide those');
   });
 
-  test('may go back to a savepoint, and keeps its connection to the end', async () => {
+  test('may roll back to a savepoint, and keeps its connection to the end', async () => {
     await postgres(pool).once('pay', async (tx) => {
       for (const text of ['savepoint s', 'insert into t values (1)', 'rollback to s']) await tx.query(text);
       tx.release();
@@ -341,34 +344,37 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       expect(await kept()).toEqual([]);
     });
 
-    test.each(['idle', 'asking', 'in a savepoint'])('writes nothing after a cut while it was %s', async (when) => {
-      let ended!: Promise<unknown>;
-      const work = async (tx: postgresJs.TransactionSql): Promise<void> => {
-        const [row] = await tx`select pg_backend_pid() as pid`;
-        const cut = pool.query('select pg_sleep(0.1), pg_terminate_backend($1)', [row!['pid']]);
-        if (when === 'asking') await tx`select pg_sleep(20)`;
-        await cut;
-        await pause(200);
-        await tx`insert into t values (1)`;
-      };
-      const paid = postgres(sql).once('pay', (tx) => {
-        ended = when === 'in a savepoint' ? tx.savepoint(work) : work(tx);
-        return ended;
-      });
-      await expect(paid).rejects.toThrow();
-      await expect(ended).rejects.toThrow();
-      const again = () => postgres(sql).once('pay', (tx) => tx`insert into t values (2)`.then(() => 'paid'));
-      await expect.poll(again, { timeout: 20_000 }).toBe('paid');
-      expect(await kept()).toEqual([2]);
-    });
+    test.each(['idle', 'asking', 'in a savepoint'])(
+      'writes nothing after losing its connection while it was %s',
+      async (when) => {
+        let ended!: Promise<unknown>;
+        const work = async (tx: postgresJs.TransactionSql): Promise<void> => {
+          const [row] = await tx`select pg_backend_pid() as pid`;
+          const cut = pool.query('select pg_sleep(0.1), pg_terminate_backend($1)', [row!['pid']]);
+          if (when === 'asking') await tx`select pg_sleep(20)`;
+          await cut;
+          await pause(200);
+          await tx`insert into t values (1)`;
+        };
+        const paid = postgres(sql).once('pay', (tx) => {
+          ended = when === 'in a savepoint' ? tx.savepoint(work) : work(tx);
+          return ended;
+        });
+        await expect(paid).rejects.toThrow();
+        await expect(ended).rejects.toThrow();
+        const again = () => postgres(sql).once('pay', (tx) => tx`insert into t values (2)`.then(() => 'paid'));
+        await expect.poll(again, { timeout: 20_000 }).toBe('paid');
+        expect(await kept()).toEqual([2]);
+      },
+    );
 
-    test('is not done when its commit fails', async () => {
+    test('does not count as done if its commit fails', async () => {
       await expect(postgres(sql).once('pay', (tx) => tx`insert into t values (1), (1)`)).rejects.toThrow('23505');
       await postgres(sql).once('pay', (tx) => tx`insert into t values (2)`);
       expect(await kept()).toEqual([2]);
     });
 
-    test('keeps its answer through an object that only has a query', async () => {
+    test('stores its result through an object that has only a query method', async () => {
       const pay = (answer: string) =>
         sql.begin((own) => {
           const query = async (text: string, values: never[]) => ({ rows: await own.unsafe(text, values) });
@@ -377,7 +383,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       expect([await pay('a\\b'), await pay('twice')]).toEqual(['a\\b', 'a\\b']);
     });
 
-    test('is waited for by a close that began before it', async () => {
+    test('is awaited by a close that started before it', async () => {
       const shared = postgres(sql);
       const held = await shared.lock('report').acquire();
       const ends: string[] = [];
@@ -399,7 +405,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       expect(await kept()).toEqual([1, 2]);
     });
 
-    test('has its messages relayed by a client that gives undefined for null', async () => {
+    test('has its messages relayed by a client that returns undefined for null', async () => {
       const shared = postgres(sql);
       const outbox = shared.outbox<number>('mail');
       const delivered: number[] = [];

@@ -5,7 +5,10 @@ import { setTimeout } from 'node:timers/promises';
 import pg from 'pg';
 import { foldersOnPath, OwnServer } from '../own-server.fixture.ts';
 
-/** Where `postgres` and `initdb` are: in `QUORATE_POSTGRES_BIN` alone, or else where Debian puts them, the newest first, and on the path. */
+/**
+ * Finds the directories with `postgres` and `initdb`: only `QUORATE_POSTGRES_BIN` if it is set, otherwise Debian's
+ * directories (newest first) and the `PATH`.
+ */
 export function postgresInstallations(): string[] {
   const own = process.env['QUORATE_POSTGRES_BIN'];
   const debian = '/usr/lib/postgresql';
@@ -19,7 +22,7 @@ export function postgresInstallations(): string[] {
 
 export const postgresPrograms = (): string | undefined => postgresInstallations()[0];
 
-/** Who runs what refuses to run as root. */
+/** Returns the user for programs that refuse to run as root. Empty if this process is not root. */
 function owner(): { uid?: number; gid?: number } {
   if (process.getuid?.() !== 0) return {};
   const idOf = (flag: string): number => {
@@ -27,7 +30,7 @@ function owner(): { uid?: number; gid?: number } {
       try {
         return Number(execFileSync('id', [flag, user], { stdio: ['ignore', 'pipe', 'ignore'] }));
       } catch {
-        // The next one.
+        // This user does not exist, so try the next.
       }
     }
     throw new Error('neither the user postgres nor nobody exists');
@@ -35,7 +38,7 @@ function owner(): { uid?: number; gid?: number } {
   return { uid: idOf('-u'), gid: idOf('-g') };
 }
 
-/** The same, after a directory was given to that user. */
+/** Makes the unprivileged user the owner of a directory, and returns that user. */
 export function unprivileged(directory: string): { uid?: number; gid?: number } {
   const found = owner();
   const { uid, gid } = found;
@@ -43,12 +46,12 @@ export function unprivileged(directory: string): { uid?: number; gid?: number } 
   return found;
 }
 
-/** Its only user is `postgres`, without a password. */
+/** A PostgreSQL server whose only user is `postgres`, without a password. */
 export class PostgresServer extends OwnServer {
   #programs = '';
   #settings: readonly string[] = [];
 
-  /** `settings`: as `max_connections=50`. */
+  /** Starts a server with additional `settings`, such as `max_connections=50`. */
   static async start(programs: string, settings: readonly string[] = []): Promise<PostgresServer> {
     const server = new PostgresServer(await OwnServer.place('postgres'));
     server.#programs = programs;
@@ -65,7 +68,10 @@ export class PostgresServer extends OwnServer {
     return server;
   }
 
-  /** Also after `kill`: its children hold the shared memory for a moment longer, and until then a new server refuses to start. */
+  /**
+   * Starts the server, or restarts it after `kill`. A restart retries, because the old server's children hold its
+   * shared memory for a moment.
+   */
   async begin(): Promise<void> {
     const own = [`listen_addresses=${this.host}`, `unix_socket_directories=${this.directory}`, 'fsync=off'];
     const settings = [...own, ...this.#settings].flatMap((setting) => ['-c', setting]);
@@ -88,7 +94,7 @@ export class PostgresServer extends OwnServer {
   }
 
   override async stop(): Promise<void> {
-    // Immediate shutdown, which also ends its children.
+    // Request an immediate shutdown, which also stops the child processes.
     await this.kill('SIGQUIT');
     await super.stop();
   }

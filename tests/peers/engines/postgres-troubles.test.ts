@@ -9,7 +9,7 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
-describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
+describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', () => {
   let server: PostgresServer;
   const pools: pg.Pool[] = [];
   const open = (options: pg.PoolConfig = {}): pg.Pool => {
@@ -27,7 +27,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await server?.stop();
   });
 
-  test('a message is parked with a reason of which the database lacks letters', async () => {
+  test('a message is dead-lettered even if the database encoding cannot represent the reason', async () => {
     await open().query(`create database latin encoding 'LATIN1' template template0`);
     const pool = open({ database: 'latin' });
     await using shared = postgres(pool);
@@ -40,7 +40,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await relaying;
   });
 
-  test('on a single connection, a transaction of the application still waits for the disk, and a lock within it warns', async () => {
+  test("on a single connection, the application's transaction still commits synchronously, and a lock inside it warns", async () => {
     const client = await open().connect();
     const shared = postgres(client);
     const warned = once(process, 'warning');
@@ -52,7 +52,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect([rows, await warned]).toMatchObject([[{ synchronous_commit: 'on' }], [{ code: 'QUORATE_POOL' }]]);
   });
 
-  test('a new answer and a list read few rows, however many answers are kept, also by plans that are kept', async () => {
+  test('storing a result and listing read few rows, however many results are stored, even with cached plans', async () => {
     await open().query('create database kept');
     const pool = open({ database: 'kept' });
     await postgres(pool).prepare();
@@ -68,7 +68,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(rows[0].sum).toBeLessThan(100);
   });
 
-  test('tables that were empty when they were last analyzed are not read whole', async () => {
+  test('tables that were empty when last analyzed are not scanned in full', async () => {
     await open().query('create database emptied');
     const pool = open({ database: 'emptied' });
     await postgres(pool).prepare();
@@ -95,7 +95,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(rows[0].sum).toBeLessThan(1000);
   });
 
-  test('a value that is fresh for ever is fetched once, and its lease is not listed as a lock', async () => {
+  test('a cached value that never expires is loaded once, and its lease is not listed as a lock', async () => {
     const [pool, ever] = [open(), Number.MAX_SAFE_INTEGER];
     let loads = 0;
     for (const _ of [1, 2])
@@ -106,27 +106,27 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect([loads, await postgres(pool).locks('cache/')]).toMatchObject([1, [{ name: 'cache/rebuild' }]]);
   });
 
-  test('the time is exact where floats are rounded', async () => {
+  test('the server time is exact even when floats are rounded', async () => {
     const before = Date.now();
     const now = await new PostgresBackend(open({ options: '-c extra_float_digits=-10' })).now();
     expect(now).toBeGreaterThanOrEqual(before);
     expect(now).toBeLessThan(Date.now() + 1);
   });
 
-  test('who owns a schema, and may create none, can prepare it', async () => {
+  test('a user that owns a schema but may not create one can prepare it', async () => {
     await open().query(`create user owner; create schema "it's" authorization owner`);
     const shared = postgres(open({ user: 'owner', database: 'postgres' }), { schema: "it's" });
     await shared.prepare();
     expect(await shared.once('x', () => 1)).toBe(1);
   });
 
-  test('once in a schema that is not there says to prepare it', async () => {
+  test('once rejects with not-prepared if the schema does not exist', async () => {
     await expect(postgres(open(), { schema: 'none' }).once('x', () => 1)).rejects.toMatchObject({
       code: 'not-prepared',
     });
   });
 
-  test('sagas are not called off where their answers conflict, as transactions are serializable', async () => {
+  test('sagas are not aborted by serialization conflicts between their results', async () => {
     await using shared = postgres(open({ options: '-c default_transaction_isolation=serializable' }), {
       schema: 'strict',
     });
@@ -136,13 +136,13 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(ends.filter(({ kind }) => kind !== 'completed')).toEqual([]);
   });
 
-  test('a schema may be called as the quotes of the migration are', async () => {
+  test("a schema may be named like the migration's dollar quote", async () => {
     const shared = postgres(open(), { schema: '$quorate$' });
     await shared.prepare();
     expect(await shared.once('x', () => 1)).toBe(1);
   });
 
-  test('a conflict among rows of the application is no lost lease', async () => {
+  test('a serialization conflict on application rows is not reported as a lost lease', async () => {
     const pool = open();
     await pool.query('create table seats (i int)');
     await using held = await postgres(pool).lock('seats').acquire();
@@ -155,7 +155,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(error).toMatchObject({ code: 'unavailable', retryable: true });
   });
 
-  test('of a session that is ended while it commits, the outcome is unknown', async () => {
+  test('the outcome is unknown if the session is terminated during the commit', async () => {
     const pool = open();
     await pool.query(`create table ending (i int);
       create function ends() returns trigger language plpgsql as 'begin perform pg_terminate_backend(pg_backend_pid()); return null; end';
@@ -164,7 +164,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await expect(paid).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
 
-  test('a relay reads no further than it asks, also while the server believes that nothing waits', async () => {
+  test('a relay reads no more rows than it requests, even when the statistics say that the table is empty', async () => {
     await open().query('create database backlog');
     const pool = open({ database: 'backlog' });
     await postgres(pool).prepare();
@@ -183,7 +183,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(Number(rows[0].read)).toBeLessThan(2000);
   });
 
-  test('once calls a login that has worked, and is refused now, unavailable', async () => {
+  test('once reports unavailable when a login that used to work is rejected', async () => {
     await open().query('create user changing superuser');
     const shared = postgres(open({ user: 'changing', database: 'postgres', maxUses: 1 }));
     await shared.once('before', () => 1);
@@ -191,7 +191,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await expect(shared.once('after', () => 1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
   });
 
-  test('tables that different search paths lead to do not share their keys, and the same table does', async () => {
+  test('keys are shared only if the search paths resolve to the same table', async () => {
     await open().query('create schema ann; create schema ben');
     const [ann, ben, alsoAnn] = ['ann', 'ben', 'nobody,ann'].map((path) =>
       postgres(open({ options: `-c search_path=${path}` })),
@@ -213,7 +213,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(await plain!.once('quoted', other)).toBe('in-progress');
   });
 
-  test('an application that listens to no errors goes on when all its connections are cut, also within a transaction', async () => {
+  test('an application without error listeners survives the loss of all its connections, even inside a transaction', async () => {
     const settings = { host: server.host, port: server.port, user: 'postgres', application_name: 'cut' };
     const pool = new pg.Pool(settings);
     const subscriber = new pg.Client(settings);
@@ -233,10 +233,10 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await pool.end();
   });
 
-  test('instances that start at once on a database without their schema all prepare it', async () => {
+  test('instances that start concurrently on a database without their schema all prepare it', async () => {
     const all = [1, 2, 3].map(() => open({ max: 1 }));
     const other = open({ max: 1 });
-    // The second time their connections know from before what there is.
+    // In the second round, the connections have cached catalog entries.
     for (const schema of ['shop', 'billing']) {
       await other.query('begin');
       await other.query(`select pg_advisory_xact_lock(hashtextextended('quorate migration', 0))`);
@@ -248,9 +248,9 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     }
   });
 
-  test('a process that stands still while it has a lock writes nothing once another has written', async () => {
+  test('a process that is paused while it holds a lock writes nothing after the next holder has written', async () => {
     const options = { postgres: { host: server.host, port: server.port }, ttlMs: 1000, rounds: 4, lanes: 2 };
-    // Who was stopped within its guarded transaction is not replaced, which proves nothing.
+    // A holder paused inside its guarded transaction is not replaced, so repeat until one is.
     for (let takenOver = 0; takenOver === 0; ) {
       const seen = await pauseHolders('quorate', options);
       expect(seen.stale).toBe(0);
@@ -258,7 +258,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     }
   });
 
-  test('who does not own the tables is told what to grant, and needs no more than that', async () => {
+  test('a user that does not own the tables is told which privileges it needs, and those suffice', async () => {
     const admin = open();
     await admin.query('create role app login');
     const shared = postgres(open({ user: 'app', database: 'postgres' }));
@@ -274,7 +274,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
   });
 
-  test('who may not use the schema is told so', async () => {
+  test('a user without access to the schema is told so', async () => {
     const admin = open();
     await postgres(admin, { schema: 'walled' }).prepare();
     await admin.query('create role guest login');
@@ -282,7 +282,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await expect(shared.prepare()).rejects.toThrow('usage on their schema');
   });
 
-  test('a database that only reads is waited for', async () => {
+  test('calls wait for a read-only database to become writable', async () => {
     const admin = open({ max: 1 });
     await admin.query('set default_transaction_read_only = off');
     const turn = async (value: 'on' | 'off'): Promise<void> => {
@@ -307,7 +307,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(await locked).toBe('done');
   });
 
-  test('once does not keep a connection that only reads', async () => {
+  test('once discards a read-only connection', async () => {
     const pool = open({ max: 1 });
     await pool.query('set default_transaction_read_only = on');
     const pay = (): Promise<string> => postgres(pool).once('after a failover', () => 'paid');
@@ -315,7 +315,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(await pay()).toBe('paid');
   });
 
-  test('a pool without a free connection is reported, and what was given up does not happen later', async () => {
+  test('an exhausted pool is reported, and an abandoned call is not executed later', async () => {
     const pool = open({ max: 1 });
     const shared = postgres(pool);
     const client = await pool.connect();
@@ -330,7 +330,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(await shared.lock('full').tryAcquire()).toBeDefined();
   });
 
-  test('who loses a lock to a transaction on the only connection is warned and told of it, and a guard keeps others out until its end', async () => {
+  test('a holder that loses its lock because a transaction uses the only connection is warned and notified, and its guard blocks others until the commit', async () => {
     const shared = postgres(open({ max: 1 }));
     const warning = once(process, 'warning');
     const other = postgres(open()).lock('only');
@@ -353,7 +353,7 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(reason).toContain("none of the 1 connections of the application's pool was free");
   });
 
-  test('a server that dies in the middle of it loses no message, no run of a job and no answer', async () => {
+  test('a server crash loses no message, job run or stored result', async () => {
     const pool = open();
     const shared = postgres(pool);
     await pool.query('create table charges (what text)');
@@ -412,13 +412,13 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     await job.stop();
     stop.abort();
     await relayed;
-    // What was on its way comes again, and nothing is left out or overtaken.
+    // Messages in flight are delivered again, but none is lost or reordered.
     expect(delivered.filter((body, i) => delivered.indexOf(body) === i)).toEqual(numbers);
     const times = [...new Set(ran)];
     expect(times).toEqual(times.map((_, i) => times[0]! + i * 250));
   });
 
-  test('messages of a key are delivered in order when newer ones have taken the places of old ones in the table', async () => {
+  test('messages of a key are delivered in order when newer rows reuse the storage of older ones', async () => {
     const pool = open();
     const shared = postgres(pool);
     const send = async (name: string, body: string): Promise<void> => {
@@ -442,14 +442,14 @@ describe.skipIf(programs === undefined)('PostgreSQL in trouble', () => {
     expect(seen).toEqual(['created', 'paid']);
   });
 
-  test('many messages that come at once after a quiet time are not all looked at for each that is read', async () => {
+  test('a burst of messages after an idle period is not scanned in full for each message that is read', async () => {
     const pool = open({ max: 1 });
     const shared = postgres(pool);
     const ask = async (text: string): Promise<number> => Number((await pool.query(text)).rows[0]?.count);
     const fill = (name: string, count: number, position: string): Promise<number> =>
       ask(`insert into quorate_outbox (name, id, key, body, pos)
         select '${name}', n, 'ann', '1', ${position} from generate_series(1, ${count}) n`);
-    // What the server knows is that no message is new.
+    // Produce statistics that say that no message is new.
     await fill('quiet', 300, 'n');
     await pool.query('analyze quorate_outbox');
     await pool.query('delete from quorate_outbox');

@@ -33,7 +33,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     return spy;
   }
 
-  test('a connection in a failed transaction is passed over, and one in an open one is warned of', async () => {
+  test('a connection in a failed transaction is skipped, and one in an open transaction causes a warning', async () => {
     const [pool, warn] = [new pg.Pool(settings()), warnings()];
     const shared = await withFailedTransaction(pool);
     expect(await shared.locks()).toEqual([]);
@@ -53,7 +53,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
   });
 
   test.each(['answered', 'on its way'])(
-    "with the manual's listener, no lock falls into a transaction whose begin was %s",
+    "with the manual's listener, no lock ends up in a transaction whose begin was %s",
     async (state) => {
       const manual = await readFile(new URL('../../../docs/integrations/postgresql.md', import.meta.url), 'utf8');
       const pool = new pg.Pool({ ...settings(), max: 1 });
@@ -71,7 +71,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     },
   );
 
-  test("only the application's own transaction of postgres.js 3 is warned of", async () => {
+  test("with postgres.js 3, only the application's own transaction causes a warning", async () => {
     const warn = warnings();
     const counts: number[] = [];
     for (const connect of [postgresJs, postgresJs3 as unknown as typeof postgresJs]) {

@@ -4,14 +4,14 @@ import { createNodeEnv } from '@quorate/env/node';
 import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { whileAwake } from './awake.fixture.ts';
-import { expectToAskWithinTurn } from './missed-turn.fixture.ts';
+import { retryIfPaused } from './awake.fixture.ts';
+import { expectPollingWithinTurn } from './missed-turn.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
-import { asked as askedOf, drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
+import { drivers, testPostgresConformance, withClient as withClientOf } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { testGrowingQuota, testUnusedLimits } from './unused-limits.fixture.ts';
 
-const ANEW = '/* unseen */ rollback and chain';
+const RESTART_TRANSACTION = '/* unseen */ rollback and chain';
 
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
@@ -27,21 +27,22 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     env[Symbol.dispose]();
   });
 
-  const asked = (work: (client: pg.Client) => Promise<unknown>): Promise<void> => askedOf(server, work);
+  const withClient = (work: (client: pg.Client) => Promise<unknown>): Promise<void> => withClientOf(server, work);
 
   describe.each(Object.entries(drivers))('with %s', (schema, driver) => {
-    testPostgresConformance({ env, driver, schema, server: () => server, door: () => server });
+    testPostgresConformance({ env, driver, schema, server: () => server, endpoint: () => server });
 
-    test('work that goes on in another transaction is not taken for done', async () => {
+    test('work that continues in another transaction does not count as done', async () => {
       const { client, close } = driver.open(server.port);
       const shared = postgres(client, { schema });
-      const begunAnew = (tx: PostgresClient): unknown => ('unsafe' in tx ? tx.unsafe(ANEW, []) : tx.query(ANEW));
-      await expect(shared.once('begun anew', begunAnew)).rejects.toThrow('remove commit');
+      const restartTransaction = (tx: PostgresClient): unknown =>
+        'unsafe' in tx ? tx.unsafe(RESTART_TRANSACTION, []) : tx.query(RESTART_TRANSACTION);
+      await expect(shared.once('begun anew', restartTransaction)).rejects.toThrow('remove commit');
       expect(await shared.once('begun anew', () => 'paid')).toBe('paid');
       await close();
     });
 
-    test('a guard outside of a transaction is refused: it would protect nothing', async () => {
+    test('a guard outside a transaction is rejected, because it would protect nothing', async () => {
       const { client, transaction, close } = driver.open(server.port);
       const message = 'tx must be a client within a transaction';
       await postgres(client, { schema })
@@ -59,7 +60,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     });
   });
 
-  test('where a transaction sees for ever what it saw at first, work that was done meanwhile is not begun', async () => {
+  test('in repeatable read, work that was completed after the snapshot is not started again', async () => {
     const options = { options: '-c default_transaction_isolation=repeatable\\ read' };
     const { client, transaction, close } = drivers['pg']!.open(server.port, options);
     const shared = postgres(client);
@@ -80,7 +81,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await close();
   });
 
-  test('work hands its transaction to what the application has for its own client, whose types it keeps', async () => {
+  test("work can pass its transaction to the application's functions, with the client's types preserved", async () => {
     const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
     const sql = postgresJs({ host: server.host, port: server.port, username: 'postgres', onnotice: () => {} });
     const one = async (tx: pg.PoolClient): Promise<number | undefined> =>
@@ -92,7 +93,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await Promise.all([pool.end(), sql.end()]);
   });
 
-  test('a message that is sent while its key is retried does not overtake those before it', async () => {
+  test('a message sent while its key is being retried does not overtake earlier ones', async () => {
     const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
     const shared = postgres(pool);
     await shared.prepare();
@@ -103,7 +104,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const read = () => store.read('retried', 0, 10, held);
       await send(1);
       await store.park('retried', (await read())[0]!.position, true, 'no', held);
-      await asked(async (client) => {
+      await withClient(async (client) => {
         await client.query('begin');
         await postgres(client).outbox('retried').retry('a');
         await send(2);
@@ -115,7 +116,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await pool.end();
   });
 
-  test('a relay passes over nothing when a failover has set the positions back', async () => {
+  test('a relay skips no message after a failover has reset the positions', async () => {
     const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
     await pool.query('create schema failover');
     const shared = postgres(pool, { schema: 'failover' });
@@ -126,7 +127,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await pool.end();
   });
 
-  test('messages behind a parked row that is deleted by hand are delivered', async () => {
+  test('messages after a dead letter are delivered when its row is deleted manually', async () => {
     const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
     await pool.query('create schema by_hand');
     const shared = postgres(pool, { schema: 'by_hand' });
@@ -135,7 +136,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await pool.end();
   });
 
-  test('work that ends the transaction itself is not taken for done, and nothing is sent outside of one', async () => {
+  test('work that ends the transaction itself does not count as done, and nothing is sent outside a transaction', async () => {
     const { client, transaction, close } = drivers['pg']!.open(server.port);
     const shared = postgres(client);
     await shared.prepare();
@@ -152,11 +153,11 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     await close();
   });
 
-  test('a lock goes to those who wait in the order in which they came, when they have a subscriber', () =>
-    // Who does not answer for so long loses its turn.
-    whileAwake(250, () =>
-      asked((client) =>
-        asked(async (subscriber) => {
+  test('with a subscriber, waiters acquire a lock in arrival order', () =>
+    // A waiter that does not respond for this long loses its turn.
+    retryIfPaused(250, () =>
+      withClient((client) =>
+        withClient(async (subscriber) => {
           const schema = `turns ${Math.random()}`;
           const sql = postgresJs({ host: server.host, port: server.port, user: 'postgres', onnotice: () => {} });
           const own = { schema, subscriber };
@@ -179,9 +180,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       ),
     ));
 
-  test('who wants a lock again behind another asks once, and keeps its place', () =>
-    whileAwake(250, () =>
-      asked(async (client) => {
+  test('a caller that queues again behind another sends one query, and keeps its position', () =>
+    retryIfPaused(250, () =>
+      withClient(async (client) => {
         const schema = `again ${Math.random()}`;
         let statements = 0;
         const query: PgClient['query'] = (text, params) => {
@@ -191,24 +192,24 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const lockOf = (own: PgClient) => postgres(own, { schema, subscriber: client }).lock('x');
         await postgres(client, { schema, subscriber: client }).prepare();
         const [counted, second, third] = [lockOf({ query }), lockOf(client), lockOf(client)];
-        const standing = async (count: number): Promise<void> => {
+        const untilQueued = async (count: number): Promise<void> => {
           while ((await client.query(`select from "${schema}".quorate_waiting`)).rowCount !== count);
         };
         const first = await second.acquire();
         const turn = counted.acquire();
-        await standing(1);
+        await untilQueued(1);
         await first.release();
         const held = await turn;
         const next = second.acquire();
-        await standing(1);
+        await untilQueued(1);
         const order: string[] = [];
         const turns = [third.run(() => order.push('third'))];
-        await standing(2);
+        await untilQueued(2);
         await held.release();
         statements = 0;
         turns.push(counted.run(() => order.push('again')));
-        await standing(2);
-        // Else it would look after 50 ms whether it has been overlooked.
+        await untilQueued(2);
+        // An unqueued waiter would poll again after 50 ms.
         await pause(100);
         expect(statements).toBe(1);
         await (await next).release();
@@ -217,9 +218,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('a lock that is given back within a guarded transaction goes to who waits when that has ended', () =>
-    asked((client) =>
-      asked(async (tx) => {
+  test('a lock released inside a guarded transaction goes to a waiter when that transaction ends', () =>
+    withClient((client) =>
+      withClient(async (tx) => {
         const options = { schema: 'guarded', subscriber: client };
         const [first, second] = [postgres(client, options), postgres(client, options)];
         await first.prepare();
@@ -230,7 +231,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const next = second.lock('x').run(() => order.push('next'));
         while ((await client.query('select from guarded.quorate_waiting')).rowCount === 0);
         await held.release();
-        // Longer than it waits at most before it asks again.
+        // Longer than a waiter's maximum polling interval.
         await pause(1000);
         order.push('committed');
         await tx.query('commit');
@@ -239,12 +240,12 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('a subscriber whose connection has ended is replaced when somebody waits, and until then who waits asks', () =>
-    asked(async (client) => {
+  test('a disconnected subscriber is replaced when a caller waits, and waiters poll until then', () =>
+    withClient(async (client) => {
       const subscribers: pg.Client[] = [];
       const subscriber = async (): Promise<pg.Client> => {
         const made = new pg.Client({ host: server.host, port: server.port, user: 'postgres' });
-        // Later ones are left for the engine to connect.
+        // Leave later clients for the engine to connect.
         if (subscribers.push(made) === 1) await made.connect();
         return made;
       };
@@ -255,7 +256,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const held = await first.lock('x').acquire();
         const next = second.lock('x').acquire();
         while (subscribers.length < count) await pause(10);
-        // It connects first.
+        // Repeat until the subscriber has connected.
         const end = `select pg_terminate_backend(pid) from pg_stat_activity where query like 'listen %'`;
         while ((await client.query(end)).rowCount === 0) await pause(10);
         await held.release();
@@ -265,8 +266,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       for (const each of subscribers) await each.end();
     }));
 
-  test('what a function has connected as subscriber is given up by close, so that the process can end', () =>
-    asked(async (client) => {
+  test('close releases a subscriber that was created by a function, so that the process can exit', () =>
+    withClient(async (client) => {
       const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
       const shared = postgres(client, { schema: 'ending', subscriber: () => pool.connect() });
       await shared.prepare();
@@ -280,15 +281,15 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await pool.end();
     }));
 
-  test('who has missed a turn asks often enough for the next', () =>
-    asked(async (client) => {
+  test('a waiter that missed its turn polls often enough for the next', () =>
+    withClient(async (client) => {
       const shared = postgres(client, { schema: 'deaf', subscriber: { listen: async () => {} } });
       await shared.prepare();
-      await expectToAskWithinTurn(shared.backend.leases);
+      await expectPollingWithinTurn(shared.backend.leases);
     }));
 
-  test('a limit survives that the clock of the server is set back', () =>
-    asked(async (client) => {
+  test("a limit survives a backward jump of the server's clock", () =>
+    withClient(async (client) => {
       const shared = postgres(client, { schema: 'clock' });
       await shared.prepare();
       const rate = shared.limit('x', { perSecond: 1, burst: 2 });
@@ -303,8 +304,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }
     }));
 
-  test('a quota that the statistics do not know yet takes many places without going through all for each', () =>
-    asked(async (client) => {
+  test('a quota without statistics acquires many slots without scanning all rows for each', () =>
+    withClient(async (client) => {
       let plan: unknown;
       const explaining = {
         async query(question: string | { text: string; values?: unknown[] }, values?: unknown[]) {
@@ -323,9 +324,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       expect(JSON.stringify(plan)).not.toMatch(/Nested Loop/);
     }));
 
-  test('a limit whose unused places others are just taking is asked for again, and does not fail', () =>
-    asked((client) =>
-      asked(async (other) => {
+  test('a limit retries instead of failing while others are acquiring its unused slots', () =>
+    withClient((client) =>
+      withClient(async (other) => {
         const shared = postgres(client, { schema: 'busy' });
         await shared.prepare();
         const limit = shared.limit('x', { max: 5, windowMs: 60_000 });
@@ -338,15 +339,15 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('who asks a quota for more than is left keeps nobody from the rest', () =>
-    asked((client) =>
-      asked(async (other) => {
+  test('a request for more than a quota has left does not block others from the remainder', () =>
+    withClient((client) =>
+      withClient(async (other) => {
         await postgres(client, { schema: 'greedy' }).prepare();
         const [one, two] = [client, other].map((each) =>
           postgres(each, { schema: 'greedy' }).limit('x', { max: 5, windowMs: 60_000 }),
         );
         await one!.acquire();
-        // So that what it locks stays locked.
+        // Keep the row locks of the next call.
         await client.query('begin');
         expect((await one!.tryAcquire({ amount: 5 })).taken).toBe(false);
         expect((await two!.tryAcquire({ amount: 2 })).taken).toBe(true);
@@ -354,9 +355,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('a quota gives places that a rival had locked for a moment', () =>
-    asked((rival) =>
-      asked(async (client) => {
+  test('a quota grants slots that another caller had locked briefly', () =>
+    withClient((rival) =>
+      withClient(async (client) => {
         const query = (text: string, values?: unknown[]) =>
           client.query(text, values).finally(() => rival.query('rollback'));
         const shared = postgres({ query }, { schema: 'rivals' });
@@ -369,8 +370,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('rows of limits come as they are needed, and go when nobody has used them for an hour', () =>
-    asked(async (client) => {
+  test('limit rows are created on demand, and removed after an hour without use', () =>
+    withClient(async (client) => {
       const open = () => postgres(client, { schema: 'tidy' });
       await open().prepare();
       await testUnusedLimits(open, {
@@ -380,9 +381,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await testGrowingQuota(open, async (where) => (await client.query(`select from tidy.${where}`)).rows);
     }));
 
-  test('of two that make a rate at once, only one gets its burst', () =>
-    asked((slow) =>
-      asked(async (client) => {
+  test('of two callers that create a rate limit concurrently, only one gets its burst', () =>
+    withClient((slow) =>
+      withClient(async (client) => {
         const open = (each: typeof client) => postgres(each, { schema: 'firsts' });
         await open(client).prepare();
         const [one, two] = [slow, client].map((each) => open(each).limit('x', { perSecond: 0.001, burst: 3 }));
@@ -397,9 +398,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('a reset that is slow to commit keeps nobody from what was free before', () =>
-    asked((slow) =>
-      asked(async (client) => {
+  test('a reset that is slow to commit does not block slots that were already free', () =>
+    withClient((slow) =>
+      withClient(async (client) => {
         await postgres(client, { schema: 'resets' }).prepare();
         const [one, two] = [slow, client].map((each) =>
           postgres(each, { schema: 'resets' }).limit('x', { max: 5, windowMs: 60_000 }),
@@ -413,9 +414,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('a quota whose rows are just being removed as unused refuses nobody', () =>
-    asked((sweeper) =>
-      asked(async (client) => {
+  test('a quota rejects no caller while its rows are being removed as unused', () =>
+    withClient((sweeper) =>
+      withClient(async (client) => {
         const shared = postgres(client, { schema: 'swept' });
         await shared.prepare();
         await sweeper.query(
@@ -428,8 +429,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       }),
     ));
 
-  test('work that is asked for twice at once within one transaction is done once', () =>
-    asked(async (tx) => {
+  test('work requested twice concurrently in one transaction runs once', () =>
+    withClient(async (tx) => {
       const shared = postgres(tx, { schema: 'twice' });
       await shared.prepare();
       let count = 0;
@@ -443,8 +444,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await tx.query('commit');
     }));
 
-  test('a name that comes again goes on from the highest token that was removed, whatever the clock says', () =>
-    asked(async (client) => {
+  test('a reused name continues from the highest removed token, whatever the clock says', () =>
+    withClient(async (client) => {
       const shared = postgres(client, { schema: 'floor' });
       await shared.prepare();
       const tomorrow = BigInt(Date.now() + 86_400_000) * 1000n;
@@ -458,16 +459,16 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await held.release();
     }));
 
-  test('without its tables it says how to get them', () =>
-    asked(async (client) => {
+  test('the error for missing tables says how to create them', () =>
+    withClient(async (client) => {
       const shared = postgres(client, { schema: 'elsewhere' });
       await expect(shared.lock('x').acquire()).rejects.toThrow(/call prepare\(\) once/);
       await client.query(shared.migration);
       await (await shared.lock('x').acquire()).release();
     }));
 
-  test('answers are kept in tables that have no place for their end, and outlive it once they have', () =>
-    asked(async (client) => {
+  test('records can be stored without the expiry table, and can expire once it exists', () =>
+    withClient(async (client) => {
       const shared = postgres(client, { schema: 'older' });
       const { records } = shared.backend;
       await shared.prepare();

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
 import { testConformance } from './conformance.fixture.ts';
 
-describe('a node of Quorate', () => {
+describe('a Quorate node', () => {
   const env = createNodeEnv({ log: { level: 'silent' } });
   let cluster: ProcessCluster;
   beforeAll(async () => {
@@ -27,14 +27,14 @@ describe('a node of Quorate', () => {
     },
   } as const;
 
-  describe('by its own client', () =>
+  describe('through the native client', () =>
     testConformance({
       env,
       ttlMs: 3000,
       server: at('port'),
       async open(port, prefix, env) {
         const endpoint = { host: '127.0.0.1', port };
-        // It would learn the node's own address, and go past the link.
+        // Without this, the client would discover the node's address and bypass the link.
         const dial: ClientOptions['dial'] = (_to, handler) => env.net.connect(endpoint, handler);
         const client = await connect({ env, endpoints: [endpoint], dial });
         return { shared: quorate(client, { prefix, env }), close: () => client.close() };
@@ -42,7 +42,7 @@ describe('a node of Quorate', () => {
       restart,
     }));
 
-  describe('as an etcd', () =>
+  describe('through the etcd API', () =>
     testConformance({
       env,
       ttlMs: 3000,
@@ -51,7 +51,7 @@ describe('a node of Quorate', () => {
       restart,
     }));
 
-  test('a log that is larger than one answer may be is read whole', async () => {
+  test('a log that exceeds the response size limit is read completely', async () => {
     await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 });
     const { logs } = quorate(client).backend;
     const numbers = Array.from({ length: 19 }, (_, at) => at);
@@ -59,7 +59,7 @@ describe('a node of Quorate', () => {
     expect((await logs.read('large', 0n, 100)).map(([first]) => first)).toEqual(numbers);
   });
 
-  test('a client that was closed, and what is none, is told what to do', async () => {
+  test('a closed client and an invalid client cause errors that say what to do', async () => {
     const client = await connect({ env, endpoints: cluster.endpoints });
     const shared = quorate(client);
     await client.close();
@@ -68,24 +68,26 @@ describe('a node of Quorate', () => {
   });
 });
 
-test('a lock outlives the leader that gave it, by both ways', async () => {
+test('a lock survives the leader that granted it, through both APIs', async () => {
   const env = createNodeEnv({ log: { level: 'silent' } });
   await using cluster = await ProcessCluster.start(3);
   const client = await connect({ env, endpoints: cluster.endpoints });
   const endpoints = cluster.nodes.map(({ etcdPort }) => `127.0.0.1:${etcdPort}`);
-  const ways = [quorate(client), etcd({ endpoints })];
-  const held = await Promise.all(ways.map((shared, i) => shared.lock(`lock ${i}`, { ttlMs: 20_000 }).acquire()));
-  // A founder that has nothing yet has no vote.
+  const coordinators = [quorate(client), etcd({ endpoints })];
+  const held = await Promise.all(
+    coordinators.map((shared, i) => shared.lock(`lock ${i}`, { ttlMs: 20_000 }).acquire()),
+  );
+  // A founding member cannot vote until it has received the log.
   const applied = () => Promise.all(cluster.nodes.map(async (node) => (await cluster.status(node))?.appliedIndex ?? 0));
   await expect.poll(async () => new Set(await applied()).size, { timeout: 20_000 }).toBe(1);
   await cluster.kill(await cluster.untilLeader());
-  for (const [i, shared] of ways.entries()) {
-    // Held by the one, as the other sees it.
-    expect(await ways[1 - i]!.lock(`lock ${i}`).tryAcquire()).toBeUndefined();
+  for (const [i, shared] of coordinators.entries()) {
+    // A lock held through one API must appear held through the other.
+    expect(await coordinators[1 - i]!.lock(`lock ${i}`).tryAcquire()).toBeUndefined();
     const { records } = shared.backend;
     expect(await records.put(`written ${i}`, new Uint8Array(1), 0n, held[i]!)).toMatchObject({ stored: true });
     await held[i]!.release();
-    expect(await ways[1 - i]!.lock(`lock ${i}`).run(({ token }) => token)).toBeGreaterThan(held[i]!.token);
+    expect(await coordinators[1 - i]!.lock(`lock ${i}`).run(({ token }) => token)).toBeGreaterThan(held[i]!.token);
   }
   await client.close();
   env[Symbol.dispose]();

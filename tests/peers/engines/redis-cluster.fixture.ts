@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts } from '../../free-ports.ts';
 import { RedisServer } from './redis-server.fixture.ts';
 
-/** Three servers that have a third of all keys each. */
+/** A Redis Cluster of three servers, each with a third of the hash slots. */
 export class RedisCluster {
   readonly nodes: readonly RedisServer[];
 
@@ -29,7 +29,7 @@ export class RedisCluster {
     return new RedisCluster(nodes);
   }
 
-  /** Of one of them: clients find the others. */
+  /** The port of the first server. Clients discover the others. */
   get port(): number {
     return this.nodes[0]!.port;
   }

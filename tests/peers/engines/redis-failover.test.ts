@@ -15,10 +15,10 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(program), program]))(
   '%s',
   (_name, program) => {
-    test('a replica that takes over knows what has reached it, and what has not can be written by nobody late', async () => {
+    test('a promoted replica has the replicated state, and rejects late writes under a lease that was not replicated', async () => {
       const first = await RedisServer.start(program, '--repl-diskless-sync-delay', '0');
       const replica = await RedisServer.start(program, '--replicaof', first.host, String(first.port));
-      // The address that applications have, which leads to whoever is the master.
+      // The address that applications use, which always leads to the current master.
       const master = { host: first.host, port: first.port };
       const link = await TcpLink.open(master);
       const clients = [0, 1].map(() => new Redis(link.port, '127.0.0.1'));
@@ -28,10 +28,10 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
       const early = await a.lock('early').acquire();
       await a.once('early', () => 'once');
       while (!(await replica.ask('hexists', '{quorate}:values', 'once/early')).startsWith(':1')) await pause(20);
-      const astray = new Redis(replica.port, replica.host);
-      await expect(redis(astray).channel('news').publish(1)).rejects.toThrow('reconnectOnError');
-      astray.disconnect();
-      // As when a master is cut off from those who elect another: it goes on for a while.
+      const onReplica = new Redis(replica.port, replica.host);
+      await expect(redis(onReplica).channel('news').publish(1)).rejects.toThrow('reconnectOnError');
+      onReplica.disconnect();
+      // Simulate a network partition: the old master keeps serving for a while after the replica is promoted.
       await replica.ask('replicaof', 'no', 'one');
       const late = await a.lock('late', { ttlMs: 2000 }).acquire();
       await a.once('late', () => 'once');
@@ -40,7 +40,7 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
 
       expect(await b.lock('early').tryAcquire()).toBeUndefined();
       expect(await b.once('early', () => 'twice')).toBe('once');
-      // Lost: another has the lock at once, and the work is done again.
+      // Both writes are lost, so another caller acquires the lock immediately and the work runs again.
       const next = await b.lock('late').acquire();
       expect(next.token).toBeGreaterThan(late.token);
       expect(await b.once('late', () => 'twice')).toBe('twice');

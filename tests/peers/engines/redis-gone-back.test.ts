@@ -1,4 +1,4 @@
-/** A server that has crashed, or a replica that has taken over, has an earlier state. */
+/** Presence when Redis reverts to an earlier state, after a crash or a failover to a replica. */
 import { once } from 'node:events';
 import { redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
@@ -9,7 +9,7 @@ const [program] = redisPrograms();
 if (program === undefined)
   console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
 
-test.skipIf(program === undefined)('who is present gets back what he said last', async () => {
+test.skipIf(program === undefined)("a member's latest presence data is restored", async () => {
   const server = await RedisServer.start(program!);
   const client = new Redis(server.port);
   const shared = redis(client);
@@ -23,12 +23,12 @@ test.skipIf(program === undefined)('who is present gets back what he said last',
   const keys = await client.keys('*');
   const earlier = await Promise.all(keys.map((key) => client.dumpBuffer(key)));
   await room.join('ann', 'here');
-  const said = await room.list();
+  const presenceData = await room.list();
   await Promise.all(keys.map((key, i) => client.restore(key, 0, earlier[i]!, 'REPLACE')));
-  expect(JSON.stringify(said)).toContain('here');
-  await expect.poll(() => room.list(), { timeout: 20_000 }).toEqual(said);
+  expect(JSON.stringify(presenceData)).toContain('here');
+  await expect.poll(() => room.list(), { timeout: 20_000 }).toEqual(presenceData);
 
-  // And what never arrived.
+  // This includes an update that never reached the server.
   client.disconnect();
   await once(client, 'end');
   await expect(room.join('ann', 'busy')).rejects.toMatchObject({ outcome: 'unknown' });
@@ -36,36 +36,36 @@ test.skipIf(program === undefined)('who is present gets back what he said last',
   await expect.poll(() => room.list(), { timeout: 20_000 }).toEqual([{ id: 'ann', data: 'busy' }]);
 });
 
-test.skipIf(program === undefined)(
-  'a room is not called empty by a server on which nobody could have stayed',
-  async () => {
-    const server = await RedisServer.start(program!);
-    const client = new Redis(server.port);
-    onTestFinished(async () => {
-      client.disconnect();
-      await server.stop();
-    });
-    await using shared = redis(client);
-    expect(await shared.presence('room').list()).toEqual([]);
-    await client.config('SET', 'min-replicas-to-write', 1);
-    await expect(shared.presence('room').list()).rejects.toMatchObject({ code: 'unavailable' });
-  },
-);
-
-test.skipIf(program === undefined)('who only watches is not told that all have left when Redis restarts', async () => {
+test.skipIf(program === undefined)('a room is not reported as empty by a server that rejects renewals', async () => {
   const server = await RedisServer.start(program!);
-  const client = new Redis(server.port, { retryStrategy: () => 20 }).on('error', () => {});
+  const client = new Redis(server.port);
   onTestFinished(async () => {
     client.disconnect();
     await server.stop();
   });
-  await using staying = redis(client);
-  await using watching = redis(client);
-  await staying.presence('room').join('ann');
-  const changes = watching.presence('room')[Symbol.asyncIterator]();
-  expect((await changes.next()).value).toMatchObject({ joined: [{ id: 'ann' }] });
-  // As one without persistence, between two readings.
-  await client.multi().flushall().replicaof('127.0.0.1', server.port).replicaof('NO', 'ONE').exec();
-  await staying.presence('room').join('ben');
-  expect((await changes.next()).value).toMatchObject({ joined: [{ id: 'ben' }], left: [] });
+  await using shared = redis(client);
+  expect(await shared.presence('room').list()).toEqual([]);
+  await client.config('SET', 'min-replicas-to-write', 1);
+  await expect(shared.presence('room').list()).rejects.toMatchObject({ code: 'unavailable' });
 });
+
+test.skipIf(program === undefined)(
+  'an observer is not told that all members have left when Redis restarts',
+  async () => {
+    const server = await RedisServer.start(program!);
+    const client = new Redis(server.port, { retryStrategy: () => 20 }).on('error', () => {});
+    onTestFinished(async () => {
+      client.disconnect();
+      await server.stop();
+    });
+    await using staying = redis(client);
+    await using watching = redis(client);
+    await staying.presence('room').join('ann');
+    const changes = watching.presence('room')[Symbol.asyncIterator]();
+    expect((await changes.next()).value).toMatchObject({ joined: [{ id: 'ann' }] });
+    // Simulate a restart without persistence between two reads.
+    await client.multi().flushall().replicaof('127.0.0.1', server.port).replicaof('NO', 'ONE').exec();
+    await staying.presence('room').join('ben');
+    expect((await changes.next()).value).toMatchObject({ joined: [{ id: 'ben' }], left: [] });
+  },
+);

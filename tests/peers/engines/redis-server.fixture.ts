@@ -2,24 +2,24 @@ import { realpathSync } from 'node:fs';
 import { connect } from 'node:net';
 import { OwnServer, program } from '../own-server.fixture.ts';
 
-/** The servers of Valkey and Redis: in `QUORATE_REDIS_BIN`, or else on the path. */
+/** Finds the Valkey and Redis servers in `QUORATE_REDIS_BIN`, or on the `PATH` if that is unset. */
 export function redisPrograms(): string[] {
   const own = process.env['QUORATE_REDIS_BIN'];
   const found = new Map<string, string>();
   for (const name of ['valkey-server', 'redis-server']) {
     const path = program(name, own === undefined ? undefined : [own]);
-    // Valkey comes with a link by the name of the other.
+    // Valkey also installs a link named `redis-server`.
     if (path !== undefined && !found.has(realpathSync(path))) found.set(realpathSync(path), path);
   }
   return [...found.values()];
 }
 
-/** It keeps nothing on disk. */
+/** A Redis or Valkey server without persistence. */
 export class RedisServer extends OwnServer {
   #program = '';
   #settings: readonly string[] = [];
 
-  /** `settings`: as `--maxmemory`, `5mb`. */
+  /** Starts a server with additional `settings`, such as `--maxmemory`, `5mb`. */
   static async start(program: string, ...settings: string[]): Promise<RedisServer> {
     const server = new RedisServer(await OwnServer.place(program));
     server.#program = program;
@@ -28,13 +28,13 @@ export class RedisServer extends OwnServer {
     return server;
   }
 
-  /** Also after `kill`. */
+  /** Starts the server, or restarts it after `kill`. */
   async begin(): Promise<void> {
     const own = ['--bind', this.host, '--port', String(this.port), '--save', '', '--appendonly', 'no'];
     await this.spawn(this.#program, [...own, ...this.#settings]);
   }
 
-  /** What the server answers to one command, as it stands on the wire. */
+  /** Sends one command and returns the raw reply. */
   ask(...command: string[]): Promise<string> {
     const socket = connect(this.port, this.host);
     const words = command.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);

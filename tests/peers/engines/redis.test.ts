@@ -7,21 +7,24 @@ import { WallTime } from '@quorate/patterns/base';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { whileAwake } from './awake.fixture.ts';
+import { retryIfPaused } from './awake.fixture.ts';
 import { testCases } from './cases.fixture.ts';
-import { expectFewLeavers } from './herd.fixture.ts';
-import { expectToAskWithinTurn } from './missed-turn.fixture.ts';
+import { expectBoundedAcquires } from './herd.fixture.ts';
+import { expectPollingWithinTurn } from './missed-turn.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
 interface Opened {
   readonly client: RedisClient;
-  /** Of one driver only: so that all cases run with it, and without. */
+  /** Only one driver provides this, so that all cases run both with and without a subscriber. */
   readonly subscriber?: RedisSubscriber;
   close(): void;
 }
 
-/** Never connected. `createClient` makes a class with all commands for each new address, while the process stands still. */
+/**
+ * A template that is never connected. `createClient` builds a class with all commands for each new address, which
+ * blocks the event loop.
+ */
 const model = createClient();
 
 const drivers: Record<string, (port: number) => Promise<Opened>> = {
@@ -70,11 +73,11 @@ const sharedBy = ({ client, subscriber }: Omit<Opened, 'close'>, options: RedisO
 const TTL_MS = 2500;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-// Side by side, since they mostly wait; on each server one test after the other.
+// The servers are tested concurrently, because the tests mostly wait. The tests of one server run in sequence.
 describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(program), program]))(
   '%s',
   { concurrent: true },
-  (_name, program) => void describe('as a server', { concurrent: false }, () => testServer(program)),
+  (_name, program) => void describe('standalone', { concurrent: false }, () => testServer(program)),
 );
 
 function testServer(program: string): void {
@@ -89,7 +92,7 @@ function testServer(program: string): void {
   });
 
   describe.each(Object.entries(drivers))('with %s', (driver, open) => {
-    /** Each case has a prefix of its own, since tokens are drawn from one counter. */
+    /** Each case has its own prefix, because all tokens of a prefix come from one counter. */
     const subject = (prefix: string): EngineSubject => ({
       env,
       ttlMs: TTL_MS,
@@ -120,7 +123,7 @@ function testServer(program: string): void {
     });
     testCases(TTL_MS, ({ name }, run) => subject(`${driver} ${run}: ${name}`));
 
-    test('values are any bytes, and a key of another program stays as it is', async () => {
+    test('values may be any bytes, and keys of other programs are left unchanged', async () => {
       const { client, close } = await open(server.port);
       const { records, logs } = redis(client, { prefix: `${driver} bytes` }).backend;
       const values = [new Uint8Array(0), Uint8Array.of(0xff, 0, 0xfe), bytes('\ufeffü🎈 '), bytes('b'), bytes('1 2')];
@@ -141,7 +144,7 @@ function testServer(program: string): void {
     });
   });
 
-  test('the line of waiters lasts for as long as one of them asks', async () => {
+  test('the wait queue persists as long as one waiter keeps polling', async () => {
     const { close, ...clients } = await drivers['node-redis']!(server.port);
     const { leases } = sharedBy(clients, { prefix: 'line' }).backend;
     const acquire = (attempt: string) => leases.acquire({ name: 'x', attempt, ttlMs: 600_000, waits: true });
@@ -152,17 +155,17 @@ function testServer(program: string): void {
     close();
   });
 
-  test('a connection whose SELECT has failed meets the others in their database', async () => {
+  test('a connection whose SELECT failed still uses the configured database', async () => {
     const [right, stray] = [3, 0].map((db) => new Redis({ host: server.host, port: server.port, db }));
     await stray!.ping();
-    // As ioredis is left by a server that was busy.
+    // This is the state of ioredis after a busy server rejected its SELECT.
     stray!.condition!.select = 3;
     await redis(right!).once('selected', () => 'first');
     expect(await redis(stray!).once('selected', () => 'second')).toBe('first');
     for (const client of [right, stray]) client!.disconnect();
   });
 
-  test('what is held is listed by its name, also by a client that puts something of its own before all keys', async () => {
+  test('held locks are listed by name, even with a client that adds its own key prefix', async () => {
     const client = new Redis({ host: server.host, port: server.port, keyPrefix: 'shop [*]:' });
     const shared = redis(client, { prefix: 'listed' });
     for (const name of ['a*', 'ab', 'a\\b']) await shared.lock(name).acquire();
@@ -173,9 +176,9 @@ function testServer(program: string): void {
     client.disconnect();
   });
 
-  test('a lock goes to those who wait in the order in which they came, when they have a subscriber', () =>
-    // Who does not answer for so long loses its turn.
-    whileAwake(250, async () => {
+  test('with a subscriber, waiters acquire a lock in arrival order', () =>
+    // A waiter that does not respond for this long loses its turn.
+    retryIfPaused(250, async () => {
       const prefix = `turns ${Math.random()}`;
       const first = new Redis(server.port);
       const second = createClient({ socket: { host: server.host, port: server.port } });
@@ -198,7 +201,7 @@ function testServer(program: string): void {
       for (const client of [second, subscribers[1]]) client.destroy();
     }));
 
-  test('an application that listens to no errors goes on when the server restarts', async () => {
+  test('an application without error listeners survives a server restart', async () => {
     const own = await RedisServer.start(program);
     const clients = [new Redis(own.port), createClient({ socket: { host: own.host, port: own.port } })] as const;
     const subscriber = clients[1].duplicate();
@@ -215,14 +218,14 @@ function testServer(program: string): void {
     await own.stop();
   });
 
-  test('who has missed a turn asks often enough for the next', async () => {
+  test('a waiter that missed its turn polls often enough for the next', async () => {
     const { client, close } = await drivers['ioredis']!(server.port);
     const shared = redis(client, { prefix: 'deaf', subscriber: { subscribe: async () => {} } });
-    await expectToAskWithinTurn(shared.backend.leases);
+    await expectPollingWithinTurn(shared.backend.leases);
     close();
   });
 
-  test('rooms work for as long as close waits for a job', async () => {
+  test('rooms keep working while close waits for a job', async () => {
     const { client, close } = await drivers['ioredis']!(server.port);
     const shared = redis(client, { prefix: 'grace' });
     await new Promise((resolve) => {
@@ -236,7 +239,7 @@ function testServer(program: string): void {
     close();
   });
 
-  test('a limit survives that the clock of the server is set back', async () => {
+  test("a limit survives a backward jump of the server's clock", async () => {
     const { client, close } = await drivers['ioredis']!(server.port);
     const shared = redis(client, { prefix: 'clock' });
     const rate = shared.limit('x', { perSecond: 1, burst: 2 });
@@ -256,7 +259,7 @@ function testServer(program: string): void {
   test.each([
     ['allkeys-lru', 'refused'],
     ['noeviction', 'given'],
-  ])('with the policy %s a lock on a server of little memory is %s', async (policy, expected) => {
+  ])('with the policy %s, a lock on a server with a memory limit is %s', async (policy, expected) => {
     const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', policy);
     const { client, close } = await drivers['ioredis']!(small.port);
     const taken = redis(client).lock('x').tryAcquire();
@@ -270,7 +273,7 @@ function testServer(program: string): void {
     await small.stop();
   });
 
-  test('a server that is full of answers whose time is over serves again, and a token is checked without a scan', async () => {
+  test('a server that is full of expired results recovers, and a token is checked without a scan', async () => {
     const small = await RedisServer.start(program);
     const client = new Redis(small.port, '127.0.0.1');
     try {
@@ -291,7 +294,7 @@ function testServer(program: string): void {
     }
   });
 
-  test('a server that is full takes the answer of work that has been done, and no other record', async () => {
+  test('a full server accepts the result of completed work, but no other record', async () => {
     const small = await RedisServer.start(program);
     const client = new Redis(small.port, '127.0.0.1');
     try {
@@ -304,7 +307,7 @@ function testServer(program: string): void {
     }
   });
 
-  test('a server that may delete any key is refused to a user who has the keys of stores alone, too', async () => {
+  test('a server that may evict any key is rejected, even for a user that can access only store keys', async () => {
     const user = ['--user', 'default', 'on', 'nopass', '~{quorate/*', '+@all'];
     const small = await RedisServer.start(program, '--maxmemory', '50mb', '--maxmemory-policy', 'allkeys-lru', ...user);
     const { client, close } = await drivers['ioredis']!(small.port);
@@ -320,12 +323,12 @@ function testServer(program: string): void {
     });
     afterAll(() => cluster?.stop());
 
-    test.each(Object.entries(clusterDrivers))('%s finds every name', async (prefix, open) => {
+    test.each(Object.entries(clusterDrivers))('%s routes every name to the right node', async (prefix, open) => {
       const { client, close } = await open(cluster.port);
       const shared = redis(client, { prefix });
       for (const name of ['', '}x', '{a}b', 'ü🎈\n', ...Array.from({ length: 20 }, (_, i) => `name ${i}`)]) {
         await shared.lock(name).run(async (held) => {
-          // A lease of one name guards what is written under another.
+          // A lease on one name guards writes under another.
           expect((await shared.backend.records.put(`of ${name}`, bytes(name), 0n, held)).stored).toBe(true);
           expect(await shared.backend.logs.append(`of ${name}`, 0n, bytes(name), held)).toBe(true);
         });
@@ -335,7 +338,7 @@ function testServer(program: string): void {
       close();
     });
 
-    test('a list of several pages is whole', async () => {
+    test('a list that spans several pages is complete', async () => {
       const { client, close } = await clusterDrivers['ioredis']!(cluster.nodes[0]!.port);
       const { records } = redis(client, { prefix: 'pages' }).backend;
       const keys = Array.from({ length: 5001 }, (_, i) => `k${i}`).sort();
@@ -344,7 +347,7 @@ function testServer(program: string): void {
       close();
     });
 
-    test('a client of one server is told that it needs another one', async () => {
+    test('a standalone client gets an error that asks for a cluster client', async () => {
       const answers = cluster.nodes.map(async (node) => {
         const { client, close } = await drivers['ioredis']!(node.port);
         const code = await redis(client)
@@ -364,14 +367,17 @@ function testServer(program: string): void {
   });
 }
 
-test.skipIf(programs.length === 0)('of many who give up at different locks, few have asked', async () => {
-  const server = await RedisServer.start(programs[0]!);
-  const opened = await drivers['ioredis']!(server.port);
-  try {
-    await using shared = sharedBy(opened, {});
-    await expectFewLeavers(shared);
-  } finally {
-    opened.close();
-    await server.stop();
-  }
-});
+test.skipIf(programs.length === 0)(
+  'when many callers cancel on different locks, few requests are in flight at once',
+  async () => {
+    const server = await RedisServer.start(programs[0]!);
+    const opened = await drivers['ioredis']!(server.port);
+    try {
+      await using shared = sharedBy(opened, {});
+      await expectBoundedAcquires(shared);
+    } finally {
+      opened.close();
+      await server.stop();
+    }
+  },
+);

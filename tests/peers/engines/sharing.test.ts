@@ -19,7 +19,7 @@ function testSharing(subjectOf: () => Promise<SharingSubject>): void {
   test.each(cases)('%s', async (_name, each) => each.run(await subjectOf()));
 }
 
-describe('held by the processes themselves', () => {
+describe('on embedded nodes', () => {
   testSharing(async () => {
     const ports = await freePorts(3);
     const seeds = ports.map((port) => `127.0.0.1:${port}`);
@@ -80,7 +80,7 @@ const subjectAt = (port: () => number, driver: string, inCluster: boolean) => as
   return { env, open };
 };
 
-/** A client that sends all by `send`. */
+/** Returns a client that sends every command through `send`. */
 const sendingBy = (send: (...command: [string, ...(string | number)[]]) => Promise<unknown>): RedisClient => ({
   call: send,
 });
@@ -95,7 +95,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     own.disconnect();
   });
 
-  test('a change that the client sends again, at once or much later, counts once', async () => {
+  test('a counter or text change that the client resends, immediately or much later, counts once', async () => {
     const sent: [string, ...(string | number)[]][] = [];
     const twice = sendingBy(async (...command) => {
       await own.call(...command);
@@ -112,7 +112,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await shared.close();
   });
 
-  test('so does every other change, and a message', async () => {
+  test('any other change or message that the client resends is applied once', async () => {
     const sent: [string, ...(string | number)[]][] = [];
     const twice = sendingBy(async (...command) => {
       await own.call(...command);
@@ -139,7 +139,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     subscriber.disconnect();
   });
 
-  test('so do joining and leaving, and of two joins the later one counts, however soon it comes', async () => {
+  test('resent joins and leaves are applied once, and the later of two joins wins, however close they are', async () => {
     const sent: [string, ...(string | number)[]][] = [];
     const kept = sendingBy(async (...command) => {
       sent.push(command);
@@ -159,7 +159,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await Promise.all([shared.close(), other.close()]);
   });
 
-  test('the later join counts also when the clock of the server has been set back', async () => {
+  test("the later join wins even after a backward jump of the server's clock", async () => {
     const prefix = `case ${++count}`;
     const ahead = sendingBy((command, script, ...rest) =>
       own.call(command, String(script).replace('local now =', 'local now = 3000 +'), ...rest),
@@ -171,7 +171,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await Promise.all([before.close(), after.close()]);
   });
 
-  test('where commands overtake each other, messages and joins keep their order, and messages go together', async () => {
+  test('when commands can be reordered, messages and joins keep their order, and messages are batched', async () => {
     let commands = 0;
     const several = sendingBy(async (...command) => {
       await sleep(commands++ % 2 === 0 ? 20 : 0);
@@ -187,24 +187,24 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     const messages = channel[Symbol.asyncIterator]();
     await subscriber.ping().then(() => subscriber.ping());
     const [numbers, before] = [Array.from({ length: 1500 }, (_, number) => number), commands];
-    const heard = Promise.all(numbers.map(async () => (await messages.next()).value));
+    const received = Promise.all(numbers.map(async () => (await messages.next()).value));
     await Promise.all(numbers.map((number) => channel.publish(number)));
     expect(commands - before).toBeLessThan(10);
-    expect(await heard).toEqual(numbers);
+    expect(await received).toEqual(numbers);
     await shared.close();
     subscriber.disconnect();
   });
 
-  test('a channel is subscribed to for as long as somebody listens by that connection', async () => {
+  test('a channel stays subscribed as long as its connection has a listener', async () => {
     const prefix = `case ${++count}`;
     const [one, other] = [0, 1].map(() => redis(opened.client, { prefix, subscriber: opened.subscriber }));
     const subscribed = async (): Promise<number> => (await own.pubsub('CHANNELS', `${prefix}:*`)).length;
     const [first, second] = [one!, other!].map((shared) => shared.channel('c')[Symbol.asyncIterator]());
-    const heard = second!.next();
+    const received = second!.next();
     await expect.poll(subscribed).toBe(1);
     await first!.return!();
     await one!.channel('c').publish('still');
-    expect((await heard).value).toBe('still');
+    expect((await received).value).toBe('still');
     await second!.return!();
     await expect.poll(subscribed).toBe(0);
     const again = one!.channel('c')[Symbol.asyncIterator]().next();
@@ -215,38 +215,38 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await expect.poll(subscribed).toBe(0);
   });
 
-  test('what another program publishes that is no JSON arrives as its text', async () => {
+  test('a message from another program that is not JSON arrives as a string', async () => {
     const prefix = `case ${++count}`;
     const shared = redis(opened.client, { prefix, subscriber: opened.subscriber });
-    const heard = shared.channel('c')[Symbol.asyncIterator]().next();
+    const received = shared.channel('c')[Symbol.asyncIterator]().next();
     const channels = (): Promise<unknown[]> => own.pubsub('CHANNELS', `${prefix}:*`);
     await expect.poll(channels).toHaveLength(1);
     await own.publish(String((await channels())[0]), 'hello');
-    expect((await heard).value).toBe('hello');
+    expect((await received).value).toBe('hello');
     await shared.close();
   });
 
-  test('who follows values that end hears once of each that has, and the store says what it promises', async () => {
-    const hasty = { clock: env.clock, random: env.random, timers: { ...env.timers } };
-    hasty.timers.at = (_at, fire) => env.timers.at((env.clock.monotonic() + 20) as typeof _at, fire);
-    const shared = redis(opened.client, { prefix: `case ${++count}`, subscriber: opened.subscriber, env: hasty });
+  test('a watcher of an expiring store is notified once per expiry, and the store describes its guarantees', async () => {
+    const fastEnv = { clock: env.clock, random: env.random, timers: { ...env.timers } };
+    fastEnv.timers.at = (_at, fire) => env.timers.at((env.clock.monotonic() + 20) as typeof _at, fire);
+    const shared = redis(opened.client, { prefix: `case ${++count}`, subscriber: opened.subscriber, env: fastEnv });
     const logins = shared.store('logins', { type: 'expiring' });
-    const heard: string[] = [];
-    const following = [heard, []].map(async (keys) => {
+    const received: string[] = [];
+    const following = [received, []].map(async (keys) => {
       for await (const { key } of logins.changes()) keys.push(key);
     });
-    await expect.poll(() => logins.set('stays', 1).then(() => heard.length)).toBeGreaterThan(0);
+    await expect.poll(() => logins.set('stays', 1).then(() => received.length)).toBeGreaterThan(0);
     await logins.set('ends', 1, { ttlMs: 50 });
-    await expect.poll(() => heard.filter((key) => key === 'ends').length, { timeout: 10_000 }).toBe(2);
+    await expect.poll(() => received.filter((key) => key === 'ends').length, { timeout: 10_000 }).toBe(2);
     await logins.set('last', 1);
-    await expect.poll(() => heard.filter((key) => key !== 'stays')).toEqual(['ends', 'ends', 'last']);
+    await expect.poll(() => received.filter((key) => key !== 'stays')).toEqual(['ends', 'ends', 'last']);
     expect(await logins.keys()).toEqual(['last', 'stays']);
     expect(logins.describe()[0]).toContain('a read sees every acknowledged write');
     await shared.close();
     await Promise.all(following);
   });
 
-  test('half a character is refused, which would come back as another', async () => {
+  test('a lone surrogate is rejected, because it would be read back as another character', async () => {
     const shared = redis(opened.client, { prefix: `case ${++count}` });
     await expect(shared.store('s', { type: 'set' }).add('a', '\ud800')).rejects.toThrow('well-formed');
     await expect(shared.store('m', { type: 'map' }).set('a', '\ud800', 1)).rejects.toThrow('well-formed');
@@ -254,7 +254,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await shared.close();
   });
 
-  test('a room is read once for all its loops and many joins, and no more when they have ended', async () => {
+  test('a room is read once for all its iterators and many joins, and not at all after they end', async () => {
     let readings = 0;
     const counting = sendingBy((...command) => {
       readings += 1;
@@ -263,10 +263,10 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     const [prefix, subscriber] = [`case ${++count}`, own.duplicate()];
     const [shared, other] = [redis(counting, { prefix, subscriber }), redis(own, { prefix })];
     const follow = async (): Promise<void> => {
-      let told = 0;
+      let notified = 0;
       for await (const { joined } of shared.presence('lobby')) {
-        told += joined.length;
-        if (told === 300) return;
+        notified += joined.length;
+        if (notified === 300) return;
       }
     };
     const loops = Array.from({ length: 50 }, follow);
@@ -281,20 +281,20 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     subscriber.disconnect();
   });
 
-  test('half of a surrogate pair is not taken for the character that replaces it', async () => {
+  test('a lone surrogate is not confused with the replacement character', async () => {
     const tags = redis(own, { prefix: `case ${++count}` }).store('tags', { type: 'set' });
     await tags.add('k', '\ufffd');
     await tags.remove('k', '\ud800');
     expect([await tags.has('k', '\ud800'), await tags.get('k')]).toEqual([false, ['\ufffd']]);
   });
 
-  test('a loop over a room that the server refuses says so', async () => {
+  test('iterating over a room rejects if the server refuses the request', async () => {
     const refusing = sendingBy(() => own.call('eval', 'return redis.error_reply("NOPERM no")', 0));
     const loop = redis(refusing).presence('lobby')[Symbol.asyncIterator]();
     await expect(loop.next()).rejects.toMatchObject({ code: 'refused' });
   });
 
-  test('entries that were lost come back in their order, and renewals do not pile up meanwhile', async () => {
+  test('lost entries are restored in their order, and renewals do not pile up meanwhile', async () => {
     let isSilent = false;
     const waiting: (() => void)[] = [];
     const held = sendingBy(async (...command) => {
@@ -317,22 +317,22 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await Promise.all([first.close(), second.close()]);
   });
 
-  test('a key that has ended is named also when it is deleted before a sweep', async () => {
+  test('an expired key is announced even if it is deleted before a sweep', async () => {
     const [prefix, subscriber] = [`case ${++count}`, own.duplicate()];
-    const told: string[] = [];
+    const notified: string[] = [];
     await subscriber.psubscribe(`${prefix}:*`);
-    subscriber.on('pmessage', (_pattern, _channel, key) => told.push(key));
+    subscriber.on('pmessage', (_pattern, _channel, key) => notified.push(key));
     const shared = redis(own, { prefix });
     const store = shared.store('s', { type: 'expiring' });
     await store.set('a', 1, { ttlMs: 1 });
     await sleep(10);
     expect(await store.delete('a')).toBe(false);
-    await expect.poll(() => told).toEqual(['a', 'a']);
+    await expect.poll(() => notified).toEqual(['a', 'a']);
     await shared.close();
     subscriber.disconnect();
   });
 
-  test('rooms whose names differ by ":ends" are two', async () => {
+  test('rooms whose names differ by ":ends" are distinct', async () => {
     const shared = redis(opened.client, { prefix: `case ${++count}` });
     const names = Array.from({ length: 300 }, (_, i) => [`${i}`, `${i}:ends`, `${i}:ends:ends`]).flat();
     await Promise.all(names.map((name) => shared.presence(name).join(name)));
@@ -341,13 +341,13 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     await shared.close();
   });
 
-  test('a loop that begins after close is refused, instead of waiting for ever', async () => {
+  test('iterating after close throws instead of waiting forever', async () => {
     const shared = redis(opened.client, { subscriber: opened.subscriber, prefix: `case ${++count}` });
     await shared.close();
     expect(() => shared.channel('news')[Symbol.asyncIterator]()).toThrow('closed');
   });
 
-  test('calls keep their timeoutMs when the server does not answer', async () => {
+  test('calls respect their timeoutMs when the server does not respond', async () => {
     const shared = redis(
       sendingBy(() => new Promise(() => {})),
       { prefix: `case ${++count}` },
@@ -365,7 +365,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
     expect(codes).toEqual(Array(5).fill('timed-out'));
   });
 
-  test('close keeps its time when the server does not answer', async () => {
+  test('close respects its timeout when the server does not respond', async () => {
     let isSilent = false;
     const client = sendingBy((...command) => (isSilent ? new Promise(() => {}) : own.call(...command)));
     const shared = redis(client, { prefix: `case ${++count}` });
@@ -378,7 +378,7 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
 describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(program), program]))(
   'on %s',
   (_name, program) => {
-    describe('alone', () => {
+    describe('standalone', () => {
       let server: RedisServer;
       beforeAll(async () => {
         server = await RedisServer.start(program);
@@ -387,7 +387,7 @@ describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(
       describe.each(Object.keys(drivers))('with %s', (driver) =>
         testSharing(subjectAt(() => server.port, driver, false)),
       );
-      describe.each(Object.keys(drivers))('and what only a server has, with %s', (driver) =>
+      describe.each(Object.keys(drivers))('server-specific behaviour with %s', (driver) =>
         testServer(
           () => drivers[driver]!(server.port, false),
           () => server.port,

@@ -9,8 +9,8 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
-/** No lease ends by itself while the tests run. `work` rejects when it is told to stop. */
-const BEGINNING = `
+/** The start of every child program. No lease expires during the tests. `work` rejects when its signal aborts. */
+const PRELUDE = `
   import pg from 'pg';
   import { setTimeout as sleep } from 'node:timers/promises';
   import { postgres } from '@quorate/engines/postgres';
@@ -35,70 +35,73 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     await server?.stop();
   });
 
-  /** Sends the signal each time the program is ready. Gives how it ended, what else it said, and how many of its locks are left. */
-  async function terminated(program: string): Promise<{ end: unknown; said: string; held: number }> {
+  /**
+   * Runs a program and sends SIGTERM each time it prints "ready". Returns its exit code or signal, its other output,
+   * and the number of locks that it left held.
+   */
+  async function terminated(program: string): Promise<{ end: unknown; output: string; held: number }> {
     const LOCK = `${++count}:`;
     const env = { ...process.env, PGHOST: server.host, PGPORT: String(server.port), PGUSER: 'postgres', LOCK };
     const cwd = fileURLToPath(new URL('../..', import.meta.url));
-    const child = spawn(process.execPath, ['--input-type=module', '--eval', BEGINNING + program], { cwd, env });
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', PRELUDE + program], { cwd, env });
     onTestFinished(() => void child.kill('SIGKILL'));
-    let said = '';
+    let output = '';
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => {
-        said += chunk;
-        if (said.includes('ready\n')) child.kill('SIGTERM');
-        said = said.replace('ready\n', '');
+        output += chunk;
+        if (output.includes('ready\n')) child.kill('SIGTERM');
+        output = output.replace('ready\n', '');
       });
     const [code, signal] = await once(child, 'close');
-    return { end: signal ?? code, said: said.trim(), held: (await postgres(pool).locks(LOCK)).length };
+    return { end: signal ?? code, output: output.trim(), held: (await postgres(pool).locks(LOCK)).length };
   }
 
-  test('without a handler: work is stopped, its locks are given back, and the signal ends the process', async () => {
-    // The two seconds never pass here, however slow the machine is.
+  test('without a handler, aborts the work, releases its locks, and ends the process', async () => {
+    // Disable the two-second grace period, so that it cannot expire on a slow machine.
     const program = `
       const { setTimeout } = globalThis;
       globalThis.setTimeout = (call, ms, ...rest) => setTimeout(call, ms === 2000 ? 600_000 : ms, ...rest);
       const slow = await lock('slow').acquire();
       slow.signal.onabort = () => sleep(100).then(() => slow.release());
       await lock().run(work);`;
-    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', output: '', held: 0 });
   });
 
-  test('a key that a cache is loading is left to the next instance', async () => {
+  test('frees a key that a cache is loading for the next instance', async () => {
     const program = `await shared.cache('rates', (_, load) => work(load), { freshMs: 1000, loadMs: 600_000 }).get('EUR');`;
-    expect(await terminated(program)).toMatchObject({ end: 'SIGTERM', said: '' });
+    expect(await terminated(program)).toMatchObject({ end: 'SIGTERM', output: '' });
     const request = { name: 'cache/rates/EUR', attempt: 'next', ttlMs: 1000, waits: false };
     expect(await postgres(pool).backend.leases.acquire(request)).toMatchObject({ kind: 'taken' });
   });
 
-  test('stopped work that nobody awaits does not reach a handler for crashes', async () => {
+  test('does not turn aborted, unawaited work into an uncaught exception', async () => {
     const program = `
       process.on('uncaughtException', () => process.exit(1));
       const slow = await lock('slow').acquire();
       slow.signal.onabort = () => sleep(100).then(() => slow.release());
       void lock().run(work);`;
-    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', output: '', held: 0 });
   });
 
-  test('a signal that comes twice, as under npm, leaves holders their time', async () => {
+  test('still gives holders time to release when it arrives twice, as under npm', async () => {
     const program = `
       const slow = await lock('slow').acquire();
       slow.signal.onabort = () => [process.kill(process.pid), sleep(100).then(() => slow.release())];
       await lock().run(work);`;
-    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', output: '', held: 0 });
   });
 
-  test('the first process of a container ends, though it has never held anything', async () => {
+  test('ends PID 1 of a container, even if it has never held a lock', async () => {
     const program = `
       Object.defineProperties(process, { pid: { value: 1 }, kill: { value() {} } });
       postgres(pool);
       await work({});`;
-    expect(await terminated(program)).toEqual({ end: 143, said: '', held: 0 });
+    expect(await terminated(program)).toEqual({ end: 143, output: '', held: 0 });
   });
 
-  test('work that goes on keeps its lock until that expires, and the process ends all the same', async () => {
+  test('ends the process even if its work continues, and leaves that lock to expire', async () => {
     const program = 'await lock().run(() => work({}));';
-    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', output: '', held: 1 });
   });
 
   test.each([
@@ -106,43 +109,43 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     ['a lock', `lock('other').run(() => sleep(5)).catch(() => {})`],
     ['a lock by its token', `lock('other').run(() => {}, { token: 1n }).catch(() => {})`],
     ['a limit', `shared.limit('again', { perSecond: 10 }).acquire().catch(() => {})`],
-  ])('also when %s is asked for in a loop', async (_what, call) => {
+  ])('ends the process even while %s is requested in a loop', async (_what, call) => {
     const program = `void lock().run(() => work({})); for (;;) await ${call};`;
-    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 1 });
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', output: '', held: 1 });
   });
 
-  test('a handler that closes comes to its end beside such a loop', async () => {
+  test('lets a handler that calls close finish while such a loop runs', async () => {
     const program = `
       process.once('SIGTERM', () => shared.close().finally(() => process.exit(3)));
       lock().run(work).catch(() => {});
       for (;;) await shared.outbox('again').relay(() => {});`;
-    expect(await terminated(program)).toEqual({ end: 3, said: '', held: 0 });
+    expect(await terminated(program)).toEqual({ end: 3, output: '', held: 0 });
   });
 
   test.each([
-    ['tries a lock that this process has', 'await lock().acquire();', 'await lock().tryAcquire();'],
-    ['tries a semaphore that this process has', 'await permits.acquire();', 'await permits.tryAcquire();'],
+    ['tries a lock that this process holds', 'await lock().acquire();', 'await lock().tryAcquire();'],
+    ['tries a semaphore that this process holds', 'await permits.acquire();', 'await permits.tryAcquire();'],
     [
-      'enters a lock that is being given back',
+      're-enters a lock that is being released',
       'const held = await lock().acquire(); void held.release();',
       'await lock().run(() => {}, { token: held.token }).catch(() => {});',
     ],
-  ])('is heard beside a loop that %s', async (_what, before, call) => {
+  ])('is handled during a loop that %s', async (_what, before, call) => {
     const program = `
       process.once('SIGTERM', () => process.exit(3));
       const permits = shared.semaphore(process.env.LOCK, { size: 1 });
       ${before} ready(); for (;;) ${call}`;
-    expect(await terminated(program)).toMatchObject({ end: 3, said: '' });
+    expect(await terminated(program)).toMatchObject({ end: 3, output: '' });
   });
 
-  test('ends a process that holds nothing any more', async () => {
+  test('ends a process that no longer holds anything', async () => {
     const program = 'await lock().run(() => {}); await work({});';
-    expect(await terminated(program)).toEqual({ end: 'SIGTERM', said: '', held: 0 });
+    expect(await terminated(program)).toEqual({ end: 'SIGTERM', output: '', held: 0 });
   });
 
-  test('is not waited for by a process that has nothing left to do', async () => {
+  test('handling does not keep an idle process alive', async () => {
     const program = 'await lock().run(() => {}); await pool.end();';
-    expect(await terminated(program)).toEqual({ end: 0, said: '', held: 0 });
+    expect(await terminated(program)).toEqual({ end: 0, output: '', held: 0 });
   });
 
   const acquire = 'const held = await lock().acquire();';
@@ -154,7 +157,10 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
   test.each([
     ['before', handle + acquire],
     ['after', acquire + handle],
-  ])('is left to a handler that was added %s the lock was taken, and so is a second one', async (_when, program) => {
-    expect(await terminated(`${program} await work({});`)).toEqual({ end: 'SIGTERM', said: 'false 0', held: 1 });
-  });
+  ])(
+    'is left to a handler that was added %s the lock was acquired, and so is a second signal',
+    async (_when, program) => {
+      expect(await terminated(`${program} await work({});`)).toEqual({ end: 'SIGTERM', output: 'false 0', held: 1 });
+    },
+  );
 });

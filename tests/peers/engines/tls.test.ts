@@ -48,7 +48,7 @@ describe('over TLS', () => {
     started = [];
   });
   const locked = (shared: Coordinator<never>): Promise<string> => shared.lock('x').run(() => 'done');
-  /** Until the server listens. */
+  /** Waits until the server accepts connections. */
   async function ready(shared: Coordinator<never>): Promise<void> {
     for (;;) {
       const code = await shared.backend.records.get('x').then(
@@ -67,8 +67,8 @@ describe('over TLS', () => {
     expect(ended).toMatchObject({ status: 0, err: '', out: expect.stringContaining('TOKEN') });
   }
 
-  /** Asks as each kind of client does that is set up wrongly. */
-  async function refusesStrangers(name: string, open: (tls?: object) => Coordinator<never>): Promise<void> {
+  /** Checks the error for each kind of misconfigured client. */
+  async function expectRejections(name: string, open: (tls?: object) => Coordinator<never>): Promise<void> {
     const { ca } = authority;
     const own = { cert: client.cert, key: client.key };
     await ready(open({ ca, ...own }));
@@ -86,7 +86,7 @@ describe('over TLS', () => {
   }
 
   test.skipIf(etcdPath === undefined)(
-    'etcd shows its certificate and wants one, and what is wrong is said',
+    'etcd presents a certificate and requires one, and errors explain what is wrong',
     async () => {
       const { member, port } = await Member.place(etcdPath!);
       started.push(member);
@@ -102,7 +102,7 @@ describe('over TLS', () => {
       member.set(etcdPath!, flags(server));
       member.begin();
       const open = (tls?: object): Coordinator => etcd({ endpoints: [url], ...(tls && { tls }) });
-      await refusesStrangers('etcd', open);
+      await expectRejections('etcd', open);
       await expect(locked(open({ ca: authority.ca }))).rejects.toThrow(
         /requires a client certificate .* set or renew tls\.cert and tls\.key$/,
       );
@@ -114,20 +114,20 @@ describe('over TLS', () => {
       expect((await quorate(['locks', '--engine', `etcd://127.0.0.1:${port}`, ...misnamed])).err).toContain(
         'or set --tls-names',
       );
-      const stranger = await quorate(['locks', '--engine', `etcds://127.0.0.1:${port}`]);
-      expect(stranger).toMatchObject({ status: 1, err: expect.stringContaining('pass its CA as --tls-ca') });
+      const untrusting = await quorate(['locks', '--engine', `etcds://127.0.0.1:${port}`]);
+      expect(untrusting).toMatchObject({ status: 1, err: expect.stringContaining('pass its CA as --tls-ca') });
 
       await member.kill();
       member.set(etcdPath!, flags(authority.issue('old', 'IP:127.0.0.1', { days: -1 })));
       member.begin();
       const { ca } = authority;
       const shared = open({ ca, cert: client.cert, key: client.key });
-      const told = (): Promise<string> => shared.backend.records.get('x').then(String, (error) => error.message);
-      while (!(await told()).includes('has expired: renew it')) await pause(50);
+      const reported = (): Promise<string> => shared.backend.records.get('x').then(String, (error) => error.message);
+      while (!(await reported()).includes('has expired: renew it')) await pause(50);
     },
   );
 
-  test.skipIf(classes === undefined)('ZooKeeper shows its certificate, and what is wrong is said', async () => {
+  test.skipIf(classes === undefined)('ZooKeeper presents a certificate, and errors explain what is wrong', async () => {
     const { member, port, directory: own } = await Member.place('zookeeper');
     started.push(member);
     const [pem, trusted] = [join(own, 'server.pem'), join(own, 'ca.pem')];
@@ -149,34 +149,34 @@ describe('over TLS', () => {
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
     member.set(program('java')!, ['-Xmx256m', '-cp', classes!, main, 'zoo.cfg']);
     member.begin();
-    await refusesStrangers('ZooKeeper', (tls = {}) =>
+    await expectRejections('ZooKeeper', (tls = {}) =>
       zookeeper({ endpoints: [`127.0.0.1:${port}`], ttlMinMs: 1000, tls }),
     );
     await expectListed(`zookeeper://127.0.0.1:${port}`);
     const { cert, key } = client;
-    const stranger = createServer({ cert, key }).listen(0, '127.0.0.1');
-    onTestFinished(() => void stranger.close());
-    await once(stranger, 'listening');
-    const endpoints = [(stranger.address() as AddressInfo).port, port].map((each) => `127.0.0.1:${each}`);
+    const untrusting = createServer({ cert, key }).listen(0, '127.0.0.1');
+    onTestFinished(() => void untrusting.close());
+    await once(untrusting, 'listening');
+    const endpoints = [(untrusting.address() as AddressInfo).port, port].map((each) => `127.0.0.1:${each}`);
     expect(await locked(zookeeper({ endpoints, ttlMinMs: 1000, tls: { ca: authority.ca, cert, key } }))).toBe('done');
   });
 
-  test.skipIf(programs === undefined)('PostgreSQL by the client of the application', async () => {
+  test.skipIf(programs === undefined)("PostgreSQL through the application's client", async () => {
     for (const path of [directory, server.keyFile]) unprivileged(path);
     const files = [`ssl_cert_file=${server.certFile}`, `ssl_key_file=${server.keyFile}`];
     const place = await PostgresServer.start(programs!, ['ssl=on', ...files]);
     started.push(place);
     const open = (ssl: object): pg.Pool => new pg.Pool({ host: place.host, port: place.port, user: 'postgres', ssl });
-    const [pool, stranger] = [open({ ca: authority.ca.toString() }), open({})];
+    const [pool, untrusting] = [open({ ca: authority.ca.toString() }), open({})];
     const shared = postgres(pool);
     await shared.prepare();
     expect(await shared.lock('x').run(() => 'done')).toBe('done');
     const refusal = { code: 'refused', message: expect.stringContaining('pass its CA as ssl.ca') };
-    await expect(postgres(stranger).backend.records.get('x')).rejects.toMatchObject(refusal);
-    for (const each of [pool, stranger]) await each.end();
+    await expect(postgres(untrusting).backend.records.get('x')).rejects.toMatchObject(refusal);
+    for (const each of [pool, untrusting]) await each.end();
   });
 
-  test.skipIf(redisPath === undefined)('Redis by the client of the application', async () => {
+  test.skipIf(redisPath === undefined)("Redis through the application's client", async () => {
     const [port] = (await freePorts(1)) as [number];
     const files = ['--tls-cert-file', server.certFile, '--tls-key-file', server.keyFile];
     const more = ['--tls-ca-cert-file', authority.caFile, '--tls-auth-clients', 'no'];
@@ -193,21 +193,21 @@ describe('over TLS', () => {
     for (const name of ['ioredis', 'redis'])
       await expectListed(`redis://${place.host}:${port}`, await applicationWith(name));
     await place.ask('config', 'set', 'tls-auth-clients', 'no');
-    // Both go on trying, and tell what is wrong only to those who listen.
-    const strangers = [
+    // Both clients keep reconnecting, and report the cause only to error listeners.
+    const untrustingClients = [
       new Redis({ port, host: place.host, tls: {} }),
       createClient({ socket: { port, host: place.host, tls: true } }),
     ];
-    for (const stranger of strangers) {
-      stranger.on('error', () => {});
-      const connecting = stranger instanceof Redis ? undefined : stranger.connect();
+    for (const untrusting of untrustingClients) {
+      untrusting.on('error', () => {});
+      const connecting = untrusting instanceof Redis ? undefined : untrusting.connect();
       connecting?.catch(() => {});
-      await expect(locked(redis(stranger))).rejects.toMatchObject({
+      await expect(locked(redis(untrusting))).rejects.toMatchObject({
         code: 'refused',
         message: `Redis: the certificate of ${place.host}:${port} was not issued by a trusted CA: pass its CA as tls.ca`,
       });
-      if (stranger instanceof Redis) stranger.disconnect();
-      else stranger.destroy();
+      if (untrusting instanceof Redis) untrusting.disconnect();
+      else untrusting.destroy();
     }
   });
 });

@@ -2,13 +2,16 @@ import type { Coordinator } from '@quorate/engines';
 import { expect } from 'vitest';
 
 interface Tables {
-  /** Moves that column two hours back. */
+  /** Moves the given time column two hours back. */
   age(table: string, time: string): Promise<unknown>;
-  /** A row for each. */
+  /** Returns one row per distinct name in the table. */
   names(table: string): Promise<readonly unknown[]>;
 }
 
-/** Of four customers, the one goes who has not been seen for an hour and whose window is over; not the one who was just reset. `open`: one more instance. */
+/**
+ * Checks that, of four limits, only the one that has been unused for an hour and whose window has passed is removed. A
+ * limit that was just reset stays. `open` creates another coordinator.
+ */
 export async function testUnusedLimits<Tx>(open: () => Coordinator<Tx>, { age, names }: Tables): Promise<void> {
   const limitsOf = (name: string, windowMs: number, shared = open()) => [
     shared.limit(name, { max: 3, windowMs }),
@@ -23,7 +26,7 @@ export async function testUnusedLimits<Tx>(open: () => Coordinator<Tx>, { age, n
   await age('quorate_quota', 'free_at');
   await age('quorate_meter', 'tat');
   for (const limit of reset) await limit.reset();
-  // Who adds a name has those after it looked at.
+  // Adding a name triggers the cleanup of the names that sort after it.
   for (const limit of limitsOf('another', 1000)) await limit.acquire();
   for (const table of ['quorate_quota', 'quorate_meter'])
     await expect.poll(() => names(table), { timeout: 20_000 }).toHaveLength(3);
@@ -31,7 +34,7 @@ export async function testUnusedLimits<Tx>(open: () => Coordinator<Tx>, { age, n
   for (const limit of gone) expect(await limit.tryAcquire({ amount: 3 })).toMatchObject({ taken: true });
 }
 
-/** A large quota begins with few rows, and gives just its `max` to instances that make it grow together. */
+/** Checks that a large quota starts with few rows, and grants exactly `max` to instances that grow it concurrently. */
 export async function testGrowingQuota<Tx>(
   open: () => Coordinator<Tx>,
   rows: (where: string) => Promise<readonly unknown[]>,

@@ -4,7 +4,10 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { OwnServer, program } from '../own-server.fixture.ts';
 
-/** What `QUORATE_ZOOKEEPER_CLASSES` says, or Debian's package, as a class path; undefined without it or without Java. */
+/**
+ * Returns the class path from `QUORATE_ZOOKEEPER_CLASSES` or Debian's package. Returns `undefined` if that package or
+ * Java is missing.
+ */
 export function zookeeperClasses(): string | undefined {
   if (process.env['QUORATE_ZOOKEEPER_CLASSES']) return process.env['QUORATE_ZOOKEEPER_CLASSES'];
   const folder = '/usr/share/java';
@@ -22,7 +25,10 @@ export function zookeeperClasses(): string | undefined {
   return isThere ? names.map((name) => join(folder, `${name}.jar`)).join(':') : undefined;
 }
 
-/** It lives for seconds: compiling twice, and threads for the collector, would cost more than they save. What it has written outlives it without a flush to the disk. */
+/**
+ * Flags for a server that lives only seconds, where optimising compilation and parallel garbage collection cost more
+ * than they save. Its writes survive a process crash without fsync.
+ */
 export const JAVA_FLAGS = [
   '-Xmx256m',
   '-XX:TieredStopAtLevel=1',
@@ -31,12 +37,12 @@ export const JAVA_FLAGS = [
   '-Dzookeeper.preAllocSize=1024',
 ];
 
-/** One server, which keeps everything on disk. */
+/** A single ZooKeeper server with its data on disk. */
 export class ZooKeeperServer extends OwnServer {
   #classes = '';
   #flags: readonly string[] = [];
 
-  /** `more`: settings of its own. `flags`: of Java. */
+  /** Starts a server. `more` holds additional ZooKeeper settings, and `flags` additional Java flags. */
   static async start(classes: string, more: object = {}, ...flags: string[]): Promise<ZooKeeperServer> {
     const server = new ZooKeeperServer(await OwnServer.place('zookeeper'));
     server.#classes = classes;
@@ -53,7 +59,7 @@ export class ZooKeeperServer extends OwnServer {
     return server;
   }
 
-  /** Also after `kill`. */
+  /** Starts the server, or restarts it after `kill`. */
   async begin(): Promise<void> {
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
     this.launch(program('java')!, [...JAVA_FLAGS, ...this.#flags, '-cp', this.#classes, main, 'zoo.cfg'], {
@@ -64,21 +70,21 @@ export class ZooKeeperServer extends OwnServer {
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     await this.stop();
-    throw new Error('ZooKeeper did not answer within 30 s');
+    throw new Error('ZooKeeper did not respond within 30 s');
   }
 
-  /** It names no mode before it takes sessions. */
+  /** Returns the server's status, which includes a mode only once it accepts sessions. */
   #status(): Promise<string> {
     return new Promise((resolve) => {
-      let said = '';
+      let reply = '';
       const socket = connect(this.port, this.host, () => socket.write('srvr'));
-      // While it starts it may take a connection and forget it.
+      // During startup, the server may accept a connection and never respond.
       socket.setTimeout(1000, () => socket.destroy());
       socket.on('data', (chunk) => {
-        said += chunk;
+        reply += chunk;
       });
       socket.on('error', () => {});
-      socket.on('close', () => resolve(said));
+      socket.on('close', () => resolve(reply));
     });
   }
 }

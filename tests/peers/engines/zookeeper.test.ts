@@ -46,7 +46,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
   const endpoints = (): string[] => [`127.0.0.1:${server.port}`];
   const value = new Uint8Array(1);
 
-  test('a late write to a record that was removed and created anew is refused', async () => {
+  test('a late write to a record that was deleted and recreated is rejected', async () => {
     const { records } = zookeeper({ endpoints: endpoints() }).backend;
     const first = await records.put('anew', value, 0n);
     await records.put('anew', undefined, first.revision);
@@ -56,7 +56,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     expect(await records.list('anew')).toEqual([{ key: 'anew', revision: second.revision }]);
   });
 
-  test('a lease that nobody renews ends although others of its process live on', async () => {
+  test('a lease that is not renewed expires, although other leases of its process stay alive', async () => {
     const [mine, other] = [1, 2].map(() => zookeeper({ endpoints: endpoints(), ttlMinMs: 1000 }));
     const options = { ttlMs: 1500 };
     await using _held = await mine!.lock('living', options).acquire();
@@ -64,7 +64,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     expect(await other!.lock('left').run(() => 'taken')).toBe('taken');
   });
 
-  test('a lock that could not be given back is free once the servers answer, although its process lives on', async () => {
+  test('a lock whose release failed is freed once the servers respond, although its process is still running', async () => {
     const link = await TcpLink.open(server);
     const shared = zookeeper({ endpoints: [`127.0.0.1:${link.port}`] });
     const lock = shared.lock('owed', { ttlMs: 30_000 });
@@ -76,7 +76,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     await link.close();
   });
 
-  test('a server whose sessions are as short as locks need them has records, too', async () => {
+  test('records work on a server whose maximum session timeout is only long enough for locks', async () => {
     const strict = await ZooKeeperServer.start(classes!, { maxSessionTimeout: 10_000 });
     const shared = zookeeper({ endpoints: [`127.0.0.1:${strict.port}`] });
     expect(await shared.once('order', () => 'done')).toBe('done');
@@ -84,7 +84,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     await strict.stop();
   });
 
-  test('a session that ended while nobody needed it is replaced', async () => {
+  test('a session that expired while idle is replaced', async () => {
     const link = await TcpLink.open(server);
     const shared = zookeeper({ endpoints: [`127.0.0.1:${link.port}`], ttlMinMs: 1000 });
     const lock = shared.lock('seldom', { ttlMs: 1000 });
@@ -94,7 +94,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     await link.close();
   });
 
-  test('of several endpoints one may fail, and a longer lease than the server gives is refused', async () => {
+  test("fails over to the next endpoint, and rejects a TTL above the server's maximum", async () => {
     const link = await TcpLink.open(server);
     link.set('hold');
     const shared = zookeeper({ endpoints: [`127.0.0.1:${link.port}`, ...endpoints()] });
@@ -105,7 +105,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     await link.close();
   });
 
-  test('a list that comes in many pieces is whole, and open sagas are found without revisions', async () => {
+  test('a list that arrives in many chunks is complete, and open sagas are found without revisions', async () => {
     await using shared = zookeeper({ endpoints: endpoints(), prefix: '/many' });
     const { records } = shared.backend;
     const keys = Array.from({ length: 600 }, (_, i) => `saga/orders/ended/${1000 + i}${'ü.'.repeat(60)}`);
@@ -116,7 +116,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     expect([await shared.openSagas(), list.mock.calls]).toEqual([[], []]);
   });
 
-  test('a record that is too large fails alone', async () => {
+  test('an oversized record fails without affecting other requests', async () => {
     const { records } = zookeeper({ endpoints: endpoints() }).backend;
     const large = records.put('large', new Uint8Array(1_200_000), 0n);
     const small = records.put('beside large', value, 0n);
@@ -124,7 +124,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     expect(await small).toMatchObject({ stored: true });
   });
 
-  test('a log that is too large to be removed fails alone', async () => {
+  test('removing an oversized log fails without affecting other requests', async () => {
     const [{ logs, records }, log] = [zookeeper({ endpoints: endpoints() }).backend, 'x'.repeat(50_000)];
     for (let position = 0n; position < 22n; position++) await logs.append(log, position, value);
     let end: unknown;
@@ -135,7 +135,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     expect(end).toMatchObject({ reason: { code: 'refused' } });
   });
 
-  test('requestMaxBytes tells a request that is too large from a connection that breaks', async () => {
+  test('requestMaxBytes distinguishes an oversized request from a broken connection', async () => {
     const narrow = await ZooKeeperServer.start(classes!, {}, '-Djute.maxbuffer=200000');
     onTestFinished(() => narrow.stop());
     const recordsOf = (requestMaxBytes: number) =>
@@ -147,7 +147,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     await expect(cut).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  test('what was made with a digest is closed to others', async () => {
+  test('nodes created with a digest are inaccessible to other clients', async () => {
     const options = { endpoints: endpoints(), prefix: '/closed' };
     const revision = (await zookeeper({ ...options, digest: 'app:secret' }).backend.records.put('x', value, 0n))
       .revision;
