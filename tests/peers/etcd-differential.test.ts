@@ -189,7 +189,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     for (const script of scripts) {
       const [expected, actual] = await Promise.all(runners.map((runner) => runner.run(script)));
       if (JSON.stringify(expected) !== JSON.stringify(actual)) {
-        expect({ script, heard: actual }).toEqual({ script, heard: expected });
+        expect({ script, received: actual }).toEqual({ script, received: expected });
       }
     }
   });

@@ -169,8 +169,8 @@ describe.skipIf(etcdPath === undefined)('JSON and HTTP/1.1, against a real etcd'
     const again = await Promise.all(bases().map((base) => openWatch(base, from)));
     await Promise.all(again.map((stream) => stream.next()));
     await same('/v3/kv/deleterange', { key: b64('w') });
-    const heard = await Promise.all(again.map((stream) => stream.events(2)));
-    expect(heard[1]).toEqual(heard[0]);
+    const received = await Promise.all(again.map((stream) => stream.events(2)));
+    expect(received[1]).toEqual(received[0]);
     for (const stream of again) stream.cancel();
   });
 

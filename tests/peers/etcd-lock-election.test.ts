@@ -132,20 +132,20 @@ describe('a lock', () => {
 });
 
 test('an election notifies observers of each leader and proclamation', async () => {
-  const heard: string[] = [];
-  const observing = grpc.stream(OBSERVE, { message: ({ kv }) => heard.push(text(kv!.value)), ended() {} }, {});
+  const received: string[] = [];
+  const observing = grpc.stream(OBSERVE, { message: ({ kv }) => received.push(text(kv!.value)), ended() {} }, {});
   observing.send({ name: bytes('office') });
-  const said = (...values: string[]) => vi.waitFor(() => expect(heard).toEqual(values));
+  const expectObserved = (...values: string[]) => vi.waitFor(() => expect(received).toEqual(values));
   const { leader } = await campaign('office', 7, 'a');
-  await said('a');
+  await expectObserved('a');
   const next = campaign('office', 8, 'b');
   await there('office/8');
   await grpc.unary(PROCLAIM, { leader, value: bytes('A') });
-  await said('a', 'A');
+  await expectObserved('a', 'A');
   expect(text((await grpc.unary(LEADER, { name: bytes('office') })).kv!.value)).toBe('A');
   await grpc.unary(RESIGN, { leader });
   await next;
-  await said('a', 'A', 'b');
+  await expectObserved('a', 'A', 'b');
   expect(await failure(grpc.unary(PROCLAIM, { leader, value: bytes('late') }))).toEqual([2, 'election: not leader']);
   const never = { leader: { ...leader!, key: bytes('office/none'), rev: 0 }, value: bytes('x') };
   expect(await failure(grpc.unary(PROCLAIM, never))).toEqual([2, 'election: not leader']);

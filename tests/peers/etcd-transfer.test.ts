@@ -122,18 +122,18 @@ describe.skipIf(isMissing)('migrating a live cluster', () => {
 
     const child = spawn(process.execPath, [script, ...from, '--follow'], { stdio: ['ignore', 'pipe', 'inherit'] });
     const ended = once(child, 'exit');
-    let said = '';
+    let printed = '';
     child.stdout.on('data', (chunk) => {
-      said += chunk;
+      printed += chunk;
     });
     await expect
-      .poll(() => said, { timeout: 30_000 })
+      .poll(() => printed, { timeout: 30_000 })
       .toMatch(/^in sync at revision 2; replicating changes until Ctrl-C\n/);
     await source.write([put('k1', 'changed'), put('new', '1'), { kind: 'delete', key: Buffer.from('k2') }]);
     await expect.poll(() => contentOf(own), { timeout: 30_000 }).toEqual(await contentOf(source));
     child.kill('SIGINT');
     expect(await ended).toEqual([0, null]);
-    expect(said).toMatch(/\ncopied 120 keys .* as of revision 3\n$/);
+    expect(printed).toMatch(/\ncopied 120 keys .* as of revision 3\n$/);
 
     for (const side of [source, own]) {
       const { revision } = (await side.page(ALL, 0n, 0))!;

@@ -9,8 +9,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { QUORATE, QuorateEtcd } from './quorate-etcd.fixture.ts';
 
 const archive = fileURLToPath(new URL('../../../shared/data/etcd3-suite.tar.xz', import.meta.url));
-const isThere = existsSync(archive);
-if (!isThere) console.warn(`skipped: ${archive} does not exist`);
+const isInstalled = existsSync(archive);
+if (!isInstalled) console.warn(`skipped: ${archive} does not exist`);
 
 const run = promisify(execFile);
 const MINUTE_MS = 60_000;
@@ -25,7 +25,7 @@ interface Report {
   readonly failures: readonly { readonly fullTitle: string; readonly err: { readonly message?: string } }[];
 }
 
-describe.skipIf(!isThere)('the tests of the npm package etcd3', () => {
+describe.skipIf(!isInstalled)('the tests of the npm package etcd3', () => {
   let suite: string;
   let tls: { ca: string; cert: string; key: string };
   beforeAll(async () => {

@@ -8,8 +8,8 @@ import { program } from './own-server.fixture.ts';
 import { QuorateEtcd } from './quorate-etcd.fixture.ts';
 
 const [etcdctl, etcdPath] = [program('etcdctl'), program('etcd')];
-const isThere = etcdctl !== undefined && etcdPath !== undefined;
-if (!isThere) console.warn('skipped: etcd or etcdctl is not installed');
+const isInstalled = etcdctl !== undefined && etcdPath !== undefined;
+if (!isInstalled) console.warn('skipped: etcd or etcdctl is not installed');
 
 /** Runs etcdctl, and returns its stdout, stderr and exit status as text. */
 function run(url: string, line: string, input = ''): Promise<string> {
@@ -17,8 +17,8 @@ function run(url: string, line: string, input = ''): Promise<string> {
   return new Promise((resolve) => {
     const child = execFile(etcdctl!, words, { env: { ETCDCTL_API: '3' } }, (error, out, errors) => {
       // Drop its log lines, which contain timestamps.
-      const said = errors.split('\n').filter((each) => !each.startsWith('{"level"'));
-      resolve(`${error?.code ?? 0}\n${out}${said.join('\n')}`);
+      const printed = errors.split('\n').filter((each) => !each.startsWith('{"level"'));
+      resolve(`${error?.code ?? 0}\n${out}${printed.join('\n')}`);
     });
     child.stdin!.end(input);
   });
@@ -72,7 +72,7 @@ const USERS = [
   'user list',
 ];
 
-describe.skipIf(!isThere)('etcdctl with a cluster', () => {
+describe.skipIf(!isInstalled)('etcdctl with a cluster', () => {
   let cluster: QuorateEtcd;
   beforeAll(async () => {
     cluster = await QuorateEtcd.start({ nodes: 3 });
@@ -139,7 +139,7 @@ describe.skipIf(!isThere)('etcdctl with a cluster', () => {
         const [line, input] = command.split('\n');
         const urls = [`http://127.0.0.1:${etcd.port}`, follower];
         const [theirs, ours] = await Promise.all(urls.map((url) => run(url, line!, input)));
-        expect({ command, said: ours }).toEqual({ command, said: theirs });
+        expect({ command, printed: ours }).toEqual({ command, printed: theirs });
       }
     } finally {
       await etcd.stop();

@@ -38,15 +38,17 @@ describe.skipIf(path === undefined)('locks and elections interoperate with etcdc
     rmSync(directory, { recursive: true });
   });
 
-  /** Starts etcdctl. `said` resolves with its first output, which means that it holds the lock or is the leader. */
-  function ctl(...args: string[]): { readonly said: Promise<string>; end(): Promise<void> } {
+  /** Starts etcdctl. `firstOutput` resolves with its first output, which means that it holds the lock or is the leader. */
+  function ctl(...args: string[]): { readonly firstOutput: Promise<string>; end(): Promise<void> } {
     const flags = ['--endpoints', `127.0.0.1:${gateway.address.port}`];
     const child = spawn(path!, [...flags, ...args], { env: { ...process.env, ETCDCTL_API: '3' } });
     running.add(child);
-    const said = new Promise<string>((resolve) => child.stdout.once('data', (chunk: Buffer) => resolve(String(chunk))));
+    const firstOutput = new Promise<string>((resolve) =>
+      child.stdout.once('data', (chunk: Buffer) => resolve(String(chunk))),
+    );
     const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     return {
-      said,
+      firstOutput,
       end: () => {
         running.delete(child);
         child.kill('SIGINT');
@@ -57,27 +59,27 @@ describe.skipIf(path === undefined)('locks and elections interoperate with etcdc
 
   test('a lock passes between etcdctl and the native client', async () => {
     const theirs = ctl('lock', 'jobs');
-    expect(await theirs.said).toMatch(/^jobs\/[0-9a-f]+\n/);
+    expect(await theirs.firstOutput).toMatch(/^jobs\/[0-9a-f]+\n/);
     expect(await client.tryLock('jobs')).toBeUndefined();
     const waiting = client.lock('jobs');
     await theirs.end();
     const ours = await waiting;
     const next = ctl('lock', 'jobs');
     let had = false;
-    void next.said.then(() => {
+    void next.firstOutput.then(() => {
       had = true;
     });
     // Wait until etcdctl has joined the queue.
     while ((await client.range({ prefix: 'jobs/' })).count < 2);
     expect(had).toBe(false);
     await ours.release();
-    await next.said;
+    await next.firstOutput;
     await next.end();
   });
 
   test('a lock is free while a lock with a longer name is held', async () => {
     const longer = ctl('lock', 'shop/nightly');
-    await longer.said;
+    await longer.firstOutput;
     await (await client.lock('shop')).release();
     expect(await client.tryLock('shop/nightly')).toBeUndefined();
     await longer.end();
@@ -85,7 +87,7 @@ describe.skipIf(path === undefined)('locks and elections interoperate with etcdc
 
   test('the native client sees the leader elected through etcdctl', async () => {
     const ada = ctl('elect', 'crown', 'ada');
-    await ada.said;
+    await ada.firstOutput;
     expect((await client.election('crown').leader())?.text).toBe('ada');
     const bob = client.election('crown').campaign('bob');
     await ada.end();

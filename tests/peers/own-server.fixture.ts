@@ -41,16 +41,16 @@ export class OwnServer {
   /** Starts the server, and resolves when its output says that it accepts connections. */
   protected async spawn(program: string, flags: readonly string[], options: SpawnOptions = {}): Promise<void> {
     const child = this.launch(program, flags, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
-    let said = '';
+    let printed = '';
     await new Promise<void>((resolve, reject) => {
       const hear = (chunk: Buffer): void => {
-        said = (said + String(chunk)).slice(-4000);
-        if (/ready (?:to accept|for) connections/i.test(said)) resolve();
+        printed = (printed + String(chunk)).slice(-4000);
+        if (/ready (?:to accept|for) connections/i.test(printed)) resolve();
       };
       child.stdout!.on('data', hear);
       child.stderr!.on('data', hear);
       child.once('error', reject);
-      child.once('exit', (code) => reject(new Error(`${program} ended with ${code}: ${said}`)));
+      child.once('exit', (code) => reject(new Error(`${program} ended with ${code}: ${printed}`)));
     });
   }
 

@@ -6,8 +6,8 @@ import { PatroniPair } from './patroni.fixture.ts';
 import { QuorateEtcd } from './quorate-etcd.fixture.ts';
 
 const programs = postgresPrograms();
-const isThere = programs !== undefined && program('patroni') !== undefined;
-if (!isThere) console.warn('skipped: patroni or PostgreSQL is not installed');
+const isInstalled = programs !== undefined && program('patroni') !== undefined;
+if (!isInstalled) console.warn('skipped: patroni or PostgreSQL is not installed');
 
 const MINUTE_MS = 60_000;
 const USER = { username: 'patroni', password: 'of patroni' };
@@ -26,7 +26,7 @@ async function protect(cluster: QuorateEtcd): Promise<void> {
   await cluster.ask('auth/enable');
 }
 
-describe.skipIf(!isThere)('Patroni', () => {
+describe.skipIf(!isInstalled)('Patroni', () => {
   test.concurrent.each([
     ['without users', undefined],
     ['with authentication', USER],

@@ -17,14 +17,14 @@ function normal(value: unknown): unknown {
   return Object.fromEntries(kept.map(([name, inner]) => [name, normal(inner)]));
 }
 
-interface Told {
+interface Exchange {
   readonly asked: string;
   readonly answer: unknown;
 }
 
 /** A client that records the responses that it receives. */
 class Recorder implements Server {
-  readonly told: Told[] = [];
+  readonly told: Exchange[] = [];
   readonly #url: string;
 
   constructor(url: string) {

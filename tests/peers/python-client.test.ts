@@ -18,12 +18,12 @@ const hasClient = await run(PYTHON, ['-c', 'import etcd3']).then(
   () => true,
   () => false,
 );
-const isThere = etcdPath !== undefined && hasClient;
-if (!isThere) console.warn('skipped: etcd or python3-etcd3 is not installed');
+const isInstalled = etcdPath !== undefined && hasClient;
+if (!isInstalled) console.warn('skipped: etcd or python3-etcd3 is not installed');
 
 const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
-describe.skipIf(!isThere)('Python’s client', () => {
+describe.skipIf(!isInstalled)('Python’s client', () => {
   let etcd: EtcdProcess;
   let cluster: QuorateEtcd;
   /** The URLs of etcd and of a Quorate follower. */

@@ -37,10 +37,10 @@ test('node-redis receives on one node what is published on another', async () =>
     ReturnType<typeof createClient>,
   ];
   await Promise.all([publisher.connect(), subscriber.connect()]);
-  const heard: string[] = [];
-  await subscriber.subscribe('prices', (message) => heard.push(message));
+  const received: string[] = [];
+  await subscriber.subscribe('prices', (message) => received.push(message));
   await publisher.publish('prices', 'tea 3');
-  await expect.poll(() => heard).toEqual(['tea 3']);
+  await expect.poll(() => received).toEqual(['tea 3']);
   await publisher.zAdd('scores', [{ value: 'ann', score: 2.5 }]);
   expect(await publisher.zRangeWithScores('scores', 0, -1)).toEqual([{ value: 'ann', score: 2.5 }]);
   await Promise.all([publisher.close(), subscriber.close()]);

@@ -27,12 +27,12 @@ afterAll(async () => {
 
 /** Runs the commands and returns each one's reply or error. */
 async function answers(client: Redis, ...lines: readonly string[]): Promise<unknown[]> {
-  const heard: unknown[] = [];
+  const received: unknown[] = [];
   for (const line of lines) {
     const [name, ...args] = line.split(' ');
-    heard.push(await client.call(name!, ...args).catch(({ message }: Error) => message));
+    received.push(await client.call(name!, ...args).catch(({ message }: Error) => message));
   }
-  return heard;
+  return received;
 }
 
 test('only one of many clients acquires a lock, and the lock expires', async () => {

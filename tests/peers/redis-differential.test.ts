@@ -52,14 +52,14 @@ const SCANS = /^[HSZ]?SCAN/;
 
 class Line {
   readonly #socket: Socket;
-  #heard = '';
+  #replyText = '';
   #wake: () => void = () => {};
 
   constructor(port: number) {
     this.#socket = connect(port, '127.0.0.1');
     this.#socket.setEncoding('latin1');
     this.#socket.on('data', (text: string) => {
-      this.#heard += text;
+      this.#replyText += text;
       this.#wake();
     });
   }
@@ -68,14 +68,14 @@ class Line {
   async ask(commands: readonly string[]): Promise<string[]> {
     this.#socket.write(commands.map((command) => `${command}\r\n`).join(''));
     for (;;) {
-      const answers = answersIn(this.#heard);
+      const answers = answersIn(this.#replyText);
       if (answers.length < commands.length) {
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
         continue;
       }
-      this.#heard = '';
+      this.#replyText = '';
       return answers;
     }
   }
@@ -86,24 +86,25 @@ class Line {
 }
 
 /** Returns the complete replies in the received text. */
-function answersIn(heard: string): string[] {
+function answersIn(replyText: string): string[] {
   const answers: string[] = [];
   for (let at = 0; ; ) {
-    const end = endOf(heard, at);
+    const end = endOf(replyText, at);
     if (end === undefined) return answers;
-    answers.push(heard.slice(at, end));
+    answers.push(replyText.slice(at, end));
     at = end;
   }
 }
 
 /** Returns the end of the reply that starts at `at`, or undefined if it is incomplete. */
-function endOf(heard: string, at: number): number | undefined {
-  const line = heard.indexOf('\r\n', at);
+function endOf(replyText: string, at: number): number | undefined {
+  const line = replyText.indexOf('\r\n', at);
   if (line < 0) return undefined;
-  const count = Number(heard.slice(at + 1, line));
-  if (heard[at] === '$') return count < 0 ? line + 2 : heard.length < line + 4 + count ? undefined : line + 4 + count;
+  const count = Number(replyText.slice(at + 1, line));
+  if (replyText[at] === '$')
+    return count < 0 ? line + 2 : replyText.length < line + 4 + count ? undefined : line + 4 + count;
   let end: number | undefined = line + 2;
-  if (heard[at] === '*') for (let i = 0; i < count && end !== undefined; i++) end = endOf(heard, end);
+  if (replyText[at] === '*') for (let i = 0; i < count && end !== undefined; i++) end = endOf(replyText, end);
   return end;
 }
 

@@ -111,8 +111,8 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     expect(await known.set('a', '1')).toBe('OK');
     known.disconnect();
     const stranger = connectSecurely({ host: '127.0.0.1', port: redisPort, ca: authority.ca });
-    const [heard] = (await once(stranger, 'data')) as [Buffer];
-    expect(String(heard)).toMatch(/^-NOAUTH .* none was shown/);
+    const [received] = (await once(stranger, 'data')) as [Buffer];
+    expect(String(received)).toMatch(/^-NOAUTH .* none was shown/);
     stranger.destroy();
   });
 

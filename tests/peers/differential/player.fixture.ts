@@ -204,7 +204,12 @@ export class Player {
       this.#meet(WATCH_REVOKED);
       for (const one of [etcd, ours]) await one.forget(as, watchId);
     }
-    return this.#judge({ what: 'heard', as: '', request: `before ${before}` }, step, etcd.received, ours.received);
+    return this.#judge(
+      { what: 'watch events', as: '', request: `before ${before}` },
+      step,
+      etcd.received,
+      ours.received,
+    );
   }
 
   /**

@@ -77,7 +77,7 @@ const text = (some: Uint8Array): string => Buffer.from(some).toString('latin1');
 /** Runs scripts against one server, one after the other. */
 export class WatchRunner {
   readonly #client: GrpcClient;
-  #heard: WatchResponse[] = [];
+  #responseLog: WatchResponse[] = [];
   #watches = new Map<number, ScriptedWatch>();
   #wake: () => void = () => {};
   #compacted: number | undefined;
@@ -88,14 +88,14 @@ export class WatchRunner {
 
   /** Runs a script and returns the events that each watcher received, in order. */
   async run(script: WatchScript): Promise<unknown> {
-    this.#heard = [];
+    this.#responseLog = [];
     this.#watches = new Map();
     // Before the first script, compact to the current revision so that earlier compactions do not matter.
     if (this.#compacted === undefined) await this.#compact(0);
     if (script.compactBehind !== undefined) await this.#compact(script.compactBehind);
     const stream = this.#client.stream(WATCH, {
       message: (response) => {
-        this.#heard.push(response);
+        this.#responseLog.push(response);
         this.#wake();
       },
       ended: () => this.#wake(),
@@ -106,14 +106,14 @@ export class WatchRunner {
       if (one.kind === 'watch') {
         stream.send({ ...WATCH.request.create(), createRequest: await this.#creation(one.watch) });
         made += 1;
-        const answers = await this.#until((heard) => heard.filter((r) => r.created).length === made);
+        const answers = await this.#until((responseLog) => responseLog.filter((r) => r.created).length === made);
         const answer = answers.filter((r) => r.created).at(-1)!;
         if (!answer.canceled) live.add(answer.watchId);
         this.#watches.set(answer.watchId, one.watch);
       } else if (one.kind === 'cancel') {
         stream.send({ ...WATCH.request.create(), cancelRequest: { watchId: one.watchId } });
         // A watcher whose start was compacted has already been canceled.
-        if (live.delete(one.watchId)) await this.#until((heard) => isOver(heard, one.watchId));
+        if (live.delete(one.watchId)) await this.#until((responseLog) => isOver(responseLog, one.watchId));
       } else {
         await this.#change(one);
       }
@@ -172,31 +172,31 @@ export class WatchRunner {
     const from = await this.#revision();
     for (const one of KEYS) await this.#put(one, 'end');
     await this.#client.unary(DELETE_RANGE, { key: bytes('a'), rangeEnd: bytes('z'), prevKv: false });
-    await this.#until((heard) => {
-      const created = heard.filter((r) => r.created && !r.canceled).map((r) => r.watchId);
+    await this.#until((responseLog) => {
+      const created = responseLog.filter((r) => r.created && !r.canceled).map((r) => r.watchId);
       return created.every(
-        (id) => isOver(heard, id) || revisionServed(heard, id) >= lastFor(this.#watches.get(id)!, from),
+        (id) => isOver(responseLog, id) || revisionServed(responseLog, id) >= lastFor(this.#watches.get(id)!, from),
       );
     });
   }
 
-  async #until(condition: (heard: readonly WatchResponse[]) => boolean): Promise<readonly WatchResponse[]> {
+  async #until(condition: (responseLog: readonly WatchResponse[]) => boolean): Promise<readonly WatchResponse[]> {
     const deadline = performance.now() + 5000;
-    while (!condition(this.#heard)) {
-      if (performance.now() > deadline) return this.#heard;
+    while (!condition(this.#responseLog)) {
+      if (performance.now() > deadline) return this.#responseLog;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
         setTimeout(resolve, 100);
       });
     }
-    return this.#heard;
+    return this.#responseLog;
   }
 
   #summary(): unknown {
     // The grouping of events into responses, and their order across watchers, depend on timing.
     const lines = new Map<string, string[]>();
     let refused = 0;
-    for (const response of this.#heard) {
+    for (const response of this.#responseLog) {
       const id = response.watchId === -1 ? `refused ${refused++}` : `${response.watchId}`;
       const line = lines.get(id) ?? [];
       lines.set(id, line);
@@ -210,8 +210,8 @@ export class WatchRunner {
   }
 }
 
-function isOver(heard: readonly WatchResponse[], id: number): boolean {
-  const mine = heard.filter((r) => r.watchId === id);
+function isOver(responseLog: readonly WatchResponse[], id: number): boolean {
+  const mine = responseLog.filter((r) => r.watchId === id);
   return mine.some((r) => r.canceled) && !(mine.at(-1)?.created === true);
 }
 
@@ -220,13 +220,13 @@ function isOver(heard: readonly WatchResponse[], id: number): boolean {
  * together.
  */
 function lastFor({ key: first, rangeEnd: end, filters }: ScriptedWatch, from: number): number {
-  const heardKeys = KEYS.filter((one) => (end === '' ? one === first : one >= first && (end === '\0' || one < end)));
-  if (heardKeys.length === 0) return 0;
-  return filters.includes(1) ? from + 1 + KEYS.indexOf(heardKeys.at(-1)!) : from + KEYS.length + 1;
+  const watchedKeys = KEYS.filter((one) => (end === '' ? one === first : one >= first && (end === '\0' || one < end)));
+  if (watchedKeys.length === 0) return 0;
+  return filters.includes(1) ? from + 1 + KEYS.indexOf(watchedKeys.at(-1)!) : from + KEYS.length + 1;
 }
 
-function revisionServed(heard: readonly WatchResponse[], id: number): number {
-  const events = heard.filter((r) => r.watchId === id).flatMap((r) => r.events);
+function revisionServed(responseLog: readonly WatchResponse[], id: number): number {
+  const events = responseLog.filter((r) => r.watchId === id).flatMap((r) => r.events);
   return events.at(-1)?.kv?.modRevision ?? 0;
 }
 

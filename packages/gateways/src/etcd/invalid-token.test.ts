@@ -44,26 +44,26 @@ afterEach(async () => {
 
 test('a member that is still catching up checks the caller’s token', async () => {
   const core = guarded({ enabled: false, isBehind: true });
-  const behind = await startEtcdGateway(core, { host: '127.0.0.1', port: 0, log });
-  const caller = await client.GrpcClient.connect(behind.address);
+  const lagging = await startEtcdGateway(core, { host: '127.0.0.1', port: 0, log });
+  const caller = await client.GrpcClient.connect(lagging.address);
   const range = caller.unary(client.RANGE, { ...client.RANGE.request.create(), key }, withToken);
   await expect(range).rejects.toMatchObject({ message: 'etcdserver: invalid auth token' });
   caller.close();
-  await behind.close();
+  await lagging.close();
 });
 
 test('a watch fails with a retryable status while the member cannot check permissions', async () => {
   const pending = new CoreError('unavailable', 'not caught up', { retryable: true });
   const core = guarded({ enabled: false, isBehind: true, objectionToReading: () => pending });
-  const behind = await startEtcdGateway(core, { host: '127.0.0.1', port: 0, log });
-  const caller = await client.GrpcClient.connect(behind.address);
+  const lagging = await startEtcdGateway(core, { host: '127.0.0.1', port: 0, log });
+  const caller = await client.GrpcClient.connect(lagging.address);
   const end = await new Promise((ended, message) => {
     const stream = caller.stream(client.WATCH, { message, ended }, withToken);
     stream.send({ ...client.WATCH.request.create(), createRequest: { ...CREATION, key, rangeEnd: Buffer.alloc(0) } });
   });
   expect(end).toMatchObject({ code: 14 });
   caller.close();
-  await behind.close();
+  await lagging.close();
 });
 
 describe('a caller with an invalid token', () => {

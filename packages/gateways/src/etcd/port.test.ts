@@ -25,19 +25,19 @@ afterEach(async () => {
 });
 
 /** Sends the chunks in order, and resolves to the bytes received once the server closes the connection. */
-function say(...pieces: (string | Buffer)[]): Promise<string> {
+function exchange(...pieces: (string | Buffer)[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    let heard = '';
+    let replyText = '';
     const socket: Socket = connect(gateway!.address, () => next(0));
     const next = (i: number): void => {
       if (i < pieces.length) socket.write(pieces[i]!, () => setImmediate(next, i + 1));
     };
     socket.on('data', (chunk) => {
-      heard += chunk.toString('latin1');
+      replyText += chunk.toString('latin1');
     });
-    socket.on('close', () => resolve(heard));
+    socket.on('close', () => resolve(replyText));
     socket.on('error', (error: NodeJS.ErrnoException) =>
-      error.code === 'ECONNRESET' ? resolve(heard) : reject(error),
+      error.code === 'ECONNRESET' ? resolve(replyText) : reject(error),
     );
   });
 }
@@ -51,20 +51,20 @@ test('detects the protocol from as few bytes as possible', () => {
   expect(['X', 'PING\r\n', '*1\r\n', '\x16\x03\x01', 'GETX'].map(of)).toEqual(Array(5).fill('foreign'));
 });
 
-const strangers: [string, string | Buffer, RegExp][] = [
+const unsupportedClients: [string, string | Buffer, RegExp][] = [
   ['garbage', Buffer.from([0, 1, 2, 3]), /neither HTTP\/2 nor HTTP\/1\.1/],
   ['a TLS handshake', Buffer.from('16030100c8010000c40303', 'hex'), /TLS handshake/],
   ['a Redis client', '*1\r\n$4\r\nPING\r\n', /Redis/],
 ];
-for (const [name, bytes, said] of strangers) {
+for (const [name, bytes, expected] of unsupportedClients) {
   test(`${name} is disconnected and logged, without affecting other clients`, async () => {
     await start();
     const client = await GrpcClient.connect(gateway!.address);
-    expect(await say(bytes)).toBe('');
+    expect(await exchange(bytes)).toBe('');
     expect(warnings).toEqual([
       {
         message: expect.stringContaining('unsupported protocol'),
-        fields: { peer: expect.any(String), received: expect.stringMatching(said) },
+        fields: { peer: expect.any(String), received: expect.stringMatching(expected) },
       },
     ]);
     await client.unary(PUT, { ...PutRequest.create(), key: Buffer.from('a') });
@@ -75,15 +75,15 @@ for (const [name, bytes, said] of strangers) {
 test('HTTP/1.1 and HTTP/2 share the port, even when the first bytes arrive one by one', async () => {
   await start();
   const request = 'GET /version HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
-  expect(await say(request)).toMatch(/"etcdcluster":"3\.5\.0"/);
-  expect(await say(...request)).toMatch(/^HTTP\/1\.1 200 OK/);
+  expect(await exchange(request)).toMatch(/"etcdcluster":"3\.5\.0"/);
+  expect(await exchange(...request)).toMatch(/^HTTP\/1\.1 200 OK/);
   const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
-  expect(await say(...preface, Buffer.from('000000070000000000', 'hex'))).toContain('before the first SETTINGS');
+  expect(await exchange(...preface, Buffer.from('000000070000000000', 'hex'))).toContain('before the first SETTINGS');
 });
 
 test('an invalid HTTP/2 preface is disconnected, and the reason is logged', async () => {
   await start();
-  await say('PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n');
+  await exchange('PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n');
   expect(warnings).toEqual([
     { message: 'etcd connection ended', fields: expect.objectContaining({ reason: expect.stringMatching(/preface/) }) },
   ]);
@@ -93,8 +93,8 @@ test('a connection over the limit is refused, and the log names the setting to r
   warnings.length = 0;
   gateway = await startEtcdGateway(trivialCore(), { host: '127.0.0.1', port: 0, log, connectionsMax: 1 });
   const first = await GrpcClient.connect(gateway.address);
-  expect(await say('GET /version HTTP/1.1\r\n\r\n')).toBe('');
-  expect(await say('GET /version HTTP/1.1\r\n\r\n')).toBe('');
+  expect(await exchange('GET /version HTTP/1.1\r\n\r\n')).toBe('');
+  expect(await exchange('GET /version HTTP/1.1\r\n\r\n')).toBe('');
   expect(warnings.map(({ message }) => message)).toEqual([
     expect.stringMatching(/refusing connections, 1 clients are connected already: raise connectionsMax/),
   ]);

@@ -108,13 +108,13 @@ test('the deadline also applies while a call is queued for a stream', async () =
 
 test('sends metadata with lower-case names, and rejects invalid headers', async () => {
   client = await connect();
-  let heard: HeaderList = [];
+  let received: HeaderList = [];
   answer = (stream, headers) => {
-    heard = headers;
+    received = headers;
     stream.end(OK, ['grpc-status', '5', 'grpc-message', 'heard']);
   };
   expect(await call({ metadata: ['HasLeader', 'true'] })).toEqual([5, 'heard']);
-  expect(heard).toEqual(expect.arrayContaining(['hasleader', 'true']));
+  expect(received).toEqual(expect.arrayContaining(['hasleader', 'true']));
   for (const metadata of [['a', 'b\nc: d'], ['a', '日'], ['a b', 'c'], ['a'], [':path', '/x'], ['connection', 'x']])
     expect(await call({ metadata })).toEqual(['TypeError', expect.stringContaining('metadata: expected')]);
   expect(await call({ timeoutMs: Number.NaN })).toEqual(['TypeError', expect.stringContaining('timeoutMs')]);

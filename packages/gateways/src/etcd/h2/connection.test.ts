@@ -11,7 +11,7 @@ const REQUEST: HeaderList = [':method', 'POST', ':scheme', 'http', ':path', '/x'
 const OK = { fields: [':status', '200'] };
 const TRAILERS = { fields: ['grpc-status', '0'] };
 
-interface Heard {
+interface RecordedStream {
   stream: Http2Stream;
   headers: HeaderList;
   data: Buffer[];
@@ -25,18 +25,18 @@ interface Heard {
 function serve(concurrentStreamsMax = 10): {
   peer: RawPeer;
   connection: Http2Connection;
-  heard: Heard[];
+  received: RecordedStream[];
   ends: unknown[];
 } {
   const peer = new RawPeer();
-  const heard: Heard[] = [];
+  const received: RecordedStream[] = [];
   const ends: unknown[] = [];
   const connection = new Http2Connection(peer.socket, {
     role: 'server',
     concurrentStreamsMax,
     accept(stream, headers) {
-      const one: Heard = { stream, headers, data: [], ended: false, reset: undefined, drained: 0 };
-      heard.push(one);
+      const one: RecordedStream = { stream, headers, data: [], ended: false, reset: undefined, drained: 0 };
+      received.push(one);
       return {
         headers: (_trailers, ended) => {
           one.ended ||= ended;
@@ -57,7 +57,7 @@ function serve(concurrentStreamsMax = 10): {
     closed: (reason) => ends.push(reason),
   });
   open.push(connection);
-  return { peer, connection, heard, ends };
+  return { peer, connection, received, ends };
 }
 const open: Http2Connection[] = [];
 afterEach(() => {
@@ -85,13 +85,13 @@ describe('a server', () => {
     ]);
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 60 }), (sizes) => {
-        const { connection, heard } = serve();
+        const { connection, received } = serve();
         let at = 0;
         for (const size of [...sizes, bytes.length]) {
           if (at < bytes.length) connection.receive(bytes.subarray(at, at + size));
           at += size;
         }
-        expect(heard.map((one) => [one.headers, Buffer.concat(one.data).toString(), one.ended])).toEqual([
+        expect(received.map((one) => [one.headers, Buffer.concat(one.data).toString(), one.ended])).toEqual([
           [REQUEST, 'hello world', true],
         ]);
       }),
@@ -100,7 +100,7 @@ describe('a server', () => {
   });
 
   test('accepts headers with CONTINUATION frames, padding and priority', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     peer.greet();
     const block = peer.encoder.encode({ fields: REQUEST });
     const padded = Buffer.concat([Buffer.from([3]), Buffer.alloc(5), block.subarray(0, 4), Buffer.alloc(3)]);
@@ -109,8 +109,8 @@ describe('a server', () => {
     peer.send(FrameType.continuation, Flag.endHeaders, 1, block.subarray(9));
     peer.send(FrameType.data, Flag.padded | Flag.endStream, 1, Buffer.from([2, 0x61, 0x62, 0, 0]));
     await peer.settle();
-    expect(heard[0]!.headers).toEqual(REQUEST);
-    expect([Buffer.concat(heard[0]!.data).toString(), heard[0]!.ended]).toEqual(['ab', true]);
+    expect(received[0]!.headers).toEqual(REQUEST);
+    expect([Buffer.concat(received[0]!.data).toString(), received[0]!.ended]).toEqual(['ab', true]);
   });
 
   test('echoes every ping, without a rate limit', async () => {
@@ -125,7 +125,7 @@ describe('a server', () => {
   });
 
   test('ignores unknown frame types, priorities, and acknowledgements of settings and pings', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     peer.greet();
     peer.send(0x42, 0xff, 77, Buffer.from('?'));
     peer.send(FrameType.priority, 0, 5, Buffer.alloc(5));
@@ -133,15 +133,15 @@ describe('a server', () => {
     peer.send(FrameType.ping, Flag.ack, 0, Buffer.alloc(8));
     peer.request(1, REQUEST);
     await peer.settle();
-    expect(heard.length).toBe(1);
+    expect(received.length).toBe(1);
   });
 
   test('resets the stream after responding to an unfinished request', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     peer.greet();
     peer.request(1, REQUEST);
     await peer.settle();
-    heard[0]!.stream.end(TRAILERS);
+    received[0]!.stream.end(TRAILERS);
     await peer.settle();
     const types = peer.frames.filter((frame) => frame.id === 1).map((frame) => frame.type);
     expect(types).toEqual([FrameType.headers, FrameType.rstStream]);
@@ -149,32 +149,32 @@ describe('a server', () => {
   });
 
   test('refuses streams over its limit, and accepts new ones when others have ended', async () => {
-    const { peer, heard } = serve(2);
+    const { peer, received } = serve(2);
     peer.greet();
     for (const id of [1, 3, 5]) peer.request(id, REQUEST, Flag.endHeaders | Flag.endStream);
     await peer.settle();
     expect(peer.of(FrameType.rstStream, 5)[0]!.payload.readUInt32BE(0)).toBe(ErrorCode.refusedStream);
-    heard[0]!.stream.end(TRAILERS);
+    received[0]!.stream.end(TRAILERS);
     peer.request(7, REQUEST, Flag.endHeaders | Flag.endStream);
     await peer.settle();
-    expect(heard.map((one) => one.stream.id)).toEqual([1, 3, 7]);
+    expect(received.map((one) => one.stream.id)).toEqual([1, 3, 7]);
   });
 
   test('counts handlers of reset streams towards the limit', async () => {
-    const { peer, heard, connection } = serve(1);
+    const { peer, received, connection } = serve(1);
     peer.greet();
     peer.request(1, REQUEST);
     peer.reset(1);
     await peer.settle();
-    expect(heard[0]!.reset).toBe(ErrorCode.cancel);
+    expect(received[0]!.reset).toBe(ErrorCode.cancel);
     connection.countAbandoned(1);
     peer.request(3, REQUEST);
     await peer.settle();
-    expect(heard.length).toBe(1);
+    expect(received.length).toBe(1);
     connection.countAbandoned(-1);
     peer.request(5, REQUEST);
     await peer.settle();
-    expect(heard.length).toBe(2);
+    expect(received.length).toBe(2);
   });
 });
 
@@ -185,11 +185,11 @@ describe('sending', () => {
     peer.of(FrameType.data, id).reduce((sum, frame) => sum + frame.payload.length, 0);
 
   test('respects the stream window, resumes where it stopped, and sends trailers last', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     greetWithWindow(peer, 10);
     peer.request(1, REQUEST, Flag.endHeaders | Flag.endStream);
     await peer.settle();
-    const { stream } = heard[0]!;
+    const { stream } = received[0]!;
     const body = Buffer.from('0123456789abcdefghij');
     stream.headers(OK);
     stream.data(body);
@@ -207,11 +207,11 @@ describe('sending', () => {
   });
 
   test('respects the connection window and shares it among streams', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     greetWithWindow(peer, 1_000_000);
     for (const id of [1, 3]) peer.request(id, REQUEST, Flag.endHeaders | Flag.endStream);
     await peer.settle();
-    for (const { stream } of heard) stream.data(Buffer.alloc(200_000));
+    for (const { stream } of received) stream.data(Buffer.alloc(200_000));
     await peer.settle();
     expect(sentOn(peer, 1) + sentOn(peer, 3)).toBe(65_535);
     peer.window(0, 200_000);
@@ -221,35 +221,35 @@ describe('sending', () => {
   });
 
   test('applies a smaller initial window to streams that are already open', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     greetWithWindow(peer, 100);
     peer.request(1, REQUEST);
     await peer.settle();
-    heard[0]!.stream.data(Buffer.alloc(80));
+    received[0]!.stream.data(Buffer.alloc(80));
     peer.send(FrameType.settings, 0, 0, encodeSettings([[Setting.initialWindowSize, 50]]));
     await peer.settle();
-    heard[0]!.stream.data(Buffer.alloc(80));
+    received[0]!.stream.data(Buffer.alloc(80));
     peer.window(1, 40);
     await peer.settle();
     expect(sentOn(peer, 1)).toBe(90);
   });
 
   test('splits data into frames of at most 16 KiB', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     greetWithWindow(peer, 1_000_000);
     peer.request(1, REQUEST);
     await peer.settle();
-    heard[0]!.stream.data(Buffer.alloc(50_000));
+    received[0]!.stream.data(Buffer.alloc(50_000));
     await peer.settle();
     expect(peer.of(FrameType.data).map((frame) => frame.payload.length)).toEqual([16_384, 16_384, 16_384, 848]);
   });
 
   test('reports when a stream becomes congested and when it drains', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     greetWithWindow(peer, 1000);
     peer.request(1, REQUEST);
     await peer.settle();
-    const [one] = heard;
+    const [one] = received;
     one!.stream.data(Buffer.alloc(60_000));
     expect(one!.stream.congested).toBe(false);
     one!.stream.data(Buffer.alloc(60_000));
@@ -264,12 +264,12 @@ describe('sending', () => {
   });
 
   test('sends data that is queued from the drained callback', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     greetWithWindow(peer, 1000);
     peer.window(0, 1_000_000);
     peer.request(1, REQUEST);
     await peer.settle();
-    const one = heard[0]!;
+    const one = received[0]!;
     const send = (): void => one.stream.data(Buffer.alloc(100_000));
     one.onDrained = () => one.drained < 5 && send();
     send();
@@ -281,21 +281,21 @@ describe('sending', () => {
   });
 
   test('stops sending and reading while the socket is blocked', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     greetWithWindow(peer, 100_000_000);
     peer.window(0, 100_000_000);
     peer.request(1, REQUEST);
     await peer.settle();
     peer.reading = false;
-    for (let i = 0; i < 40; i++) heard[0]!.stream.data(Buffer.alloc(100_000));
+    for (let i = 0; i < 40; i++) received[0]!.stream.data(Buffer.alloc(100_000));
     await peer.settle();
-    expect(heard[0]!.stream.congested).toBe(true);
+    expect(received[0]!.stream.congested).toBe(true);
     peer.send(FrameType.ping, 0, 0, Buffer.alloc(8));
     await peer.settle();
     expect(peer.socket.isPaused()).toBe(true);
     peer.resume();
     await peer.settle();
-    expect([sentOn(peer, 1), heard[0]!.stream.congested, peer.socket.isPaused()]).toEqual([4_000_000, false, false]);
+    expect([sentOn(peer, 1), received[0]!.stream.congested, peer.socket.isPaused()]).toEqual([4_000_000, false, false]);
   });
 });
 
@@ -313,15 +313,15 @@ describe('receiving', () => {
   });
 
   test('does not replenish the window of a held stream until it is released', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     peer.greet();
     peer.request(1, REQUEST);
     await peer.settle();
-    heard[0]!.stream.hold();
+    received[0]!.stream.hold();
     for (let i = 0; i < 64; i++) peer.data(1, Buffer.alloc(16_384));
     await peer.settle();
     expect(given(peer, 1)).toBe(0);
-    heard[0]!.stream.release();
+    received[0]!.stream.release();
     await peer.settle();
     expect(given(peer, 1)).toBe(1024 * 1024);
   });
@@ -434,11 +434,11 @@ describe('a protocol violation closes the connection with a reason', () => {
   }
 
   test('more data than the stream window allows', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     peer.greet();
     peer.request(1, REQUEST);
     await peer.settle();
-    heard[0]!.stream.hold();
+    received[0]!.stream.hold();
     for (let i = 0; i < 65; i++) peer.data(1, Buffer.alloc(16_384));
     await peer.settle();
     expect(peer.goaway).toEqual({ code: ErrorCode.flowControl, text: expect.stringMatching(/more data on stream 1/) });
@@ -467,7 +467,7 @@ describe('a protocol violation closes the connection with a reason', () => {
 
 describe('closing', () => {
   test('a graceful close refuses new streams, waits for open ones, and then closes the socket', async () => {
-    const { peer, heard, connection, ends } = serve();
+    const { peer, received, connection, ends } = serve();
     peer.greet();
     peer.request(1, REQUEST, Flag.endHeaders | Flag.endStream);
     await peer.settle();
@@ -477,20 +477,20 @@ describe('closing', () => {
     expect(peer.goaway).toEqual({ code: ErrorCode.none, text: '' });
     expect(peer.of(FrameType.rstStream, 3)[0]!.payload.readUInt32BE(0)).toBe(ErrorCode.refusedStream);
     expect(peer.ended).toBe(false);
-    heard[0]!.stream.end(TRAILERS);
+    received[0]!.stream.end(TRAILERS);
     await peer.settle();
     expect([peer.of(FrameType.headers, 1).length, peer.ended, ends]).toEqual([1, true, [undefined]]);
   });
 
   test('closing the socket notifies each stream once', async () => {
-    const { peer, heard, ends } = serve();
+    const { peer, received, ends } = serve();
     peer.greet();
     peer.request(1, REQUEST);
     await peer.settle();
     peer.socket.destroy(new Error('gone'));
     await peer.settle();
-    expect([heard[0]!.reset, ends.length]).toEqual([ErrorCode.cancel, 1]);
-    heard[0]!.stream.data(Buffer.from('too late'));
-    heard[0]!.stream.end(TRAILERS);
+    expect([received[0]!.reset, ends.length]).toEqual([ErrorCode.cancel, 1]);
+    received[0]!.stream.data(Buffer.from('too late'));
+    received[0]!.stream.end(TRAILERS);
   });
 });

@@ -12,22 +12,22 @@ afterEach(() => {
   for (const connection of open.splice(0)) connection.destroy();
 });
 
-/** Creates a server whose peer has sent its preface. `heard` lists the streams that were opened. */
-function serve(): { peer: RawPeer; connection: Http2Connection; heard: number[] } {
+/** Creates a server whose peer has sent its preface. `received` lists the streams that were opened. */
+function serve(): { peer: RawPeer; connection: Http2Connection; received: number[] } {
   const peer = new RawPeer();
-  const heard: number[] = [];
+  const received: number[] = [];
   const accept = ({ id }: { readonly id: number }) => {
-    heard.push(id);
+    received.push(id);
     return { headers() {}, data() {}, reset() {}, drained() {} };
   };
   const connection = new Http2Connection(peer.socket, { role: 'server', accept, closed() {} });
   open.push(connection);
   peer.greet();
-  return { peer, connection, heard };
+  return { peer, connection, received };
 }
 
 test('a server stops reading while too many request bytes are in flight', async () => {
-  const { peer, connection, heard } = serve();
+  const { peer, connection, received } = serve();
   connection.countWork(1, 33 * MIB);
   peer.request(1, REQUEST);
   await peer.settle();
@@ -36,7 +36,7 @@ test('a server stops reading while too many request bytes are in flight', async 
   connection.countWork(-1, 2 * MIB);
   peer.request(3, REQUEST);
   await peer.settle();
-  expect(heard).toEqual([1, 3]);
+  expect(received).toEqual([1, 3]);
 });
 
 test('a server times out an incomplete header block', async () => {

@@ -16,17 +16,17 @@ afterEach(() => {
 });
 
 /** Creates a server that has completed the handshake, and records the events of each stream's listener. */
-function serve(): { peer: RawPeer; heard: string[] } {
+function serve(): { peer: RawPeer; received: string[] } {
   const peer = new RawPeer();
-  const heard: string[] = [];
+  const received: string[] = [];
   const connection = new Http2Connection(peer.socket, {
     role: 'server',
     accept(stream) {
-      heard.push(`${stream.id} opened`);
+      received.push(`${stream.id} opened`);
       return {
-        headers: (_trailers, ended) => heard.push(`${stream.id} trailers${ended ? ', end' : ''}`),
-        data: (_buffer, start, end, ended) => heard.push(`${stream.id} ${end - start} bytes${ended ? ', end' : ''}`),
-        reset: (code) => heard.push(`${stream.id} reset ${code}`),
+        headers: (_trailers, ended) => received.push(`${stream.id} trailers${ended ? ', end' : ''}`),
+        data: (_buffer, start, end, ended) => received.push(`${stream.id} ${end - start} bytes${ended ? ', end' : ''}`),
+        reset: (code) => received.push(`${stream.id} reset ${code}`),
         drained() {},
       };
     },
@@ -34,7 +34,7 @@ function serve(): { peer: RawPeer; heard: string[] } {
   });
   open.push(connection);
   peer.greet();
-  return { peer, heard };
+  return { peer, received };
 }
 
 const resetOf = (peer: RawPeer, id: number): number | undefined =>
@@ -42,12 +42,12 @@ const resetOf = (peer: RawPeer, id: number): number | undefined =>
 
 /** Asserts that stream 1 was reset with `code` without completing, and that the next stream works normally. */
 async function expectStreamError(server: ReturnType<typeof serve>, code: number): Promise<void> {
-  const { peer, heard } = server;
+  const { peer, received } = server;
   peer.request(101, REQUEST, WHOLE);
   await peer.settle();
   expect([resetOf(peer, 1), peer.goaway]).toEqual([code, undefined]);
-  expect(heard.filter((one) => one.startsWith('1 ') && one.endsWith('end'))).toEqual([]);
-  expect(heard.filter((one) => one.startsWith('101 '))).toEqual(['101 opened', '101 0 bytes, end']);
+  expect(received.filter((one) => one.startsWith('1 ') && one.endsWith('end'))).toEqual([]);
+  expect(received.filter((one) => one.startsWith('101 '))).toEqual(['101 opened', '101 0 bytes, end']);
 }
 
 async function expectConnectionError(peer: RawPeer, code: number): Promise<void> {
@@ -98,7 +98,7 @@ describe('8.2, 8.3: a malformed request resets its stream', () => {
     server.peer.request(5, fields, WHOLE);
     await expectStreamError(server, ErrorCode.protocol);
     expect([3, 5].map((id) => resetOf(server.peer, id))).toEqual([ErrorCode.protocol, ErrorCode.protocol]);
-    expect(server.heard.length).toBe(2);
+    expect(server.received.length).toBe(2);
   });
 
   test('further frames on a refused stream are ignored', async () => {
@@ -111,12 +111,12 @@ describe('8.2, 8.3: a malformed request resets its stream', () => {
   });
 
   test('a request may omit its authority, and CONNECT needs only the authority', async () => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     peer.request(1, without(':authority'), WHOLE);
     peer.request(3, [':method', 'CONNECT', ':authority', 'a.example:80'], WHOLE);
     peer.request(5, [':method', 'POST', ':authority', 'a.example:80'], WHOLE);
     await peer.settle();
-    expect(heard.filter((one) => one.endsWith('opened'))).toEqual(['1 opened', '3 opened']);
+    expect(received.filter((one) => one.endsWith('opened'))).toEqual(['1 opened', '3 opened']);
   });
 });
 
@@ -130,7 +130,7 @@ describe('8.1: the end of a request', () => {
     server.peer.request(1, REQUEST);
     act(server.peer);
     await expectStreamError(server, ErrorCode.protocol);
-    expect(server.heard).toContain(`1 reset ${ErrorCode.protocol}`);
+    expect(server.received).toContain(`1 reset ${ErrorCode.protocol}`);
   });
 
   test.each<[string, number[], boolean]>([
@@ -146,7 +146,7 @@ describe('8.1: the end of a request', () => {
     });
     if (!isRight) return expectStreamError(server, ErrorCode.protocol);
     await server.peer.settle();
-    expect(server.heard).toEqual(['1 opened', '1 3 bytes', '1 0 bytes', '1 2 bytes, end']);
+    expect(server.received).toEqual(['1 opened', '1 3 bytes', '1 0 bytes', '1 2 bytes, end']);
   });
 
   test('trailers before content-length is reached', async () => {
@@ -179,7 +179,7 @@ describe('10.5.1: headers above the advertised limit reset only their stream', (
       undefined,
       undefined,
     ]);
-    expect(server.heard).toEqual(['3 opened', '3 0 bytes, end']);
+    expect(server.received).toEqual(['3 opened', '3 0 bytes, end']);
   });
 });
 
@@ -227,11 +227,11 @@ describe('5.1: frames that are invalid in their stream’s state', () => {
     ['data', (p) => p.data(1, Buffer.from('x'))],
     ['headers', (p) => p.request(1, ['x', 'y'], WHOLE)],
   ])('%s after the end of the request', async (_what, act) => {
-    const { peer, heard } = serve();
+    const { peer, received } = serve();
     peer.request(1, REQUEST, WHOLE);
     act(peer);
     await peer.settle();
-    expect([resetOf(peer, 1), heard.at(-1), peer.goaway]).toEqual([
+    expect([resetOf(peer, 1), received.at(-1), peer.goaway]).toEqual([
       ErrorCode.streamClosed,
       `1 reset ${ErrorCode.streamClosed}`,
       undefined,
@@ -318,17 +318,17 @@ describe('a client reports a malformed response as a reset', () => {
     const peer = new RawPeer();
     const connection = new Http2Connection(peer.socket, { role: 'client', closed() {} });
     open.push(connection);
-    const heard: string[] = [];
+    const received: string[] = [];
     const stream = connection.open({
-      headers: () => heard.push('headers'),
+      headers: () => received.push('headers'),
       data() {},
-      reset: (code) => heard.push(`reset ${code}`),
+      reset: (code) => received.push(`reset ${code}`),
       drained() {},
     });
     stream.headers({ fields: REQUEST });
     peer.send(FrameType.settings, 0, 0);
     peer.request(1, fields, flags);
     await peer.settle();
-    expect([heard, connection.closed]).toEqual([[isRight ? 'headers' : `reset ${ErrorCode.protocol}`], false]);
+    expect([received, connection.closed]).toEqual([[isRight ? 'headers' : `reset ${ErrorCode.protocol}`], false]);
   });
 });

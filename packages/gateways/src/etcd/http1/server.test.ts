@@ -217,16 +217,16 @@ test('rejects a body above the limit, and treats an empty body as an empty reque
 
 test('rejects a write above the size limit, as gRPC does', async () => {
   const body = JSON.stringify({ key: 'YQ==', value: 'A'.repeat(2_200_000) });
-  const said = { code: 3, message: 'etcdserver: request is too large' };
-  expect(await get('/v3/kv/put', { method: 'POST', body })).toEqual([400, expect.objectContaining(said)]);
+  const expectedBody = { code: 3, message: 'etcdserver: request is too large' };
+  expect(await get('/v3/kv/put', { method: 'POST', body })).toEqual([400, expect.objectContaining(expectedBody)]);
   expect(fake.writes).toEqual([]);
 });
 
 test('reads metadata from headers', async () => {
   fake.leader = undefined;
   const init = { method: 'POST', body: '{"key":"YQ=="}', headers: { 'grpc-metadata-hasleader': 'true' } };
-  const said = { error: 'etcdserver: no leader', message: 'etcdserver: no leader', code: 14 };
-  expect(await get('/v3/kv/range', init)).toEqual([503, said]);
+  const expectedBody = { error: 'etcdserver: no leader', message: 'etcdserver: no leader', code: 14 };
+  expect(await get('/v3/kv/range', init)).toEqual([503, expectedBody]);
 });
 
 test('a watch ends when its client disconnects', async () => {
@@ -347,11 +347,11 @@ test('times out headers that trickle in without ending', async () => {
   const socket = connect((port.address() as { port: number }).port, '127.0.0.1');
   socket.write('GET /version HTTP/1.1\r\n');
   const drip = setInterval(() => socket.write('a: b\r\n'), 10);
-  const heard: string[] = [];
-  socket.on('data', (chunk) => heard.push(String(chunk))).on('error', () => {});
+  const received: string[] = [];
+  socket.on('data', (chunk) => received.push(String(chunk))).on('error', () => {});
   await new Promise((resolve) => socket.on('close', resolve));
   clearInterval(drip);
-  expect(heard.join('')).toMatch(/^HTTP\/1\.1 408/);
+  expect(received.join('')).toMatch(/^HTTP\/1\.1 408/);
   port.close();
   server.closeAll();
 });

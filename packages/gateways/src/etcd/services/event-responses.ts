@@ -33,8 +33,8 @@ class EventsResponse implements pb.WatchResponse {
   readonly compactRevision = 0;
   readonly cancelReason = '';
   #isShared = false;
-  #before: Uint8Array = NOTHING;
-  #behind: Uint8Array = NOTHING;
+  #head: Uint8Array = NOTHING;
+  #tail: Uint8Array = NOTHING;
 
   constructor(header: ResponseHeader, events: readonly pb.Event[], isFragment: boolean) {
     this.header = header;
@@ -43,22 +43,22 @@ class EventsResponse implements pb.WatchResponse {
   }
 
   write(to: Writer): void {
-    if (this.#behind.length === 0) {
+    if (this.#tail.length === 0) {
       // Most events have a single watcher, so cache the encoding only from the second write on.
       if (!this.#isShared) {
         this.#isShared = true;
         pb.WatchResponse.write(to, this);
         return;
       }
-      this.#before = encoded({ header: this.header });
-      this.#behind = encoded({ fragment: this.fragment, events: this.events });
+      this.#head = encoded({ header: this.header });
+      this.#tail = encoded({ fragment: this.fragment, events: this.events });
     }
-    to.raw(this.#behind);
+    to.raw(this.#tail);
     if (this.watchId !== 0) {
       to.varint(this.watchId);
       to.byte(WATCH_ID_TAG);
     }
-    to.raw(this.#before);
+    to.raw(this.#head);
   }
 }
 

@@ -228,11 +228,11 @@ describe('Lease', () => {
   });
 
   const keepAlive = (ids: readonly number[]) =>
-    new Promise<{ heard: unknown[]; error: unknown }>((resolve) => {
-      const heard: unknown[] = [];
+    new Promise<{ received: unknown[]; error: unknown }>((resolve) => {
+      const received: unknown[] = [];
       const stream = grpc.stream(client.LEASE_KEEP_ALIVE, {
-        message: ({ id, ttl }) => heard.push([id, ttl]),
-        ended: (error) => resolve({ heard, error }),
+        message: ({ id, ttl }) => received.push([id, ttl]),
+        ended: (error) => resolve({ received, error }),
       });
       for (const id of ids) stream.send({ id });
       stream.end();
@@ -249,7 +249,7 @@ describe('Lease', () => {
       return { ttlSeconds: id === 4 ? 0 : 60, revision: 2 };
     };
     expect(await keepAlive([3, 4, -1])).toEqual({
-      heard: [
+      received: [
         [-1, 0],
         [4, 0],
         [3, 60],
@@ -269,7 +269,7 @@ describe('Lease', () => {
       return { ttlSeconds: 1, revision: 2 };
     };
     const ids = Array.from({ length: 5000 }, (_, i) => i + 1);
-    expect((await keepAlive(ids)).heard).toEqual(ids.map((id) => [id, 1]));
+    expect((await keepAlive(ids)).received).toEqual(ids.map((id) => [id, 1]));
     expect(most).toBe(1000);
   });
 
@@ -304,15 +304,15 @@ describe('grpc.health.v1', () => {
   });
 
   test('Watch sends the status immediately and on each change', async () => {
-    const heard: number[] = [];
+    const received: number[] = [];
     let wake = (): void => {};
     const hear = ({ status }: { status: number }): void => {
-      heard.push(status);
+      received.push(status);
       wake();
     };
     grpc.stream(client.HEALTH_WATCH, { message: hear, ended() {} }).send({ service: '' });
     const until = async (count: number) => {
-      while (heard.length < count) {
+      while (received.length < count) {
         await new Promise<void>((resolve) => {
           wake = resolve;
         });
@@ -321,6 +321,6 @@ describe('grpc.health.v1', () => {
     await until(1);
     fake.leader = undefined;
     await until(2);
-    expect(heard).toEqual([1, 2]);
+    expect(received).toEqual([1, 2]);
   });
 });

@@ -22,7 +22,7 @@ function hexOf(type: MessageType<WatchResponse>, response: WatchResponse): strin
 
 /** Streams with watchers on a scripted core. It also encodes each response separately, for comparison. */
 class World {
-  readonly heard: string[] = [];
+  readonly received: string[] = [];
   readonly expected: string[] = [];
   term = 1;
   readonly #deliver: ((message: WatchMessage) => void)[] = [];
@@ -48,7 +48,7 @@ class World {
       method.open({
         congested: false,
         send: (response: WatchResponse) => {
-          if (!response.created) this.heard.push(`${at}: ${hexOf(method.response, response)}`);
+          if (!response.created) this.received.push(`${at}: ${hexOf(method.response, response)}`);
         },
       } as unknown as ServerStream<WatchResponse>),
     );
@@ -121,7 +121,7 @@ test('shared responses have the same bytes as responses encoded for each watcher
         }
       }
       world.close();
-      expect(world.heard).toEqual(world.expected);
+      expect(world.received).toEqual(world.expected);
     }),
     { numRuns: 100 },
   );

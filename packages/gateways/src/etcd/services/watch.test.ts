@@ -11,16 +11,16 @@ let fake: FakeCore;
 let gateway: EtcdGateway;
 let client: GrpcClient;
 let stream: ClientStream<WatchRequest>;
-let heard: WatchResponse[];
+let received: WatchResponse[];
 let end: Promise<unknown>;
 
 beforeEach(async () => {
   fake = new FakeCore();
   gateway = await startEtcdGateway(fake.core, { host: '127.0.0.1', port: 0, log, progressIntervalMs: 30 });
   client = await GrpcClient.connect(gateway.address);
-  heard = [];
+  received = [];
   end = new Promise((resolve) => {
-    stream = client.stream(WATCH, { message: (response) => heard.push(response), ended: resolve });
+    stream = client.stream(WATCH, { message: (response) => received.push(response), ended: resolve });
   });
 });
 afterEach(async () => {
@@ -44,8 +44,8 @@ async function created(count: number): Promise<FakeWatcher[]> {
   return fake.watchers;
 }
 async function responses(count: number): Promise<WatchResponse[]> {
-  await until(() => heard.length >= count);
-  return heard;
+  await until(() => received.length >= count);
+  return received;
 }
 const event = (modRevision: number, value = 'v'): WatchEvent => ({
   type: 'put',
@@ -325,6 +325,6 @@ describe('progress', () => {
     a!.deliver({ kind: 'events', revision: 21, events: [event(21)] });
     a!.deliver({ kind: 'progress', revision: 21 });
     await until(() => a!.progressRequests === 3);
-    expect(heard.slice(3).map(summary)).toEqual([{ watchId: 0, revision: 21, events: [21] }]);
+    expect(received.slice(3).map(summary)).toEqual([{ watchId: 0, revision: 21, events: [21] }]);
   });
 });
