@@ -141,7 +141,7 @@ describe('a directory of partitions', () => {
     expect(bench.join(0, 'a')).toEqual([]);
     for (const wrong of [{ partitions: 0 }, { leaseMs: 0 }, { movesMax: 0 }, { hostsMax: 0 }])
       expect(() => new Bench(wrong)).toThrow(Object.keys(wrong)[0]);
-    expect(() => new Bench({ partitions: 5 }, 0, bench.directory.snapshot)).toThrow(/never changes/);
+    expect(() => new Bench({ partitions: 5 }, 0, bench.directory.snapshot)).toThrow(/number cannot change/);
   });
 });
 

@@ -1,18 +1,21 @@
 /**
- * Which host runs the actors of which partition, such that no two ever do with the same generation. An actor is hashed to a partition, and whoever owns
- * the partition runs it when there is a message for it: so a directory has an entry per partition, not per actor. Bernstein et al., "Orleans",
- * MSR-TR-2014-41, section 3 (virtual actors); Pekko, Cluster Sharding (partitions, hand-off).
+ * Assigns actor partitions to hosts, so that no two hosts own a partition with the same generation. Actors are hashed
+ * to partitions, so the directory has one entry per partition rather than per actor. See Bernstein et al., "Orleans",
+ * MSR-TR-2014-41, section 3 (virtual actors), and Pekko Cluster Sharding (hand-off).
  *
  *     free ── grant, next generation ──> owned ── revoke ──> leaving ── released ──> free
- *                                          └──────────────────┴── the host's lease ends ──> free
+ *                                          └──────────────────┴── the host's lease expires ──> free
  *
- * A partition is given to another only after its owner has released it, or has been silent for `leaseMs`; a host counts its lease from before it asked and stops
- * earlier (`ActorHost`). With clocks of about the same rate two hosts therefore never run a partition at once. When a process stalls, or a write
- * stays in the network for long, that is not enough: then the generation decides, which every write carries and every store checks (`FenceTable`).
+ * A partition is reassigned only after its owner releases it or fails to renew for `leaseMs`. A host measures its lease
+ * from when it sent the renewal and stops early (`ActorHost`), so with bounded clock drift two hosts never run a
+ * partition at once. Process pauses and delayed writes can defeat this, so every write carries the generation as a
+ * fencing token (`FenceTable`).
  *
- * Deterministic: the state machine of a replicated log, or one process that keeps `snapshot` before it sends. A restored directory gives every
- * host its whole lease again. Grants and revokes are repeated with each renewal until they are confirmed, so any message may be lost. Pure. O(1)
- * per message, O(partitions) when hosts come or go, and for a renewal O(partitions of the host).
+ * The directory is deterministic. Run it as a replicated state machine, or in one process that persists `snapshot`
+ * before sending effects. After a restore, every host gets a full lease. Grants and revocations are resent with each
+ * renewal until confirmed, so any message may be lost.
+ *
+ * Pure. O(1) per message, O(partitions) per membership change, and O(partitions of the host) per renewal.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -32,7 +35,7 @@ interface Host {
   readonly node: PlacementNode;
   leaseUntil: number;
   isLeaving: boolean;
-  /** Partitions that it has, those included that it is to release. */
+  /** The partitions it owns, including those being revoked. */
   readonly partitions: Set<number>;
 }
 
@@ -46,17 +49,17 @@ export class ActorDirectory {
   readonly #movesMax: number;
   readonly #hostsMax: number;
   readonly #placement: PartitionPlacement;
-  /** The one that was silent the longest first. */
+  /** Ordered by last renewal, oldest first. */
   readonly #hosts = new Map<string, Host>();
   readonly #owners: (Owned | undefined)[];
-  /** Where each partition should be. Empty when there is nowhere. */
+  /** The desired host of each partition. Empty if no host is available. */
   #target: readonly string[] = [];
   /** Partitions that may have to move, in order. */
   #misplaced: Deque<number> = new Deque();
   #moves = 0;
   #generation = 0;
 
-  /** `snapshot`: of an earlier run; its hosts have their whole lease from `now` on. */
+  /** `snapshot` restores an earlier run. Its hosts get a full lease from `now`. */
   constructor(options: ActorDirectoryOptions, now: Instant, snapshot?: DirectorySnapshot) {
     const { partitions, leaseMs, movesMax = 16, hostsMax = 1_000 } = options;
     assert(partitions >= 1 && partitions <= PARTITIONS_MAX, `partitions must be 1 to ${PARTITIONS_MAX}`);
@@ -72,18 +75,21 @@ export class ActorDirectory {
     if (snapshot !== undefined) this.#restore(snapshot, now);
   }
 
-  /** The partition of an actor. For all time the same. */
+  /** Returns the actor's partition, which never changes. */
   partitionOf(actor: string): number {
     return partitionOf(actor, this.#owners.length);
   }
 
-  /** Who runs the actors of a partition, or has yet to hear that it shall. May have changed before a message arrives there. */
+  /**
+   * Returns the partition's owner, which may not have received the grant yet. Ownership can change before a message
+   * reaches it.
+   */
   ownerOf(partition: number): PartitionOwner | undefined {
     const owned = this.#owners[partition];
     return owned === undefined ? undefined : { host: owned.host, generation: owned.generation };
   }
 
-  /** Partitions that are not where they should be. O(partitions). */
+  /** Number of partitions that are not on their desired host. O(partitions). */
   get misplaced(): number {
     return this.#owners.filter((owned, partition) => owned?.host !== this.#target[partition]).length;
   }
@@ -103,7 +109,7 @@ export class ActorDirectory {
 
   step(input: DirectoryInput, now: Instant, out: DirectoryEffect[]): void {
     expectTime(now);
-    // A renewal that comes too late finds nothing to renew, however late the tick is.
+    // Expire leases first, so that a late renewal fails even if the tick is also late.
     this.#expire(now, out);
     switch (input.kind) {
       case 'join':
@@ -129,7 +135,10 @@ export class ActorDirectory {
   }
 
   #restore(snapshot: DirectorySnapshot, now: Instant): void {
-    assert(snapshot.owners.length === this.#owners.length, 'the number of partitions never changes');
+    assert(
+      snapshot.owners.length === this.#owners.length,
+      'the snapshot has a different number of partitions; the number cannot change',
+    );
     this.#generation = snapshot.generation;
     for (const { host, isLeaving } of snapshot.hosts) {
       const leaseUntil = now + this.#leaseMs;
@@ -144,7 +153,7 @@ export class ActorDirectory {
   }
 
   #join(node: PlacementNode, now: Instant, out: DirectoryEffect[]): void {
-    // Said again, because the answer was lost. What it was granted is repeated with its renewals.
+    // A duplicate join after a lost response. Grants are resent with the host's renewals.
     if (this.#hosts.has(node.id)) return;
     if (this.#hosts.size >= this.#hostsMax) return void out.push({ kind: 'refused', host: node.id });
     const leaseUntil = now + this.#leaseMs;
@@ -189,7 +198,7 @@ export class ActorDirectory {
     this.#grantFree(out);
   }
 
-  /** The partition as this host has it, or nothing when this is news of the past. */
+  /** Returns the ownership record, or undefined if the input is from a former owner or generation. */
   #ownedBy(input: { host: string; partition: number; generation: number }): Owned | undefined {
     const owned = this.#owners[input.partition];
     return owned?.host === input.host && owned.generation === input.generation ? owned : undefined;
@@ -240,7 +249,7 @@ export class ActorDirectory {
     out.push({ kind: 'grant', host, partition, generation });
   }
 
-  /** Begins as many moves as may be under way. */
+  /** Starts hand-offs until `movesMax` are in progress. */
   #move(out: DirectoryEffect[]): void {
     while (this.#moves < this.#movesMax && this.#misplaced.size > 0) {
       const partition = this.#misplaced.shift();

@@ -2,13 +2,18 @@ import type { AskFailure } from './asks.ts';
 import type { Rejection } from './turn-types.ts';
 
 /**
- * - `refused`: the mailbox is full; again when there is room.
- * - `dropped`: the mailbox was full, and another message was worth more.
- * - `unknown-actor`, `stopped`: there is nobody, or nobody any more.
- * - `deadlock`: who asks and who is asked wait for each other; `circle` names them.
- * - `expired`: its deadline came before its turn. `timed-out`: before its answer.
- * - `too-many`: as many questions wait as may. `too-deep`: the chain of calls is too long.
- * - `failed`: the handler threw; `cause` is what. `closed`: these actors are all gone.
+ * Why an ask failed.
+ *
+ * - `refused`: the mailbox is full. Retry when it has space.
+ * - `dropped`: the full mailbox dropped the message under its overflow policy.
+ * - `unknown-actor`, `stopped`: the actor does not exist, or has stopped.
+ * - `deadlock`: the caller and the callee wait for each other. `circle` lists the cycle.
+ * - `expired`: the deadline passed before the message was handled.
+ * - `timed-out`: the deadline passed before the reply arrived.
+ * - `too-many`: too many asks are pending.
+ * - `too-deep`: the call chain is too long.
+ * - `failed`: the handler threw; see `cause`.
+ * - `closed`: the actor system was closed.
  */
 export type ActorErrorCode =
   | 'refused'
@@ -25,15 +30,15 @@ export type ActorErrorCode =
 
 const RETRYABLE: readonly ActorErrorCode[] = ['refused', 'dropped', 'deadlock', 'expired', 'timed-out', 'too-many'];
 
-/** A question without an answer. */
+/** The error with which a failed ask rejects. */
 export class ActorError extends Error {
   override readonly name = 'ActorError';
   readonly code: ActorErrorCode;
-  /** Whether asking again, later, may lead to an answer. When the outcome is unknown, only behind an idempotent receiver. */
+  /** Whether a later retry may succeed. If the outcome is unknown, retry only if the receiver is idempotent. */
   readonly retryable: boolean;
-  /** `not-applied`: no handler has seen it, and none will. */
+  /** `not-applied` means that no handler has received the message or ever will. */
   readonly outcome: 'not-applied' | 'unknown';
-  /** Of a deadlock: who waits for whom, the first and the last the same. */
+  /** For a deadlock, the cycle of waiting actors. The first and last entries are the same. */
   readonly circle: readonly string[] | undefined;
 
   constructor(
@@ -60,40 +65,40 @@ export function deadlockError(circle: readonly string[], outcome: 'not-applied' 
   return new ActorError('deadlock', circle.join(' waits for '), { outcome, circle });
 }
 
-/** A message that no handler has taken. */
+/** Creates the error for a message that the scheduler rejected. */
 export function errorOfRejection(actor: string, rejection: Rejection): ActorError {
   switch (rejection.why) {
     case 'deadlock':
       return deadlockError(rejection.circle, 'not-applied');
     case 'stash-full':
-      return new ActorError('refused', `${actor} can put no more messages aside`, UNKNOWN);
+      return new ActorError('refused', `the stash of ${actor} is full`, UNKNOWN);
     case 'refused':
       return new ActorError('refused', `the mailbox of ${actor} is full: slow down`, NOT_APPLIED);
     case 'dropped':
       return new ActorError('dropped', `the mailbox of ${actor} is full`, NOT_APPLIED);
     case 'expired':
-      return new ActorError('expired', `${actor} did not come to it in time`, NOT_APPLIED);
+      return new ActorError('expired', `the deadline passed before ${actor} could handle the message`, NOT_APPLIED);
     case 'stopped':
       return new ActorError('stopped', `${actor} has stopped`, NOT_APPLIED);
     case 'unknown-actor':
       return new ActorError('unknown-actor', `there is no actor ${actor}: spawn it first`, NOT_APPLIED);
     case 'too-deep':
-      return new ActorError('too-deep', `the calls that lead to ${actor} are too many`, NOT_APPLIED);
+      return new ActorError('too-deep', `the call chain to ${actor} is too deep`, NOT_APPLIED);
   }
 }
 
 export function errorOfFailure(failure: AskFailure): ActorError {
   switch (failure.why) {
     case 'timed-out':
-      return new ActorError('timed-out', 'there was no answer in time: nobody knows what came of it', UNKNOWN);
+      return new ActorError('timed-out', 'no reply before the deadline; the message may have been handled', UNKNOWN);
     case 'no-time-left':
-      return new ActorError('expired', 'there was no time left to ask', NOT_APPLIED);
+      return new ActorError('expired', 'the deadline passed before the message was sent', NOT_APPLIED);
     case 'too-many':
-      return new ActorError('too-many', 'too many questions wait for answers', NOT_APPLIED);
+      return new ActorError('too-many', 'too many asks are waiting for replies', NOT_APPLIED);
     case 'refused':
       return new ActorError('refused', failure.because, NOT_APPLIED);
     case 'lost':
     case 'cancelled':
-      return new ActorError('closed', 'nobody waits for the answer any more', UNKNOWN);
+      return new ActorError('closed', 'the ask was cancelled or its target was lost', UNKNOWN);
   }
 }

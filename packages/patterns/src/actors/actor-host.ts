@@ -1,19 +1,25 @@
 /**
- * The virtual actors of one host: woken by a message, put to sleep when they have nothing to do, when there are too many, or when their partition
- * moves. Bernstein et al., "Orleans: Distributed Virtual Actors", MSR-TR-2014-41, section 3; who owns which partition: `ActorDirectory`.
+ * Manages the virtual actors of one host. An actor is activated by a message. It is deactivated when idle, when the
+ * host is full, or when its partition moves. See Bernstein et al., "Orleans: Distributed Virtual Actors",
+ * MSR-TR-2014-41, section 3. `ActorDirectory` assigns the partitions.
  *
- *     message ──> queued ──(there is a place)──> activating ── activated ──> active ── idle, evicted, revoked, lost ──> deactivating
- *                   ^                               │ activation-failed                                                    │
- *                   │                               v                                                                      │
- *                   │                       messages rejected, gone                                 gone <── deactivated ──┤
- *                   └────────────────────────────── a message came meanwhile ──────────────────────────────────────────────┘
+ *     message ──> queued ──(a slot is free)──> activating ── activated ──> active ── idle, evicted, revoked, lost ──>
+ *     deactivating
+ *                   ^ │ activation-failed │
+ *                   │ v │
+ *                   │ messages rejected, gone gone <── deactivated ──┤
+ *                   └───────────────────────────── a message arrived meanwhile
+ *                   ───────────────────────────────────────────┘
  *
- * An actor has one activation at a time, and an activation one ownership: the generation of its partition. Both are its fence. While the lease is certain
- * (counted from before it was asked for, less a margin) messages are taken; when it is not, all activations are lost and every message is rejected until
- * it is certain again. A generation that was released never comes back, whatever late grant arrives.
+ * An actor has one activation at a time. The activation number and the partition's generation form its fencing token.
+ * Messages are accepted only while the lease is known to be valid, measured from when the renewal was sent, minus a
+ * margin. Otherwise all activations are lost and messages are rejected until a renewal succeeds. A late grant never
+ * revives a released generation.
  *
- * Messages wait for an actor that wakes up or falls asleep, in order and bounded; when the partition moves they are rejected, so that whoever sent
- * them asks for the new owner. Pure. O(1) per message; a move or a lost lease costs O(actors concerned).
+ * Messages for an activating or deactivating actor wait in a bounded FIFO buffer. If the partition moves, they are
+ * rejected so that senders look up the new owner.
+ *
+ * Pure. O(1) per message. A move or a lost lease costs O(affected actors).
  */
 import { assert, Instant, textKey } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -29,7 +35,7 @@ interface Owned {
   readonly partition: number;
   readonly generation: number;
   isLeaving: boolean;
-  /** All that are not gone. */
+  /** The partition's actors, in any state. */
   readonly actors: Set<string>;
 }
 
@@ -37,11 +43,11 @@ interface Actor<M> {
   readonly id: string;
   readonly owned: Owned;
   state: 'queued' | 'activating' | 'active' | 'deactivating';
-  /** Used once in this host. */
+  /** Unique within this host. */
   activation: number;
-  /** Delivered and not handled. */
+  /** Number of messages delivered but not yet handled. */
   underWay: number;
-  /** It has been told to stop at once. */
+  /** Whether it has been told to stop immediately. */
   isLost: boolean;
   readonly letters: Deque<Letter<M>>;
 }
@@ -53,13 +59,16 @@ export class ActorHost<M> {
   readonly #lease: HostLease;
   readonly #passivation: Passivation;
   readonly #owned = new Map<number, Owned>();
-  /** By partition the highest generation that was released. */
+  /** The highest released generation of each partition. */
   readonly #released = new Map<number, number>();
   readonly #actors = new Map<string, Actor<M>>();
-  /** Actors without a place, and some that are gone. */
+  /** Actors waiting for an activation slot. May contain actors that have since been removed. */
   readonly #queue: Deque<Actor<M>> = new Deque();
   #queued = 0;
-  /** Actors with a place: activating, active, deactivating. And how many of these are deactivating. */
+  /**
+   * Number of actors that hold a slot (activating, active or deactivating), and the number of those that are
+   * deactivating.
+   */
   #awake = 0;
   #falling = 0;
   #buffered = 0;
@@ -75,17 +84,17 @@ export class ActorHost<M> {
     assert(this.#bufferedMax >= 1, `bufferedMax must be >= 1, not ${options.bufferedMax}`);
   }
 
-  /** Actors that are awake, waking up, or falling asleep. */
+  /** Number of actors that are activating, active or deactivating. */
   get awake(): number {
     return this.#awake;
   }
 
-  /** Messages that wait. */
+  /** Number of buffered messages. */
   get buffered(): number {
     return this.#buffered;
   }
 
-  /** Whether an activation may act now. Ask before each act that cannot be taken back and that no fence guards. */
+  /** Whether an activation is still valid. Check it before each irreversible action that no fencing token protects. */
   isHeld(actor: string, activation: number, now: Instant): boolean {
     const known = this.#actors.get(textKey(actor, 'an actor'));
     return known?.activation === activation && known.state !== 'queued' && this.#lease.isCertain(now);
@@ -129,7 +138,7 @@ export class ActorHost<M> {
       }
       default: {
         const actor = this.#actors.get(input.actor);
-        // News of an activation that is no more.
+        // Ignore events from earlier activations.
         if (actor?.activation === input.activation && actor.state !== 'queued') this.#news(input.kind, actor, now, out);
       }
     }
@@ -152,7 +161,7 @@ export class ActorHost<M> {
         this.#rejectAll(actor, 'not-activated', out);
         return this.#gone(actor, out);
       case 'handled':
-        assert(actor.underWay > 0, `nothing that ${actor.id} was given is left to be handled`);
+        assert(actor.underWay > 0, `actor ${actor.id} has no delivered message left to be handled`);
         actor.underWay -= 1;
         return this.#idleIfDone(actor, now);
       case 'deactivated':
@@ -164,7 +173,7 @@ export class ActorHost<M> {
     const owned = this.#owned.get(partition);
     if (generation <= (this.#released.get(partition) ?? 0)) return;
     if (owned === undefined) this.#owned.set(partition, { partition, generation, isLeaving: false, actors: new Set() });
-    // The directory never grants a partition anew before it was released.
+    // The directory never grants a new generation before the previous one is released.
     else if (owned.generation !== generation) return;
     out.push({ kind: 'confirmed', partition, generation });
   }
@@ -176,7 +185,7 @@ export class ActorHost<M> {
       for (const id of owned.actors) this.#move(this.#actors.get(id)!, out);
       this.#releaseIfEmpty(owned, out);
     } else if (owned === undefined || owned.generation > generation) {
-      // Of a grant that never came: if it comes now it is too late.
+      // The grant never arrived. Record the release so that a late grant is ignored.
       this.#released.set(partition, Math.max(generation, this.#released.get(partition) ?? 0));
       out.push({ kind: 'released', partition, generation });
     }
@@ -198,7 +207,7 @@ export class ActorHost<M> {
 
   #message(letter: Letter<M>, now: Instant, out: HostEffect<M>[]): void {
     const { deadline } = letter;
-    // Else one that is named by a number and by its digits would be awake twice.
+    // Normalise the id, or 7 and '7' would get separate activations.
     const id = textKey(letter.actor, 'an actor');
     const owned = this.#owned.get(partitionOf(id, this.#partitions));
     if (!this.#lease.isCertain(now)) return reject(letter, 'no-lease', out);
@@ -229,11 +238,11 @@ export class ActorHost<M> {
     this.#queued += 1;
   }
 
-  /** Gives free places to those that wait, and has as many of the idle fall asleep as there are others that wait. */
+  /** Activates queued actors while slots are free, then evicts one idle actor for each that is still queued. */
   #fill(out: HostEffect<M>[]): void {
     while (this.#awake < this.#actorsMax && this.#queue.size > 0) {
       const actor = this.#queue.shift();
-      // Some have been forgotten while they were waiting.
+      // Skip actors that were removed while queued.
       if (actor.state === 'queued' && this.#actors.get(actor.id) === actor) this.#activate(actor, out);
     }
     while (this.#queued > this.#falling) {
@@ -283,7 +292,7 @@ export class ActorHost<M> {
     out.push({ kind: 'deactivate', actor: actor.id, activation: actor.activation, reason });
   }
 
-  /** The activation has ended. What came for the actor meanwhile wakes it again. */
+  /** Ends an activation. If messages arrived meanwhile, the actor is queued for another. */
   #gone(actor: Actor<M>, out: HostEffect<M>[]): void {
     this.#awake -= 1;
     if (actor.state === 'deactivating') this.#falling -= 1;
@@ -304,7 +313,7 @@ export class ActorHost<M> {
     for (; actor.letters.size > 0; this.#buffered -= 1) reject(actor.letters.shift(), why, out);
   }
 
-  /** The lease is not certain any more. */
+  /** Stops all actors because the lease may have expired. */
   #lose(out: HostEffect<M>[]): void {
     for (const actor of this.#actors.values()) {
       this.#rejectAll(actor, 'no-lease', out);

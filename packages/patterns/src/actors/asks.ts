@@ -1,33 +1,33 @@
 /**
- * Questions that wait for an answer, each until a deadline: as many as are asked end exactly once, answered or failed, and what is known of a failed
- * one is said. Hohpe, Woolf, "Enterprise Integration Patterns", 2003, Request-Reply and Correlation Identifier; deadlines along a chain of calls as in
- * gRPC ("Deadlines", Deadline propagation).
+ * Tracks pending asks (requests that await a reply), each with a deadline. Every ask completes exactly once, and a
+ * failure reports whether the request may have taken effect. See Hohpe and Woolf, "Enterprise Integration Patterns",
+ * 2003 (Request-Reply, Correlation Identifier), and gRPC's deadline propagation.
  *
  *     ask ──> waiting ── reply ────────────────────> answered
  *       │        ├────── refused ──────────────────> failed, not applied
- *       │        └────── deadline, lost, cancel ───> failed, unknown: it may have been carried out, or still be
- *       └── no time left, too many wait ───────────> failed, not applied: it was never sent
+ *       │        └────── deadline, lost, cancel ───> failed, unknown: it may have run, or may still run
+ *       └── no time left, too many pending ────────> failed, not applied: it was never sent
  *
- * A call never waits longer than the turn that makes it may take: its deadline is that turn's, or an earlier one. Clocks of two machines are not
- * compared, so what travels is the time that is left, less `marginMs` for the way; with a way that is no longer than that, whoever is asked gives up
- * before whoever asked does. A reply that comes after the end is counted and otherwise ignored.
+ * An ask's deadline is never later than that of the turn that makes it. To avoid comparing clocks, the request carries
+ * the remaining time minus `marginMs`. If transit takes no longer than that margin, the callee times out before the
+ * caller. Late replies are counted and ignored.
  *
- * Pure. O(log n) to come and to go; `lost` is O(n).
+ * Pure. O(log n) per ask; `lost` is O(n).
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 import { DeadlineHeap, type Due } from '../leases/deadline-heap.ts';
 
 export interface AsksOptions {
-  /** Questions that wait at once. Default 100,000. */
+  /** Maximum number of pending asks. Default 100,000. */
   readonly waitingMax?: number;
-  /** Taken off the time that whoever is asked gets. Default 0, which is right within one process. */
+  /** Allowance for transit, subtracted from the callee's time. Default 0, which suits a single process. */
   readonly marginMs?: number;
 }
 
-/** `M`: questions, `R`: answers, `T`: whatever the asker knows its question by. */
+/** `M` is the request type, `R` the reply type, and `T` a tag by which the caller identifies its ask. */
 export type AskInput<M, R, T> =
-  /** `callerDeadline`: of the turn that asks, if it has one. */
+  /** `callerDeadline` is the deadline of the calling turn, if any. */
   | {
       readonly kind: 'ask';
       readonly to: string;
@@ -37,11 +37,11 @@ export type AskInput<M, R, T> =
       readonly callerDeadline?: Instant | undefined;
     }
   | { readonly kind: 'reply'; readonly id: number; readonly reply: R }
-  /** Whoever was asked has not carried it out, and will not. */
+  /** The callee has not executed the request and never will. */
   | { readonly kind: 'refused'; readonly id: number; readonly why: string }
-  /** Whoever was asked will not answer any more: its connection or its process is gone. */
+  /** The callee will send no more replies, because its connection or process is gone. */
   | { readonly kind: 'lost'; readonly to: string }
-  /** Whoever asked is gone. */
+  /** The caller no longer needs the reply. */
   | { readonly kind: 'cancel'; readonly id: number }
   | { readonly kind: 'tick' };
 
@@ -51,7 +51,7 @@ export type AskFailure =
   | { readonly outcome: 'not-applied'; readonly why: 'refused'; readonly because: string };
 
 export type AskEffect<M, R, T> =
-  /** `deadline` within this process, `remainingMs` (more than 0) for another one. */
+  /** Use `deadline` within this process, and `remainingMs` (always positive) for another process. */
   | {
       readonly kind: 'send';
       readonly id: number;
@@ -73,11 +73,11 @@ export interface AskCounts {
   readonly asked: number;
   readonly answered: number;
   readonly failed: number;
-  /** Replies and refusals for which nobody waits any more. */
+  /** Replies and refusals that arrived after their ask had completed. */
   readonly late: number;
 }
 
-/** The deadline, on the clock here, of a question that came at `arrivedAt` with so much time left. */
+/** Converts the remaining time of a request that arrived at `arrivedAt` into a deadline on the local clock. */
 export function deadlineOnArrival(arrivedAt: Instant, remainingMs: number): Instant {
   return Instant.add(arrivedAt, Math.max(0, remainingMs));
 }
@@ -124,7 +124,7 @@ export class Asks<M, R, T> {
       case 'refused':
         return this.#end(input.id, { outcome: 'not-applied', why: 'refused', because: input.why }, out);
       case 'cancel':
-        // Whoever asked may cancel what has just ended.
+        // Cancelling an ask that has just completed is allowed, and does not count as late.
         if (this.#waiting.has(input.id)) this.#end(input.id, { outcome: 'unknown', why: 'cancelled' }, out);
         return;
       case 'lost':
@@ -142,7 +142,7 @@ export class Asks<M, R, T> {
     this.#counts.asked += 1;
     const deadline = Instant.of(Math.min(now + timeoutMs, callerDeadline ?? Number.POSITIVE_INFINITY));
     const remainingMs = deadline - now - this.#marginMs;
-    // NaN is no time either.
+    // The negated comparison also catches NaN.
     if (!(remainingMs > 0)) return this.#fail(tag, { outcome: 'not-applied', why: 'no-time-left' }, out);
     if (this.#waiting.size >= this.#waitingMax)
       return this.#fail(tag, { outcome: 'not-applied', why: 'too-many' }, out);

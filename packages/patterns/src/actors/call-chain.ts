@@ -1,22 +1,20 @@
 /**
- * Who waits for whom, as far as one request knows: the turns that wait for it, the first caller first. It travels with the request, so that a request
- * that comes back to somebody who waits for it is recognised at once, without asking anybody (as in Orleans and Dapr).
- *
- * Plain data: it goes over the wire as it is.
+ * A call chain lists the turns that are waiting for a request, starting with the original caller. It travels with the
+ * request as plain data, so a call back into a waiting actor is detected locally, as in Orleans and Dapr.
  */
 
-/** A turn that waits for an answer. */
+/** A turn that is waiting for a reply. */
 export interface Call {
-  /** Which scheduler the turn belongs to: a name that no other run of any scheduler has. */
+  /** The name of the turn's scheduler, unique across all schedulers and their restarts. */
   readonly scheduler: string;
   readonly actor: string;
-  /** Used once in this scheduler. */
+  /** Unique within the scheduler. */
   readonly turn: number;
 }
 
 export type CallChain = readonly Call[];
 
-/** Who would wait for whom in a circle: from the turn at `from`, whose actor is called again, round to it. O(length). */
+/** Returns the cycle of actors that results from calling the actor at index `from` again. O(length). */
 export function circleOf(chain: CallChain, from: number): readonly string[] {
   const circle = chain.slice(from).map(({ actor }) => actor);
   return [...circle, circle[0]!];

@@ -34,6 +34,6 @@ test('a deque is an array, whatever is put in and taken out at its ends, also fa
 test('nothing can be taken from an empty one', () => {
   const deque = new Deque<number>();
   expect([deque.size, deque.first]).toEqual([0, undefined]);
-  expect(() => deque.shift()).toThrow(/something to take/);
-  expect(() => deque.pop()).toThrow(/something to take/);
+  expect(() => deque.shift()).toThrow(/deque is empty/);
+  expect(() => deque.pop()).toThrow(/deque is empty/);
 });

@@ -3,8 +3,8 @@ import { assert } from '../base/index.ts';
 const SLOTS_MIN = 8;
 
 /**
- * A queue with two ends in one circular array, which doubles when it is full and is given back when it has been emptied after a burst. All
- * operations are O(1), amortised where the array grows. Its bound is its owner's business.
+ * An unbounded double-ended queue in a ring buffer. The buffer doubles when full and shrinks when emptied. All
+ * operations are amortised O(1).
  */
 export class Deque<T> {
   #slots: (T | undefined)[] = new Array<T | undefined>(SLOTS_MIN);
@@ -34,7 +34,7 @@ export class Deque<T> {
 
   /** The deque must not be empty. */
   shift(): T {
-    assert(this.#size > 0, 'there must be something to take');
+    assert(this.#size > 0, 'the deque is empty');
     const item = this.#slots[this.#first] as T;
     this.#slots[this.#first] = undefined;
     this.#first = (this.#first + 1) & (this.#slots.length - 1);
@@ -45,7 +45,7 @@ export class Deque<T> {
 
   /** The deque must not be empty. */
   pop(): T {
-    assert(this.#size > 0, 'there must be something to take');
+    assert(this.#size > 0, 'the deque is empty');
     this.#size -= 1;
     const at = (this.#first + this.#size) & (this.#slots.length - 1);
     const item = this.#slots[at] as T;

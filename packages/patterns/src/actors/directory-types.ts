@@ -2,44 +2,50 @@ import type { PlacementNode } from '../partitioning/nodes.ts';
 import type { PartitionPlacement } from './partition-placement.ts';
 
 export interface ActorDirectoryOptions {
-  /** Partitions that actors are hashed to, for all time. Ten or more per host that there will ever be. */
+  /**
+   * Number of partitions that actors are hashed to. It can never change, so allow at least ten per host at the largest
+   * expected size.
+   */
   readonly partitions: number;
-  /** How long a host may be silent. As of the hosts. */
+  /** How long a host's lease lasts without renewal. Must match the hosts' setting. */
   readonly leaseMs: number;
-  /** Partitions that are being handed over at once. Default 16. */
+  /** Maximum number of concurrent partition hand-offs. Default 16. */
   readonly movesMax?: number;
-  /** Hosts at once. Default 1,000. */
+  /** Maximum number of hosts. Default 1,000. */
   readonly hostsMax?: number;
   /** Default `placeByHash()`. */
   readonly placement?: PartitionPlacement;
 }
 
 export type DirectoryInput =
-  /** A host that is new. Its id is one run of a process and is never used again. May be repeated until its lease is renewed. */
+  /**
+   * Registers a host. Its id identifies one run of a process and must never be reused. May be retried until the lease
+   * is renewed.
+   */
   | { readonly kind: 'join'; readonly host: PlacementNode }
-  /** It is still there. */
+  /** Renews the host's lease. */
   | { readonly kind: 'renew'; readonly host: string; readonly id: number }
-  /** It wants to go, and hands over what it has. */
+  /** Starts a graceful leave, in which the host hands off its partitions. */
   | { readonly kind: 'leave'; readonly host: string }
-  /** It knows of the grant. */
+  /** The host acknowledges a grant. */
   | { readonly kind: 'confirmed'; readonly host: string; readonly partition: number; readonly generation: number }
-  /** No actor of the partition runs there any more, and none will in this generation. */
+  /** The host has stopped all actors of the partition and will start none in this generation. */
   | { readonly kind: 'released'; readonly host: string; readonly partition: number; readonly generation: number }
   | { readonly kind: 'tick' };
 
 export type DirectoryEffect =
-  /** May be sent again. `generation` is higher than any before it, of any partition. */
+  /** May be resent. `generation` is higher than every earlier generation of any partition. */
   | { readonly kind: 'grant'; readonly host: string; readonly partition: number; readonly generation: number }
   /** May be sent again. */
   | { readonly kind: 'revoke'; readonly host: string; readonly partition: number; readonly generation: number }
   | { readonly kind: 'renewed'; readonly host: string; readonly id: number }
-  /** It is not, or no longer, a host: it has lost everything, and may join under another id. */
+  /** The host is not registered and owns nothing. It may join under a new id. */
   | { readonly kind: 'unknown-host'; readonly host: string }
-  /** It has handed over everything. */
+  /** The host has handed off all its partitions. */
   | { readonly kind: 'left'; readonly host: string }
-  /** It was silent for too long; its partitions go to others. */
+  /** The host's lease expired, and its partitions are reassigned. */
   | { readonly kind: 'expired'; readonly host: string }
-  /** There are as many hosts as may be. */
+  /** The join was rejected because `hostsMax` is reached. */
   | { readonly kind: 'refused'; readonly host: string };
 
 export interface PartitionOwner {
@@ -47,7 +53,7 @@ export interface PartitionOwner {
   readonly generation: number;
 }
 
-/** What must not be lost: the state of a directory as plain data. Leases are not in it, they begin anew. */
+/** The directory's durable state, as plain data. It excludes leases, which restart on restore. */
 export interface DirectorySnapshot {
   readonly generation: number;
   readonly hosts: readonly { readonly host: PlacementNode; readonly isLeaving: boolean }[];

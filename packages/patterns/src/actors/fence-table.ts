@@ -1,8 +1,8 @@
 import { assert } from '../base/index.ts';
 
 /**
- * Orders who may write: by generation, of one generation by activation. A store that keeps one fence for a whole partition leaves the activation
- * out; then no activation may begin while a write of an earlier one may still arrive.
+ * A fencing token, ordered by generation and then by activation. A store with one token per partition omits the
+ * activation. In that case, no activation may start while a write from an earlier one can still arrive.
  */
 export interface FenceToken {
   readonly generation: number;
@@ -10,17 +10,17 @@ export interface FenceToken {
 }
 
 export interface FenceTableOptions {
-  /** Keys with a fence. They are never forgotten, so this is how many there will ever be. */
+  /** Maximum number of keys over the table's lifetime. Entries are never removed. */
   readonly keysMax: number;
 }
 
 /**
- * The guard of what actors store: by key (an actor, or a partition) the highest fence that was ever shown, so that what an earlier activation still
- * sends is refused. Kleppmann, "How to do distributed locking", 2016, fencing. It belongs to the store, and must be as durable as that: a column of the
- * actor's row will do.
+ * Records the highest fencing token seen for each key (an actor or a partition), so that a store can reject requests
+ * from earlier activations. See Kleppmann, "How to do distributed locking", 2016. The table must be as durable as the
+ * store; a column in the actor's row is enough.
  *
- * An activation shows its fence when it *reads*, too, before its first write: otherwise a write of an earlier one may still come between its read and
- * its write, and is lost.
+ * An activation must also present its token when it *reads*. Otherwise a write from an earlier activation could land
+ * between its read and its first write, and be lost.
  */
 export class FenceTable<K> {
   readonly #keysMax: number;
@@ -31,14 +31,17 @@ export class FenceTable<K> {
     this.#keysMax = options.keysMax;
   }
 
-  /** Whether none has been here that comes after this one. If so, none that comes before it is admitted any more. O(1). */
+  /** Returns false if a higher token has been seen. Otherwise records this token and returns true. O(1). */
   admit(key: K, token: FenceToken): boolean {
-    // Databases hand large numbers over as text, of which '10' is before '9'.
+    // Databases return large numbers as strings, and '10' sorts before '9'.
     const generation = Number(token.generation);
     const activation = Number(token.activation ?? 0);
-    // Before nothing and after nothing: it would let all others in. And behind infinity there is nobody.
+    // NaN would admit every later token, and Infinity would reject them all.
     if (!(generation >= 0 && activation >= 0 && generation + activation < Number.POSITIVE_INFINITY))
-      assert(false, `a fence must have numbers, not ${token.generation} and ${token.activation}`);
+      assert(
+        false,
+        `a fencing token must consist of finite, non-negative numbers, not ${token.generation} and ${token.activation}`,
+      );
     const highest = this.#highest.get(key);
     const fence = { generation, activation };
     if (highest !== undefined && isBefore(fence, highest)) return false;

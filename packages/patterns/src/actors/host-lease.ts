@@ -1,6 +1,7 @@
 /**
- * Whether a host may believe that it is still one: from before each renewal that was answered, `leaseMs` less a margin. Gray, Cheriton, "Leases",
- * SOSP 1989; as `LeaseElection` of `election`, but for everything that the host has at once.
+ * A host's view of its lease. The lease is valid for `leaseMs` minus a margin from when an acknowledged renewal was
+ * sent (Gray and Cheriton, "Leases", SOSP 1989). One lease covers all the host's partitions; compare `LeaseElection` in
+ * `election`.
  */
 import { assert, Instant } from '../base/index.ts';
 
@@ -11,17 +12,17 @@ interface HostLeaseOptions {
 }
 
 const LONG_AGO: number = Number.NEGATIVE_INFINITY;
-/** Questions whose answers still count. */
+/** Number of recent renewal requests whose responses are still accepted. */
 const ASKED_MAX = 4;
 
 export class HostLease {
   readonly #certainMs: number;
   readonly #renewMs: number;
   #id = 0;
-  /** When the latest questions were sent. */
+  /** Send times of the recent renewal requests. */
   readonly #sentAt: number[] = [];
   #certainUntil: number = LONG_AGO;
-  /** Undefined before the start and after the end. */
+  /** Undefined before `start` and after `end`. */
   #renewAt: number | undefined;
 
   constructor(options: HostLeaseOptions) {
@@ -53,14 +54,14 @@ export class HostLease {
     return this.#renewAt !== undefined && now >= this.#renewAt ? this.start(now) : undefined;
   }
 
-  /** Counts from when that question was sent, so it is remembered. */
+  /** Extends the lease, measured from when request `id` was sent. */
   renewed(id: number, now: Instant): void {
     if (this.#renewAt === undefined || id > this.#id || id <= this.#id - ASKED_MAX) return;
     const until = this.#sentAt[id % ASKED_MAX]! + this.#certainMs;
     if (now < until) this.#certainUntil = Math.max(until, this.#certainUntil);
   }
 
-  /** True once when it has just run out. */
+  /** Returns true once when the lease has expired. */
   expire(now: Instant): boolean {
     if (this.#certainUntil === LONG_AGO || now < this.#certainUntil) return false;
     this.#certainUntil = LONG_AGO;

@@ -1,23 +1,23 @@
 import type { Instant } from '../base/index.ts';
 
 export interface ActorHostOptions {
-  /** Partitions of the directory. */
+  /** Number of partitions. Must match the directory's setting. */
   readonly partitions: number;
-  /** As of the directory. */
+  /** Lease duration. Must match the directory's setting. */
   readonly leaseMs: number;
-  /** How long before the end of its lease a host stops. A tenth of the lease or more. Default a fifth. */
+  /** How long before its lease expires the host stops. Use at least a tenth of `leaseMs`. Default: a fifth. */
   readonly marginMs?: number;
-  /** How often the lease is renewed. At most a third of it, and the default. */
+  /** Interval between lease renewals. The default and maximum is a third of `leaseMs`. */
   readonly renewMs?: number;
-  /** An actor that has had nothing to do for so long is put to sleep. Default 120,000. */
+  /** An actor is deactivated after being idle for this long. Default 120,000. */
   readonly idleMs?: number;
-  /** Actors awake at once, those included that are falling asleep. Default 100,000. */
+  /** Maximum number of activations, including those being deactivated. Default 100,000. */
   readonly actorsMax?: number;
-  /** Messages that wait for an actor to wake up, of all actors. Default 10,000. */
+  /** Maximum number of messages waiting for activation, across all actors. Default 10,000. */
   readonly bufferedMax?: number;
 }
 
-/** Goes with everything that an activation reads and writes: which ownership, and which activation within it (see `FenceTable`). */
+/** The fencing token that accompanies every read and write of an activation. See `FenceTable`. */
 export interface Fence {
   readonly partition: number;
   readonly generation: number;
@@ -25,10 +25,10 @@ export interface Fence {
 }
 
 export type HostInput<M> =
-  /** Joined; from now on the lease is renewed. */
+  /** The host has joined the directory and starts renewing its lease. */
   | { readonly kind: 'start' }
   | { readonly kind: 'renewed'; readonly id: number }
-  /** The directory does not know this host: all is lost. */
+  /** The directory does not know this host, so it has lost all its partitions. */
   | { readonly kind: 'unknown-host' }
   | { readonly kind: 'grant' | 'revoke'; readonly partition: number; readonly generation: number }
   | {
@@ -37,32 +37,37 @@ export type HostInput<M> =
       readonly message: M;
       readonly deadline?: Instant | undefined;
     }
-  /** The actor has its state and takes messages; or it could not be read. */
+  /** The actor has loaded its state and accepts messages, or failed to load it. */
   | { readonly kind: 'activated' | 'activation-failed'; readonly actor: string; readonly activation: number }
   /** A message that was delivered has been handled. */
   | { readonly kind: 'handled'; readonly actor: string; readonly activation: number }
-  /** The activation is no more. Also unasked, when its store said that another owns it. */
+  /** The activation has ended. May be sent unprompted if the store reports a newer owner. */
   | { readonly kind: 'deactivated'; readonly actor: string; readonly activation: number }
   | { readonly kind: 'tick' };
 
 /**
- * Why a message was not delivered: nothing has come of it, and nothing will. `not-owner`, `moving`, `no-lease`: ask the directory again. `full`: too many
- * messages wait. `not-activated`: its state could not be read. `expired`: its deadline came first.
+ * Why a message was not delivered. It has had no effect.
+ *
+ * - `not-owner`, `moving`, `no-lease`: look up the owner in the directory again.
+ * - `full`: too many messages are buffered.
+ * - `not-activated`: the actor's state could not be loaded.
+ * - `expired`: the message's deadline passed.
  */
 export type HostRejection = 'not-owner' | 'moving' | 'no-lease' | 'full' | 'not-activated' | 'expired';
 
 /**
- * `idle`, `evicted`: because of time, or of the bound. `revoked`: its partition moves. In these three cases it finishes what it has to do. `lost`: its
- * ownership may be another's by now: it stops at once and writes nothing more.
+ * Why an actor is deactivated: it is `idle`, is `evicted` to free a slot, or its partition is `revoked`. In these cases
+ * it finishes its work first. With `lost`, another host may already own it, so it must stop immediately and write
+ * nothing more.
  */
 export type DeactivationReason = 'idle' | 'evicted' | 'revoked' | 'lost';
 
 export type HostEffect<M> =
   | { readonly kind: 'renew'; readonly id: number }
   | { readonly kind: 'confirmed' | 'released'; readonly partition: number; readonly generation: number }
-  /** Read its state, showing the fence; then say `activated` or `activation-failed`. */
+  /** Load the actor's state using `fence`, then report `activated` or `activation-failed`. */
   | { readonly kind: 'activate'; readonly actor: string; readonly activation: number; readonly fence: Fence }
-  /** Handle it, then say `handled`. */
+  /** Handle the message, then report `handled`. */
   | {
       readonly kind: 'deliver';
       readonly actor: string;
@@ -70,7 +75,10 @@ export type HostEffect<M> =
       readonly message: M;
       readonly deadline: Instant | undefined;
     }
-  /** Then say `deactivated`. May come while it is still waking up, and once more when it is lost, even if it has just ended. */
+  /**
+   * Stop the actor, then report `deactivated`. May arrive during activation, and may be repeated with reason `lost`
+   * even if the actor has just stopped.
+   */
   | {
       readonly kind: 'deactivate';
       readonly actor: string;
@@ -78,5 +86,5 @@ export type HostEffect<M> =
       readonly reason: DeactivationReason;
     }
   | { readonly kind: 'rejected'; readonly actor: string; readonly message: M; readonly why: HostRejection }
-  /** This host has nothing any more. It may join again, under another id. */
+  /** This host has lost all its partitions. It may rejoin under a new id. */
   | { readonly kind: 'excluded' };

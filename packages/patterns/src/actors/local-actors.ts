@@ -1,12 +1,11 @@
 /**
- * Actors of one process that can be used as they are: `TurnScheduler`, `Asks`, `WaitForGraph` and `RestartIntensity`, run over a clock and timers that
- * are passed in. Handlers are functions, and may be async: an actor handles its next message when the promise has settled.
+ * An in-process actor runtime. It drives `TurnScheduler`, `Asks`, `WaitForGraph` and `RestartIntensity` with the given
+ * clock and timers. Handlers may be async; an actor handles its next message after the promise settles.
  *
- * What happens is queued, so that no step runs inside a step; one timer is armed for the earliest deadline. After `turnsPerTick` turns the rest waits
- * for that timer, so that a flood of messages does not keep the event loop from everything else.
+ * Steps are queued, so they never nest, and one timer serves the earliest deadline. After `turnsPerTick` turns the
+ * runtime yields to the event loop, so that a flood of messages cannot starve other work.
  *
- * A handler runs on behalf of whoever sent its message: what a program keeps for each request (`AsyncLocalStorage`) is the sender's there, also when the
- * message had to wait.
+ * A handler runs in the sender's async context (`AsyncLocalStorage`), even if the message had to wait.
  */
 import { assert, Instant } from '../base/index.ts';
 import { type Turn, turnOf } from '../resilience/turn.ts';
@@ -21,27 +20,28 @@ import { TurnScheduler } from './turns.ts';
 import { type Probe, type WaitForEffect, WaitForGraph, type WaitForInput } from './wait-for-graph.ts';
 
 export interface LocalActorsOptions extends TurnSchedulerOptions {
-  /** Of a question that does not say. Default 30,000. */
+  /** Default timeout of an ask. Default 30,000. */
   readonly timeoutMs?: number;
-  /** How long a question waits before deadlocks are looked for. Default 1,000. */
+  /** How long an ask waits before deadlock detection starts. Default 1,000. */
   readonly probeAfterMs?: number;
-  /** Restarts of one actor past which it is stopped. */
+  /** Restart limit per actor. An actor that exceeds it is stopped. */
   readonly intensity?: RestartIntensityOptions;
   /**
-   * What to do when a handler throws, or when it cannot be made again. Default: restart. When this throws itself, the actor is stopped.
+   * Decides what happens when a handler throws or cannot be recreated. Default: restart. If this callback throws, the
+   * actor is stopped.
    */
   readonly onFailure?: (actor: string, error: unknown) => 'resume' | 'restart' | 'stop';
-  /** A message that nobody waits for was not handled. */
+  /** Called when a message sent with `tell` is rejected. */
   readonly onDeadLetter?: (actor: string, message: unknown, rejection: Rejection) => void;
 }
 
-/** What a handler can do besides answering. Its questions end by its own deadline at the latest. */
+/** The context passed to a handler. Asks made through it inherit the handler's deadline. */
 export interface ActorContext<M, R> {
   readonly self: string;
   readonly deadline: Instant | undefined;
   tell(actor: string, message: M, priority?: number): void;
   ask(actor: string, message: M, timeoutMs?: number): Promise<R>;
-  /** This message shall be handled later: after the next `unstash`. The handler's answer is ignored. */
+  /** Defers the current message until the next `unstash`. The handler's return value is ignored. */
   stash(): void;
   unstash(): void;
 }
@@ -50,25 +50,25 @@ export type Handler<M, R> = (message: M, context: ActorContext<M, R>) => R | Pro
 
 interface Envelope<M> {
   readonly message: M;
-  /** Of the question; undefined when nobody waits. */
+  /** The id of the ask, or undefined for a tell. */
   ask: number | undefined;
   hasBegun: boolean;
-  /** Asked for by its sender when it had to wait. */
+  /** Restores the sender's async context. Set only if the message had to wait. */
   begin: Turn<Begun<M>> | undefined;
 }
 
 interface Question<M, R> {
   readonly envelope: Envelope<M>;
-  /** The turn that asks; undefined when nobody's does. */
+  /** The calling turn, or undefined if the ask came from outside an actor. */
   readonly turn: number | undefined;
   readonly resolve: (reply: R) => void;
   readonly reject: (error: ActorError) => void;
-  /** Why it will have failed, where more is known than that it has. */
+  /** The specific cause of the failure, if known. */
   because: ActorError | undefined;
   id: number;
 }
 
-/** A question that is under way. */
+/** An ask in flight. */
 interface Asked<M, R> {
   readonly question: Question<M, R>;
   readonly actor: string;
@@ -97,9 +97,9 @@ export class LocalActors<M, R> implements Disposable {
   readonly #graph: WaitForGraph;
   readonly #actors = new Map<string, Actor<M, R>>();
   readonly #asked = new Map<number, Asked<M, R>>();
-  /** Steps that are to be made. Each is short, and makes others. */
+  /** Queued steps. Each is short and may queue others. */
   readonly #work: Deque<(now: Instant) => void> = new Deque();
-  /** Sent since work began, by whoever began it or by handlers that run on their behalf. */
+  /** Messages sent with `tell` since the work loop started. All belong to the async context that started it. */
   #told: Envelope<M>[] = [];
   #isWorking = false;
   #isClosed = false;
@@ -114,12 +114,15 @@ export class LocalActors<M, R> implements Disposable {
     this.#graph = new WaitForGraph({ scheduler: options.name, probeAfterMs: options.probeAfterMs ?? 1_000 });
   }
 
-  /** Answers that came when nobody waited for them any more. */
+  /** Number of replies that arrived after their ask had completed. */
   get lateAnswers(): number {
     return this.#asks.counts.late;
   }
 
-  /** `create` makes the handler, with a fresh state, now and at each restart. It must not exist. When there are too many, it does not afterwards either. */
+  /**
+   * Creates an actor, which must not already exist. `create` returns a handler with fresh state, and is called again on
+   * each restart. If `actorsMax` is reached, the actor is not created.
+   */
   spawn(actor: string, create: () => Handler<M, R>, options: ActorOptions = {}): void {
     assert(!this.#actors.has(actor), `actor ${actor} exists`);
     const intensity = new RestartIntensity(this.#options.intensity);
@@ -131,24 +134,24 @@ export class LocalActors<M, R> implements Disposable {
     return this.#actors.has(actor);
   }
 
-  /** What cannot be handled goes to `onDeadLetter`. */
+  /** Sends a message without waiting for a reply. A rejected message goes to `onDeadLetter`. */
   tell(actor: string, message: M, priority: number = 0): void {
     const envelope = sealed(message);
     this.#told.push(envelope);
     this.#turn({ kind: 'tell', actor, message: envelope, priority });
   }
 
-  /** Rejects with `ActorError`. */
+  /** Sends a message and resolves with the reply. Rejects with `ActorError`. */
   ask(actor: string, message: M, timeoutMs?: number): Promise<R> {
     return this.#ask(actor, message, timeoutMs, undefined, NO_CALLS);
   }
 
-  /** Ends the actor after the turns that are under way; what waits for it is handed back. */
+  /** Stops the actor after its current turns finish. Queued messages are rejected. */
   stop(actor: string): void {
     this.#turn({ kind: 'stop', actor });
   }
 
-  /** Questions that wait are rejected. Handlers that are under way go on, and nobody listens to them. */
+  /** Rejects all pending asks. Running handlers continue, but their results are ignored. */
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
@@ -212,7 +215,7 @@ export class LocalActors<M, R> implements Disposable {
       const reply = this.#actors.get(actor)!.handler(envelope.message, context);
       if (!isPromiseLike(reply)) return over(reply);
       this.#turn({ kind: 'waits', turn });
-      // Not its own `then`: it may call back twice, or give another promise.
+      // Wrap the thenable, whose own `then` may call back twice or yield another promise.
       Promise.resolve(reply).then(over, failed);
     } catch (error) {
       failed(error);
@@ -250,13 +253,13 @@ export class LocalActors<M, R> implements Disposable {
     try {
       directive = this.#options.onFailure?.(id, error) ?? 'restart';
     } finally {
-      // Also when that throws: an actor that has failed must not stand still for ever.
+      // Apply a directive even if `onFailure` throws, or the actor would stay suspended forever.
       if (directive === 'stop' || (directive === 'restart' && !actor.intensity.add(now))) this.stop(id);
       else if (directive === 'resume' || this.#restart(id, actor, now)) this.#turn({ kind: 'resume', actor: id });
     }
   }
 
-  /** False when that fails, too: then it has been dealt with as one failure more. */
+  /** Recreates the handler. If that throws, supervises it as another failure and returns false. */
   #restart(id: string, actor: Actor<M, R>, now: Instant): boolean {
     try {
       actor.handler = actor.create();
@@ -318,7 +321,7 @@ export class LocalActors<M, R> implements Disposable {
     });
   }
 
-  /** A probe has come to whoever holds the request. */
+  /** Handles a probe that has reached the target of a request. */
   #probe(probe: Probe): void {
     const asked = this.#asked.get(Number(probe.request));
     if (asked === undefined) return;
@@ -329,7 +332,7 @@ export class LocalActors<M, R> implements Disposable {
   #deadlock(id: number, circle: readonly string[]): void {
     const asked = this.#asked.get(id);
     if (asked === undefined) return;
-    // It may stand in a mailbox still, and be handled when the circle is gone.
+    // The message may still be in a mailbox and be handled once the cycle is broken, so the outcome is unknown.
     asked.question.because = deadlockError(circle, 'unknown');
     this.#do((now) => this.#stepAsks({ kind: 'cancel', id }, now));
   }
@@ -343,7 +346,7 @@ export class LocalActors<M, R> implements Disposable {
       while (this.#work.size > 0) this.#work.shift()(this.#time.clock.monotonic());
     } finally {
       this.#isWorking = false;
-      // A function that was passed in has thrown: what is queued behind it has nothing to do with that.
+      // Work remains only if a user callback threw. Continue with the queued steps.
       if (this.#work.size > 0) this.#do(NOTHING);
       else this.#rest();
     }
@@ -362,7 +365,7 @@ export class LocalActors<M, R> implements Disposable {
     const { deadline: asks = NEVER } = this.#asks;
     const { deadline: graph = NEVER } = this.#graph;
     const due = Math.min(turns, asks, graph);
-    // One that fires too early does no harm, but with nothing left to wait for it would keep a process from its end.
+    // An early timer is harmless, but cancel it when nothing is pending, or it would keep the process alive.
     if (due >= this.#armedFor && due !== NEVER) return;
     this.#timer?.[Symbol.dispose]();
     this.#timer = undefined;

@@ -1,45 +1,50 @@
 /**
- * What waits for an actor. Hewitt, Bishop, Steiger, "A Universal Modular Actor Formalism", IJCAI 1973; bounds, priorities and the stash as in
- * Akka's typed mailboxes.
+ * An actor's mailbox (Hewitt, Bishop and Steiger, "A Universal Modular Actor Formalism", IJCAI 1973). Bounds,
+ * priorities and the stash follow Akka's typed mailboxes.
  *
  *     offer ──> [ lanes, by priority ] ──┐
  *     stash ──> [ stash ] ──unstash──> [ first ] ──> take
- *     offerSystem ──> [ system ] ────────────────────> takeSystem        (asked for before `take`)
+ *     offerSystem ──> [ system ] ────────────────────> takeSystem        (call before `take`)
  *
- * Each queue has its own bound, so that neither ordinary messages keep system messages out, nor what is stashed the ordinary ones. Bringing back
- * the stash therefore never fails. Pure; all operations O(1), but `unstash` and `clear`, which are O(1) for each message they move.
+ * Each queue has its own bound. Ordinary messages cannot crowd out system messages, stashed messages cannot crowd out
+ * ordinary ones, and unstashing never fails. Pure. All operations are O(1), except `unstash` and `clear`, which are
+ * O(1) per message.
  */
 import { assert } from '../base/index.ts';
 import { Deque } from './deque.ts';
 
 /**
- * What a full mailbox does with one more message. `refuse`: the sender is told, and told again when there is room (back-pressure). `drop-oldest`
- * and `drop-newest`: one message is lost, of those of the lowest priority, and never one of a higher priority than the newcomer's.
+ * The policy of a full mailbox. `refuse` rejects the message and later notifies the sender that there is space
+ * (back-pressure). `drop-oldest` and `drop-newest` discard one message of the lowest priority, never one with a higher
+ * priority than the new message.
  */
 export type Overflow = 'refuse' | 'drop-oldest' | 'drop-newest';
 
 export interface MailboxOptions {
-  /** Messages that wait, of all priorities. Default 1,000. */
+  /** Maximum number of queued messages, across all priorities. Default 1,000. */
   readonly messagesMax?: number;
   /** Default refuse. */
   readonly overflow?: Overflow;
-  /** Priorities: 0, which is the lowest, to this less one. 1 to 32, default 1. */
+  /** Number of priority levels, 1 to 32. Priority 0 is the lowest. Default 1. */
   readonly priorities?: number;
-  /** Messages that are stashed, or have been and wait again. Default 1,000. */
+  /** Maximum number of stashed messages, including unstashed ones not yet taken. Default 1,000. */
   readonly stashMax?: number;
-  /** System messages that wait; past that they are refused, never dropped. Default 1,000. */
+  /** Maximum number of queued system messages. Further ones are refused, never dropped. Default 1,000. */
   readonly systemMax?: number;
-  /** After a refusal: how few must wait before there is room. Default half of `messagesMax`. */
+  /** After a refusal, senders are notified when the queue falls to this size. Default: half of `messagesMax`. */
   readonly roomAt?: number;
 }
 
-/** `dropped`: the mailbox was full, and `message` is lost: the one that was offered, or one that waited and made room for it. */
+/**
+ * The result of `offer`. With `dropped`, the mailbox was full and `message` was discarded: either the offered message
+ * or a queued one.
+ */
 export type Offer<M> =
   | { readonly kind: 'taken' }
   | { readonly kind: 'refused' }
   | { readonly kind: 'dropped'; readonly which: 'offered' | 'waiting'; readonly message: M };
 
-/** Since the mailbox was made. */
+/** Cumulative counts since the mailbox was created. */
 export interface MailboxCounts {
   readonly taken: number;
   readonly refused: number;
@@ -94,7 +99,7 @@ export class Mailbox<M, S = never> {
     this.#lanes = Array.from({ length: priorities }, () => new Deque<M>());
   }
 
-  /** Messages that `take` has yet to give; those in the stash are not among them. */
+  /** Number of messages available to `take`, excluding the stash. */
   get size(): number {
     return this.#inLanes + this.#first.size;
   }
@@ -126,7 +131,7 @@ export class Mailbox<M, S = never> {
     const end = this.#overflow === 'drop-oldest' ? 'oldest' : 'newest';
     this.#counts[end === 'oldest' ? 'droppedOldest' : 'droppedNewest'] += 1;
     const lowest = 31 - Math.clz32(this.#filled & -this.#filled);
-    // Of one priority, the newest of all is the one that was offered.
+    // Within a priority, the offered message is the newest.
     if (lowest > priority || (lowest === priority && end === 'newest'))
       return { kind: 'dropped', which: 'offered', message };
     const dropped = this.#remove(lowest, end);
@@ -134,7 +139,7 @@ export class Mailbox<M, S = never> {
     return { kind: 'dropped', which: 'waiting', message: dropped };
   }
 
-  /** False when as many wait as may: their sender has to know. */
+  /** Queues a system message. Returns false if the system queue is full; the sender must then be notified. */
   offerSystem(signal: S): boolean {
     if (this.#system.size >= this.#systemMax) {
       this.#counts.systemRefused += 1;
@@ -149,21 +154,21 @@ export class Mailbox<M, S = never> {
     return this.#system.size === 0 ? undefined : this.#system.shift();
   }
 
-  /** The next message: what was stashed first, then by priority, of one priority in order of arrival. */
+  /** Returns the next message: unstashed messages first, then by priority, then in order of arrival. */
   take(): M | undefined {
     if (this.#first.size > 0) return this.#first.shift();
     if (this.#filled === 0) return undefined;
     return this.#remove(31 - Math.clz32(this.#filled), 'oldest');
   }
 
-  /** True once after a refusal, when there is room again: now senders are to be told. */
+  /** Returns true once after a refusal, when there is space again. The caller should then notify senders. */
   takeRoom(): boolean {
     if (!this.#isPressing || this.#inLanes > this.#roomAt) return false;
     this.#isPressing = false;
     return true;
   }
 
-  /** Puts a message that was taken aside. False when the stash is full: then it must be handled, or refused. */
+  /** Defers a message that was taken. Returns false if the stash is full; the caller must then handle or reject it. */
   stash(message: M): boolean {
     if (this.#stash.size + this.#first.size >= this.#stashMax) {
       this.#counts.stashRefused += 1;
@@ -173,15 +178,15 @@ export class Mailbox<M, S = never> {
     return true;
   }
 
-  /** All that is stashed comes next, in the order in which it was stashed. */
+  /** Moves all stashed messages to the front of the mailbox, preserving their order. */
   unstash(): void {
     while (this.#stash.size > 0) this.#first.pushFront(this.#stash.pop());
   }
 
-  /** Everything but system messages, in the order in which it would have been taken, the stash last. */
+  /** Removes and returns all non-system messages in delivery order, followed by the stash. */
   clear(): M[] {
     const messages: M[] = [];
-    // Not until `take` gives undefined: that may be a message.
+    // Loop on `size`, because undefined can be a valid message.
     while (this.size > 0) messages.push(this.take() as M);
     while (this.#stash.size > 0) messages.push(this.#stash.shift());
     this.#isPressing = false;

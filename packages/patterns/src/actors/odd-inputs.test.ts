@@ -16,7 +16,9 @@ test('a fence without a number is refused, and lets nobody in who was kept out',
   const fences = new FenceTable<string>({ keysMax: 2 });
   fences.admit('a', { generation: 2 });
   for (const generation of [Number.NaN, Number.POSITIVE_INFINITY, undefined as unknown as number])
-    expect(() => fences.admit('a', { generation })).toThrow('a fence must have numbers');
+    expect(() => fences.admit('a', { generation })).toThrow(
+      'a fencing token must consist of finite, non-negative numbers',
+    );
   expect(fences.admit('a', { generation: 1 })).toBe(false);
 });
 

@@ -1,16 +1,21 @@
-/** Where the partitions of an actor directory should be, given where they are. Pure functions, the same for whoever has the same nodes. */
+/** Placement strategies for the partitions of an actor directory. They are pure and deterministic. */
 import { mix32 } from '../partitioning/key-hash.ts';
 import type { Placement, PlacementNode } from '../partitioning/nodes.ts';
 import { planPlacement } from '../partitioning/placement-plan.ts';
 import { Rendezvous } from '../partitioning/rendezvous.ts';
 
-/** `owners[p]`: who has partition p now. The result: who should. `nodes` is not empty. */
+/**
+ * Returns the desired owner of each partition. `owners[p]` is the current owner of partition p. `nodes` is not empty.
+ */
 export type PartitionPlacement = (
   owners: readonly (string | undefined)[],
   nodes: readonly PlacementNode[],
 ) => readonly string[];
 
-/** By a placement of keys, rendezvous hashing unless told otherwise: as even as chance, and a node that comes or goes moves only its own share. */
+/**
+ * Places partitions by hash, by default with rendezvous hashing. The balance is only statistical, but a membership
+ * change moves only that node's share.
+ */
 export function placeByHash(
   placementOf: (nodes: readonly PlacementNode[]) => Placement = (nodes) => Rendezvous.of(nodes),
 ): PartitionPlacement {
@@ -20,7 +25,7 @@ export function placeByHash(
   };
 }
 
-/** As evenly as weights allow, to within one partition, and of all such placements one that moves the fewest (`planPlacement`). */
+/** Balances partitions by weight to within one partition, with the fewest moves. See `planPlacement`. */
 export const placeEvenly: PartitionPlacement = (owners, nodes) => {
   const current = owners.map((owner) => (owner === undefined ? [] : [owner]));
   return planPlacement({ nodes, replicas: 1, current }).replicas.map(([owner]) => owner!);

@@ -1,21 +1,21 @@
 /**
- * Which actors are put to sleep: those that have had nothing to do for `idleMs`, and, when there are too many, the one that has had nothing to do
- * for the longest time. One that is at work is never chosen. (Orleans: activation collection; Dapr: idle timeout; Pekko: passivation.)
+ * Selects actors to deactivate: those idle for `idleMs`, or the longest idle when the host is full. Busy actors are
+ * never selected. Orleans calls this activation collection, Dapr an idle timeout, and Pekko passivation.
  *
- * Actors become idle in the order of time, so the order of a map is the order of their deadlines: O(1) for everything. Pure.
+ * Actors become idle in time order, so the map's insertion order is also deadline order. Pure; all operations are O(1).
  */
 import { FirstIn } from '../base/first-in.ts';
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface PassivationOptions {
-  /** Infinity: only the bound puts actors to sleep. */
+  /** Idle time before deactivation. With Infinity, actors are deactivated only by eviction. */
   readonly idleMs: number;
 }
 
 export class Passivation {
   readonly #idleMs: number;
-  /** Since when, the earliest first. */
+  /** When each actor became idle, earliest first. */
   readonly #idleSince = new Map<string, Instant>();
   readonly #first: FirstIn<string, Instant> = new FirstIn(this.#idleSince);
 
@@ -24,7 +24,7 @@ export class Passivation {
     assert(this.#idleMs > 0, `idleMs must be > 0, not ${options.idleMs}`);
   }
 
-  /** Actors that are idle. */
+  /** Number of idle actors. */
   get size(): number {
     return this.#idleSince.size;
   }
@@ -35,26 +35,26 @@ export class Passivation {
     return first && Instant.add(first[1], this.#idleMs);
   }
 
-  /** The actor has nothing to do from now on. `now` never goes back. */
+  /** Marks the actor as idle. `now` must not decrease. */
   idle(actor: string, now: Instant): void {
     expectTime(now);
     this.#idleSince.delete(actor);
     this.#idleSince.set(actor, now);
   }
 
-  /** It has something to do, or is gone. */
+  /** Stops tracking an actor that is busy or has been removed. */
   busy(actor: string): void {
     this.#idleSince.delete(actor);
   }
 
-  /** Takes out one that has been idle long enough. */
+  /** Removes and returns an actor that has been idle for `idleMs`, if any. */
   takeDue(now: Instant): string | undefined {
     expectTime(now);
     const first = this.#first.entry;
     return first === undefined || now < first[1] + this.#idleMs ? undefined : this.takeOldest();
   }
 
-  /** Takes out the one that has been idle the longest, however long that is: the least recently used. */
+  /** Removes and returns the least recently used idle actor, regardless of `idleMs`. */
   takeOldest(): string | undefined {
     return this.#first.take()?.[0];
   }

@@ -1,6 +1,6 @@
 /**
- * How many restarts are too many: more than `restartsMax` within `withinMs`, a restart of exactly `withinMs` ago included (Erlang/OTP, `supervisor`,
- * Maximum Restart Intensity). O(restarts that fall out), and at most `restartsMax` + 1 times are kept.
+ * Erlang/OTP's maximum restart intensity: at most `restartsMax` restarts within `withinMs`. A restart exactly
+ * `withinMs` ago still counts. Stores at most `restartsMax` + 1 timestamps; amortised O(1).
  */
 import { assert, type Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -25,7 +25,7 @@ export class RestartIntensity {
     assert(this.#withinMs > 0, `withinMs must be > 0, not ${options.withinMs}`);
   }
 
-  /** One more restart. False when it is one too many. */
+  /** Records a restart. Returns false if it exceeds the limit. */
   add(now: Instant): boolean {
     expectTime(now);
     while (this.#times.first !== undefined && this.#times.first < now - this.#withinMs) this.#times.shift();

@@ -172,6 +172,6 @@ describe('a tree of supervisors', () => {
     expect(() => new SupervisionTree(branch('r', [{ id: 'a/b' }]))).toThrow(/slash/);
     const forest = new Forest(branch('r', leaves('x')));
     forest.step({ kind: 'start' });
-    expect(() => forest.step({ kind: 'start' })).toThrow(/once/);
+    expect(() => forest.step({ kind: 'start' })).toThrow(/already been started/);
   });
 });

@@ -1,9 +1,9 @@
 /**
- * Supervisors whose children are supervisors: one kernel for the whole tree. What fails is dealt with as near to the leaves as it can be; a supervisor
- * that gives up is a failure for the one above it, and one that is restarted begins with fresh counts. Only leaves come out; they are named by their
- * path, `root/database/pool`. Started depth first in order, stopped in exactly the opposite order.
+ * A tree of supervisors, run as one state machine. Failures are handled as close to the leaves as possible. A
+ * supervisor that gives up counts as a failed child of its parent, and restarts with fresh counters.
  *
- * Pure. O(depth · children) per input.
+ * Effects concern only leaves, identified by a path such as `root/database/pool`. They start depth first and stop in
+ * reverse order. Pure. O(depth · children) per input.
  */
 import { assert, Instant } from '../base/index.ts';
 import type {
@@ -16,7 +16,10 @@ import type {
 } from './supervision-types.ts';
 import { Supervisor } from './supervisor.ts';
 
-/** A leaf, or a supervisor when it has `supervises`. A supervisor is always waited for when it is stopped: its leaves have their own time limits. */
+/**
+ * A leaf, or a supervisor if `supervises` is set. Stopping a supervisor has no timeout, because its leaves have their
+ * own.
+ */
 export interface TreeSpec extends ChildSpec {
   readonly supervises?: Omit<SupervisorOptions, 'children' | 'random'> & { readonly children: readonly TreeSpec[] };
 }
@@ -25,7 +28,7 @@ export type TreeInput =
   | { readonly kind: 'start' | 'stop' | 'tick' }
   | (ChildNews & { readonly path: string; readonly generation: number });
 
-/** As of a supervisor, of leaves only. `up` and `down` are the root's. */
+/** Like `SupervisorEffect`, but only for leaves. `up` and `down` refer to the root. */
 export type TreeEffect =
   | {
       readonly kind: 'start' | 'stop' | 'kill' | 'resume';
@@ -41,14 +44,14 @@ interface Branch {
   readonly path: string;
   readonly specs: ReadonlyMap<string, TreeSpec>;
   readonly supervisor: Supervisor;
-  /** No other run of any supervisor of the tree has it. */
+  /** Identifies this run of the supervisor, unique within the tree. */
   readonly run: number;
-  /** As a child of its parent. */
+  /** Its generation as a child of its parent. */
   readonly generation: number;
   readonly parent: Branch | undefined;
 }
 
-/** Generations of a leaf are the run of its supervisor and its own generation in it, in one number. */
+/** A leaf's generation is encoded as run · GENERATIONS_MAX + its generation within that run of its supervisor. */
 const GENERATIONS_MAX = 2 ** 26;
 
 export class SupervisionTree {
@@ -56,7 +59,7 @@ export class SupervisionTree {
   readonly #random: () => number;
   /** The supervisors that run, by path. */
   readonly #branches = new Map<string, Branch>();
-  /** What the supervisors have yet to hear: none is called within a call of another. */
+  /** Inputs not yet delivered. They are queued so that supervisor steps never nest. */
   readonly #pending: [Branch, SupervisorInput][] = [];
   #runs = 0;
 
@@ -79,7 +82,7 @@ export class SupervisionTree {
     const root = this.#branches.get(this.#root.id);
     switch (input.kind) {
       case 'start':
-        assert(this.#runs === 0, 'a tree is started once');
+        assert(this.#runs === 0, 'the tree has already been started');
         this.#grow(this.#root, this.#root.id, 0, undefined);
         break;
       case 'stop':
@@ -101,7 +104,7 @@ export class SupervisionTree {
     const { path, generation, ...news } = input;
     const cut = path.lastIndexOf('/');
     const branch = this.#branches.get(path.slice(0, cut));
-    // Else it is news of a leaf whose supervisor's run is over.
+    // Ignore events from a leaf of an earlier run of the supervisor.
     if (branch?.run === Math.floor(generation / GENERATIONS_MAX))
       this.#pending.push([branch, { ...news, child: path.slice(cut + 1), generation: generation % GENERATIONS_MAX }]);
   }
@@ -135,13 +138,13 @@ export class SupervisionTree {
     if (effect.kind === 'ended' || effect.kind === 'not-added') return void out.push({ kind: 'ended', path });
     const spec = branch.specs.get(effect.child)!;
     if (spec.supervises === undefined) {
-      assert(effect.generation < GENERATIONS_MAX, 'a supervisor starts its children fewer than 2^26 times');
+      assert(effect.generation < GENERATIONS_MAX, 'a supervisor cannot start its children 2^26 times or more');
       const generation = branch.run * GENERATIONS_MAX + effect.generation;
       out.push({ kind: effect.kind, path, generation });
       return;
     }
     if (effect.kind === 'start') return this.#grow(spec, path, effect.generation, branch);
-    // One that has just gone down by itself has reported that, and is not there to be stopped.
+    // A child supervisor that has just terminated by itself has already reported it.
     const child = this.#branches.get(path);
     if (child !== undefined) this.#pending.push([child, { kind: 'stop' }]);
   }

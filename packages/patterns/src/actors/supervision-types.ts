@@ -2,13 +2,18 @@ import type { RandomNumber } from '../base/index.ts';
 import type { BackoffOptions } from '../resilience/backoff.ts';
 import type { RestartIntensityOptions } from './restart-intensity.ts';
 
-/** Who is restarted when a child has failed: it alone; all; it and all that were started after it. */
+/** Which children restart when one fails: only that child, all children, or that child and those started after it. */
 export type Strategy = 'one-for-one' | 'one-for-all' | 'rest-for-one';
 
-/** After which ends a child is restarted: `permanent`: all; `transient`: errors; `temporary`: none, and it is forgotten. */
+/**
+ * When a child is restarted: `permanent` always, `transient` only after an error, `temporary` never (it is removed).
+ */
 export type RestartType = 'permanent' | 'transient' | 'temporary';
 
-/** How a child is stopped: asked, and killed if it takes longer; asked, however long it takes; killed. */
+/**
+ * How a child is stopped. `ask` requests a stop and kills it after `timeoutMs`, `wait` requests a stop without a
+ * timeout, and `kill` kills it immediately.
+ */
 export type StopPolicy =
   | { readonly kind: 'ask'; readonly timeoutMs: number }
   | { readonly kind: 'wait' }
@@ -19,7 +24,7 @@ export interface ChildSpec {
   readonly id: string;
   /** Default permanent. */
   readonly restart?: RestartType;
-  /** Default to ask, and to kill after 5,000. */
+  /** Default: request a stop, and kill after 5,000 ms. */
   readonly stop?: StopPolicy;
 }
 
@@ -28,23 +33,26 @@ export interface SupervisorOptions {
   readonly intensity?: RestartIntensityOptions;
   /** In the order in which they are started. */
   readonly children?: readonly ChildSpec[];
-  /** Children at once. Default 10,000. */
+  /** Maximum number of children. Default 10,000. */
   readonly childrenMax?: number;
-  /** How long a child that failed waits for its restart. None when absent, as in OTP. */
+  /** Delay before a failed child is restarted. Default: none, as in OTP. */
   readonly backoff?: BackoffOptions;
-  /** A child that has run as long has not failed in a row. Default 60,000. */
+  /** A child's backoff is reset after it has run for this long. Default 60,000. */
   readonly stableMs?: number;
-  /** For the jitter of `backoff`, which needs it. */
+  /** Random source for jitter. Required with `backoff`. */
   readonly random?: RandomNumber;
 }
 
-/** How a child ended by itself. `shutdown`: in order, because it was told to. */
+/** A child's exit reason. `shutdown` is an orderly exit on request. */
 export type ChildEnd = 'normal' | 'shutdown' | 'error';
 
-/** What to do with a child that has failed and stands still, but lives: go on with the next message; stop it and start another; stop it; fail too. */
+/**
+ * What to do with a child that failed and is suspended: continue with the next message, replace it, stop it, or fail
+ * the supervisor too.
+ */
 export type Directive = 'resume' | 'restart' | 'stop' | 'escalate';
 
-/** What is heard of a child. `exited`: however it came to it; also after `stop` and `kill`. */
+/** A lifecycle event of a child. `exited` is reported for every exit, including after `stop` and `kill`. */
 export type ChildNews =
   | { readonly kind: 'started' | 'start-failed' }
   | { readonly kind: 'exited'; readonly how: ChildEnd }
@@ -53,28 +61,28 @@ export type ChildNews =
 export type SupervisorInput =
   | { readonly kind: 'start' | 'stop' | 'tick' }
   | (ChildNews & { readonly child: string; readonly generation: number })
-  /** One more child, after all others. */
+  /** Appends a child. */
   | { readonly kind: 'add'; readonly spec: ChildSpec }
   | { readonly kind: 'remove'; readonly child: string };
 
 /**
- * Why a supervisor is down: it was told to stop; a child could not be started at the beginning; there were too many restarts; a child's failure was
- * escalated. But for the first, this is a failure for whoever supervises the supervisor.
+ * Why a supervisor terminated: it was told to stop, a child failed during startup, the restart intensity was exceeded,
+ * or a child's failure was escalated. Its parent treats all but `stopped` as a failure.
  */
 export type DownReason = 'stopped' | 'start-failed' | 'too-many-restarts' | 'escalated';
 
 export type SupervisorEffect =
-  /** Then say `started` or `start-failed`. No other run of the child exists. */
+  /** Start the child, then report `started` or `start-failed`. No other instance of it is running. */
   | { readonly kind: 'start'; readonly child: string; readonly generation: number }
-  /** Then say `exited`. May come while it is still starting. */
+  /** Stop the child, then report `exited`. May arrive while the child is still starting. */
   | { readonly kind: 'stop'; readonly child: string; readonly generation: number }
   | { readonly kind: 'kill'; readonly child: string; readonly generation: number }
   | { readonly kind: 'resume'; readonly child: string; readonly generation: number }
-  /** All children that were there at the beginning have been started. */
+  /** All initial children have started. */
   | { readonly kind: 'up' }
-  /** None runs any more. `child`: the one that it is about. */
+  /** The supervisor and all its children have stopped. `child` is the child that caused this, if any. */
   | { readonly kind: 'down'; readonly reason: DownReason; readonly child: string | undefined }
-  /** A child that was added is not there: there are too many, it could not be started, or the supervisor itself is ending. */
+  /** An `add` failed: `childrenMax` is reached, the child failed to start, or the supervisor is shutting down. */
   | { readonly kind: 'not-added'; readonly child: string; readonly why: 'full' | 'start-failed' | 'ended' }
-  /** It has ended and will not be restarted. `temporary` children, and those that were removed, are forgotten. */
+  /** The child has exited and will not be restarted. Temporary and removed children are dropped from the list. */
   | { readonly kind: 'ended'; readonly child: string };

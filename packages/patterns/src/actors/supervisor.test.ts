@@ -385,6 +385,6 @@ describe('children that come and go', () => {
   test('wrong use is named', () => {
     expect(() => new Bench('one-for-one', 'aa')).toThrow(/ids are unique/);
     expect(() => new Bench('one-for-one', 'ab', { childrenMax: 1 })).toThrow(/at most 1/);
-    expect(() => new Bench('one-for-one', 'a').up().step({ kind: 'start' })).toThrow(/once/);
+    expect(() => new Bench('one-for-one', 'a').up().step({ kind: 'start' })).toThrow(/already been started/);
   });
 });

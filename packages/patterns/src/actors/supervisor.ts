@@ -1,10 +1,10 @@
 /**
- * Starts children in order, restarts those that fail, stops them in the opposite order, and fails itself when that does not help. Armstrong, "Making
- * Reliable Distributed Systems in the Presence of Software Errors", 2003, chapter 5; strategies, restart types and intensity as in Erlang/OTP,
- * `supervisor`; directives for children that stand still after a failure as in Akka.
+ * A supervisor starts children in order, restarts those that fail, and stops them in reverse order. It fails itself if
+ * restarts do not help. See Armstrong, "Making Reliable Distributed Systems in the Presence of Software Errors", 2003,
+ * chapter 5. Strategies, restart types and intensity follow Erlang/OTP; directives follow Akka.
  *
  *     idle ── start ──> starting ──(all have started)──> running
- *                          │ one cannot                     │ stop, too many restarts, escalate
+ *                          │ a child fails to start         │ stop, too many restarts, escalate
  *                          └──────────> ending <────────────┘
  *                                          └──(all have exited)──> down
  *
@@ -12,12 +12,12 @@
  *               ^                                        │                │                        │
  *               └────────────── exited, start-failed ────┴────────────────┴────────────────────────┘
  *
- * A failure decides what is wanted: which children are to be stopped, which to run. After each input the kernel looks at all children and does what can
- * be done next towards that (`#reconcile`). In one-for-all and rest-for-one, at the beginning and at the end, children are started and stopped one at a
- * time; in one-for-one a restart waits for no other child. A run of a child is known by its generation, so late news of an earlier one is ignored.
+ * A failure updates the desired state of the children, and `#reconcile` moves towards it after each input. Children
+ * start and stop one at a time, except that one-for-one restarts are independent. Each run of a child has a generation,
+ * so late events from earlier runs are ignored.
  *
- * It differs from OTP in two points: a restart may wait (`backoff`), and a supervisor that gives up has failed for its own supervisor, also for a transient
- * child, while OTP reports `shutdown`. Pure. O(children) per input.
+ * There are two differences from OTP. Restarts can be delayed (`backoff`). A supervisor that gives up exits with an
+ * error rather than `shutdown`, so it is restarted even as a transient child. Pure. O(children) per input.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -42,19 +42,19 @@ interface Child {
   readonly restart: RestartType;
   readonly stop: StopPolicy;
   state: 'down' | 'starting' | 'up' | 'stopping';
-  /** Of its latest run. */
+  /** The generation of its latest run. */
   generation: number;
-  /** It shall run, now or as soon as it has been stopped. */
+  /** Whether it should be running, possibly after the current run has stopped. */
   isWanted: boolean;
-  /** The run there is has to end. */
+  /** Whether the current run must be stopped. */
   mustStop: boolean;
-  /** Never started yet, and added while the supervisor was running. */
+  /** Added to a running supervisor and not yet started successfully. */
   isNew: boolean;
   isForgotten: boolean;
   startAt: number;
   killAt: number;
   upSince: number;
-  /** In a row, and how long it waited for the latest restart. */
+  /** Consecutive failures, and the delay before the latest restart. */
   failures: number;
   delayMs: number;
 }
@@ -98,16 +98,16 @@ export class Supervisor {
     return this.#phase;
   }
 
-  /** The children in order, and how each is. */
+  /** The children and their states, in start order. */
   get children(): readonly { readonly id: string; readonly state: Child['state']; readonly generation: number }[] {
     return this.#children.map(({ id, state, generation }) => ({ id, state, generation }));
   }
 
   get deadline(): Instant | undefined {
-    // Nothing is done before `start`, however often the time is told.
+    // Ticks have no effect before `start`.
     if (this.#phase === 'idle') return undefined;
     let earliest = Number.POSITIVE_INFINITY;
-    // What waits for another child does not wait for a time.
+    // A child that is blocked by another child needs no timer.
     let isHeldUp = this.#isOrdered && this.#children.some(({ mustStop }) => mustStop);
     for (const { state, isWanted, startAt, killAt } of this.#children) {
       if (state === 'stopping') earliest = Math.min(earliest, killAt);
@@ -121,7 +121,7 @@ export class Supervisor {
     expectTime(now);
     switch (input.kind) {
       case 'start':
-        assert(this.#phase === 'idle', 'a supervisor is started once');
+        assert(this.#phase === 'idle', 'the supervisor has already been started');
         this.#phase = 'starting';
         break;
       case 'stop':
@@ -170,7 +170,7 @@ export class Supervisor {
 
   #exited(child: Child, how: ChildEnd, now: Instant): void {
     child.state = 'down';
-    // It was to end in any case.
+    // The exit was requested, so it is not a failure.
     if (child.mustStop) return;
     if (child.restart === 'permanent' || (child.restart === 'transient' && how === 'error'))
       return this.#restart(child, now);
@@ -186,7 +186,7 @@ export class Supervisor {
     child.mustStop = true;
   }
 
-  /** Decides who is stopped and started after `failed` has failed, if it is not once too often. */
+  /** Marks the children to restart according to the strategy, or gives up if the restart intensity is exceeded. */
   #restart(failed: Child, now: Instant): void {
     if (!this.#intensity.add(now)) return this.#fail('too-many-restarts', failed.id);
     failed.failures = now - failed.upSince >= this.#stableMs ? 1 : failed.failures + 1;
@@ -200,7 +200,7 @@ export class Supervisor {
     }
   }
 
-  /** The end begins, unless it has begun: the first reason is the one that counts. */
+  /** Starts the shutdown. If it has already started, the first reason is kept. */
   #fail(reason: DownReason, child: string | undefined): void {
     if (this.#phase === 'ending' || this.#phase === 'down') return;
     this.#phase = 'ending';
@@ -209,7 +209,7 @@ export class Supervisor {
   }
 
   #add(spec: ChildSpec, out: SupervisorEffect[]): void {
-    // Whoever adds cannot know that it has just begun to end.
+    // The caller cannot know that shutdown has just started, so report it instead of throwing.
     if (this.#phase === 'ending' || this.#phase === 'down')
       out.push({ kind: 'not-added', child: spec.id, why: 'ended' });
     else if (this.#children.length >= this.#childrenMax) out.push({ kind: 'not-added', child: spec.id, why: 'full' });
@@ -237,7 +237,7 @@ export class Supervisor {
     return this.#strategy !== 'one-for-one' || this.#phase !== 'running';
   }
 
-  /** Looks at everything, does what comes next. */
+  /** Emits the next stops and starts that lead towards the desired state. */
   #reconcile(now: Instant, out: SupervisorEffect[]): void {
     if (this.#phase === 'idle' || this.#phase === 'down') return;
     const isStopping = this.#stopChildren(now, out);
@@ -252,7 +252,7 @@ export class Supervisor {
     }
   }
 
-  /** From the last to the first. Whether any is still to end. */
+  /** Stops children in reverse order. Returns whether any has yet to exit. */
   #stopChildren(now: Instant, out: SupervisorEffect[]): boolean {
     let isStopping = false;
     for (let at = this.#children.length - 1; at >= 0; at--) {
@@ -286,7 +286,7 @@ export class Supervisor {
     }
   }
 
-  /** From the first to the last. */
+  /** Starts the children that are due, in order. */
   #startChildren(now: Instant, out: SupervisorEffect[]): void {
     for (const child of this.#children) {
       const isDue = child.isWanted && child.state === 'down' && now >= child.startAt;

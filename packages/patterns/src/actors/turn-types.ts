@@ -3,8 +3,8 @@ import type { CallChain } from './call-chain.ts';
 import type { MailboxOptions } from './mailbox.ts';
 
 /**
- * What may begin while a turn of the actor waits. `none`: nothing. `call-chain`: calls that the waiting turn itself led to. `always`: anything;
- * then every `await` in a handler is a place where the actor's state may change.
+ * Which messages an actor may start while one of its turns is awaiting. `none`: no message. `call-chain`: only calls
+ * that the awaiting turn itself caused. `always`: any message, so the actor's state can change at every `await`.
  */
 export type Reentrancy = 'none' | 'call-chain' | 'always';
 
@@ -15,15 +15,15 @@ export interface ActorOptions {
 }
 
 export interface TurnSchedulerOptions {
-  /** Names its turns in call chains: no other run of any scheduler may have it. */
+  /** Identifies this scheduler in call chains. Must be unique across all schedulers and their restarts. */
   readonly name: string;
-  /** Turns that one actor takes before the others get theirs. Default 10. */
+  /** Maximum consecutive turns of one actor before others run. Default 10. */
   readonly throughput?: number;
-  /** Turns between two ticks: then the event loop gets its chance. Default 1,000. */
+  /** Maximum turns before the scheduler yields to the event loop. Default 1,000. */
   readonly turnsPerTick?: number;
-  /** Turns of one actor that are under way at once. Default 100. */
+  /** Maximum turns in progress per actor. Default 100. */
   readonly interleavedMax?: number;
-  /** Actors in a call chain. Default 32. */
+  /** Maximum length of a call chain. Default 32. */
   readonly depthMax?: number;
   /** Default 1,000,000. */
   readonly actorsMax?: number;
@@ -31,7 +31,10 @@ export interface TurnSchedulerOptions {
 
 export type TurnInput<M, S = never> =
   | { readonly kind: 'spawn'; readonly actor: string; readonly options?: ActorOptions }
-  /** `chain`: of the turn that waits for the answer; none when nobody waits. A turn does not begin at or after `deadline`. */
+  /**
+   * `chain` is the call chain of the turn that awaits the reply, if any. The message is rejected if it cannot start
+   * before `deadline`.
+   */
   | {
       readonly kind: 'tell';
       readonly actor: string;
@@ -40,23 +43,26 @@ export type TurnInput<M, S = never> =
       readonly chain?: CallChain;
       readonly deadline?: Instant;
     }
-  /** A system message: before all others, and even when the actor is suspended; but not in the middle of a turn. */
+  /**
+   * A system message. It precedes ordinary messages and is delivered even to a suspended actor, but never during a
+   * turn.
+   */
   | { readonly kind: 'signal'; readonly actor: string; readonly signal: S }
-  /** The handler has given up control until something arrives: other actors go on. */
+  /** The handler is awaiting something, so other actors may run. */
   | { readonly kind: 'waits'; readonly turn: number }
   | { readonly kind: 'finished'; readonly turn: number }
-  /** The turn is over, and the actor is suspended until somebody resumes or stops it. */
+  /** The turn failed. The actor is suspended until it is resumed or stopped. */
   | { readonly kind: 'failed'; readonly turn: number }
-  /** The turn is over, and its message is put aside. */
+  /** The turn has ended, and its message is stashed. */
   | { readonly kind: 'stash'; readonly turn: number }
   | { readonly kind: 'unstash' | 'suspend' | 'resume'; readonly actor: string }
-  /** Ends the actor after the turns that are under way. */
+  /** Stops the actor after its current turns finish. */
   | { readonly kind: 'stop'; readonly actor: string }
   | { readonly kind: 'tick' };
 
 /**
- * Why a message was not, and will not be, handled. `refused`: the mailbox is full, a `room` follows. `deadlock`: the actor waits for this very
- * call; `circle` names who waits for whom. `expired`: its deadline came first.
+ * Why a message will not be handled. `refused`: the mailbox is full, and a `room` effect follows. `deadlock`: the actor
+ * is waiting for this very call; `circle` lists the cycle. `expired`: the deadline passed.
  */
 export type Rejection =
   | { readonly why: 'refused' | 'dropped' | 'expired' | 'stopped' | 'unknown-actor' | 'stash-full' | 'too-deep' }
@@ -64,8 +70,8 @@ export type Rejection =
 
 export type TurnEffect<M, S = never> =
   /**
-   * Handle it, then say `finished`, `failed` or `stash`; before that `waits`, if it takes longer than this call. `chain` ends with this turn, and goes
-   * with all calls whose answers the handler waits for.
+   * Run the handler, then report `finished`, `failed` or `stash`. Report `waits` first if the handler is asynchronous.
+   * `chain` ends with this turn; pass it with every call that the handler awaits.
    */
   | {
       readonly kind: 'turn';
@@ -75,7 +81,7 @@ export type TurnEffect<M, S = never> =
       readonly chain: CallChain;
       readonly deadline: Instant | undefined;
     }
-  /** The same for a system message, which cannot be stashed. */
+  /** Like `turn`, for a system message. It cannot be stashed. */
   | {
       readonly kind: 'signal';
       readonly turn: number;
@@ -85,8 +91,8 @@ export type TurnEffect<M, S = never> =
     }
   | { readonly kind: 'rejected'; readonly actor: string; readonly message: M; readonly rejection: Rejection }
   | { readonly kind: 'signal-rejected'; readonly actor: string; readonly signal: S }
-  /** Whoever was refused may send again. */
+  /** The mailbox has space again, so refused senders may retry. */
   | { readonly kind: 'room'; readonly actor: string }
-  /** There are as many actors as may be. */
+  /** The spawn failed because `actorsMax` is reached. */
   | { readonly kind: 'not-spawned'; readonly actor: string }
   | { readonly kind: 'stopped'; readonly actor: string };

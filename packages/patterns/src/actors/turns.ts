@@ -1,23 +1,23 @@
 /**
- * Which actor handles which message next, on one thread. An actor handles one message at a time, from the beginning of a turn to its end, even if
- * the handler waits in between: so its state needs no lock. Agha, "Actors", 1986; turns and reentrancy: Bernstein, Bykov, Geller, Kliot, Thelin,
- * "Orleans: Distributed Virtual Actors for Programmability and Scalability", MSR-TR-2014-41, section 3.
+ * Schedules actors on one thread. A turn is the handling of one message, including any awaits. An actor runs one turn
+ * at a time, so its state needs no lock. See Agha, "Actors", 1986, and Bernstein et al., "Orleans", MSR-TR-2014-41,
+ * section 3 (turns and reentrancy).
  *
- *             tell           (its place comes)            finished, failed, stash
+ *             tell           (it is scheduled)            finished, failed, stash
  *     idle ─────────> ready ───────────────────> running ───────────────────────────> ready, or idle
  *                                                   │ waits                             ^
  *                                                   v                                   │
  *                                                waiting ── finished, failed, stash ────┘
  *
- * One actor runs; others wait for what their handlers await; the rest are ready, in a line. The first of the line takes up to `throughput` turns,
- * then goes to its end, so who is ready waits for at most `throughput` turns of each that stands before it. After `turnsPerTick` turns the kernel
- * pauses until the next tick, and sets its deadline to now: a driver that ticks from the event loop lets everything else in.
+ * Ready actors form a run queue. The head runs up to `throughput` turns and then moves to the back. After
+ * `turnsPerTick` turns the scheduler pauses and sets its deadline to now, so that the driver can yield to the event
+ * loop before the next tick.
  *
- * A call that comes back to a turn that waits for it would wait for ever. It is refused with the circle named, or, if the actor is reentrant, it
- * comes before all that waits. Circles of several chains are not seen here, see `WaitForGraph`.
+ * A call back into an actor that is awaiting it would deadlock. It is rejected with the cycle or, if the actor is
+ * reentrant, runs ahead of queued messages. Cycles that span several call chains need `WaitForGraph`.
  *
- * A step gives out one turn at most; the next one follows when that is over, or waits. Pure. O(length of the call chain) per step, but for `stop`
- * and for messages that have expired, which are passed over once each.
+ * Each step starts at most one turn. The next starts when that turn ends or awaits. Pure. O(call chain length) per
+ * step, plus O(1) per stopped or expired message.
  */
 import { assert, type Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -32,11 +32,11 @@ interface Actor<M, S> {
   readonly id: string;
   readonly reentrancy: Reentrancy;
   readonly mailbox: Mailbox<Tell<M>, S>;
-  /** Calls that its own turns wait for. */
+  /** Reentrant calls that the actor's own turns are awaiting. */
   readonly nested: Deque<Tell<M>>;
-  /** Those that wait. The one that is running is under way as well. */
+  /** Turns that are awaiting. Excludes the running turn. */
   readonly waiting: Set<number>;
-  /** In line. Never while one of its turns is running. */
+  /** Whether it is in the run queue. Always false while one of its turns is running. */
   isQueued: boolean;
   isSuspended: boolean;
   isStopping: boolean;
@@ -59,13 +59,13 @@ export class TurnScheduler<M, S = never> {
   readonly #depthMax: number;
   readonly #actorsMax: number;
   readonly #actors = new Map<string, Actor<M, S>>();
-  /** Turns that wait. Most never do: entering each here and taking it out again would cost more than all the rest. */
+  /** Turns that are awaiting. Most turns are synchronous and skip this map, whose updates would dominate their cost. */
   readonly #waiting = new Map<number, Turn<M, S>>();
   readonly #line: Deque<Actor<M, S>> = new Deque();
   #lastTurn = 0;
   /** The turn whose handler is being called. */
   #running: Turn<M, S> | undefined;
-  /** Turns that the first of the line has taken in a row. */
+  /** Consecutive turns taken by the head of the run queue. */
   #burst = 0;
   #left: number;
   #pausedAt: Instant | undefined;
@@ -80,12 +80,12 @@ export class TurnScheduler<M, S = never> {
     this.#left = this.#turnsPerTick;
   }
 
-  /** Actors, those included that are being stopped. */
+  /** Number of actors, including those that are stopping. */
   get size(): number {
     return this.#actors.size;
   }
 
-  /** Now, when turns are ready that wait for a tick; undefined otherwise. */
+  /** When the scheduler paused with turns still ready, so that a tick is due. Otherwise undefined. */
   get deadline(): Instant | undefined {
     return this.#pausedAt;
   }
@@ -94,15 +94,15 @@ export class TurnScheduler<M, S = never> {
     return this.#actors.get(actor)?.mailbox;
   }
 
-  /** Turns of an actor that are under way. */
+  /** Number of the actor's turns that are in progress. */
   underWay(actor: string): number {
     const known = this.#actors.get(actor);
     return known === undefined ? 0 : this.#underWay(known);
   }
 
   /**
-   * The turns that a message waits for which stands in this actor's mailbox: what `WaitForGraph` asks. None when it may begin as soon as its place
-   * comes.
+   * Returns the turns that block a message in this actor's mailbox, for `WaitForGraph`. Empty if the message only needs
+   * to be scheduled.
    */
   blockers(id: string, chain: CallChain = NOBODY): readonly number[] {
     const actor = this.#actors.get(id);
@@ -180,13 +180,13 @@ export class TurnScheduler<M, S = never> {
 
   #tellNested(actor: Actor<M, S>, tell: Tell<M>, circle: readonly string[], out: TurnEffect<M, S>[]): void {
     if (actor.reentrancy === 'none') return reject(tell, { why: 'deadlock', circle }, out);
-    // It cannot queue behind others: these may wait for this very call.
+    // A reentrant call cannot wait in the mailbox, because the turns ahead of it may be awaiting it.
     if (actor.nested.size + this.#underWay(actor) >= this.#interleavedMax)
       return reject(tell, { why: 'too-deep' }, out);
     actor.nested.push(tell);
   }
 
-  /** The place in the chain of the last turn of this actor that is still under way, or −1. */
+  /** Returns the index in `chain` of this actor's last turn that is still in progress, or −1. */
   #waitingFor(chain: CallChain, actor: Actor<M, S>): number {
     for (let at = chain.length - 1; at >= 0; at--) {
       const call = chain[at]!;
@@ -221,7 +221,7 @@ export class TurnScheduler<M, S = never> {
   #end(turn: number, how: 'finished' | 'failed' | 'stash', out: TurnEffect<M, S>[]): void {
     const wasRunning = this.#running?.turn === turn;
     const ended = wasRunning ? this.#running : this.#waiting.get(turn);
-    assert(ended !== undefined, `turn ${turn} must be under way to be over`);
+    assert(ended !== undefined, `turn ${turn} cannot end because it is not in progress`);
     const { actor, tell } = ended;
     if (wasRunning) this.#running = undefined;
     else {
@@ -243,7 +243,7 @@ export class TurnScheduler<M, S = never> {
     this.#queue(actor);
   }
 
-  /** Calls that no turn of the actor waits for any more, because the one that did is over, wait like all others. */
+  /** Moves reentrant calls to the mailbox once the turn that awaited them has ended. */
   #demoteNested(actor: Actor<M, S>, out: TurnEffect<M, S>[]): void {
     for (let left = actor.nested.size; left > 0; left--) {
       const tell = actor.nested.shift();
@@ -261,7 +261,7 @@ export class TurnScheduler<M, S = never> {
     this.#queue(actor);
   }
 
-  /** Whether the actor can begin a turn, or end. */
+  /** Whether the actor can start a turn or finish stopping. */
   #isReady(actor: Actor<M, S>): boolean {
     const underWay = this.#underWay(actor);
     if (actor.isStopping) return underWay === 0;
@@ -286,7 +286,7 @@ export class TurnScheduler<M, S = never> {
       }
       const actor = this.#line.shift();
       actor.isQueued = false;
-      // Much may have happened since it queued up.
+      // The actor's state may have changed since it was queued.
       if (!this.#isReady(actor)) this.#burst = 0;
       else if (actor.isStopping) this.#stopped(actor, out);
       else this.#begin(actor, now, out);
@@ -311,7 +311,7 @@ export class TurnScheduler<M, S = never> {
     out.push({ kind: 'turn', turn, actor: actor.id, message: tell.message, chain, deadline: tell.deadline });
   }
 
-  /** The next message that is not too late. */
+  /** Returns the next message, rejecting any that have expired. */
   #next(actor: Actor<M, S>, now: Instant, out: TurnEffect<M, S>[]): Tell<M> | undefined {
     for (;;) {
       const tell = actor.nested.size > 0 ? actor.nested.shift() : actor.mailbox.take();
@@ -341,7 +341,7 @@ export class TurnScheduler<M, S = never> {
 }
 
 function positive(name: string, value: number): number {
-  assert(Number.isInteger(value) && value >= 1, `${name} must be a whole number from 1 on, not ${value}`);
+  assert(Number.isInteger(value) && value >= 1, `${name} must be an integer >= 1, not ${value}`);
   return value;
 }
 

@@ -1,47 +1,53 @@
 /**
- * Finds turns that wait for each other in a circle, on one machine or many, by sending probes along the edges of the wait-for graph.
+ * Detects deadlocks among turns, on one or many machines, by sending probes along the edges of the wait-for graph (edge
+ * chasing).
  *
- * Chandy, Misra, Haas, "Distributed Deadlock Detection", ACM TOCS 1(2), 1983, section 3 (a process that waits for several waits for all of them). One
- * turn of each circle shall find it, so a probe passes only turns that come before its initiator, as in Sinha and Natarajan, "A Priority Based
- * Distributed Deadlock Detection Algorithm", IEEE TSE 1985: the last turn of the circle finds it, and is the one that gives up.
+ * Follows Chandy, Misra and Haas, "Distributed Deadlock Detection", ACM TOCS 1(2), 1983, section 3 (the AND model). A
+ * probe passes only through turns ordered before its initiator, so only the last turn of a cycle detects it and becomes
+ * the victim (Sinha and Natarajan, "A Priority Based Distributed Deadlock Detection Algorithm", IEEE TSE 1985).
  *
- *     a turn that has waited for `probeAfterMs` ── probe ──> whoever holds its request: which turns does that wait for?
- *         of these, those that wait themselves ── probe ──> …, until it comes to the initiator: a circle
+ *     a turn that has waited for `probeAfterMs` ── probe ──> the turns that block its request
+ *         those that are also waiting ── probe ──> … until the probe returns to the initiator: a cycle
  *
- * While nobody gives up waiting, every circle is found and nothing else is. When calls have deadlines, a circle may be reported that somebody has
- * just left; the call that is then given up has an unknown outcome, as if its own time were up. Probes may be lost: there will be others.
+ * Without cancellation, every cycle is found and there are no false positives. With deadlines, a cycle that has just
+ * been broken may be reported; the victim then has an unknown outcome, as after a timeout. Probes are repeated, so they
+ * may be lost.
  *
- * What it takes: a turn under way knows which requests it waits for (`asked`, `settled`), and whoever receives a probe looks up which of its turns
- * the request waits for: the one that handles it, or `TurnScheduler.blockers` of the actor in whose mailbox it stands. Pure.
+ * The driver reports the requests that each turn awaits (`asked`, `settled`). For an incoming probe it supplies the
+ * blockers: the turn that is handling the request, or `TurnScheduler.blockers` if the request is still in a mailbox.
+ * Pure.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface WaitForGraphOptions {
-  /** As of the `TurnScheduler`. */
+  /** The name of the local `TurnScheduler`. */
   readonly scheduler: string;
-  /** How long a turn waits before it suspects a circle, and before it asks again. Longer than nearly all calls take. Default 1,000. */
+  /**
+   * How long a turn waits before its first probe, and between probes. Should exceed nearly all call durations. Default
+   * 1,000.
+   */
   readonly probeAfterMs?: number;
-  /** A probe that has passed as many turns is dropped: longer circles end by their deadlines only. Default 100. */
+  /** A probe is dropped after this many hops. Longer cycles end only by timeout. Default 100. */
   readonly hopsMax?: number;
-  /** Turns that are watched at once; of others circles are not found. Default 100,000. */
+  /** Maximum number of tracked turns. Cycles through untracked turns are not detected. Default 100,000. */
   readonly waitingMax?: number;
 }
 
 export interface Probe {
   readonly initiator: { readonly scheduler: string; readonly turn: number };
-  /** The request of the initiator through which it left. */
+  /** The initiator's request along which the probe was first sent. */
   readonly first: string;
-  /** Grows with each time that the initiator asks. */
+  /** Increases each time the initiator sends probes. */
   readonly round: number;
-  /** What the last turn on its way waits for. */
+  /** The request that the last visited turn is awaiting. */
   readonly request: string;
-  /** The actors on its way, the initiator's first. */
+  /** The visited actors, starting with the initiator's. */
   readonly path: readonly string[];
 }
 
 export type WaitForInput =
-  /** A turn of an actor here waits for a request, whose id nobody else uses. `to`: the scheduler of whoever was asked. */
+  /** A local turn awaits a request with a globally unique id. `to` is the callee's scheduler. */
   | {
       readonly kind: 'asked';
       readonly turn: number;
@@ -49,16 +55,16 @@ export type WaitForInput =
       readonly request: string;
       readonly to: string;
     }
-  /** It does not any more, whatever the reason. */
+  /** The request is no longer awaited, for any reason. */
   | { readonly kind: 'settled'; readonly request: string }
-  /** `blockers`: the turns here that `probe.request` waits for; none when it is not known, or waits for none. */
+  /** `blockers` are the local turns that block `probe.request`. Empty if the request is unknown or not blocked. */
   | { readonly kind: 'probe'; readonly probe: Probe; readonly blockers: readonly number[] }
   | { readonly kind: 'tick' };
 
 export type WaitForEffect =
-  /** To the graph of that scheduler, which may be this one. */
+  /** Deliver the probe to the graph of scheduler `to`, which may be this one. */
   | { readonly kind: 'send'; readonly to: string; readonly probe: Probe }
-  /** Cancel this request. `circle`: who waits for whom, the actor of `turn` first and last. */
+  /** Cancel this request. `circle` is the cycle of actors, starting and ending with the actor of `turn`. */
   | {
       readonly kind: 'deadlock';
       readonly turn: number;
@@ -69,14 +75,14 @@ export type WaitForEffect =
 interface Waiting {
   readonly turn: number;
   readonly actor: string;
-  /** Each with the scheduler that it was sent to. */
+  /** Maps each awaited request to the scheduler it was sent to. */
   readonly requests: Map<string, string>;
   /** The latest round, by initiator, of the probes that have passed this turn. */
   readonly passed: Map<string, number>;
   probeAt: number;
 }
 
-/** Initiators that a turn remembers. What it forgets may pass once more, and is ended by its hops. */
+/** Maximum number of initiators that a turn remembers. A forgotten probe may be forwarded again, up to `hopsMax`. */
 const PASSED_MAX = 1_000;
 
 export class WaitForGraph {
@@ -84,7 +90,7 @@ export class WaitForGraph {
   readonly #probeAfterMs: number;
   readonly #hopsMax: number;
   readonly #waitingMax: number;
-  /** In the order in which they are to probe next. */
+  /** Ordered by next probe time. */
   readonly #waiting = new Map<number, Waiting>();
   readonly #turnOf = new Map<string, number>();
   #round = 0;
@@ -100,12 +106,12 @@ export class WaitForGraph {
     assert(this.#waitingMax >= 1, `waitingMax must be >= 1, not ${options.waitingMax}`);
   }
 
-  /** Turns that wait. */
+  /** Number of tracked waiting turns. */
   get size(): number {
     return this.#waiting.size;
   }
 
-  /** How many turns were not watched because too many were. */
+  /** Number of turns that were not tracked because `waitingMax` was reached. */
   get unwatched(): number {
     return this.#unwatched;
   }
@@ -164,7 +170,7 @@ export class WaitForGraph {
       out.push({ kind: 'send', to, probe: { initiator, first: request, round: this.#round, request, path: [actor] } });
     }
     waiting.probeAt = now + this.#probeAfterMs;
-    // To the end of the line: it is the last to probe again.
+    // Move it to the end of the map, which is ordered by next probe time.
     this.#waiting.delete(turn);
     this.#waiting.set(turn, waiting);
   }
@@ -174,14 +180,14 @@ export class WaitForGraph {
     if (waiting === undefined) return;
     const { initiator, first, round, path } = probe;
     if (initiator.scheduler === this.#scheduler && initiator.turn === turn) {
-      // The request through which it left may have been answered meanwhile; then this was no circle.
+      // If the original request has completed meanwhile, there is no cycle.
       if (waiting.requests.has(first))
         out.push({ kind: 'deadlock', turn, request: first, circle: [...path, waiting.actor] });
       return;
     }
     if (!this.#isBefore(turn, initiator) || path.length >= this.#hopsMax) return;
     const key = `${initiator.turn} ${initiator.scheduler}`;
-    // Each request of the initiator goes its own way, so that the one that leads into the circle is known.
+    // Deduplicate per initiating request, so that the request that leads into the cycle can be identified.
     if (!this.#isFirst(waiting, `${key} ${first}`, round)) return;
     for (const [request, to] of waiting.requests)
       out.push({ kind: 'send', to, probe: { initiator, first, round, request, path: [...path, waiting.actor] } });
@@ -194,7 +200,10 @@ export class WaitForGraph {
     return true;
   }
 
-  /** Turns are ordered by number, then by scheduler: the last is, as a rule, the one that has done the least. */
+  /**
+   * Orders turns by number, then by scheduler. The last turn is usually the youngest, so cancelling it wastes the least
+   * work.
+   */
   #isBefore(turn: number, other: Probe['initiator']): boolean {
     return turn < other.turn || (turn === other.turn && this.#scheduler < other.scheduler);
   }

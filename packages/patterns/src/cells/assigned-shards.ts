@@ -1,33 +1,33 @@
 /**
- * Shuffle sharding with a promise: no two customers have more than `overlapMax` workers in common. It takes a table of all hands, which must be
- * kept. A new hand is searched for: the first, in the customer's own ranking of the workers, that keeps the promise; while there are few customers
- * that is the hand that `ShuffleShards` would have dealt. (Route 53 Infima, stateful searching.)
+ * Shuffle sharding with a guarantee: no two customers' hands (sets of workers) share more than `overlapMax` workers.
+ * This requires a table of all hands. A new hand is the first in the customer's ranking that satisfies the limit, so
+ * with few customers it equals the hand from `ShuffleShards`. Follows Route 53 Infima's stateful searching sharder.
  *
- * Two hands share more than m workers exactly if they share some m + 1. So it is enough to remember which (m + 1)-subsets are taken: adding a worker to
- * a hand that is being made looks up C(workers in it, m) of them. There are at most `handsAtMost` hands; near that the search gets long, and is
- * given up after `stepsMax`.
+ * Two hands share more than m workers exactly if they share a subset of m + 1, so it suffices to record the (m +
+ * 1)-subsets in use. Adding a worker to a partial hand checks C(its size, m) subsets. At most `handsAtMost` hands
+ * exist. Near that bound the search gets slow, and it stops after `stepsMax`.
  */
 import { textKey } from '../base/index.ts';
 import { type ShardWorker, ShuffleShards, type ShuffleShardsOptions } from './shuffle-shards.ts';
 
 export interface AssignedShardsOptions extends ShuffleShardsOptions {
-  /** Workers that two hands may share. At least 0, less than the size of a hand. */
+  /** Maximum number of workers that two hands may share. At least 0 and less than the hand size. */
   readonly overlapMax: number;
-  /** Customers at most. Default 100,000. */
+  /** Maximum number of customers. Default 100,000. */
   readonly handsMax?: number;
-  /** Workers tried in one search. Default 100,000. */
+  /** Maximum number of workers tried in one search. Default 100,000. */
   readonly stepsMax?: number;
 }
 
 export type Assignment =
   | { readonly kind: 'assigned'; readonly hand: readonly string[] }
-  /** It had one before. */
+  /** The customer already had this hand. */
   | { readonly kind: 'known'; readonly hand: readonly string[] }
-  /** There is no hand that keeps the promise. */
+  /** No hand satisfies `overlapMax`. */
   | { readonly kind: 'exhausted' }
-  /** None has been found in `stepsMax`; there may be one. */
+  /** The search stopped after `stepsMax`. A valid hand may still exist. */
   | { readonly kind: 'given-up' }
-  /** There are `handsMax` customers. */
+  /** `handsMax` is reached. */
   | { readonly kind: 'full' };
 
 export class AssignedShards {
@@ -37,10 +37,10 @@ export class AssignedShards {
   readonly #stepsMax: number;
   readonly #numberOf: ReadonlyMap<string, number>;
   readonly #hands = new Map<string, readonly string[]>();
-  /** Subsets of overlapMax + 1 workers that some hand has. */
+  /** Keys of the subsets of `overlapMax + 1` workers that are part of an assigned hand. */
   readonly #taken = new Set<number>();
 
-  /** `RangeError` for wrong workers or options, and when there are too many workers for so large an overlap. */
+  /** Throws `RangeError` for invalid workers or options, or if there are too many workers for this `overlapMax`. */
   constructor(workers: readonly ShardWorker[], options: AssignedShardsOptions) {
     this.#shards = ShuffleShards.of(workers, options);
     const { zones, perZone } = this.#shards.deck;
@@ -62,7 +62,7 @@ export class AssignedShards {
     );
   }
 
-  /** Customers that have a hand. */
+  /** Number of customers with a hand. */
   get size(): number {
     return this.#hands.size;
   }
@@ -87,7 +87,7 @@ export class AssignedShards {
     return { kind: 'assigned', hand: search.hand };
   }
 
-  /** False when the customer had none. */
+  /** Releases the customer's hand. Returns false if it had none. */
   release(customer: string): boolean {
     const hand = this.handOf(customer);
     if (hand === undefined) return false;
@@ -95,7 +95,10 @@ export class AssignedShards {
     return this.#hands.delete(textKey(customer));
   }
 
-  /** Completes the hand from place `from` of a zone's ranking on. Depth first, so that the first hand found is the most liked. */
+  /**
+   * Completes the hand, starting at index `from` of the zone's ranking. The search is depth first, so it finds the
+   * highest-ranked hand.
+   */
   #search(search: Search, zone: number, from: number): boolean {
     const { ranking, perZone, hand } = search;
     if (zone === ranking.length) return true;
@@ -113,7 +116,7 @@ export class AssignedShards {
     return false;
   }
 
-  /** Whether no subset that `worker` completes is taken. */
+  /** Whether `worker` can join the hand without completing a subset that is in use. */
   #fits(hand: readonly string[], worker: string): boolean {
     for (const others of subsets(hand, this.#overlapMax))
       if (this.#taken.has(this.#keyOf([...others, worker]))) return false;
@@ -124,7 +127,7 @@ export class AssignedShards {
     for (const subset of subsets(hand, this.#overlapMax + 1)) yield this.#keyOf(subset);
   }
 
-  /** A number that only this set of workers has. */
+  /** Encodes a set of workers as a unique number. */
   #keyOf(workers: readonly string[]): number {
     const base = this.#numberOf.size;
     const numbers = workers.map((worker) => this.#numberOf.get(worker)!).sort((a, b) => a - b);
@@ -139,7 +142,7 @@ interface Search {
   stepsLeft: number;
 }
 
-/** All subsets of so many items, in the order of the items. */
+/** Yields all subsets of the given size, preserving item order. */
 function* subsets<T>(items: readonly T[], size: number, from: number = 0): Generator<T[]> {
   if (size === 0) return yield [];
   for (let at = from; at <= items.length - size; at++)
@@ -147,8 +150,9 @@ function* subsets<T>(items: readonly T[], size: number, from: number = 0): Gener
 }
 
 /**
- * More hands of `size` workers with at most `overlapMax` in common there cannot be: Johnson, "A New Upper Bound for Error-Correcting Codes", IRE
- * Transactions on Information Theory 1962; Schönheim 1966. One zone. Whether as many can be had is, in general, not known.
+ * Returns an upper bound on the number of hands of `size` workers, in one zone, that share at most `overlapMax` workers
+ * pairwise. The bound is not always attainable. See Johnson, "A New Upper Bound for Error-Correcting Codes", IRE
+ * Transactions on Information Theory 1962, and Schönheim 1966.
  */
 export function handsAtMost(workers: number, size: number, overlapMax: number): number {
   let bound = 1;

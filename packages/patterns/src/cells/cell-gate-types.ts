@@ -1,10 +1,10 @@
 import type { Unit } from './cell-table.ts';
 import type { CellCommand, CellConfirmation } from './migration-types.ts';
 
-/** What a cell knows of a unit. `move`: the one by which it came to that; 0 for what a cell had from the beginning. */
+/** A cell's state for one unit. `move` is the move that produced it, or 0 for an initial assignment. */
 export type UnitRecord =
   | { readonly kind: 'owned'; readonly move: number; readonly since: number }
-  /** Nothing more is let in. `wasPinned`: of a key, whether it had a record of its own before, or was one of its bucket's. */
+  /** No new requests are admitted. For a key, `wasPinned` tells whether it had its own record before the move. */
   | {
       readonly kind: 'fencing' | 'fenced';
       readonly move: number;
@@ -12,63 +12,66 @@ export type UnitRecord =
       readonly to: string;
       readonly wasPinned: boolean;
     }
-  /** `hasAll`: what was changed last has been copied too. */
+  /** `hasAll` is set once the final changes have been copied. */
   | { readonly kind: 'receiving'; readonly move: number; readonly from: string; readonly hasAll?: true }
   | { readonly kind: 'moved'; readonly move: number; readonly to: string; readonly epoch: number };
 
-/** What a cell knows of a bucket: one durable record. */
+/** A cell's durable record for one bucket. */
 export interface BucketRecord {
-  /** The highest move, of the bucket or of a key in it, that is over here: its commands change nothing any more. */
+  /**
+   * The highest move of this bucket or its keys that has finished in this cell. Commands up to this number have no
+   * effect.
+   */
   readonly over: number;
   readonly own: UnitRecord | undefined;
-  /** Keys that are not where their bucket is, or are on their way. */
+  /** Keys that are pinned separately from the bucket, or are being moved. */
   readonly keys: readonly (readonly [key: string, record: UnitRecord])[];
 }
 
 export interface CellRequest {
   readonly key: string;
-  /** Of the table that it was routed by. */
+  /** The epoch of the table that routed the request. */
   readonly epoch: number;
-  /** Sent here by an `ask` of this move. */
+  /** Set to the move number if the request follows an `ask` redirect. */
   readonly asking?: number;
 }
 
 export type Admission =
-  /** Serve it, then say `finished`. */
+  /** Serve the request, then report `finished`. */
   | { readonly kind: 'accept'; readonly unit: Unit }
-  /** It is there for good: get a table of this epoch or a later one. */
+  /** Permanent redirect. Fetch a table of at least this epoch. */
   | { readonly kind: 'moved'; readonly to: string; readonly epoch: number }
-  /** It may be there: send this one request there, with `asking`. */
+  /** Temporary redirect. Send only this request to `to`, with `asking` set to `move`. */
   | { readonly kind: 'ask'; readonly to: string; readonly move: number }
-  /** For the moment it is served neither here nor there: ask again soon. */
+  /** The unit is being moved and no cell serves it at the moment. Retry shortly. */
   | { readonly kind: 'try-later' }
-  /** The request was routed by too old a table: get one of this epoch or a later one. */
+  /** The request was routed with an outdated table. Fetch one of at least this epoch. */
   | { readonly kind: 'stale-table'; readonly epoch: number }
-  /** This cell knows nothing of it: get the latest table. */
+  /** This cell has no record of the unit. Fetch the latest table. */
   | { readonly kind: 'not-here' };
 
 export type GateInput =
   | CellCommand
-  /** What `copy` or `catch-up` asked for is done, and durable. */
+  /** The requested `copy` or `catch-up` is complete and durable. */
   | { readonly kind: 'received'; readonly unit: Unit; readonly move: number }
   | { readonly kind: 'caught-up'; readonly unit: Unit; readonly move: number }
-  /** What `copy` or `catch-up` asked for has been given up: it will be asked for again. */
+  /** The requested `copy` or `catch-up` failed. It will be requested again. */
   | { readonly kind: 'copy-failed'; readonly unit: Unit; readonly move: number }
-  /** A request that was let in has ended. `unit`: as it was admitted. */
+  /** An admitted request has finished. `unit` is the one returned by `admit`. */
   | { readonly kind: 'finished'; readonly unit: Unit; readonly key: string };
 
-/** Carry them out in this order: a `delete` has ended before a `copy` that comes later begins. */
+/** Effects must run in order. In particular, a `delete` must finish before a later `copy` starts. */
 export type GateEffect =
-  /** Make it durable before anything that follows is confirmed or served. */
+  /** Make the record durable before any later confirmation or request. */
   | { readonly kind: 'persist'; readonly bucket: number; readonly record: BucketRecord }
   /**
-   * Take over all data of the unit from there, and follow its changes; then say `received`. Of a bucket: without keys that are pinned elsewhere. No other copy
-   * is asked for before this one has ended: however it ends, say so.
+   * Copy the unit's data from `from` and follow its changes, then report `received`. For a bucket, exclude keys pinned
+   * elsewhere. Always report the outcome, because no other copy starts until this one ends.
    */
   | { readonly kind: 'copy'; readonly unit: Unit; readonly move: number; readonly from: string }
-  /** Take over what was changed until the source was fenced, and follow it no more; then say `caught-up`. */
+  /** Copy the changes made before the source was fenced, stop following it, then report `caught-up`. */
   | { readonly kind: 'catch-up'; readonly unit: Unit; readonly move: number; readonly from: string }
-  /** Delete what this cell has of the unit. Of a bucket: without keys that are pinned here. */
+  /** Delete this cell's data for the unit. For a bucket, keep the keys pinned to this cell. */
   | { readonly kind: 'delete'; readonly unit: Unit }
-  /** To the migration, once the bucket's record is durable. */
+  /** Send to the `Migration` once the bucket's record is durable. */
   | { readonly kind: 'confirm'; readonly confirmation: CellConfirmation };

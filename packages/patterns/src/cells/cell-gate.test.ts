@@ -20,7 +20,7 @@ describe('a gate', () => {
       ['persist', 'fenced'],
       ['fenced'],
     ]);
-    expect(() => step(gate, finished)).toThrow(/under way/);
+    expect(() => step(gate, finished)).toThrow(/in flight/);
   });
   test('a key that is pinned out of a bucket waits for its own requests only, those let in as the bucket’s included', () => {
     const gate = CellGate.first('a', table);

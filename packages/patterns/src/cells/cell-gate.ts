@@ -1,20 +1,22 @@
 /**
- * What a cell says to a request: come in, or whom to ask. A cell serves a unit only while it has a record of its own that it owns it, as durable as the
- * data; so whatever routers believe, no two cells serve one. The other half, which decides, is `Migration`. Answers as in Redis Cluster: MOVED, ASK.
+ * Admission control for one cell: accepts a request or redirects it, like MOVED and ASK in Redis Cluster. A cell serves
+ * a unit only while it holds a durable ownership record, so two cells never serve the same unit, even with stale
+ * routers. `Migration` coordinates the moves.
  *
- *     (none) ── receive ──> receiving ── activate ──> owned ── fence ──> fencing ──(what was let in has ended)──> fenced
- *       ^                      │ discard                ^                   │                                        │
- *       ├──────────────────────┘                        └───── unfence ─────┴──────────────── unfence ───────────────┤
- *       └──── clean ──── moved <────────────────────────────────────────────────────────── forward ──────────────────┘
+ *     (none) ── receive ──> receiving ── activate ──> owned ── fence ──> fencing ──(requests drained)──> fenced
+ *       ^                      │ discard                ^                   │                              │
+ *       ├──────────────────────┘                        └───── unfence ─────┴────────── unfence ───────────┤
+ *       └──── clean ──── moved <──────────────────────────────────────────────────── forward ──────────────┘
  *
- * Every command has the number of its move, and moves within a bucket, one at a time, have growing numbers. So a command of a move that is over here
- * is recognised, however late, and changes nothing; all commands may be sent again until they are confirmed.
+ * Each command carries its move number. Moves within a bucket run one at a time with increasing numbers, so late
+ * commands are recognised and ignored. Every command may be resent until it is confirmed.
  *
- * What a cell copies overwrites what it has, so no copy may end in a cell that serves. Hence one copy at a time in a bucket, however often it is asked for, none
- * any more once everything is here, and one that was called off is waited for before the next begins.
+ * A copy overwrites local data, so it must never finish after the cell starts serving. A bucket therefore runs one copy
+ * at a time, starts none after catching up, and waits for an abandoned copy to end.
  *
- * A request carries the epoch of the table that routed it. It is let in by a table from the epoch in which the unit came here or a later one: so a router that
- * has heard of a bucket's new home, but not of a key that was pinned out of it before, has to look again. Pure. O(1), but for keys on the move.
+ * A request is admitted only if its routing table is at least as new as the unit's arrival. This forces a router to
+ * refresh if it knows a bucket's new cell but not a key that was pinned elsewhere earlier. Pure. O(1), plus the
+ * bucket's moving keys.
  */
 import { assert, textKey } from '../base/index.ts';
 import { partitionOf } from '../partitioning/fixed-partitions.ts';
@@ -26,13 +28,13 @@ interface Bucket {
   over: number;
   own: UnitRecord | undefined;
   readonly keys: Map<string, UnitRecord>;
-  /** The last copy that was begun. Not durable: a restart ends what is under way. */
+  /** The most recent copy. Not persisted, because a restart aborts any copy in progress. */
   copy: { readonly unit: Unit; readonly move: number; readonly isDone: boolean } | undefined;
 }
 
 type Copied = GateInput & { kind: 'received' | 'caught-up' | 'copy-failed' };
 
-/** What each command is answered by. */
+/** The confirmation for each command. */
 const CONFIRMATIONS: Readonly<Record<CellCommand['kind'], CellConfirmationKind>> = {
   receive: 'received',
   fence: 'fenced',
@@ -47,19 +49,19 @@ const CONFIRMATIONS: Readonly<Record<CellCommand['kind'], CellConfirmationKind>>
 
 export class CellGate {
   readonly #count: number;
-  /** Buckets of which anything is known. */
+  /** The buckets that this cell has records for. */
   readonly #buckets = new Map<number, Bucket>();
-  /** Requests that were let in and have not ended, by unit and by key. None after a restart. */
+  /** Counts of admitted requests in flight, by unit and by key. Not persisted. */
   readonly #underWay = new Map<string, number>();
 
-  /** `records`: what was made durable, by bucket. */
+  /** `records` are the persisted bucket records. */
   constructor(bucketCount: number, records: Iterable<readonly [bucket: number, record: BucketRecord]> = []) {
     this.#count = bucketCount;
     for (const [bucket, { over, own, keys }] of records)
       this.#buckets.set(bucket, { over, own, keys: new Map(keys), copy: undefined });
   }
 
-  /** The gate of a cell that has what the first table says. Make `records` durable before it opens. */
+  /** Creates the gate for a cell from the initial table. Persist its `records` before admitting requests. */
   static first(cell: string, table: CellTable): CellGate {
     const records: [number, BucketRecord][] = [];
     for (let bucket = 0; bucket < table.bucketCount; bucket++) {
@@ -74,7 +76,7 @@ export class CellGate {
     return [...this.#buckets].map(([bucket, state]) => [bucket, recordOf(state)]);
   }
 
-  /** Whether a request is served here, and where else if not. What is let in counts until it has `finished`. */
+  /** Accepts or redirects a request. An accepted request is in flight until `finished` is reported. */
   admit({ key, epoch, asking }: CellRequest): Admission {
     const number = partitionOf(key, this.#count);
     const bucket = this.#buckets.get(number);
@@ -84,7 +86,7 @@ export class CellGate {
       case undefined:
         return { kind: 'not-here' };
       case 'owned': {
-        // Not `<`: a request without an epoch was routed by no table that is new enough.
+        // The negated comparison also rejects a missing epoch.
         if (!(epoch >= record.since) && asking !== record.move) return { kind: 'stale-table', epoch: record.since };
         const unit = pinned === undefined ? bucketUnit(number) : keyUnit(key);
         this.#countUnderWay(unit, key, 1);
@@ -92,7 +94,7 @@ export class CellGate {
       }
       case 'fencing':
       case 'fenced':
-        // The new cell takes the word of this one: so this one has to look, too.
+        // The target cell skips the epoch check for an `ask` redirect, so it must be made here.
         if (!(epoch >= record.owned.since)) return { kind: 'stale-table', epoch: record.owned.since };
         return { kind: 'ask', to: record.to, move: record.move };
       case 'receiving':
@@ -114,7 +116,7 @@ export class CellGate {
     } else if (input.kind === 'received' || input.kind === 'caught-up' || input.kind === 'copy-failed')
       this.#copied(number, bucket, input, out);
     else if (input.move > bucket.over) this.#command(number, bucket, input, out);
-    // The last command of a move, again: its confirmation was lost. Others of a move that is over are late, and nobody waits for an answer.
+    // The move has finished here. Confirm a repeated final command, whose confirmation was lost, and ignore the others.
     else if (ENDINGS.includes(input.kind)) confirm(CONFIRMATIONS[input.kind], input.unit, input.move, out);
   }
 
@@ -148,7 +150,7 @@ export class CellGate {
     }
   }
 
-  /** Begins to copy, unless a copy is under way, or this has been done: then it is confirmed again. */
+  /** Starts a copy unless one is in progress. If it has already completed, confirms it again. */
   #copy(
     bucket: Bucket,
     { kind, unit, move }: CellCommand & { kind: 'receive' | 'catch-up' },
@@ -164,7 +166,7 @@ export class CellGate {
     out.push({ kind: kind === 'receive' ? 'copy' : 'catch-up', unit, move, from });
   }
 
-  /** A copy has ended, or (`copy-failed`) has been given up: then the next command begins another. */
+  /** Handles the end of a copy. After `copy-failed`, the next command starts another. */
   #copied(number: number, bucket: Bucket, { kind, unit, move }: Copied, out: GateEffect[]): void {
     const { copy } = bucket;
     const wasUnderWay = copy?.unit === unit && copy.move === move && !copy.isDone;
@@ -172,12 +174,12 @@ export class CellGate {
     const record = get(bucket, unit);
     if (record?.kind === 'receiving' && record.move === move) {
       if (kind === 'copy-failed') return;
-      // Durable: after a restart a late command must not begin to copy what is about to be served.
+      // Persist this, so that after a restart a late command cannot overwrite data that is about to be served.
       if (kind === 'caught-up' && record.hasAll !== true)
         this.#set(number, bucket, unit, { ...record, hasAll: true }, out);
       confirm(kind, unit, move, out);
     } else if (wasUnderWay && (record === undefined || record.kind === 'receiving')) {
-      // Called off meanwhile: what has come since then was not deleted with the rest.
+      // The move was rolled back during the copy. Delete the data that arrived after the rollback.
       out.push({ kind: 'delete', unit });
     }
   }
@@ -198,7 +200,7 @@ export class CellGate {
     this.#drained(number, bucket, unit, out);
   }
 
-  /** What was let in before the fence has ended: nothing of the unit changes here any more. */
+  /** Completes the fence once all admitted requests have finished. The unit's data is then frozen. */
   #drained(number: number, bucket: Bucket, unit: Unit, out: GateEffect[]): void {
     const record = get(bucket, unit);
     if (record?.kind !== 'fencing' || (this.#underWay.get(unit) ?? 0) > 0) return;
@@ -211,15 +213,15 @@ export class CellGate {
     const record = get(bucket, unit);
     if (record?.move !== move) return;
     if (record.kind === 'fenced') {
-      // Once this is cleaned, nothing here says that the key is pinned. So routers that do not know it are not let in to its bucket any more, not even
-      // by an `ask` of the move by which the bucket came.
+      // After `clean`, this cell has no record that the key is pinned elsewhere. Raise the bucket's epoch and move
+      // number, so that routers unaware of the pin are rejected, even if they follow an older `ask` redirect.
       if (keyOf(unit) !== undefined && bucket.own?.kind === 'owned') bucket.own = { kind: 'owned', move, since: epoch };
       this.#set(number, bucket, unit, { kind: 'moved', move, to, epoch }, out);
     }
     if (record.kind === 'fenced' || record.kind === 'moved') confirm('forwarded', unit, move, out);
   }
 
-  /** The last command of a move for this cell. If the first never came, it will have come too late. */
+  /** Handles this cell's final command of a move. Earlier commands that arrive afterwards are ignored. */
   #end(
     number: number,
     bucket: Bucket,
@@ -249,10 +251,10 @@ export class CellGate {
   }
 
   #countUnderWay(unit: Unit, key: string, by: 1 | -1): void {
-    // A key is counted for itself as well, should it be pinned while it is served as one of its bucket's.
+    // Also count per key, in case the key is fenced while a request admitted under its bucket is in flight.
     for (const counted of new Set([unit, keyUnit(key)])) {
       const count = (this.#underWay.get(counted) ?? 0) + by;
-      assert(count >= 0, `no request of ${counted} is under way`);
+      assert(count >= 0, `no request for ${counted} is in flight`);
       if (count === 0) this.#underWay.delete(counted);
       else this.#underWay.set(counted, count);
     }

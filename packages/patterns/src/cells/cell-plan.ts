@@ -1,12 +1,12 @@
-/** Which buckets should move, so that each cell has its share and none more than it can take: a plan, not yet a move. */
+/** A cell's weight and size limit, for `planBuckets`. */
 import { planPlacement } from '../partitioning/placement-plan.ts';
 import { bucketUnit, type CellTable, type Unit } from './cell-table.ts';
 
 export interface CellCapacity {
   readonly id: string;
-  /** Its share of the buckets, against the others. Greater than 0, 1 when absent. */
+  /** Relative share of the buckets, greater than 0. Default 1. */
   readonly weight?: number;
-  /** Buckets at most. A cell has a fixed greatest size: what does not fit needs another cell, not a larger one. Default none. */
+  /** Maximum number of buckets. Cells have a fixed maximum size, so growth requires more cells. Default: no limit. */
   readonly bucketsMax?: number;
 }
 
@@ -18,12 +18,12 @@ export interface BucketMove {
 
 export type CellPlan =
   | { readonly kind: 'moves'; readonly moves: readonly BucketMove[] }
-  /** These cells would get more than they can take: add cells. */
+  /** These cells would exceed `bucketsMax`. Add more cells. */
   | { readonly kind: 'too-few-cells'; readonly cells: readonly string[] };
 
 /**
- * The fewest moves after which each cell has its share of the buckets, rounded up or down. Cells that are not listed are emptied. Pinned keys stay where
- * they are. As `planPlacement`.
+ * Plans the fewest moves that give each cell its share of the buckets, to within one. Unlisted cells are emptied, and
+ * pinned keys do not move. See `planPlacement`.
  */
 export function planBuckets(table: CellTable, cells: readonly CellCapacity[]): CellPlan {
   const homes = Array.from({ length: table.bucketCount }, (_, bucket) => table.homeOfUnit(bucketUnit(bucket)).cell);

@@ -1,13 +1,14 @@
 /**
- * Which cell a request goes to, by the latest table that is known here, and what follows from a cell's answer. As thin as can be: it looks up, and never decides.
- * AWS, "Reducing the Scope of Impact with Cell-Based Architecture": the router is the one thing that all cells share. It goes on with the table that
- * it has when nobody can give it a newer one (static stability): whatever it believes, cells serve only what is theirs.
+ * Routes requests to cells using the latest known table, and handles their redirects. The router is the only component
+ * that all cells share, so it is kept minimal (AWS, "Reducing the Scope of Impact with Cell-Based Architecture"). It
+ * keeps using its current table if no newer one is available (static stability). This is safe because cells check
+ * ownership themselves.
  *
  *     route ──> send ── accept ──> served
  *                │ ├─── ask ────> send there, once
  *                │ ├─── moved, stale-table, not-here ──> refresh: get a newer table, install it, route again
  *                │ └─── try-later ──> wait
- *                └── the cell is down ──> unavailable. Never another cell, unless that was asked for, and then it says so
+ *                └── the cell is down ──> unavailable, or fall-back if the request allows it
  *
  * Pure. O(length of the key).
  */
@@ -16,9 +17,12 @@ import type { Admission, CellRequest } from './cell-gate-types.ts';
 import type { CellTable } from './cell-table.ts';
 
 export interface CellRouterOptions {
-  /** How often one request is sent at most. Default 5. */
+  /** Maximum number of times one request is sent. Default 5. */
   readonly sendsMax?: number;
-  /** A cell that holds a copy, by the cell whose copy it is: for requests that may fall back, reads of data that may be old as a rule. Default none. */
+  /**
+   * Maps a cell to another that holds a replica of it. Used for requests with `mayFallBack`, typically reads that
+   * tolerate stale data. Default: none.
+   */
   readonly fallbacks?: ReadonlyMap<string, string>;
 }
 
@@ -32,19 +36,19 @@ export interface Sending {
 
 export type Route =
   | Sending
-  /** The home of the key is down, and this cell has a copy: what comes from there may be old, and nothing may be written. */
+  /** The key's home cell is down and `cell` has a replica. Its data may be stale and must not be written. */
   | { readonly kind: 'fall-back'; readonly cell: string; readonly home: string; readonly key: string }
-  /** Its home is down. No other cell has it. */
+  /** The cell is down and no fallback applies. */
   | { readonly kind: 'unavailable'; readonly cell: string };
 
 export type RouterStep =
   | Route
   | { readonly kind: 'served' }
-  /** Get a table of at least this epoch, `install` it, and `route` with `sends`. When there is none yet, wait. */
+  /** Fetch a table of at least this epoch, waiting if necessary. Then `install` it and call `route` with `sends`. */
   | { readonly kind: 'refresh'; readonly epoch: number; readonly sends: number }
-  /** Send the same again a little later, and count it. */
+  /** Send `again` after a short delay. */
   | { readonly kind: 'wait'; readonly again: Sending }
-  /** It has been sent as often as may be. No cell has taken it. */
+  /** `sendsMax` is reached, and no cell has accepted the request. */
   | { readonly kind: 'given-up' };
 
 export class CellRouter {
@@ -65,27 +69,29 @@ export class CellRouter {
     return this.#table;
   }
 
-  /** Requests that were sent to another cell than their home because that was down. */
+  /** Number of requests routed to a fallback cell. */
   get fellBack(): number {
     return this.#fellBack;
   }
 
-  /** False when the table is not newer than the one that is here: tables may come in any order. */
+  /**
+   * Installs a table if it is newer than the current one, and returns whether it was. Tables may arrive in any order.
+   */
   install(table: CellTable): boolean {
     if (table.epoch <= this.#table.epoch) return false;
     this.#table = table;
-    // What is no cell any more is not down.
+    // Drop the health state of cells that are no longer in the table.
     for (const cell of this.#down) if (!table.cells.has(cell)) this.#down.delete(cell);
     return true;
   }
 
-  /** What the health checks say. Cells are up at first. */
+  /** Records a cell's health. Cells are initially up. */
   mark(cell: string, health: 'up' | 'down'): void {
     if (health === 'up') this.#down.delete(cell);
     else if (this.#table.cells.has(cell)) this.#down.add(cell);
   }
 
-  /** `sends`: how often it has been sent before. */
+  /** Routes a key. `sends` is the number of earlier sends of this request. */
   route(key: string, options: { readonly sends?: number; readonly mayFallBack?: boolean } = {}): Route {
     const { cell } = this.#table.homeOf(key);
     const { sends = 0, mayFallBack = false } = options;
@@ -97,7 +103,7 @@ export class CellRouter {
     return { kind: 'fall-back', cell: other, home: cell, key };
   }
 
-  /** What follows from the answer to what was sent. */
+  /** Returns the next step, given a cell's response. */
   next({ request, sends }: Sending, answer: Admission): RouterStep {
     if (answer.kind === 'accept') return { kind: 'served' };
     if (sends >= this.#sendsMax) return { kind: 'given-up' };
@@ -107,7 +113,7 @@ export class CellRouter {
       return { kind: 'send', cell: answer.to, request: { key, epoch, asking: answer.move }, sends: sends + 1 };
     }
     if (answer.kind === 'try-later') {
-      // Whoever was asked is not there yet, or the move has been called off: its home knows.
+      // The target cell is not ready, or the move was rolled back. Retry at the home cell.
       const again = this.route(key, { sends });
       return again.kind === 'send' ? { kind: 'wait', again } : again;
     }

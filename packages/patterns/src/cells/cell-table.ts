@@ -1,10 +1,10 @@
 /**
- * Which cell serves which key, by way of buckets: a key is hashed to one of a number of buckets that never changes, and a table says which cell has each.
- * Single keys (a tenant that is too large, or too careful, to share) can be pinned to a cell of their own. AWS, "Reducing the Scope of Impact with
- * Cell-Based Architecture", Well-Architected guidance: cell routing, two-step mapping.
+ * An immutable routing table from keys to cells. A key hashes to one of a fixed number of buckets, and the table maps
+ * buckets to cells. Individual keys, such as large tenants, can be pinned to a cell. See AWS, "Reducing the Scope of
+ * Impact with Cell-Based Architecture" (two-step mapping).
  *
- * What has a home, a bucket or a pinned key, is a unit; it moves as a whole. Each table has an epoch, and says of each unit in which epoch it came to its cell:
- * a request that was routed by an older table than that may be wrong about it. Immutable.
+ * A unit is a bucket or a pinned key, and moves as a whole. Each table has an epoch and records the epoch at which each
+ * unit reached its cell, so that stale routing can be detected.
  */
 import { textKey } from '../base/index.ts';
 import { PARTITIONS_MAX, partitionOf } from '../partitioning/fixed-partitions.ts';
@@ -40,17 +40,20 @@ export class CellTable {
   }
 
   /**
-   * A first table, at epoch 1: bucket b is at `cells[b]`. Far more buckets than there will ever be cells. `RangeError` unless 1 to 65,536.
+   * Creates the initial table, at epoch 1, with bucket b in `cells[b]`. Use far more buckets than you will ever have
+   * cells. Throws `RangeError` unless there are 1 to 65,536 buckets.
    */
   static of(cells: readonly string[]): CellTable {
     return CellTable.restore({ epoch: 1, buckets: cells.map((cell) => ({ cell, since: 1 })), pins: [] });
   }
 
-  /** A table that was stored. `RangeError` for a wrong number of buckets or too many pins. */
+  /**
+   * Restores a stored table. Throws `RangeError` for an invalid epoch, an invalid number of buckets or too many pins.
+   */
   static restore({ epoch, buckets, pins }: CellTableData): CellTable {
     if (buckets.length < 1 || buckets.length > PARTITIONS_MAX)
       throw new RangeError(`a table has 1 to ${PARTITIONS_MAX} buckets, got ${buckets.length}`);
-    // Of a table without a number nobody could say whether another one is newer.
+    // An invalid epoch would make tables incomparable.
     if (!Number.isSafeInteger(epoch)) throw new RangeError(`epoch must be a whole number, not ${epoch}`);
     if (pins.length > PINS_MAX) throw new RangeError(`a table has at most ${PINS_MAX} pins, got ${pins.length}`);
     return new CellTable(epoch, buckets, new Map(pins));
@@ -73,7 +76,7 @@ export class CellTable {
     return partitionOf(key, this.#buckets.length);
   }
 
-  /** The unit of a key: itself when it is pinned, else its bucket. O(length of the key). */
+  /** Returns the key's own unit if it is pinned, otherwise its bucket. O(length of the key). */
   unitOf(key: string): Unit {
     return this.#pins.has(textKey(key)) ? keyUnit(key) : bucketUnit(this.bucketOf(key));
   }
@@ -83,12 +86,12 @@ export class CellTable {
     return this.#pins.get(textKey(key)) ?? this.homeOfBucketOf(key);
   }
 
-  /** Where the bucket of a key is, pinned or not. */
+  /** Returns the home of the key's bucket, ignoring any pin. */
   homeOfBucketOf(key: string): Home {
     return this.#buckets[this.bucketOf(key)]!;
   }
 
-  /** Where a unit is. For a key that is not pinned that is where its bucket is. `RangeError` for a bucket that there is not. */
+  /** Returns a unit's home. An unpinned key has its bucket's home. Throws `RangeError` for an unknown bucket. */
   homeOfUnit(unit: Unit): Home {
     const key = keyOf(unit);
     if (key !== undefined) return this.homeOf(key);
@@ -97,12 +100,12 @@ export class CellTable {
     return home;
   }
 
-  /** Cells that have anything. */
+  /** The cells that own at least one unit. */
   get cells(): ReadonlySet<string> {
     return new Set([...this.#buckets, ...this.#pins.values()].map(({ cell }) => cell));
   }
 
-  /** The next table, in which a unit is at another cell. A key that was not pinned is from now on. O(buckets). */
+  /** Returns the next table, with the unit in `cell`. Moving a key pins it. O(buckets). */
   move(unit: Unit, cell: string): CellTable {
     const epoch = this.epoch + 1;
     const home: Home = { cell, since: epoch };
@@ -116,7 +119,9 @@ export class CellTable {
     return new CellTable(epoch, this.#buckets.with(numberOf(unit), home), this.#pins);
   }
 
-  /** The next table, without a pin. `RangeError` unless the key is where its bucket is: move it there first. */
+  /**
+   * Returns the next table, without the key's pin. Throws `RangeError` unless the key is already in its bucket's cell.
+   */
   unpin(key: string): CellTable {
     const name = textKey(key);
     const pinned = this.#pins.get(name);
@@ -139,18 +144,18 @@ export function keyUnit(key: string): Unit {
   return `=${key}`;
 }
 
-/** The key of a unit that is one. */
+/** Returns the key of a key unit, or undefined for a bucket. */
 export function keyOf(unit: Unit): string | undefined {
   return unit.startsWith('=') ? unit.slice(1) : undefined;
 }
 
-/** The bucket that a unit is, or that its key is hashed to. */
+/** Returns the unit's bucket number. For a key, this is the bucket it hashes to. */
 export function bucketOfUnit(unit: Unit, bucketCount: number): number {
   const key = keyOf(unit);
   return key === undefined ? numberOf(unit) : partitionOf(key, bucketCount);
 }
 
-/** Not a number when it is no bucket. */
+/** Returns the bucket number, or NaN if the unit is not a bucket. */
 function numberOf(unit: Unit): number {
   return /^#\d+$/.test(unit) ? Number(unit.slice(1)) : Number.NaN;
 }

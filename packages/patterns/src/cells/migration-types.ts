@@ -1,16 +1,16 @@
 import type { CellTableData, Unit } from './cell-table.ts';
 
-/** What a cell is told about a unit. May be lost, late and repeated. */
+/** A command from the migration to a cell. Commands may be lost, delayed or duplicated. */
 export type CellCommand =
-  /** Copy it from that cell, and follow its changes. */
+  /** Copy the unit from `from` and follow its changes. */
   | { readonly kind: 'receive'; readonly unit: Unit; readonly move: number; readonly from: string }
-  /** Let nothing more in, finish what is under way. */
+  /** Stop admitting requests and drain those in flight. */
   | { readonly kind: 'fence'; readonly unit: Unit; readonly move: number; readonly to: string }
-  /** The source changes it no more: copy the rest. */
+  /** The source is fenced. Copy the remaining changes. */
   | { readonly kind: 'catch-up'; readonly unit: Unit; readonly move: number }
-  /** It is yours, as of this epoch of the table. */
+  /** Start serving the unit, as of this table epoch. */
   | { readonly kind: 'activate'; readonly unit: Unit; readonly move: number; readonly epoch: number }
-  /** It is another's: say so to whoever asks. */
+  /** Redirect requests for the unit to `to`. */
   | {
       readonly kind: 'forward';
       readonly unit: Unit;
@@ -18,7 +18,10 @@ export type CellCommand =
       readonly to: string;
       readonly epoch: number;
     }
-  /** `clean`: delete it. `unfence`: it stays yours. `discard`: it stays another's, delete the copy. `merge`: a pinned key belongs to its bucket again. */
+  /**
+   * `clean`: delete the moved unit. `unfence`: resume serving it. `discard`: delete the partial copy. `merge`: return a
+   * pinned key to its bucket.
+   */
   | { readonly kind: 'clean' | 'unfence' | 'discard' | 'merge'; readonly unit: Unit; readonly move: number };
 
 export type CellConfirmationKind =
@@ -32,7 +35,7 @@ export type CellConfirmationKind =
   | 'discarded'
   | 'merged';
 
-/** What a cell has done of it, durably. */
+/** A cell's confirmation that it has durably executed a command. */
 export interface CellConfirmation {
   readonly kind: CellConfirmationKind;
   readonly unit: Unit;
@@ -40,8 +43,8 @@ export interface CellConfirmation {
 }
 
 /**
- * How far a move has come. Up to `catching-up` it can be called off; the step to `cutting-over` is the decision, made once, with the change of the
- * table.
+ * The phase of a move. It can be rolled back up to and including `catching-up`. Entering `cutting-over` is the commit
+ * point, which also changes the table.
  */
 export type MoveStep =
   | 'waiting'
@@ -58,57 +61,63 @@ export interface MoveRecord {
   readonly move: number;
   readonly kind: 'move' | 'unpin';
   readonly unit: Unit;
-  /** Empty while it waits. */
+  /** The source cell. Empty while the move is waiting. */
   readonly from: string;
   readonly to: string;
   readonly step: MoveStep;
-  /** Of the table that says so, from the decision on. */
+  /** The table epoch at which the move committed, or 0 before that. */
   readonly epoch: number;
   /** What has been confirmed in this step. */
   readonly heard: readonly CellConfirmationKind[];
 }
 
-/** What must not be lost. */
+/** The migration's durable state. */
 export interface MigrationSnapshot {
   readonly table: CellTableData;
   readonly lastMove: number;
-  /** Those that have not ended, by number. */
+  /** Unfinished moves, ordered by number. */
   readonly moves: readonly MoveRecord[];
 }
 
 export interface MigrationOptions {
-  /** Moves under way at once. Default 4. */
+  /** Maximum number of concurrent moves. Default 4. */
   readonly movesMax?: number;
-  /** Moves that wait. Default 65,536. */
+  /** Maximum number of queued moves. Default 65,536. */
   readonly waitingMax?: number;
-  /** What has not been confirmed is said again after this. Default 1,000. */
+  /** Interval at which unconfirmed commands are resent. Default 1,000. */
   readonly resendMs?: number;
-  /** How long the old cell goes on telling where a unit is, before it deletes it. Longer than routers go without a new table. Default 600,000. */
+  /**
+   * How long the old cell redirects requests before it deletes the unit. Should exceed the routers' refresh interval.
+   * Default 600,000.
+   */
   readonly redirectMs?: number;
-  /** A unit that nobody serves for longer goes back to its old cell. Default 10,000. */
+  /** A move is rolled back if the unit stays fenced for longer than this. Default 10,000. */
   readonly fencedMaxMs?: number;
-  /** A copy that takes longer is given up. Default never. */
+  /** A move is rolled back if copying takes longer than this. Default: no limit. */
   readonly copyMaxMs?: number;
 }
 
 export type MigrationInput =
   | { readonly kind: 'move'; readonly unit: Unit; readonly to: string }
-  /** A pinned key that has been moved to where its bucket is becomes a key like others. */
+  /** Removes the pin of a key that has been moved to its bucket's cell. */
   | { readonly kind: 'unpin'; readonly key: string }
   | { readonly kind: 'roll-back'; readonly move: number }
   | { readonly kind: 'confirmed'; readonly cell: string; readonly confirmation: CellConfirmation }
   | { readonly kind: 'tick' };
 
 export type MigrationEffect =
-  /** Make `snapshot` durable. What carries `after` this version, or a later one, waits for that. */
+  /** Persist `snapshot`. An effect with `after` must wait until that version is durable. */
   | { readonly kind: 'persist'; readonly version: number }
   | { readonly kind: 'planned'; readonly move: number; readonly unit: Unit }
-  /** As many moves wait as may. */
+  /** The move was rejected because `waitingMax` is reached. */
   | { readonly kind: 'refused'; readonly unit: Unit }
   | { readonly kind: 'command'; readonly cell: string; readonly command: CellCommand; readonly after: number }
   /** There is a new table for the routers. */
   | { readonly kind: 'publish'; readonly epoch: number; readonly after: number }
-  /** `moved`: also when it was there already. `not-possible`: too many pins, or a key that is not pinned, or not where its bucket is. */
+  /**
+   * `moved` is also reported if the unit was already there. `not-possible` means too many pins, or an unpin of a key
+   * that is not pinned or not in its bucket's cell.
+   */
   | {
       readonly kind: 'ended';
       readonly move: number;
@@ -116,5 +125,5 @@ export type MigrationEffect =
       readonly outcome: 'moved' | 'rolled-back' | 'unpinned' | 'not-possible';
       readonly after: number;
     }
-  /** The move has been decided, or has ended: it can only be moved back, by another. */
+  /** The move has committed or finished and cannot be rolled back. Start a new move to reverse it. */
   | { readonly kind: 'too-late'; readonly move: number };

@@ -1,25 +1,25 @@
 /**
- * Moves units from cell to cell, one step after the other, so that no write is lost and no two cells accept one. It owns the table, and runs where the
- * table is kept: in one process at a time, behind a log or a store that makes `snapshot` durable.
+ * Moves units between cells without losing writes or letting two cells accept them. It owns the routing table. Run it
+ * in one process at a time, backed by a log or store that persists `snapshot`.
  *
  *     waiting ──> copying ──> fencing ──> catching-up ──> cutting-over ──> redirecting ──> cleaning ──> moved
- *        │           │           │             │               ^ the decision: the table changes
+ *        │           │           │             │               ^ commit point: the table changes
  *        └───────────┴───────────┴─────────────┴──> rolling-back ──> rolled back
  *
- *     step          the old cell                           the new cell
- *     copying       serves                                 copies, and follows the changes
- *     fencing       lets nothing in, ends what is begun    follows the changes
- *     catching-up   (fenced: nothing changes any more)     has everything
- *     cutting-over  tells where it is now                  serves
- *     redirecting   still does                             serves
- *     cleaning      deletes                                serves
+ *     step          old cell                        new cell
+ *     copying       serves                          copies and follows changes
+ *     fencing       admits nothing, drains          follows changes
+ *     catching-up   fenced                          copies the final changes
+ *     cutting-over  redirects                       serves
+ *     redirecting   redirects                       serves
+ *     cleaning      deletes                         serves
  *
- * Why it fences and does not write to both: two cells that accept the same write disagree as soon as one of the two is slow or down, and then somebody has to
- * say which is right. The fence costs a short time in which the unit is not served; it is bounded by `fencedMaxMs`, after which it is rolled back.
+ * It fences instead of dual-writing, because dual writes diverge as soon as one cell is slow or down. The cost is a
+ * short unavailability, after at most `fencedMaxMs` of which the move is rolled back.
  *
- * The decision is one durable change of this state. Before it a move can be called off at any time; after it, it can only be finished. Whoever crashes goes on
- * from its own durable record: commands are sent again until they are confirmed, and late ones are recognised by the number of their move (`CellGate`).
- * Moves within one bucket, of the bucket itself or of keys pinned in or out of it, wait for each other. Pure. O(moves under way) per input.
+ * The commit is a single durable state change. After a crash, each party resumes from its durable record. Commands are
+ * resent until confirmed, and `CellGate` recognises late ones by their move number. Moves that involve the same bucket
+ * or its keys run one at a time. Pure. O(active moves) per input.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -36,7 +36,7 @@ import type {
   MoveStep,
 } from './migration-types.ts';
 
-/** What is told to whom in each step, and what has to be heard before the next. */
+/** A command to send in a step, and the confirmation required before the next step. */
 interface Order {
   readonly cell: string;
   readonly command: CellCommand;
@@ -51,15 +51,15 @@ export class Migration {
   readonly #fencedMaxMs: number;
   readonly #copyMaxMs: number;
   #table: CellTable;
-  /** By number, those that wait included. */
+  /** All unfinished moves by number, including queued ones. */
   readonly #moves = new Map<number, MoveRecord>();
-  /** Of those under way: when a step has taken too long, or long enough. */
+  /** The deadline of the current step of each active move. */
   readonly #stepUntil = new Map<number, number>();
   #lastMove: number;
   #version = 0;
   #resendAt: number;
 
-  /** `snapshot`: as it was made durable, or a first table without moves. */
+  /** `snapshot` is the persisted state, or an initial table with no moves. */
   constructor(options: MigrationOptions, now: Instant, snapshot: MigrationSnapshot) {
     this.#movesMax = options.movesMax ?? 4;
     this.#waitingMax = options.waitingMax ?? 65_536;
@@ -128,7 +128,7 @@ export class Migration {
     this.#startWaiting(now, out);
   }
 
-  /** Starts those that wait, in order, as far as they may be under way. */
+  /** Starts queued moves in order, subject to `movesMax` and to one move per bucket. */
   #startWaiting(now: Instant, out: MigrationEffect[]): void {
     const busy = new Set<number>();
     for (const move of [...this.#moves.values()]) {
@@ -153,7 +153,7 @@ export class Migration {
     else this.#enter({ ...move, from: home, step: 'copying' }, now, out);
   }
 
-  /** Pinned keys, those included that will be. */
+  /** Number of pinned keys, including those that active moves will pin. */
   get #pins(): number {
     const pinning = this.moves.filter(({ unit, step }) => {
       const key = keyOf(unit);
@@ -162,7 +162,7 @@ export class Migration {
     return this.#table.pins.length + pinning.length;
   }
 
-  /** Everything is durable before anybody hears of it. */
+  /** Enters a step. The state is persisted before its commands are sent. */
   #enter(move: MoveRecord, now: Instant, out: MigrationEffect[]): void {
     this.#moves.set(move.move, move);
     this.#time(move, now);
@@ -177,7 +177,7 @@ export class Migration {
     if (step === 'copying') ms = this.#copyMaxMs;
     else if (step === 'redirecting') ms = this.#redirectMs;
     else if (step === 'fencing') ms = this.#fencedMaxMs;
-    // The time goes on from `fencing`.
+    // `fencedMaxMs` covers both `fencing` and `catching-up`, so keep the existing deadline.
     if (step === 'catching-up')
       this.#stepUntil.set(move.move, this.#stepUntil.get(move.move) ?? now + this.#fencedMaxMs);
     else this.#stepUntil.set(move.move, now + ms);
@@ -198,7 +198,7 @@ export class Migration {
     else this.#advance(move, now, out);
   }
 
-  /** All that has to be heard in this step has been. */
+  /** Advances a move whose current step is fully confirmed. */
   #advance(move: MoveRecord, now: Instant, out: MigrationEffect[]): void {
     const next = (step: MoveStep): void => this.#enter({ ...move, step, heard: [] }, now, out);
     switch (move.step) {

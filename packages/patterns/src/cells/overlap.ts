@@ -1,11 +1,12 @@
 /**
- * How much two hands of a shuffle-sharded service have in common, exactly: the hypergeometric distribution, for each zone, and for all zones together the
- * product of these. MacCárthaigh, "Workload isolation using shuffle-sharding", Amazon Builders' Library; lattices: Route 53 Infima.
+ * Exact overlap statistics for shuffle sharding. A hand is the set of workers assigned to a customer. The overlap of
+ * two hands is hypergeometric within each zone, and the zones are convolved. See MacCárthaigh, "Workload isolation
+ * using shuffle-sharding", Amazon Builders' Library, and Route 53 Infima's lattices.
  *
- * Counts are whole numbers of any size; only shares are rounded, to the last bit of a double.
+ * Counts are exact bigints. Only probabilities are rounded, to double precision.
  */
 
-/** The ways to choose k of n. 0 when there are none. O(k). */
+/** Returns the binomial coefficient C(n, k), or 0 if k is out of range. O(k). */
 export function binomial(n: number, k: number): bigint {
   if (k < 0 || k > n) return 0n;
   let ways = 1n;
@@ -13,13 +14,16 @@ export function binomial(n: number, k: number): bigint {
   return ways;
 }
 
-/** What hands are dealt from: in each zone so many workers, of which a hand has `perZone`. One zone when zones do not matter. */
+/**
+ * The pool that hands are drawn from: the number of workers in each zone, and how many a hand takes per zone. Use one
+ * zone if zones do not matter.
+ */
 export interface Deck {
   readonly zones: readonly number[];
   readonly perZone: number;
 }
 
-/** `RangeError` unless each zone has enough workers. */
+/** Throws `RangeError` unless each zone has at least `perZone` workers. */
 export function checkDeck({ zones, perZone }: Deck): void {
   if (zones.length === 0 || !Number.isInteger(perZone) || perZone < 1)
     throw new RangeError(
@@ -30,7 +34,10 @@ export function checkDeck({ zones, perZone }: Deck): void {
       throw new RangeError(`each zone needs at least ${perZone} workers, got ${workers}`);
 }
 
-/** How many hands share exactly j workers with a given one: at j, from 0 to the size of a hand. O((zones · perZone)²). */
+/**
+ * Returns an array whose element j is the number of hands that share exactly j workers with a given hand. O((zones ·
+ * perZone)²).
+ */
 export function overlapCounts(deck: Deck): bigint[] {
   checkDeck(deck);
   const { zones, perZone } = deck;
@@ -56,24 +63,24 @@ export function handCount({ zones, perZone }: Deck): bigint {
   return zones.reduce((product, workers) => product * binomial(workers, perZone), 1n);
 }
 
-/** The probability that two hands, dealt independently, share exactly j workers: at j. They add up to 1. */
+/** Returns an array whose element j is the probability that two independent hands share exactly j workers. */
 export function overlapShares(deck: Deck): number[] {
   const all = handCount(deck);
   return overlapCounts(deck).map((count) => shareOf(count, all));
 }
 
 export interface BlastRadius {
-  /** The part of all other customers that have fewer than `needed` workers left. */
+  /** The fraction of other customers left with fewer than `needed` workers. */
   readonly share: number;
-  /** How many that is expected to be. */
+  /** The expected number of affected customers. */
   readonly customers: number;
-  /** The probability that it is at least one. */
+  /** The probability that at least one customer is affected. */
   readonly any: number;
 }
 
 /**
- * What one customer who takes all workers of its hand down does to `others`, each of whom can do with `needed` of its own workers. `RangeError` unless
- * 1 ≤ needed ≤ size of a hand.
+ * Computes the impact on `others` customers when one customer takes down all its workers. Each customer needs `needed`
+ * of its workers to stay up. Throws `RangeError` unless 1 ≤ needed ≤ hand size.
  */
 export function blastRadius(deck: Deck, others: number, needed: number = 1): BlastRadius {
   const size = deck.zones.length * deck.perZone;
@@ -83,11 +90,11 @@ export function blastRadius(deck: Deck, others: number, needed: number = 1): Bla
     .slice(size - needed + 1)
     .reduce((sum, count) => sum + count, 0n);
   const share = shareOf(hit, handCount(deck));
-  // log1p and expm1, because shares are so small that 1 − share is 1.
+  // Use log1p and expm1, because `share` can be so small that 1 − share rounds to 1.
   return { share, customers: share * others, any: share === 1 ? 1 : -Math.expm1(others * Math.log1p(-share)) };
 }
 
-/** part / all, without leaving the range of doubles in between. */
+/** Divides two bigints without overflowing a double. */
 function shareOf(part: bigint, all: bigint): number {
   const excess = BigInt(Math.max(0, all.toString(2).length - 1_000));
   return Number(part >> excess) / Number(all >> excess);

@@ -1,11 +1,13 @@
 /**
- * Shuffle sharding without a table: each customer has a hand of few workers, chosen by the customer's name alone, so that hardly two customers have
- * the same hand. Who takes all workers of its hand down takes down those few others only; everybody else has workers left. MacCárthaigh,
- * "Workload isolation using shuffle-sharding", Amazon Builders' Library.
+ * Stateless shuffle sharding. Each customer gets a hand, a small set of workers derived from its name, and few
+ * customers share a whole hand. A customer that takes down its workers therefore leaves almost everyone else with some.
+ * See MacCárthaigh, "Workload isolation using shuffle-sharding", Amazon Builders' Library.
  *
- * In a lattice a hand has as many workers in each zone, so that a zone can fail as well. Workers are ranked by rendezvous hashing (see `Rendezvous` of
- * `partitioning`): when one comes or goes, a hand changes in that worker at most. A customer counts with 64 bits, because there are more hands than 32
- * bits can tell apart. How much hands have in common: `overlapShares`; with a promise about it: `AssignedShards`.
+ * With zones (a lattice), a hand has the same number of workers in each zone, so it also survives a zone failure.
+ * Workers are ranked by rendezvous hashing, so adding or removing one changes at most one worker per hand. Customers
+ * are hashed to 64 bits because there can be more than 2^32 hands.
+ *
+ * See `overlapShares` for overlap probabilities, and `AssignedShards` for a guaranteed limit.
  */
 import { hashKey, mix32 } from '../partitioning/key-hash.ts';
 import { checkDeck, type Deck } from './overlap.ts';
@@ -13,19 +15,19 @@ import { checkDeck, type Deck } from './overlap.ts';
 export interface ShardWorker {
   /** Unique. */
   readonly id: string;
-  /** What fails together. Workers without one share one. */
+  /** The failure domain. Workers without one share a default zone. */
   readonly zone?: string;
 }
 
 export interface ShuffleShardsOptions {
-  /** Workers of a hand in each zone. */
+  /** Number of workers that a hand takes from each zone. */
   readonly perZone: number;
-  /** Whether zones matter; if not, all workers are of one. Default true. */
+  /** Whether hands are spread over zones. If false, all workers are treated as one zone. Default true. */
   readonly isLattice?: boolean;
 }
 
 export class ShuffleShards {
-  /** How many workers there are by zone, in the order of the zones' names, and how many of each are in a hand. */
+  /** The number of workers per zone, in order of zone name, and the number that a hand takes from each. */
   readonly deck: Deck;
   readonly #zones: readonly Zone[];
 
@@ -35,7 +37,7 @@ export class ShuffleShards {
     this.#zones = zones;
   }
 
-  /** `RangeError` when ids are not unique, or a zone has fewer than `perZone` workers. */
+  /** Throws `RangeError` if ids are not unique or a zone has fewer than `perZone` workers. */
   static of(workers: readonly ShardWorker[], options: ShuffleShardsOptions): ShuffleShards {
     const byZone = new Map<string, string[]>();
     const ids = new Set<string>();
@@ -52,14 +54,20 @@ export class ShuffleShards {
     );
   }
 
-  /** The workers of a customer, zone by zone, in each the favourite first. The same for whoever knows the same workers. O(workers · perZone). */
+  /**
+   * Returns the customer's workers, grouped by zone and in rank order. Deterministic for a given set of workers.
+   * O(workers · perZone).
+   */
   handOf(customer: string): string[] {
     const low = hashKey(customer);
     const high = hashKey(customer, HIGH);
     return this.#zones.flatMap((zone) => favourites(zone, low, high, this.deck.perZone));
   }
 
-  /** All workers by zone, as the customer ranks them: a hand is the beginning of each. O(workers · log workers). */
+  /**
+   * Returns each zone's workers in the customer's rank order. A hand is the first `perZone` of each. O(workers · log
+   * workers).
+   */
   rankingOf(customer: string): string[][] {
     const low = hashKey(customer);
     const high = hashKey(customer, HIGH);
@@ -72,12 +80,12 @@ export class ShuffleShards {
 }
 
 interface Zone {
-  /** Sorted: of two with the same score the first counts. */
+  /** Sorted, so that ties are broken deterministically. */
   readonly ids: readonly string[];
   readonly seeds: Uint32Array;
 }
 
-/** Makes another hash of the same customer. */
+/** Seed for the second 32-bit hash of a customer. */
 const HIGH = 0x5bd1e995;
 
 function zoneOf(workers: readonly string[]): Zone {
@@ -85,7 +93,10 @@ function zoneOf(workers: readonly string[]): Zone {
   return { ids, seeds: Uint32Array.from(ids, (id) => hashKey(id)) };
 }
 
-/** An unsigned 32-bit integer. Two customers that agree in one of their hashes still rank differently. */
+/**
+ * Returns a worker's unsigned 32-bit score. Customers that collide in one of the two hashes still get different
+ * rankings.
+ */
 function scoreOf(low: number, high: number, seed: number): number {
   return mix32(mix32(low ^ seed) + Math.imul(high, 0x9e3779b1) + seed);
 }

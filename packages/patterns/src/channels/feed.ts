@@ -1,7 +1,7 @@
-/** Items that nobody has fetched yet: so many, where nobody says how large they are. */
+/** Maximum number of buffered items when their sizes are not given. */
 const HELD_MAX = 10_000;
 const HELD_BYTES_MAX = 64_000_000;
-/** What an item takes besides itself. */
+/** Estimated memory overhead per buffered item. */
 const ITEM_BYTES = 100;
 
 interface Held<T> {
@@ -10,21 +10,27 @@ interface Held<T> {
 }
 
 export interface FeedOptions {
-  /** Called once, when nobody reads any more, or nothing more comes. */
+  /** Called once, when the reader stops or the source ends. */
   ended(): void;
-  /** What a reader gets that was too slow. `heldMax`: so many items were kept for it. */
+  /** Creates the error for a reader that fell too far behind. `heldMax` is the number of items that were buffered. */
   tooSlow(heldMax: number): Error;
 }
 
-/** What happens, for one reader's `for await`. It ends by `break`, by `return`, or when its source ends. */
+/**
+ * Adapts a push source to an async iterator for one reader, with a bounded buffer. It ends when the reader leaves its
+ * loop or the source ends.
+ */
 export class Feed<T> implements AsyncIterableIterator<T> {
   readonly #options: FeedOptions;
-  /** The next one is the last: taking from the front of a long array costs all of it. */
+  /** The front of the queue, reversed so that `pop` yields the next item. `shift` is O(n) on long arrays. */
   #next: Held<T>[] = [];
-  /** Behind those, in their order. */
+  /** The back of the queue, in arrival order. */
   #later: Held<T>[] = [];
   #heldBytes = 0;
-  /** The reader was waiting, and has had no turn since: however much comes at once, he is not slow. */
+  /**
+   * A waiting reader has been resolved but has not run yet. A synchronous burst must not count as the reader being
+   * slow.
+   */
   #isWoken = false;
   readonly #readers: {
     resolve(result: IteratorResult<T, undefined>): void;
@@ -37,7 +43,7 @@ export class Feed<T> implements AsyncIterableIterator<T> {
     this.#options = options;
   }
 
-  /** `size`: about how many bytes it has. 64 MB are held for a reader. */
+  /** Adds an item. `size` is its approximate size in bytes. The feed fails once 64 MB are buffered. */
   push(item: T, size?: number): void {
     if (this.#isOver) return;
     const reader = this.#readers.shift();
@@ -58,7 +64,7 @@ export class Feed<T> implements AsyncIterableIterator<T> {
     this.fail(this.#options.tooSlow(held));
   }
 
-  /** Ends it with an error, which the reader gets after what is held. */
+  /** Ends the feed with an error, which the reader receives after the buffered items. */
   fail(error: Error): void {
     if (this.#isOver) return;
     const reader = this.#readers.shift();
@@ -96,7 +102,7 @@ export class Feed<T> implements AsyncIterableIterator<T> {
     return { value: undefined, done: true };
   }
 
-  /** Ends it, as it would a generator. */
+  /** Ends the feed and rethrows the error, as a generator would. */
   async throw(error?: unknown): Promise<IteratorResult<T, undefined>> {
     await this.return();
     throw error;

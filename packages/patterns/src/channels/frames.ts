@@ -1,17 +1,17 @@
 /**
- * Frames on a stream of bytes: length (4 bytes, of what follows), id (4 bytes), payload; big-endian. The reader takes chunks as they come
- * and gives payloads as views of them; only a frame that lies across chunks is copied, once.
+ * Size of a frame header. A frame is a 4-byte length of the remainder, a 4-byte id and the payload, all big-endian. The
+ * reader returns payloads as views into the received chunks, and copies only frames that span chunks.
  */
 import { assert } from '../base/index.ts';
 
 export const FRAME_HEADER_BYTES: number = 8;
 
-/** What the peer sent is not a stream of frames, or one is too long: the line is to be closed. */
+/** The peer sent a malformed or oversized frame. The connection must be closed. */
 export class FrameError extends Error {
   override readonly name = 'FrameError';
 }
 
-/** Frames of one turn in one buffer, so that they leave in one write. */
+/** Accumulates frames in one buffer, so that they can be sent in a single write. */
 export class FrameWriter {
   #bytes: Uint8Array;
   #view: DataView;
@@ -37,7 +37,7 @@ export class FrameWriter {
     this.#length = end;
   }
 
-  /** All frames since the last time, or undefined. The bytes are the caller's. */
+  /** Returns the frames added since the last call, or undefined if there are none. The caller owns the bytes. */
   take(): Uint8Array | undefined {
     if (this.#length === 0) return undefined;
     const taken = this.#bytes.slice(0, this.#length);
@@ -55,7 +55,7 @@ export class FrameWriter {
 
 export class FrameReader {
   readonly #payloadMax: number;
-  /** The beginning of a frame whose end has not come yet: what there is of it, and how long it is when that is known. */
+  /** The buffer for an incomplete frame, the bytes received so far, and the bytes needed. */
   #partial: Uint8Array = new Uint8Array(FRAME_HEADER_BYTES);
   #have = 0;
   #need: number = FRAME_HEADER_BYTES;
@@ -65,7 +65,10 @@ export class FrameReader {
     this.#payloadMax = payloadMaxBytes;
   }
 
-  /** Calls `frame` for each frame that is complete with `chunk`. Throws `FrameError`; then nothing more is to be read. */
+  /**
+   * Calls `frame` for each frame that `chunk` completes. After it throws `FrameError`, the reader must not be used
+   * again.
+   */
   read(chunk: Uint8Array, frame: (id: number, payload: Uint8Array) => void): void {
     let at = 0;
     while (this.#have > 0 && at < chunk.length) at = this.#readPartial(chunk, at, frame);
@@ -114,7 +117,7 @@ export class FrameReader {
     this.#have = rest.length;
   }
 
-  /** Of the whole frame. */
+  /** Validates a length field and returns the size of the whole frame. */
   #lengthOf(length: number): number {
     if (length < 4 || length - 4 > this.#payloadMax) {
       throw new FrameError(`a frame of ${length} bytes, expected 4 to ${this.#payloadMax + 4}: close the connection`);

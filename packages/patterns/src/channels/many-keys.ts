@@ -1,14 +1,17 @@
-/** Calls about many keys, made of those about one: so many are under way together that they share messages and syncs, and so few that none runs out of time while it waits for the others. */
+/**
+ * Number of concurrent single-key calls in a bulk operation. It is large enough to share messages and disk syncs, and
+ * small enough that calls do not time out in a queue.
+ */
 import { wellFormedKey } from '../base/index.ts';
 import { frozenJson } from '../crdt/index.ts';
 
 const AT_ONCE = 256;
 
 type Get<V> = (key: string) => Promise<V>;
-/** Awaited between two parts. Where keys are in memory, it is the only moment at which the process does anything else. */
+/** Awaited between batches. For an in-memory store, this is the only point at which other work can run. */
 type Between = () => Promise<unknown>;
 
-/** In the order of the keys. */
+/** Reads many keys in batches, and returns the values in the order of `keys`. */
 export async function getMany<V>(keys: Iterable<string>, get: Get<V>, between?: Between): Promise<V[]> {
   const values: V[] = [];
   for (const part of partsOf(listOf(keys))) {
@@ -18,7 +21,7 @@ export async function getMany<V>(keys: Iterable<string>, get: Get<V>, between?: 
   return values;
 }
 
-/** Each key with what it holds when its part is read; none that is `undefined` by then. */
+/** Yields each key with its value at the time its batch is read. Skips keys whose value is `undefined`. */
 export async function* scan<V>(
   keys: () => Promise<readonly string[]>,
   get: Get<V | undefined>,
@@ -31,7 +34,10 @@ export async function* scan<V>(
   }
 }
 
-/** Nothing is written unless all keys and values are good ones. Of a key that comes twice the last value counts. */
+/**
+ * Writes many entries in batches. All keys and values are validated before the first write. For a duplicate key, the
+ * last value wins.
+ */
 export async function setMany<V>(
   entries: Iterable<readonly [string, V]>,
   set: (key: string, value: V) => Promise<unknown>,
@@ -54,7 +60,7 @@ export async function deleteMany(
   await writeMany(listOf(keys), remove, between);
 }
 
-/** Ends with the first part in which one fails, when all of that part have ended. */
+/** Writes in batches. If a write fails, waits for the rest of its batch and then throws. */
 async function writeMany(
   keys: readonly string[],
   write: (key: string) => Promise<unknown>,
@@ -63,7 +69,7 @@ async function writeMany(
   let mayBeBegun = false;
   for (const [number, part] of partsOf(keys).entries()) {
     if (number > 0) await between?.();
-    // Not `allSettled`: where Bluebird stands for `Promise`, its results have no `status`.
+    // Avoid `allSettled`: if Bluebird replaces the global `Promise`, its results have no `status`.
     const failures = await Promise.all(
       part.map((key) =>
         Promise.resolve(write(key)).then(
@@ -75,7 +81,7 @@ async function writeMany(
     mayBeBegun ||= failures.some((each) => each === undefined || each.reason?.outcome === 'unknown');
     const failed = failures.find((each) => each !== undefined);
     if (failed === undefined) continue;
-    // What the error says of its own key is not true of the whole call.
+    // Other keys may have been written, so the call as a whole cannot report `not-applied`.
     if (mayBeBegun && failed.reason?.outcome === 'not-applied') failed.reason.outcome = 'unknown';
     throw failed.reason;
   }

@@ -1,27 +1,31 @@
 /**
- * Sends requests together, because the cost of one round (a system call, a disk write, a consensus round) hardly depends on how many
- * there are in it (Joshi, "Patterns of Distributed Systems", 2023, Request Batch). Three reasons for a batch to leave:
+ * Groups requests into batches, because a round (a system call, disk write or consensus round) costs about the same for
+ * one request as for many (Joshi, "Patterns of Distributed Systems", 2023, Request Batch). A batch is sent:
  *
- * - natural: nothing is under way, so what is there goes; what comes meanwhile is the next batch. Alone it costs no delay, under load the
- *   batches grow by themselves. The default, and nearly always enough;
- * - by size: it has as many items, or bytes, as one batch may;
- * - by time: with `lingerMs`, a batch that is not full waits so long after its first item. Only where rounds cost more than time.
+ * - Immediately, if none is in flight. Items that arrive meanwhile form the next batch, so batches grow with load and
+ *   add no delay when idle. This default is almost always enough.
+ * - When it reaches `itemsMax` or `bytesMax`.
+ * - `lingerMs` after its first item, if set. Use this only if saving rounds matters more than latency.
  *
- * The caller takes batches while there are any: at the end of each turn, when a round is answered, and at `deadline`. Pure. O(1) per item.
+ * Call `take` until it returns undefined: after each event-loop turn, when a batch completes, and at `deadline`. Pure.
+ * O(1) per item.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface RequestBatchOptions {
-  /** Items in one batch. Default 1,000. */
+  /** Maximum items per batch. Default 1,000. */
   readonly itemsMax?: number;
-  /** Bytes in one batch, or whatever else items are measured in, but for one item that is larger by itself. Default 1 MiB. */
+  /** Maximum size of a batch, in the unit passed to `add`. A larger item is sent alone. Default 1 MiB. */
   readonly bytesMax?: number;
-  /** Default 0. */
+  /** How long a partial batch waits for more items. Default 0. */
   readonly lingerMs?: number;
-  /** Batches that are under way at once. Default 1. More keep a long line full, and give up the order of batches unless it keeps it. */
+  /**
+   * Maximum batches in flight. More improve throughput on high-latency links, but stay ordered only if the transport
+   * preserves order. Default 1.
+   */
   readonly inFlightMax?: number;
-  /** Items that wait to leave; past that `add` refuses. Default 10,000. */
+  /** Maximum number of queued items. Beyond it, `add` returns false. Default 10,000. */
   readonly queuedMax?: number;
 }
 
@@ -33,9 +37,9 @@ export class RequestBatch<T> {
   readonly #queuedMax: number;
   #queue: T[] = [];
   #sizes: number[] = [];
-  /** With a linger only: when each item came. */
+  /** Arrival time of each item. Recorded only if `lingerMs` is set. */
   #times: number[] = [];
-  /** What of the queue has left already. */
+  /** Index of the first item not yet taken. */
   #from = 0;
   #bytes = 0;
   #inFlight = 0;
@@ -53,7 +57,7 @@ export class RequestBatch<T> {
     assert(this.#queuedMax >= 1, `queuedMax must be >= 1, not ${options.queuedMax}`);
   }
 
-  /** Items that wait to leave. */
+  /** Number of queued items. */
   get queued(): number {
     return this.#queue.length - this.#from;
   }
@@ -62,18 +66,18 @@ export class RequestBatch<T> {
     return this.#bytes;
   }
 
-  /** Batches under way. */
+  /** Number of batches in flight. */
   get inFlight(): number {
     return this.#inFlight;
   }
 
-  /** When a batch will leave that is not full; undefined when time changes nothing. */
+  /** When a lingering batch becomes due, or undefined if none is waiting for a timer. */
   get deadline(): Instant | undefined {
     if (this.#lingerMs === 0 || this.queued === 0 || this.#inFlight >= this.#inFlightMax) return undefined;
     return Instant.of(this.#times[this.#from]! + this.#lingerMs);
   }
 
-  /** False when the queue is full: the item was not taken, and its sender is to slow down. */
+  /** Queues an item. Returns false if the queue is full, in which case the sender should slow down. */
   add(item: T, sizeBytes: number, now: Instant): boolean {
     assert(sizeBytes >= 0 && sizeBytes < Infinity, `sizeBytes must be >= 0, not ${sizeBytes}`);
     if (this.#lingerMs > 0) expectTime(now);
@@ -85,7 +89,7 @@ export class RequestBatch<T> {
     return true;
   }
 
-  /** The next batch, which is under way from now on, or undefined when none is to leave at `now`. In the order of arrival. */
+  /** Returns the next batch in arrival order and marks it as in flight. Returns undefined if none is ready at `now`. */
   take(now: Instant): readonly T[] | undefined {
     const { queued } = this;
     if (queued === 0 || this.#inFlight >= this.#inFlightMax) return undefined;
@@ -95,13 +99,13 @@ export class RequestBatch<T> {
     return this.#takeSome();
   }
 
-  /** A batch is no longer under way, however it ended. */
+  /** Marks one batch as complete, whatever its outcome. */
   answered(): void {
-    assert(this.#inFlight > 0, 'a batch is answered once');
+    assert(this.#inFlight > 0, 'answered() was called with no batch in flight');
     this.#inFlight -= 1;
   }
 
-  /** Everything that waits, to be refused by the caller. */
+  /** Removes and returns all queued items, so that the caller can reject them. */
   clear(): readonly T[] {
     return this.#takeAll();
   }
@@ -131,7 +135,7 @@ export class RequestBatch<T> {
     const batch = this.#queue.slice(this.#from, to);
     this.#from = to;
     this.#bytes -= bytes;
-    // What has left is cut off now and then, so that a long queue is not copied for each batch.
+    // Compact only when half the array is consumed, so that a long queue is not copied for every batch.
     if (this.#from * 2 >= this.#queue.length) this.#cut();
     return batch;
   }

@@ -1,26 +1,26 @@
 /**
- * Sends requests without waiting for the answers of those before, up to a window (Joshi, "Patterns of Distributed Systems", 2023, Request
- * Pipeline): the line is used while answers travel. The window is what protects the receiver; past it requests wait here, in order, in
- * a bounded queue. Answers may come in any order and are told apart by the id that each request leaves with.
+ * Sends requests without waiting for earlier responses, up to a window (Joshi, "Patterns of Distributed Systems", 2023,
+ * Request Pipeline). The window protects the receiver, and excess requests wait in a bounded FIFO queue. Responses may
+ * arrive in any order and are matched by id.
  *
- * An id is a slot, reused soon, and a generation: finding the request of an answer is an access to an array, and an answer that comes after its
- * request was given up does not hit the next one in that slot.
+ * An id combines a reusable slot and a generation. Lookup is an array access, and a late response cannot match the
+ * slot's next request.
  *
  * Pure: no socket, no clock. O(1).
  */
 import { assert } from '../base/index.ts';
 
 export interface RequestPipelineOptions {
-  /** Requests under way at once. Default 256, at most 65,536. */
+  /** Maximum requests in flight, at most 65,536. Default 256. */
   readonly windowMax?: number;
-  /** Their bytes, but for one request that is larger by itself. Default 1 MiB. */
+  /** Maximum bytes in flight. A larger request is sent alone. Default 1 MiB. */
   readonly windowBytesMax?: number;
-  /** Requests that wait for the window. Default 10,000. */
+  /** Maximum number of queued requests. Default 10,000. */
   readonly queuedMax?: number;
 }
 
 export interface Outgoing<T> {
-  /** In [0, 2^31). Comes back with the answer. */
+  /** The correlation id, in [0, 2^31). The response must echo it. */
   readonly id: number;
   readonly request: T;
 }
@@ -39,7 +39,7 @@ export class RequestPipeline<T> {
   readonly #slots: (T | undefined)[] = [];
   readonly #ids: number[] = [];
   readonly #sizes: number[] = [];
-  /** Orders those under way by when they left. */
+  /** The send sequence number of each slot's request. */
   readonly #leftAs: number[] = [];
   readonly #free: number[] = [];
   #left = 0;
@@ -70,17 +70,17 @@ export class RequestPipeline<T> {
     return this.#queue.length - this.#from;
   }
 
-  /** False when the queue is full: the request was not taken. */
+  /** Queues a request. Returns false if the queue is full. */
   add(request: T, sizeBytes: number): boolean {
     assert(sizeBytes >= 0 && sizeBytes < Infinity, `sizeBytes must be >= 0, not ${sizeBytes}`);
-    assert(request !== undefined, 'a request must not be undefined: that is what stands for none');
+    assert(request !== undefined, 'a request must not be undefined');
     if (this.queued >= this.#queuedMax) return false;
     this.#queue.push(request);
     this.#queueSizes.push(sizeBytes);
     return true;
   }
 
-  /** The next request to send, while the window has room. Call until undefined. */
+  /** Returns the next request to send if the window allows it. Call it until it returns undefined. */
   next(): Outgoing<T> | undefined {
     if (this.queued === 0 || this.#inFlight >= this.#windowMax) return undefined;
     const sizeBytes = this.#queueSizes[this.#from]!;
@@ -91,7 +91,10 @@ export class RequestPipeline<T> {
     return { id: this.#enter(request, sizeBytes), request };
   }
 
-  /** The request that the answer with `id` is for; undefined when there is none (any more). Makes room in the window. */
+  /**
+   * Completes and returns the request with this id, freeing its place in the window. Returns undefined for an unknown
+   * or stale id.
+   */
   answered(id: number): T | undefined {
     const slot = id & (SLOTS_MAX - 1);
     const request = this.#slots[slot];
@@ -104,8 +107,8 @@ export class RequestPipeline<T> {
   }
 
   /**
-   * The line is down. `sent` have left, so whether they took effect is not known; `unsent` have not. Both in order. Ids given so far
-   * stay void.
+   * Clears the pipeline after a connection failure. `sent` requests have an unknown outcome, and `unsent` requests had
+   * no effect. Both lists are in order. All earlier ids become invalid.
    */
   reset(): { readonly sent: readonly T[]; readonly unsent: readonly T[] } {
     const slots = [...this.#slots.keys()].filter((slot) => this.#slots[slot] !== undefined);

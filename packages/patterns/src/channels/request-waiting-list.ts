@@ -1,15 +1,15 @@
 /**
- * Requests that cannot be answered before others have answered (Joshi, "Patterns of Distributed Systems", 2023, Request Waiting List): each
- * waits for a condition over answers, a quorum as a rule, and ends exactly once: met, impossible, or timed out.
+ * Tracks requests that wait for responses from several nodes (Joshi, "Patterns of Distributed Systems", 2023, Request
+ * Waiting List). Each has a condition, usually a quorum, and completes exactly once.
  *
- *     add -> waiting -- answers, until the condition is met ------> 'met'
- *                    -- answers, after which it cannot be any more -> 'impossible'
- *                    -- timeoutMs -----------------------------> 'timed-out'
+ *     add -> waiting -- responses meet the condition -----------> 'met'
+ *                    -- the condition can no longer be met -----> 'impossible'
+ *                    -- timeoutMs ------------------------------> 'timed-out'
  *
- * What was asked of a node that is lost is answered by `lost`, for all requests. Answers that come after the end are ignored: an id must not be
- * used again while they may.
+ * `lost` records a failure from one node for all requests. Responses after completion are ignored, so do not reuse an
+ * id while they can still arrive.
  *
- * Pure: no clock, no timers. O(1) for each answer, O(log n) to come and to go.
+ * Pure: no clock, no timers. O(1) per response, and O(log n) to add or complete a request.
  */
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
@@ -17,21 +17,21 @@ import { DeadlineHeap, type Due } from '../leases/deadline-heap.ts';
 import type { WaitCondition } from './wait-condition.ts';
 
 export interface RequestWaitingListOptions {
-  /** Requests that wait at once. Default 100,000. */
+  /** Maximum number of waiting requests. Default 100,000. */
   readonly waitingMax?: number;
 }
 
 export interface Answer<N, V> {
   readonly from: N;
   readonly isGood: boolean;
-  /** Undefined of a node that was lost. */
+  /** Undefined if the node was lost. */
   readonly value: V | undefined;
 }
 
 export interface WaitEnd<K, N, V> {
   readonly kind: 'met' | 'impossible' | 'timed-out';
   readonly id: K;
-  /** Those that came until then, in order. */
+  /** The responses received so far, in arrival order. */
   readonly answers: readonly Answer<N, V>[];
 }
 
@@ -41,7 +41,7 @@ interface Waiting<K, N, V> extends Due {
   readonly answers: Answer<N, V>[];
 }
 
-/** `K`: id of a request; `N`: of a node; `V`: what nodes answer. */
+/** `K` is the request id type, `N` the node id type, and `V` the response type. */
 export class RequestWaitingList<K, N, V> {
   readonly #waitingMax: number;
   readonly #waiting = new Map<K, Waiting<K, N, V>>();
@@ -56,13 +56,16 @@ export class RequestWaitingList<K, N, V> {
     return this.#waiting.size;
   }
 
-  /** When `tick` is next worth calling; undefined when nothing waits. */
+  /** When to call `tick` next, or undefined if no request is waiting. */
   get deadline(): Instant | undefined {
     const { earliest } = this.#heap;
     return earliest === undefined ? undefined : Instant.of(earliest.dueAt);
   }
 
-  /** False when as many wait as may. `id` must not be waiting. The condition is this request's alone. */
+  /**
+   * Adds a request, or returns false if the list is full. `id` must not be in the list, and `condition` must not be
+   * shared.
+   */
   add(id: K, condition: WaitCondition<N>, timeoutMs: number, now: Instant): boolean {
     assert(!this.#waiting.has(id), `request ${String(id)} waits already; ids are used once`);
     assert(timeoutMs > 0, `timeoutMs must be > 0, not ${timeoutMs}`);
@@ -74,18 +77,18 @@ export class RequestWaitingList<K, N, V> {
     return true;
   }
 
-  /** A node has answered request `id`, well or not. */
+  /** Records a node's successful or failed response to request `id`. */
   answer(id: K, from: N, isGood: boolean, value: V, out: WaitEnd<K, N, V>[]): void {
     const waiting = this.#waiting.get(id);
     if (waiting !== undefined) this.#answered(waiting, from, isGood, value, out);
   }
 
-  /** A node will answer nothing more: for all that wait, that is a bad answer. O(n). */
+  /** Records a failed response from this node for every waiting request. O(n). */
   lost(from: N, out: WaitEnd<K, N, V>[]): void {
     for (const waiting of this.#waiting.values()) this.#answered(waiting, from, false, undefined, out);
   }
 
-  /** Ends what has waited too long. */
+  /** Completes the requests that have timed out. */
   tick(now: Instant, out: WaitEnd<K, N, V>[]): void {
     for (let due = this.#heap.earliest; due !== undefined && due.dueAt <= now; due = this.#heap.earliest) {
       this.#heap.take();
@@ -94,7 +97,7 @@ export class RequestWaitingList<K, N, V> {
     }
   }
 
-  /** The one who asked is gone: the request ends without a word. False when it does not wait. */
+  /** Removes a request without reporting a result. Returns false if it was not waiting. */
   cancel(id: K): boolean {
     const waiting = this.#waiting.get(id);
     if (waiting === undefined) return false;
@@ -103,7 +106,7 @@ export class RequestWaitingList<K, N, V> {
   }
 
   #answered(waiting: Waiting<K, N, V>, from: N, isGood: boolean, value: V | undefined, out: WaitEnd<K, N, V>[]): void {
-    // A node that said something already says nothing new: least of all by being lost.
+    // Only a node's first response counts, even if the node is later lost.
     for (const answer of waiting.answers) if (answer.from === from) return;
     waiting.answers.push({ from, isGood, value });
     const verdict = waiting.condition.answered(from, isGood);

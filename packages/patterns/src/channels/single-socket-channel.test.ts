@@ -92,7 +92,7 @@ describe('a single-socket channel', () => {
     expect(answering.unanswered).toBe(3);
     answering.answer(a!, bytes('1'));
     expect(answersOf(asking, answering.flush())).toEqual(['a=1', 'b=2', 'c=3']);
-    expect(() => answering.answer(a!, bytes('1'))).toThrow('answered once');
+    expect(() => answering.answer(a!, bytes('1'))).toThrow('answered only once');
   });
 
   test('as-ready lets a fast answer pass a slow one, and ids still tell them apart', () => {
@@ -156,7 +156,7 @@ test('an answer that the other side would refuse is refused here, and costs no o
   const answering = new AnsweringChannel({ payloadMaxBytes: 4 });
   asking.ask('a', bytes('hi'));
   const [request] = requestsOf(answering, asking.flush());
-  expect(() => answering.answer(request!, bytes('too long'))).toThrow('an answer of 8 bytes, at most 4 may be');
+  expect(() => answering.answer(request!, bytes('too long'))).toThrow('a response of 8 bytes exceeds the limit of 4');
   answering.answer(request!, bytes('fits'));
   expect(answersOf(asking, answering.flush())).toEqual(['a=fits']);
   expect(() => new FrameReader(Number.NaN)).toThrow(/payloadMaxBytes must be >= 0, not NaN/);

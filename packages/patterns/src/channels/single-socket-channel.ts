@@ -1,31 +1,32 @@
 /**
- * All requests to a peer over one connection (Joshi, "Patterns of Distributed Systems", 2023, Single-Socket Channel): one connection keeps the
- * order in which they were sent, which two do not. Ids tell the answers apart; the requests of one turn leave in one write, which is
- * worth 47 times the throughput of one at a time, and shortens latency, too.
+ * Sends all requests to a peer over one connection, which preserves their order (Joshi, "Patterns of Distributed
+ * Systems", 2023, Single-Socket Channel). Responses are matched by id. Pipelining and one write per event-loop turn
+ * gave 47 times the throughput of one request at a time.
  *
- *     asking end                                        answering end
+ *     client                                            server
  *     ask -> pipeline -> flush ===== requests =====> receive -> 'request'
- *     'answered' <- receive <======= answers ======= flush <- answer
+ *     'answered' <- receive <====== responses ====== flush <- answer
  *
- * When the connection breaks, what was sent may have been carried out, what was not has not: `lost` says which. A new connection is a new
- * channel; whoever asks again numbers its requests itself (see `transactions`, idempotent receiver).
+ * When the connection breaks, `lost` reports whether each request had been sent and may have taken effect. A new
+ * connection needs a new channel. To retry safely, add your own request ids (see the idempotent receiver in
+ * `transactions`).
  *
- * Pure: bytes in, bytes out, no socket, no clock. O(bytes).
+ * Pure: no socket, no clock. O(bytes).
  */
 import { assert } from '../base/index.ts';
 import { FRAME_HEADER_BYTES, FrameError, FrameReader, FrameWriter } from './frames.ts';
 import { RequestPipeline, type RequestPipelineOptions } from './request-pipeline.ts';
 
 export interface AskingChannelOptions extends RequestPipelineOptions {
-  /** Longest payload of a request and of an answer. Default 16 MiB. */
+  /** Maximum payload size of a request or response. Default 16 MiB. */
   readonly payloadMaxBytes?: number;
 }
 
 export type AskingEffect<T> =
   | { readonly kind: 'answered'; readonly tag: T; readonly payload: Uint8Array }
-  /** `unknown`: it had been sent. */
+  /** The connection closed. The outcome is `unknown` if the request had been sent. */
   | { readonly kind: 'lost'; readonly tag: T; readonly outcome: 'unknown' | 'not-applied' }
-  /** The peer sent what is no answer. Close the connection; everything is lost. */
+  /** The peer violated the protocol. Close the connection; all pending requests are lost. */
   | { readonly kind: 'broken'; readonly why: string };
 
 const PAYLOAD_MAX_BYTES: number = 16 << 20;
@@ -35,7 +36,7 @@ interface Asked<T> {
   readonly payload: Uint8Array;
 }
 
-/** `T`: by what the caller knows its requests again. */
+/** The client side of the channel. `T` is a tag by which the caller identifies its requests. */
 export class AskingChannel<T> {
   readonly #pipeline: RequestPipeline<Asked<T>>;
   readonly #writer = new FrameWriter();
@@ -57,29 +58,35 @@ export class AskingChannel<T> {
     return this.#pipeline.queued;
   }
 
-  /** False when too many wait already, or the channel is closed: not taken. The payload must not be changed before it is flushed. */
+  /**
+   * Queues a request. Returns false if the queue is full or the channel is closed. Do not modify the payload until it
+   * is flushed.
+   */
   ask(tag: T, payload: Uint8Array): boolean {
     assert(
       payload.length <= this.#payloadMax,
-      `a request of ${payload.length} bytes, at most ${this.#payloadMax} may be`,
+      `a request of ${payload.length} bytes exceeds the limit of ${this.#payloadMax}`,
     );
     return !this.#isClosed && this.#pipeline.add({ tag, payload }, payload.length + FRAME_HEADER_BYTES);
   }
 
-  /** What is to be written now: all requests that the window has room for. Call once a turn, and after `receive`. */
+  /**
+   * Returns the bytes to write, with all requests that fit the window. Call it once per event-loop turn and after
+   * `receive`.
+   */
   flush(): Uint8Array | undefined {
     for (let next = this.#pipeline.next(); next !== undefined; next = this.#pipeline.next())
       this.#writer.add(next.id, next.request.payload);
     return this.#writer.take();
   }
 
-  /** Bytes from the peer. Payloads are views of `chunk`. */
+  /** Processes bytes from the peer. Payloads are views into `chunk`. */
   receive(chunk: Uint8Array, out: AskingEffect<T>[]): void {
     if (this.#isClosed) return;
     try {
       this.#reader.read(chunk, (id, payload) => {
         const asked = this.#pipeline.answered(id);
-        if (asked === undefined) throw new FrameError(`an answer with id ${id}, to which there is no request`);
+        if (asked === undefined) throw new FrameError(`received a response with id ${id}, which matches no request`);
         out.push({ kind: 'answered', tag: asked.tag, payload });
       });
     } catch (error) {
@@ -89,7 +96,7 @@ export class AskingChannel<T> {
     }
   }
 
-  /** The connection is gone. Every request that was taken has ended then, one way or the other. Idempotent. */
+  /** Reports that the connection has closed, and fails all pending requests. Idempotent. */
   closed(out: AskingEffect<T>[]): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -100,22 +107,22 @@ export class AskingChannel<T> {
 }
 
 export interface AnsweringChannelOptions {
-  /** Longest payload of a request and of an answer. Default 16 MiB. */
+  /** Maximum payload size of a request or response. Default 16 MiB. */
   readonly payloadMaxBytes?: number;
-  /** `as-asked`: an answer that is ready waits for those before it. `as-ready`: it leaves. Default `as-asked`. */
+  /** `as-asked` sends responses in request order. `as-ready` sends each immediately. Default `as-asked`. */
   readonly order?: 'as-asked' | 'as-ready';
-  /** Unanswered requests past which the peer is to be paused. Default 1,024. */
+  /** Number of pending requests at which `isCongested` becomes true. Default 1,024. */
   readonly unansweredMax?: number;
 }
 
 export type AnsweringEffect =
-  /** `request` goes back with the answer. */
+  /** Pass `request` to `answer` together with the response. */
   | { readonly kind: 'request'; readonly request: UnansweredRequest; readonly payload: Uint8Array }
   | { readonly kind: 'broken'; readonly why: string };
 
 export interface UnansweredRequest {
   readonly id: number;
-  /** Its place in the order of arrival, from 0. */
+  /** The request's arrival index, from 0. */
   readonly place: number;
 }
 
@@ -125,11 +132,11 @@ export class AnsweringChannel {
   readonly #payloadMax: number;
   readonly #inOrder: boolean;
   readonly #unansweredMax: number;
-  /** Answers that are ready and wait for those before them, by place. */
+  /** Responses that are waiting for earlier ones, by arrival index. */
   readonly #ready = new Map<number, { readonly id: number; readonly payload: Uint8Array }>();
   #arrived = 0;
   #answered = 0;
-  /** The place of the next answer to leave. */
+  /** The arrival index of the next response to send. */
   #next = 0;
   #isBroken = false;
 
@@ -141,12 +148,12 @@ export class AnsweringChannel {
     assert(this.#unansweredMax >= 1, `unansweredMax must be >= 1, not ${options.unansweredMax}`);
   }
 
-  /** Requests whose answers have not left. */
+  /** Number of requests whose responses have not been queued for sending. */
   get unanswered(): number {
     return this.#arrived - (this.#inOrder ? this.#next : this.#answered);
   }
 
-  /** Whether the connection is to be paused until fewer are unanswered. What has arrived is taken all the same. */
+  /** Whether the caller should pause reading from the connection. Data passed to `receive` is still processed. */
   get isCongested(): boolean {
     return this.unanswered >= this.#unansweredMax;
   }
@@ -165,19 +172,22 @@ export class AnsweringChannel {
     }
   }
 
-  /** Each request is answered once, in any order. Throws for a payload that is too long: the peer would close the connection, and all would be lost. */
+  /**
+   * Responds to a request. Call it once per request, in any order. Throws if the payload is too large, because the peer
+   * would close the connection.
+   */
   answer({ id, place }: UnansweredRequest, payload: Uint8Array): void {
     assert(
       payload.length <= this.#payloadMax,
-      `an answer of ${payload.length} bytes, at most ${this.#payloadMax} may be`,
+      `a response of ${payload.length} bytes exceeds the limit of ${this.#payloadMax}`,
     );
     this.#answered += 1;
-    assert(this.#answered <= this.#arrived, 'a request is answered once');
+    assert(this.#answered <= this.#arrived, 'a request can be answered only once');
     if (!this.#inOrder) {
       this.#writer.add(id, payload);
       return;
     }
-    assert(place >= this.#next && !this.#ready.has(place), `the request at place ${place} has its answer already`);
+    assert(place >= this.#next && !this.#ready.has(place), `request number ${place} has already been answered`);
     if (place !== this.#next) {
       this.#ready.set(place, { id, payload });
       return;
@@ -191,7 +201,7 @@ export class AnsweringChannel {
     }
   }
 
-  /** What is to be written now. Call once a turn. */
+  /** Returns the bytes to write. Call it once per event-loop turn. */
   flush(): Uint8Array | undefined {
     return this.#writer.take();
   }

@@ -1,24 +1,24 @@
 /**
- * One consumer changes the state, and nobody else (Joshi, "Patterns of Distributed Systems", 2023, Singular Update Queue): updates from
- * everywhere are queued and applied in order, so an `await` inside of one never meets another half-way. All that is queued while a batch is
- * applied is the next batch: one disk write, one round of replication for all of them, and no timer.
+ * Serialises state updates through a single consumer (Joshi, "Patterns of Distributed Systems", 2023, Singular Update
+ * Queue), so that updates never interleave at an `await`. Updates queued during one batch form the next, and can share
+ * a disk write or replication round without a timer.
  *
- * The queue is bounded, and says so in both ways: `submit` refuses past `queuedMax`, and `room` is for producers that would rather wait.
+ * The queue is bounded. `submit` rejects beyond `queuedMax`, and producers can await `room` for back-pressure.
  */
 import { assert, Instant } from '../base/index.ts';
 import { type Turn, turnOf } from '../resilience/turn.ts';
 import { RequestBatch } from './request-batch.ts';
 
 export interface SingularUpdateQueueOptions {
-  /** Updates that wait. Default 10,000. */
+  /** Maximum number of queued updates. Default 10,000. */
   readonly queuedMax?: number;
-  /** Updates in one batch. Default 1,000. */
+  /** Maximum updates per batch. Default 1,000. */
   readonly batchMax?: number;
-  /** Once full, `room` waits until so few are queued. Default half of `queuedMax`. */
+  /** After the queue fills, `room` resolves when it falls to this size. Default: half of `queuedMax`. */
   readonly roomAt?: number;
 }
 
-/** The update was not taken, and has no effect. */
+/** The queue was full, so the update was not applied. */
 export class QueueFullError extends Error {
   override readonly name = 'QueueFullError';
   readonly code = 'queue-full';
@@ -35,9 +35,11 @@ export class QueueClosedError extends Error {
 }
 
 /**
- * Applies a batch, in order: one result for each update, at its index. When it rejects, all updates of the batch are rejected with that, and the next
- * batch is tried: whoever cannot go on after an error closes the queue. What a program keeps for each request (`AsyncLocalStorage`) is that of whoever
- * submitted the first update of the batch; with `batchMax` 1 each update has its own.
+ * Applies a batch in order and returns one result per update. If it rejects, every update in the batch rejects with
+ * that error and the next batch still runs; close the queue if the error is fatal.
+ *
+ * It runs in the async context (`AsyncLocalStorage`) of the batch's first submitter. Set `batchMax` to 1 to give each
+ * update its own context.
  */
 export type ApplyUpdates<U, R> = (updates: readonly U[]) => PromiseLike<readonly R[]> | readonly R[];
 
@@ -47,7 +49,7 @@ interface Update<U, R> {
   readonly reject: (error: unknown) => void;
 }
 
-/** No batch waits for a time here. */
+/** Batches never linger here, so `RequestBatch` needs no real time. */
 const ANY_TIME: Instant = Instant.of(0);
 
 export class SingularUpdateQueue<U, R> {
@@ -56,7 +58,7 @@ export class SingularUpdateQueue<U, R> {
   readonly #queuedMax: number;
   readonly #batchMax: number;
   readonly #roomAt: number;
-  /** One for each batch that is to come, asked for by its first update. */
+  /** For each pending batch, a callback that starts it in the async context of its first submitter. */
   readonly #turns: Turn<void>[] = [];
   #waiters: (() => void)[] = [];
   #idleWaiters: (() => void)[] = [];
@@ -80,30 +82,35 @@ export class SingularUpdateQueue<U, R> {
     });
   }
 
-  /** Updates that wait; those being applied are not among them. */
+  /** Number of queued updates, excluding the batch being applied. */
   get queued(): number {
     return this.#batch.queued;
   }
 
-  /** Resolves with the result of this update. Rejects with `QueueFullError`, `QueueClosedError`, or what applying its batch rejected with. */
+  /**
+   * Queues an update and resolves with its result. Rejects with `QueueFullError`, `QueueClosedError`, or the error of
+   * its batch.
+   */
   submit(update: U): Promise<R> {
     return new Promise<R>((resolve, reject) => {
-      if (this.#isClosed) return reject(new QueueClosedError('the queue is closed: submit to the one that follows it'));
-      // Batches leave full, or empty the queue: so this tells who will be the first of one.
+      if (this.#isClosed) return reject(new QueueClosedError('the queue is closed and accepts no more updates'));
+      // Each batch is either full or empties the queue, so the queue length tells whether this update starts one.
       const isFirst = this.#batch.queued % this.#batchMax === 0;
       if (!this.#batch.add({ update, resolve, reject }, 0, ANY_TIME))
-        return reject(new QueueFullError(`${this.#queuedMax} updates wait already: await room() before submitting`));
+        return reject(
+          new QueueFullError(`the queue is full with ${this.#queuedMax} updates: await room() before submitting`),
+        );
       if (isFirst) this.#turns.push(turnOf(this.#next));
       if (this.#isRunning) return;
       this.#isRunning = true;
-      // Soon, when whoever submits has submitted all, so that these are one batch.
+      // This starts in a microtask, so that updates submitted synchronously share a batch.
       this.#goOn();
     });
   }
 
   /**
-   * Resolves at once while the queue is not full, else when it has become short enough, or is closed. Producers that woke together may fill it
-   * at once: `submit` still refuses.
+   * Resolves immediately if the queue is not full, otherwise when it falls to `roomAt` or closes. `submit` can still
+   * reject if several producers wake together.
    */
   room(): Promise<void> {
     if (this.#isClosed || this.#batch.queued < this.#queuedMax) return Promise.resolve();
@@ -116,12 +123,12 @@ export class SingularUpdateQueue<U, R> {
     return new Promise((resolve) => this.#idleWaiters.push(resolve));
   }
 
-  /** Rejects what waits, lets the batch that is being applied end. Idempotent. */
+  /** Rejects the queued updates and lets the current batch finish. Idempotent. */
   close(): void {
     this.#isClosed = true;
     this.#turns.length = 0;
     for (const { reject } of this.#batch.clear())
-      reject(new QueueClosedError('the queue was closed before this update'));
+      reject(new QueueClosedError('the queue was closed before this update was applied'));
     this.#wake();
   }
 
@@ -138,7 +145,7 @@ export class SingularUpdateQueue<U, R> {
 
   async #applyNext(): Promise<void> {
     const batch = this.#batch.take(ANY_TIME);
-    // Undefined when the queue was closed since.
+    // Undefined if the queue has been closed meanwhile.
     if (batch !== undefined) {
       this.#wake();
       try {

@@ -2,15 +2,15 @@ import { assert } from '../base/index.ts';
 
 export type Verdict = 'pending' | 'met' | 'impossible';
 
-/** When a request has been answered enough. One object for each request. */
+/** Decides when a request has enough responses. It is stateful, so create one per request. */
 export interface WaitCondition<N> {
-  /** `from` has answered, well or not; each node counts once. */
+  /** Records a successful or failed response. Each node counts once. */
   answered(from: N, isGood: boolean): Verdict;
 }
 
 /**
- * `needed` of `nodes` must answer well: a majority, R of N, W of N, one, all. Impossible as soon as too many have failed to. Answers of others, and
- * second ones, are ignored. O(1) per answer.
+ * Requires successful responses from `needed` of `nodes`. It becomes impossible as soon as too many have failed.
+ * Duplicates and responses from other nodes are ignored. O(1) per response.
  */
 export class QuorumOf<N> implements WaitCondition<N> {
   readonly #missing: Set<N>;
@@ -38,7 +38,7 @@ export class QuorumOf<N> implements WaitCondition<N> {
   }
 }
 
-/** All conditions must be met: both majorities of a joint configuration, a quorum in each of several zones. */
+/** Requires all conditions to be met, such as both majorities of a joint configuration or a quorum in each zone. */
 export class AllOf<N> implements WaitCondition<N> {
   readonly #conditions: readonly WaitCondition<N>[];
   readonly #met: boolean[];

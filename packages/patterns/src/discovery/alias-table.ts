@@ -1,19 +1,23 @@
 /**
- * Draws from weights in constant time: n columns of equal height, each shared by at most two items, so that a column and a height decide (Walker, "An
- * Efficient Method for Generating Discrete Random Variables with General Distributions", ACM TOMS 1977; built in O(n) as by Vose, IEEE TSE 1991).
+ * Weighted random sampling in O(1) by the alias method. The weights are packed into n equal columns, each shared by at
+ * most two items. See Walker, "An Efficient Method for Generating Discrete Random Variables with General
+ * Distributions", ACM TOMS 1977. The O(n) construction follows Vose, IEEE TSE 1991.
  */
 import { assert } from '../base/index.ts';
 
 export class AliasTable {
-  /** The part of the column that is its own item's; the rest is the alias's. */
+  /** The fraction of each column that belongs to its own item. The rest belongs to its alias. */
   #shares: Float64Array = new Float64Array(0);
   #aliases: Int32Array = new Int32Array(0);
   #work: Int32Array = new Int32Array(0);
   #size = 0;
 
-  /** Takes the weights of the items 0 to `size − 1`, all greater than 0. O(size); allocates only when there are more than ever. */
+  /**
+   * Builds the table for items 0 to `size − 1`. All weights must be positive. O(size); allocates only when the table
+   * grows.
+   */
   build(size: number, weightOf: (item: number) => number): void {
-    assert(size > 0, 'there must be something to draw from');
+    assert(size > 0, 'an alias table needs at least one item');
     this.#reserve(size);
     const shares = this.#shares;
     let total = 0;
@@ -21,7 +25,7 @@ export class AliasTable {
       shares[item] = weightOf(item);
       total += shares[item]!;
     }
-    // Columns that are too low from the front of the work list, those that are too high from its end.
+    // Underfull columns are stacked at the front of the work list, and overfull columns at the back.
     const work = this.#work;
     let low = 0;
     let high = size;
@@ -41,13 +45,16 @@ export class AliasTable {
         work[low++] = rich;
       }
     }
-    // What is left is 1 but for rounding.
+    // The remaining columns are exactly full, apart from rounding error.
     while (low > 0) shares[work[--low]!] = 1;
     for (; high < size; high++) shares[work[high]!] = 1;
     this.#size = size;
   }
 
-  /** An item, with a probability proportional to its weight. `uniform` from [0, 1) decides both: column and height. O(1). */
+  /**
+   * Returns an item with probability proportional to its weight. `uniform`, in [0, 1), selects both the column and the
+   * height within it. O(1).
+   */
   draw(uniform: number): number {
     const scaled = uniform * this.#size;
     const column = Math.floor(scaled);

@@ -1,6 +1,6 @@
 /**
- * The slots that may be picked at present, without gaps, so that one can be drawn by its place. Adding, removing and finding are O(1); removing
- * moves the last one into the gap, so the order means nothing.
+ * A dense set of the slots that can currently be picked, indexable for random selection. Add, remove and lookup are
+ * O(1). Removal moves the last element into the gap, so the order is arbitrary.
  */
 import { assert } from '../base/index.ts';
 
@@ -13,7 +13,7 @@ export class Candidates {
   #version = 0;
   #slotsEnd = 0;
 
-  /** Slots are the integers from 0 to below `slotsMax`. 8 bytes each. */
+  /** Slots are integers in [0, slotsMax). Uses 8 bytes per slot. */
   constructor(slotsMax: number) {
     this.#slots = new Int32Array(slotsMax);
     this.#places = new Int32Array(slotsMax).fill(ABSENT);
@@ -23,22 +23,22 @@ export class Candidates {
     return this.#size;
   }
 
-  /** Grows with every change, also of a weight; who derives something from the list compares it. */
+  /** Increases on every change, including a weight change. Use it to invalidate derived data. */
   get version(): number {
     return this.#version;
   }
 
-  /** Above all slots that have ever been candidates. */
+  /** One more than the highest slot that has ever been a candidate. */
   get slotsEnd(): number {
     return this.#slotsEnd;
   }
 
-  /** `place` from 0 to below `size`. */
+  /** Returns the slot at an index in [0, size). */
   at(place: number): number {
     return this.#slots[place]!;
   }
 
-  /** Negative when it is no candidate. */
+  /** Returns the slot's index, or -1 if it is not a candidate. */
   placeOf(slot: number): number {
     return this.#places[slot]!;
   }
@@ -47,9 +47,9 @@ export class Candidates {
     return this.#places[slot]! !== ABSENT;
   }
 
-  /** For the owner alone, as all that follows. */
+  /** Adds a slot. Only the owning `Endpoints` may call `add` and `remove`. */
   add(slot: number): void {
-    assert(!this.has(slot), 'a slot is a candidate once');
+    assert(!this.has(slot), 'the slot is already a candidate');
     this.#places[slot] = this.#size;
     this.#slots[this.#size] = slot;
     this.#size += 1;

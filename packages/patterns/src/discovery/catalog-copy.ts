@@ -1,11 +1,11 @@
 /**
- * A copy of somebody else's catalog, kept up to date by a watch, and how old it is. It answers when the registry cannot be reached, with what it knew
- * last, and says so.
+ * A local cache of a registry's catalog, kept current by a watch. If the registry is unreachable, it serves the last
+ * known state and marks it as stale.
  *
- *     empty --load--> following --hears that its revision is forgotten--> needs a snapshot --load--> following
+ *     empty --load--> following --its revision is compacted--> needs a snapshot --load--> following
  *
- * Its age is the time since the registry was last heard of: ask a watcher for progress now and then, or an idle registry makes the copy look old. A
- * kernel: no clock.
+ * Its age is the time since the last message from the registry. Request progress notifications periodically, or an idle
+ * registry makes the cache look stale. Pure: no clock.
  */
 
 import { assert, type Instant } from '../base/index.ts';
@@ -14,9 +14,9 @@ import type { WatchNotice } from '../leases/watcher.ts';
 import type { Instance } from './instance.ts';
 import { type InstanceChange, ServiceCatalog, type ServiceCatalogOptions } from './service-catalog.ts';
 
-/** How much what is answered can be relied on. */
+/** How current a catalog is. */
 export interface Freshness {
-  /** Since when the answer may be wrong; infinite when nothing was ever known. */
+  /** Time since the data was last known to be current. Infinite if it was never loaded. */
   readonly ageMs: number;
   readonly isStale: boolean;
 }
@@ -24,7 +24,7 @@ export interface Freshness {
 export const FRESH: Freshness = { ageMs: 0, isStale: false };
 
 export interface CatalogCopyOptions extends ServiceCatalogOptions {
-  /** Older than this is stale. Default 10,000: some heartbeats of the watch. */
+  /** Age above which the cache is stale. Should span several watch heartbeats. Default 10,000. */
   readonly staleAfterMs?: number;
 }
 
@@ -40,12 +40,12 @@ export class CatalogCopy {
     assert(this.#staleAfterMs >= 0, `staleAfterMs must be >= 0, not ${this.#staleAfterMs}`);
   }
 
-  /** The next thing to do is to ask for a snapshot, and to `load` it. */
+  /** Whether the caller must fetch a snapshot and `load` it. */
   get needsSnapshot(): boolean {
     return this.#needsSnapshot;
   }
 
-  /** From which revision to watch. */
+  /** The revision from which to resume the watch. */
   get resumeFrom(): number {
     return this.catalog.revision + 1;
   }
@@ -57,7 +57,9 @@ export class CatalogCopy {
     this.#heardAt = now;
   }
 
-  /** What a watcher of all services says. Changes that are known already are passed over, as when two watches overlap. */
+  /**
+   * Applies a notification from a watch on all services. Duplicate changes, as from overlapping watches, are skipped.
+   */
   hear(notice: WatchNotice<InstanceChange>, now: Instant): void {
     expectTime(now);
     if (notice.kind === 'canceled') {
@@ -68,7 +70,7 @@ export class CatalogCopy {
     if (notice.kind === 'events')
       for (const change of notice.events) if (change.revision > this.catalog.revision) this.catalog.apply(change);
     this.catalog.trim();
-    // The answer to a watch says that the registry is there, but not that the copy is up to date.
+    // A `created` notice shows that the cache is current only if it carries no newer revision.
     if (notice.kind !== 'created' || notice.revision <= this.catalog.revision) this.#heardAt = now;
   }
 

@@ -1,10 +1,13 @@
 /**
- * From a question and a catalog to a reply. Two ways of saying no (RFC 2308, sections 2.1 and 2.2): NXDOMAIN, there is no such name nor any below it
- * (RFC 8020); and NODATA, there is, but nothing to answer. A service whose instances are all ill exists: NODATA, or askers would take what they
- * know of its ports and instances for gone as well. Both carry SOA, which says for how long they may be remembered.
+ * Answers DNS queries from a service catalog.
  *
- * Answers from a copy that has not heard of the registry are marked, and live for a short while instead of not at all (RFC 8767). Pure but for the random
- * function; O(instances of the service · log).
+ * There are two negative responses (RFC 2308, sections 2.1 and 2.2). NXDOMAIN means that neither the name nor any name
+ * below it exists (RFC 8020). NODATA means that the name exists but has no matching records. A service with no healthy
+ * instances returns NODATA, so that resolvers keep the names below it. Both include an SOA record with the negative
+ * TTL.
+ *
+ * Responses from a stale catalog are marked and get a short, non-zero TTL (RFC 8767). Pure except for `random`. O(n log
+ * n) in the service's instances.
  */
 import type { RandomNumber } from '../base/index.ts';
 import type { Freshness } from './catalog-copy.ts';
@@ -15,7 +18,7 @@ import { type DnsTransport, fitReply } from './dns-size.ts';
 import { type DnsZone, soaOf } from './dns-zone.ts';
 import type { ServiceCatalog } from './service-catalog.ts';
 
-/** What is known, and how well. */
+/** A catalog and its freshness. */
 export interface DnsView {
   readonly catalog: ServiceCatalog;
   readonly freshness: Freshness;
@@ -25,7 +28,7 @@ const STALE_ANSWER: ExtendedDnsError = { code: 3, text: 'stale answer' };
 const STALE_NXDOMAIN: ExtendedDnsError = { code: 19, text: 'stale NXDOMAIN answer' };
 const NO_AUTHORITY: ExtendedDnsError = { code: 22, text: 'no reachable authority' };
 
-/** The reply to a question, as much as fits into one message. */
+/** Returns the response to a query, truncated to fit one message. */
 export function answerDns(
   question: DnsQuestion,
   view: DnsView,
@@ -53,13 +56,13 @@ function replyTo(
   const name = question.name.endsWith('.') ? question.name.slice(0, -1) : question.name;
   const ttl = isStale ? zone.staleTtlSeconds : zone.ttlSeconds;
   const found = lookUp(asked, { catalog: view.catalog, zone, random, name, type, ttl });
-  // Only the addresses of our instances are ours: somebody else may know the others.
+  // We are authoritative only for our instances' addresses. Refuse others so that the resolver can try another server.
   if (asked.kind === 'reverse' && (found === undefined || found.records.length === 0))
     return replyOf(view, { rcode: 'REFUSED', isAuthoritative: false });
   if (found === undefined) return negative('NXDOMAIN', view, zone);
   if (type === 'SOA' && asked.kind === 'apex')
     return replyOf(view, { answers: [{ ...soaOf(zone, view.catalog.revision, ttl), name }] });
-  // RFC 8482: one record that says that this is not answered.
+  // RFC 8482: respond to ANY with a single synthesised HINFO record.
   if (type === 'ANY')
     return replyOf(view, { answers: [{ type: 'HINFO', class: 'IN', name, ttl, data: { cpu: 'RFC8482', os: '' } }] });
   return found.records.length === 0 ? negative('NOERROR', view, zone, found) : positive(view, found);

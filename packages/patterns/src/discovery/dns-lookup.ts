@@ -1,4 +1,4 @@
-/** Which records there are for a name, whatever their type: the zone's data, derived from a catalog. */
+/** The inputs for looking up a name's records in a catalog. */
 import type { RandomNumber } from '../base/index.ts';
 import type { NameAsked } from './dns-name.ts';
 import type { DnsRecord } from './dns-records.ts';
@@ -14,7 +14,10 @@ interface Lookup {
   readonly catalog: ServiceCatalog;
   readonly zone: DnsZone;
   readonly random: RandomNumber;
-  /** As it was asked: answers repeat the asker's spelling, by which some tell forgeries (0x20). */
+  /**
+   * The name exactly as queried. Responses must preserve its case, which resolvers randomise to detect spoofing (DNS
+   * 0x20).
+   */
   readonly name: string;
   readonly type: string;
   /** Seconds. */
@@ -31,7 +34,10 @@ export interface Found {
 const NOTHING: Found = { records: [], additionals: [], isPartial: false, isPanic: false };
 const TXT_BYTES_MAX = 255;
 
-/** Undefined: there is no such name, nor any below it. Nothing found: there is, but nothing of this type, or nobody who is healthy. */
+/**
+ * Returns undefined if the name does not exist (NXDOMAIN). Returns no records if it has none of this type or no healthy
+ * instances (NODATA).
+ */
 export function lookUp(asked: NameAsked, lookup: Lookup): Found | undefined {
   switch (asked.kind) {
     case 'branch':
@@ -94,7 +100,7 @@ function namedPort(
   return lookup.type === 'SRV' ? srvOf(queryOf(name, undefined), portsOf, lookup) : NOTHING;
 }
 
-/** Those with a lower priority are for when there is none with a higher one, which only SRV can say: so addresses are those of the first. */
+/** Address records cannot express priority, so return only the instances of the most preferred priority. */
 function addressesOf(query: InstanceQuery, lookup: Lookup): Found {
   const { instances, isPanic } = select(query, lookup);
   const first = instances.filter(({ priority }) => priority === instances[0]?.priority);
@@ -118,7 +124,7 @@ function srvOf(query: InstanceQuery, portsOf: (instance: Instance) => readonly S
   return { records, additionals, isPartial, isPanic };
 }
 
-/** By priority, and within one in an order drawn by weight. */
+/** Selects instances, sorted by priority and in weighted random order within each priority. */
 function select(
   query: InstanceQuery,
   { catalog, zone, random }: Lookup,
@@ -133,7 +139,7 @@ function node(instance: Instance | undefined, lookup: Lookup): Found | undefined
   if (instance === undefined) return undefined;
   const { name, type, ttl } = lookup;
   if (type !== 'TXT') return { ...NOTHING, records: addressRecords(instance, type, name, ttl) };
-  // What does not fit into one string is left out, not cut.
+  // Omit entries that exceed one TXT string instead of truncating them.
   const texts = Object.entries(instance.meta)
     .map(([key, value]) => `${key}=${value}`)
     .filter((text) => textBytes(text) <= TXT_BYTES_MAX)
@@ -183,7 +189,7 @@ function limited(all: readonly DnsRecord[], { zone }: Lookup): Pick<Found, 'reco
   return { records: records.slice(0, zone.answersMax), isPartial: records.length > zone.answersMax };
 }
 
-/** RFC 2181, section 5: of one name and type no two records have the same data. Several instances of a service may share an address. */
+/** Removes duplicate records (RFC 2181, section 5), which occur when instances share an address. */
 function distinct(records: readonly DnsRecord[]): DnsRecord[] {
   const seen = new Set<string>();
   return records.filter((record) => {
@@ -192,7 +198,7 @@ function distinct(records: readonly DnsRecord[]): DnsRecord[] {
   });
 }
 
-/** The same text for the same data, however an address is spelled. */
+/** Returns a canonical key for the record's data, independent of IPv6 notation. */
 function dataOf({ type, data }: DnsRecord): string {
   return type === 'AAAA' ? reverseName(parseIpAddress(data)!) : JSON.stringify(data);
 }

@@ -1,34 +1,34 @@
 /**
- * What a name asks for. Below the zone (`quorate` if not configured otherwise), by analogy with Consul and Kubernetes:
+ * A parsed query name. The forms follow Consul and Kubernetes, shown here for the default zone `quorate`:
  *
  *     web.service.quorate              the instances of web
  *     blue.web.service.quorate         those with the tag blue
- *     _web._tcp.service.quorate        RFC 2782: instances of web with a TCP port; instead of _tcp and _udp also _tag
- *     _http._tcp.web.service.quorate   the port called http of the instances of web
- *     w1.web.node.quorate              one instance, whatever its health
+ *     _web._tcp.service.quorate        RFC 2782: instances of web with a TCP port; also _udp or _<tag>
+ *     _http._tcp.web.service.quorate   the port named http of the instances of web
+ *     w1.web.node.quorate              one instance, regardless of health
  *     4.3.2.1.in-addr.arpa             the instances at an address
  *
- * Pure; names are compared without regard to case (RFC 4343).
+ * Names are case-insensitive (RFC 4343).
  */
 
 export type NameAsked =
-  /** Another zone's: not for us to answer. */
+  /** A name outside our zone. */
   | { readonly kind: 'foreign' }
   | { readonly kind: 'apex' }
-  /** Nothing is here, but there may be something below. */
+  /** An empty non-terminal: it has no records, but names below it may exist. */
   | { readonly kind: 'branch'; readonly service?: string; readonly protocol?: string }
   | { readonly kind: 'service'; readonly service: string; readonly tag?: string }
-  /** `tag` or `protocol`, whatever the second label says. */
+  /** The second label sets either `tag` or `protocol`. */
   | { readonly kind: 'srv'; readonly service: string; readonly tag?: string; readonly protocol?: string }
   | { readonly kind: 'port'; readonly service: string; readonly port: string; readonly protocol: string }
   | { readonly kind: 'node'; readonly service: string; readonly id: string }
   | { readonly kind: 'reverse'; readonly name: string }
-  /** Directly below the zone, or not of any form that there is. */
+  /** Any other name in the zone, such as that of a name server. */
   | { readonly kind: 'other'; readonly labels: readonly string[] };
 
 const PROTOCOLS = ['tcp', 'udp'];
 
-/** `zone` in lower case, without a dot at the end. */
+/** Parses a query name. `zone` must be in lower case, without a trailing dot. */
 export function nameAsked(name: string, zone: string): NameAsked {
   const plain = normalName(name);
   if (plain.endsWith('.in-addr.arpa') || plain.endsWith('.ip6.arpa')) return { kind: 'reverse', name: plain };
@@ -41,7 +41,7 @@ export function nameAsked(name: string, zone: string): NameAsked {
   return { kind: 'other', labels };
 }
 
-/** In lower case, without the dot at the end. */
+/** Converts to lower case and removes the trailing dot. */
 export function normalName(name: string): string {
   return (name.endsWith('.') ? name.slice(0, -1) : name).toLowerCase();
 }
@@ -52,7 +52,7 @@ function belowService(rest: readonly string[], labels: readonly string[]): NameA
     case 0:
       return { kind: 'branch' };
     case 1:
-      // Below _tcp.service there are services, by the form of RFC 2782.
+      // `_tcp.service` is the parent of RFC 2782 names such as `_web._tcp.service`.
       return first.startsWith('_') ? { kind: 'branch' } : { kind: 'service', service: first };
     case 2:
       if (first.startsWith('_') && second.startsWith('_')) return srv(first.slice(1), second.slice(1));

@@ -1,6 +1,6 @@
 /**
- * Questions and replies of the Domain Name System as data, in the shape that `dns-packet` encodes: names without the dot at the end, `type`, `class`, `ttl`
- * in seconds, `data`. Types and classes by their mnemonics (RFC 1035, 2782, 3596).
+ * DNS queries and responses in the shape that `dns-packet` encodes. Names have no trailing dot, and types and classes
+ * use their mnemonics (RFC 1035, 2782, 3596).
  */
 
 interface RecordOf<Type extends string, Data> {
@@ -38,14 +38,14 @@ export type DnsRecord =
   | RecordOf<'HINFO', { readonly cpu: string; readonly os: string }>;
 
 export interface DnsQuestion {
-  /** With or without the dot at the end, in any case. */
+  /** Case-insensitive. The trailing dot is optional. */
   readonly name: string;
   readonly type: string;
   /** `IN` when absent. */
   readonly class?: string;
 }
 
-/** RFC 8914: why an answer is as it is. */
+/** An Extended DNS Error (RFC 8914). */
 export interface ExtendedDnsError {
   readonly code: 3 | 19 | 22;
   readonly text: string;
@@ -54,16 +54,16 @@ export interface ExtendedDnsError {
 export interface DnsReply {
   readonly rcode: 'NOERROR' | 'NXDOMAIN' | 'SERVFAIL' | 'REFUSED';
   readonly isAuthoritative: boolean;
-  /** TC: not all of the answers fit; ask again over TCP. */
+  /** The TC flag: the answers did not all fit, so the client should retry over TCP. */
   readonly isTruncated: boolean;
   readonly answers: readonly DnsRecord[];
   readonly authorities: readonly DnsRecord[];
   readonly additionals: readonly DnsRecord[];
-  /** There are more instances than `answersMax`: a part is given, by chance. That is no truncation. */
+  /** The answers are a random subset, because there are more than `answersMax`. This does not set TC. */
   readonly isPartial: boolean;
-  /** Too few were healthy, so health was disregarded. */
+  /** Too few instances were healthy, so health was ignored. */
   readonly isPanic: boolean;
-  /** The registry could not be heard; this is what was known `ageMs` ago. */
+  /** The registry is unreachable, and the data is `ageMs` old. */
   readonly isStale: boolean;
   readonly ageMs: number;
   readonly extendedErrors: readonly ExtendedDnsError[];

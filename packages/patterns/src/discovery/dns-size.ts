@@ -1,13 +1,15 @@
 /**
- * What fits into a message. Sizes are those of names that are written out, as `dns-packet` writes them; with compression a message is smaller.
+ * The transport of a DNS query, which determines the maximum response size. Sizes assume uncompressed names, as
+ * `dns-packet` writes them.
  *
- * RFC 1035, section 4.2.1: 512 bytes over UDP; RFC 6891: more if the asker says so, here up to 1,232 ("DNS flag day 2020"), which no path fragments; over
- * TCP 65,535. RFC 2181, section 9: additional records go first and are not missed; TC only when answers are missing.
+ * UDP allows 512 bytes (RFC 1035, section 4.2.1). EDNS allows more (RFC 6891), capped here at 1,232 to avoid
+ * fragmentation (DNS flag day 2020). TCP allows 65,535. Additional records are dropped first, and TC is set only if
+ * answers are dropped (RFC 2181, section 9).
  */
 import type { DnsQuestion, DnsRecord, DnsReply, ExtendedDnsError } from './dns-records.ts';
 
 export type DnsTransport =
-  /** `payloadBytes`: what the asker's OPT record says; absent without one. */
+  /** `payloadBytes` is the size advertised in the query's OPT record, if it has one. */
   { readonly kind: 'udp'; readonly payloadBytes?: number } | { readonly kind: 'tcp' };
 
 const HEADER_BYTES = 12;
@@ -25,7 +27,7 @@ export function messageBytesMax(transport: DnsTransport): number {
   return Math.min(UDP_BYTES_MAX, Math.max(UDP_BYTES, transport.payloadBytes ?? 0));
 }
 
-/** The reply as much of it as fits. */
+/** Drops records until the response fits the transport. */
 export function fitReply(reply: DnsReply, question: DnsQuestion, transport: DnsTransport): DnsReply {
   const withOpt = transport.kind === 'tcp' || transport.payloadBytes !== undefined;
   const fixed =
@@ -41,7 +43,7 @@ export function fitReply(reply: DnsReply, question: DnsQuestion, transport: DnsT
   return { ...reply, answers, additionals: [], isTruncated: answers.length < reply.answers.length };
 }
 
-/** Of a message with its question; with an OPT record if `withOpt`. */
+/** Returns the encoded size of a response, including the question and, if `withOpt` is set, an OPT record. */
 export function replyBytes(reply: DnsReply, question: DnsQuestion, withOpt: boolean): number {
   const records = sizeOf(reply.answers) + sizeOf(reply.authorities) + sizeOf(reply.additionals);
   const opt = withOpt ? optBytes(reply.extendedErrors) : 0;
@@ -80,7 +82,7 @@ function dataBytes(record: DnsRecord): number {
   }
 }
 
-/** A length before each label, and the empty one of the root. */
+/** Returns the encoded size of a name: a length byte before each label, plus the empty root label. */
 function nameBytes(name: string): number {
   const bytes = textBytes(name.endsWith('.') ? name.slice(0, -1) : name);
   return bytes === 0 ? 1 : bytes + 2;

@@ -1,11 +1,11 @@
-/** How a zone answers: names, times to live, bounds. */
+/** An authoritative name server of the zone. */
 import { assert } from '../base/index.ts';
 import { normalName } from './dns-name.ts';
 import type { DnsRecord } from './dns-records.ts';
 import { PANIC_SHARE_DEFAULT } from './panic-threshold.ts';
 
 export interface NameServer {
-  /** One label below the zone, with or without the zone behind it. */
+  /** A single label, optionally followed by the zone. */
   readonly name: string;
   readonly addresses: readonly string[];
 }
@@ -13,23 +13,29 @@ export interface NameServer {
 export interface DnsZoneOptions {
   /** Default `quorate`. */
   readonly zone?: string;
-  /** Of answers. Default 0: instances come and go, and whoever caches asks the dead. */
+  /** TTL of answers. Default 0, so that clients do not cache the addresses of dead instances. */
   readonly ttlSeconds?: number;
-  /** For how long it may be remembered that there is nothing (RFC 2308). Default 5. */
+  /** TTL of negative responses (RFC 2308). Default 5. */
   readonly negativeTtlSeconds?: number;
-  /** Of answers from a stale copy; greater than 0, so that nobody asks the harder the less we know. Default 30 (RFC 8767, section 4). */
+  /**
+   * TTL of answers from a stale catalog. Must be positive, to limit query load during an outage. Default 30 (RFC 8767,
+   * section 4).
+   */
   readonly staleTtlSeconds?: number;
-  /** Older copies give no answer. Default one day (RFC 8767, section 5: one to three). */
+  /**
+   * Queries fail with SERVFAIL once the catalog is older than this. Default one day (RFC 8767, section 5, suggests one
+   * to three).
+   */
   readonly staleMaxMs?: number;
-  /** Records in the answer section. Default 8. */
+  /** Maximum number of records in the answer section. Default 8. */
   readonly answersMax?: number;
-  /** Instances with a warning are not answered. */
+  /** Excludes instances with status `warning`. Default false. */
   readonly onlyPassing?: boolean;
-  /** Below this share of healthy ones all are answered. 0: never. Default 0.5. */
+  /** If the healthy fraction falls below this, all instances are returned. 0 disables it. Default 0.5. */
   readonly panicShare?: number;
-  /** The first is named in SOA. */
+  /** The first is the SOA's primary name server. */
   readonly nameServers?: readonly NameServer[];
-  /** In SOA; default `hostmaster.<zone>`. */
+  /** The SOA's contact mailbox. Default `hostmaster.<zone>`. */
   readonly responsible?: string;
 }
 
@@ -42,7 +48,7 @@ const DAY_MS = 86_400_000;
 /** RFC 2181, section 8. */
 const TTL_SECONDS_MAX = 2 ** 31 - 1;
 
-/** `ns1` of `ns1`, `ns1.quorate` and `ns1.quorate.` */
+/** Returns `ns1` for `ns1`, `ns1.quorate` or `ns1.quorate.` */
 function labelOf(name: string, zone: string): string {
   const plain = normalName(name);
   const label = plain.endsWith(`.${zone}`) ? plain.slice(0, -zone.length - 1) : plain;
@@ -53,7 +59,7 @@ function labelOf(name: string, zone: string): string {
   return label;
 }
 
-/** With defaults, checked. */
+/** Validates zone options and applies the defaults. */
 export function dnsZone(options: DnsZoneOptions = {}): DnsZone {
   const zone = normalName(options.zone ?? 'quorate');
   const settings = {
@@ -82,8 +88,8 @@ export function dnsZone(options: DnsZoneOptions = {}): DnsZone {
 }
 
 /**
- * SOA. Its serial is the revision, modulo 2^32 as RFC 1982 has it; `minimum` is the negative time to live, and in the authority section the record itself
- * lives no longer than that (RFC 2308, sections 3 and 5).
+ * Builds the SOA record. The serial is the revision modulo 2^32 (RFC 1982), and `minimum` is the negative TTL. In the
+ * authority section, `ttl` must not exceed it (RFC 2308, sections 3 and 5).
  */
 export function soaOf(zone: DnsZone, revision: number, ttl: number): DnsRecord {
   const data = {

@@ -1,7 +1,7 @@
 /**
- * Weighted turns by the earliest deadline: who has had a turn is due again 1 / weight later, and whoever is due first is next. Weights may change from
- * turn to turn; with fixed ones everybody's turns are spread as evenly as can be (the schedule of Envoy's weighted balancers; Zhang, "Virtual Clock",
- * SIGCOMM 1990). Pure; O(log n) a turn, allocates nothing.
+ * An earliest-deadline-first (EDF) scheduler for weighted picks, as in Envoy's weighted balancers (Zhang, "Virtual
+ * Clock", SIGCOMM 1990). A picked item is due again after 1 / weight of virtual time. Weights may change between picks;
+ * fixed weights give evenly spread picks. Pure; O(log n) per pick, with no allocation.
  */
 import { assert } from '../base/index.ts';
 
@@ -9,13 +9,13 @@ export class EarliestDeadline {
   readonly #heap: Int32Array;
   readonly #places: Int32Array;
   readonly #due: Float64Array;
-  /** Who was put in first is first among those due at the same time. */
+  /** Insertion order, which breaks ties between equal deadlines. */
   readonly #order: Float64Array;
   #size = 0;
   #puts = 0;
   #now = 0;
 
-  /** Items are the integers from 0 to below `itemsMax`. 24 bytes each. */
+  /** Items are integers in [0, itemsMax). Uses 24 bytes per item. */
   constructor(itemsMax: number) {
     this.#heap = new Int32Array(itemsMax);
     this.#places = new Int32Array(itemsMax).fill(-1);
@@ -31,18 +31,21 @@ export class EarliestDeadline {
     return this.#places[item]! >= 0;
   }
 
-  /** When an item is due, or was when it was removed: in turns of weight 1, of which as many pass as there is weight. */
+  /** Returns the item's deadline in virtual time, or its last deadline if it was removed. */
   dueOf(item: number): number {
     return this.#due[item]!;
   }
 
-  /** Its first turn comes 1 / weight from now; or when it was due before it was removed, if that is sooner: at once when that is past. */
+  /**
+   * Schedules the item 1 / weight from now, or at its previous deadline `wasDue` if that is sooner, but never in the
+   * past.
+   */
   add(item: number, weight: number, wasDue: number = Number.POSITIVE_INFINITY): void {
-    assert(!this.has(item), 'an item is scheduled once');
+    assert(!this.has(item), 'the item is already scheduled');
     const order = this.#order[item]!;
     this.#put(item, weight, this.#size);
     this.#due[item] = Math.min(this.#due[item]!, Math.max(wasDue, this.#now));
-    // Behind all that are due now it would never have a turn if it is always away again by then.
+    // A returning item keeps its tie-break order. Otherwise an item that is often removed could starve.
     if (wasDue !== Number.POSITIVE_INFINITY) this.#order[item] = order;
     this.#size += 1;
     this.#rise(this.#places[item]!);
@@ -59,15 +62,15 @@ export class EarliestDeadline {
     this.#rise(place);
   }
 
-  /** Whose turn it is; −1 when nothing is scheduled. */
+  /** The item to pick next, or −1 if none is scheduled. */
   get next(): number {
     return this.#size === 0 ? -1 : this.#heap[0]!;
   }
 
-  /** `next` has had its turn, and its weight is this now. */
+  /** Records a pick of `next` and reschedules it with this weight. */
   turn(weight: number): void {
     const item = this.next;
-    assert(item >= 0, 'somebody must be scheduled');
+    assert(item >= 0, 'no item is scheduled');
     this.#now = this.#due[item]!;
     this.#put(item, weight, 0);
     this.#sink(0);

@@ -76,7 +76,7 @@ describe('endpoints', () => {
   test('refuse the end of what has not begun', () => {
     const endpoints = new Endpoints();
     const a = endpoints.add({ id: 'a' }, at(0));
-    expect(() => endpoints.end(a)).toThrow('only what has begun can end');
+    expect(() => endpoints.end(a)).toThrow('end() was called without a matching begin()');
   });
 });
 

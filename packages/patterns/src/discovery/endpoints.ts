@@ -1,14 +1,15 @@
 /**
- * The endpoints that a balancer chooses from, how many requests each has outstanding, and which may be picked now. An endpoint has a slot, a small
- * integer, as long as it is there; everything measured about it lies in arrays at that place, so that picking allocates nothing.
+ * The endpoints of a load balancer, with their outstanding requests and availability. Each endpoint has a slot: a small
+ * integer that indexes the arrays of per-endpoint state, so that picking allocates nothing.
  *
- *     absent --add--> picked from --remove--> leaving --its last request ends--> absent
- *                      |       ^
- *       ill or ejected v       | well and readmitted, or panic
- *                    set aside-+
+ *     absent --add--> available --remove--> leaving --its last request ends--> absent
+ *                      |      ^
+ *        unhealthy or  |      |  healthy and readmitted,
+ *             ejected  v      |  or panic mode
+ *                    unavailable
  *
- * An endpoint that leaves keeps its slot until its last request has ended, so that the end of a request never counts for a successor. Pure; O(1) but
- * for the change into and out of panic, which is O(endpoints).
+ * A removed endpoint keeps its slot until its last request ends, so a completion is never attributed to the slot's next
+ * occupant. Pure; O(1), except that entering or leaving panic mode is O(endpoints).
  */
 
 import { assert, type Instant } from '../base/index.ts';
@@ -18,22 +19,22 @@ import { isPanic, PANIC_SHARE_DEFAULT } from './panic-threshold.ts';
 
 export interface Endpoint {
   readonly id: string;
-  /** Its capacity, against those of the others. Greater than 0; 1 when absent. */
+  /** Relative capacity, greater than 0. Default 1. */
   readonly weight?: number;
-  /** What it shares a network with; those without one share one. */
+  /** The availability zone. Endpoints without one share a default zone. */
   readonly zone?: string;
 }
 
 export interface EndpointsOptions {
-  /** Endpoints, those that are leaving included. Default 1,024. */
+  /** Maximum number of endpoints, including those that are leaving. Default 1,024. */
   readonly endpointsMax?: number;
-  /** Zones that are told apart; those beyond count as no zone. Default 32. */
+  /** Maximum number of distinct zones. Further zones map to the default zone. Default 32. */
   readonly zonesMax?: number;
-  /** Below this share of healthy ones all are picked from. 0: never. Default 0.5. */
+  /** If the healthy fraction falls below this, all endpoints become candidates. 0 disables it. Default 0.5. */
   readonly panicShare?: number;
 }
 
-/** Instead of a slot: there is none. */
+/** Returned in place of a slot when there is none. */
 export const NO_SLOT = -1;
 
 const PRESENT = 1;
@@ -43,7 +44,7 @@ const LEAVING = 8;
 
 export class Endpoints {
   readonly endpointsMax: number;
-  /** Of all zones. */
+  /** The slots that can be picked, across all zones. */
   readonly candidates: Candidates;
   readonly #panicShare: number;
   readonly #zonesMax: number;
@@ -78,27 +79,27 @@ export class Endpoints {
     this.#generations = new Uint32Array(endpointsMax);
   }
 
-  /** Those that are not leaving. */
+  /** Number of endpoints, excluding those that are leaving. */
   get size(): number {
     return this.#present;
   }
 
-  /** Those that are neither ill nor ejected nor leaving. */
+  /** Number of endpoints that are not unhealthy, ejected or leaving. */
   get healthy(): number {
     return this.#healthy;
   }
 
-  /** So few are healthy that all are picked from. */
+  /** Whether so few endpoints are healthy that health is ignored. */
   get isPanicking(): boolean {
     return this.#isPanicking;
   }
 
-  /** Whether weights have to be looked at. */
+  /** Whether any endpoint has a weight other than 1. */
   get isWeighted(): boolean {
     return this.#oddWeights > 0;
   }
 
-  /** Of those that are not leaving; made anew. */
+  /** A new array with the ids of the endpoints that are not leaving. */
   get ids(): string[] {
     return [...this.#slots].filter(([, slot]) => (this.#flags[slot]! & LEAVING) === 0).map(([id]) => id);
   }
@@ -107,21 +108,21 @@ export class Endpoints {
     return this.#byZone.keys();
   }
 
-  /** Of one zone; the same object as long as this one lives. Undefined: no endpoint ever had this zone. */
+  /** Returns a live view of a zone's candidates, or undefined if no endpoint was ever in that zone. */
   candidatesOf(zone: string): Candidates | undefined {
     return this.#byZone.get(zone);
   }
 
-  /** `NO_SLOT` when there is no such endpoint, or when it is leaving. */
+  /** Returns the endpoint's slot, or `NO_SLOT` if it is unknown or leaving. */
   slotOf(id: string): number {
     const slot = this.#slots.get(id);
     return slot === undefined || (this.#flags[slot]! & LEAVING) !== 0 ? NO_SLOT : slot;
   }
 
-  /** Also of one that is leaving. */
+  /** Returns the id in a slot, even if the endpoint is leaving. */
   idOf(slot: number): string {
     const id = this.#ids[slot];
-    assert(id !== undefined, `slot ${slot} must be taken`);
+    assert(id !== undefined, `slot ${slot} has no endpoint`);
     return id;
   }
 
@@ -137,17 +138,20 @@ export class Endpoints {
     return this.#weights[slot]!;
   }
 
-  /** Since when it takes requests: since it came, or since it was last ill. */
+  /** When the endpoint was added or last became healthy. Slow start is measured from this time. */
   warmSince(slot: number): number {
     return this.#warmSince[slot]!;
   }
 
-  /** Differs between all the endpoints that have had this slot. */
+  /** A number that distinguishes successive occupants of a slot. */
   generationOf(slot: number): number {
     return this.#generations[slot]!;
   }
 
-  /** Its slot; `NO_SLOT` when there is no more room. With an id that is there, changes its weight and zone and keeps what is known of it. */
+  /**
+   * Adds an endpoint and returns its slot, or `NO_SLOT` if the set is full. For an existing id, updates the weight and
+   * zone and keeps the other state.
+   */
   add(endpoint: Endpoint, now: Instant): number {
     expectTime(now);
     const { id, weight = 1, zone = '' } = endpoint;
@@ -171,7 +175,7 @@ export class Endpoints {
     return slot;
   }
 
-  /** Not picked any more. Without effect when there is no such endpoint. */
+  /** Removes the endpoint from the candidates. Does nothing if it is unknown. */
   remove(id: string): void {
     const slot = this.slotOf(id);
     if (slot === NO_SLOT) return;
@@ -183,26 +187,26 @@ export class Endpoints {
     if (this.#pending[slot] === 0) this.#release(slot);
   }
 
-  /** What health checks or the registry say. Who becomes healthy starts slowly again. */
+  /** Sets the health reported by checks or the registry. Recovery restarts slow start. */
   setHealthy(slot: number, healthy: boolean, now: Instant): void {
     expectTime(now);
     if (healthy && (this.#flags[slot]! & ILL) !== 0) this.#warmSince[slot] = now;
     this.#mark(slot, ILL, !healthy);
   }
 
-  /** What outlier detection says. */
+  /** Sets whether outlier detection has ejected the endpoint. */
   setEjected(slot: number, ejected: boolean): void {
     this.#mark(slot, EJECTED, ejected);
   }
 
-  /** A request is sent to it. */
+  /** Records the start of a request. */
   begin(slot: number): void {
     this.#pending[slot] = this.#pending[slot]! + 1;
   }
 
-  /** The request has ended, however it did. Once for each `begin`. */
+  /** Records the end of a request, whatever its outcome. Call it once per `begin`. */
   end(slot: number): void {
-    assert(this.#pending[slot]! > 0, 'only what has begun can end');
+    assert(this.#pending[slot]! > 0, 'end() was called without a matching begin()');
     this.#pending[slot] = this.#pending[slot]! - 1;
     if (this.#pending[slot] === 0 && (this.#flags[slot]! & LEAVING) !== 0) this.#release(slot);
   }
@@ -221,7 +225,7 @@ export class Endpoints {
     this.#settle(slot);
   }
 
-  /** Puts a slot where it belongs, and all others when panic begins or ends. */
+  /** Updates whether the slot is a candidate. Updates all slots if panic mode starts or ends. */
   #settle(slot: number): void {
     const panics = isPanic(this.#healthy, this.#present, this.#panicShare);
     if (panics === this.#isPanicking) return this.#place(slot);

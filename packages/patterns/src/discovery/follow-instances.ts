@@ -1,20 +1,20 @@
-/** From what a registry knows to what a balancer picks from. */
+/** Synchronises a balancer's endpoints with a registry's instances. */
 import type { Instant } from '../base/index.ts';
 import { type Endpoints, NO_SLOT } from './endpoints.ts';
 import type { Instance } from './instance.ts';
 
-/** Whoever keeps something about each slot, such as `OutlierDetector`, adds and removes it by these. */
+/** The slots that changed. Use them to update per-slot state such as an `OutlierDetector`. */
 export interface EndpointChanges {
   readonly joined: readonly number[];
-  /** Not picked any more; their last requests may still be outstanding. */
+  /** Removed slots. They may still have outstanding requests. */
   readonly left: readonly number[];
-  /** Ids for which there was no room. */
+  /** Ids that were not added because `endpointsMax` is reached. */
   readonly refused: readonly string[];
 }
 
 /**
- * Makes the endpoints those of `instances`: new ones come, changed ones keep what is known of them, those that are gone or draining leave.
- * O(endpoints + instances).
+ * Updates `endpoints` to match `instances`. Changed endpoints keep their state, and missing or draining ones are
+ * removed. O(endpoints + instances).
  */
 export function followInstances(endpoints: Endpoints, instances: readonly Instance[], now: Instant): EndpointChanges {
   const wanted = new Map(instances.filter(({ isDraining }) => !isDraining).map((instance) => [instance.id, instance]));

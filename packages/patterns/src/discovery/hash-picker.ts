@@ -1,9 +1,9 @@
 /**
- * The same key to the same endpoint as long as it can be picked: a ring, Maglev or rendezvous of `partitioning` decides, and when its owner cannot be
- * picked the key is hashed anew, so that the keys of an endpoint that is away are spread over all others and come back to it afterwards.
+ * Routes each key to the same endpoint, using a ring, Maglev or rendezvous placement from `partitioning`. If the owner
+ * is unavailable, the key is rehashed, so its keys spread over the other endpoints and return when it recovers.
  *
- * The placement holds all endpoints, also those that are ill: it changes when endpoints come and go, not when they fall ill. For caches and
- * affinity; where loads must be even take `BoundedLoads`.
+ * The placement should include unhealthy endpoints and change only with membership. Use it for caches and session
+ * affinity. For even load, use `BoundedLoads`.
  */
 import { assert } from '../base/index.ts';
 import { mix32 } from '../partitioning/key-hash.ts';
@@ -14,7 +14,7 @@ export interface HashPickerOptions {
   readonly endpoints: Endpoints;
   /** Its node ids are the endpoints' ids. */
   readonly placement: Placement;
-  /** So many owners are tried before any endpoint is taken that can be picked. Default 8. */
+  /** Number of rehashed owners to try before falling back to any available endpoint. Default 8. */
   readonly triesMax?: number;
 }
 
@@ -35,7 +35,9 @@ export class HashPicker {
     this.#placement = placement;
   }
 
-  /** `hash`: 32 bits, as of `hashKey`. `NO_SLOT` when nothing can be picked. Allocates nothing. */
+  /**
+   * Returns the slot for a 32-bit hash, such as from `hashKey`, or `NO_SLOT` if none is available. Allocates nothing.
+   */
   pick(hash: number): number {
     const { candidates } = this.#endpoints;
     let next = hash;

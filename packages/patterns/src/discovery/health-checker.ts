@@ -1,16 +1,15 @@
 /**
- * When to check what, and what the results mean. Checks are data; whoever drives the kernel carries them out, so that another kind of check is another
- * kind of data.
+ * Schedules health checks and derives a status from their results. Checks are plain data, and the driver executes them.
  *
- *                       fall failures in a row
- *     unknown --> healthy <------------------> critical      the first result decides at once
- *                        rise successes in a row
+ *                    `fall` consecutive failures
+ *     unknown --> healthy <------------------> critical      the first result applies immediately
+ *                    `rise` consecutive successes
  *
- * `rise` and `fall` as in HAProxy: one lost packet should not take an instance out, nor one lucky answer bring it back. A check of the kind `ttl` is
- * the other way round: the instance reports by itself, and silence is the failure. First probes are spread over the interval, so that a checker that
- * restarts does not ask everybody at once.
+ * As in HAProxy, `rise` and `fall` keep a single result from changing the status. With a `ttl` check the instance
+ * reports its own status, and a missing report is a failure. First probes are spread over the interval, so a restarted
+ * checker does not probe everything at once.
  *
- * Bounded by `checksMax`. Pure but for the random function; O(log checks).
+ * Bounded by `checksMax`. Pure except for `random`; O(log checks).
  */
 
 import { assert, Instant, type RandomNumber } from '../base/index.ts';
@@ -21,18 +20,18 @@ import type { CheckStatus } from './instance.ts';
 
 interface Probed {
   readonly intervalMs: number;
-  /** No result by then is a failure. At most `intervalMs`. */
+  /** A probe fails if it has no result within this time. At most `intervalMs`. */
   readonly timeoutMs: number;
-  /** Default 2. */
+  /** Consecutive successes needed to become healthy. Default 2. */
   readonly rise?: number;
-  /** Default 3. */
+  /** Consecutive failures needed to become critical. Default 3. */
   readonly fall?: number;
 }
 
 export type HealthCheck =
-  /** The instance says how it is, at least so often. */
+  /** The instance must report its status at least every `ttlMs`. */
   | { readonly kind: 'ttl'; readonly ttlMs: number }
-  /** A connection can be made. */
+  /** Passes if a TCP connection can be opened. */
   | ({ readonly kind: 'tcp'; readonly host: string; readonly port: number } & Probed)
   /** 2xx passes, 429 warns, anything else fails (as in Consul). */
   | ({
@@ -41,16 +40,16 @@ export type HealthCheck =
       readonly method?: string;
       readonly headers?: Readonly<Record<string, string>>;
     } & Probed)
-  /** `grpc.health.v1.Health/Check` answers SERVING. */
+  /** Passes if `grpc.health.v1.Health/Check` returns SERVING. */
   | ({ readonly kind: 'grpc'; readonly target: string; readonly service?: string; readonly tls?: boolean } & Probed)
-  /** Whatever the driver knows by this name. */
+  /** A check that the driver implements under this name. */
   | ({ readonly kind: 'custom'; readonly name: string } & Probed);
 
 export type HealthCheckerInput =
-  /** With a key that is there, the check is replaced and begins anew. */
+  /** Adds a check. An existing check with the same key is replaced and its state is reset. */
   | { readonly kind: 'add'; readonly key: string; readonly check: HealthCheck }
   | { readonly kind: 'remove'; readonly key: string }
-  /** How a probe went. Without effect when it is not the last one, or came too late. */
+  /** The result of a probe. Ignored if the probe is not the latest or has timed out. */
   | {
       readonly kind: 'result';
       readonly key: string;
@@ -63,7 +62,7 @@ export type HealthCheckerInput =
   | { readonly kind: 'tick' };
 
 export type HealthCheckerEffect =
-  /** Carry it out, and give the result together with the number. */
+  /** Run the check, then send a `result` with the same `probe` number. */
   | {
       readonly kind: 'probe';
       readonly key: string;
@@ -82,12 +81,12 @@ interface Entry extends Due {
   readonly key: string;
   readonly check: HealthCheck;
   status: CheckStatus | undefined;
-  /** Of the last probe. */
+  /** The number of the latest probe. */
   probe: number;
   isProbing: boolean;
-  /** When the next probe begins, while one is running. */
+  /** The start time of the next probe. Valid while a probe is running. */
   nextAt: number;
-  /** Results in a row that speak against `status`. */
+  /** Consecutive results that contradict `status`. */
   against: number;
 }
 
@@ -100,7 +99,7 @@ export class HealthChecker {
   readonly #checksMax: number;
   readonly #entries = new Map<string, Entry>();
   readonly #heap = new DeadlineHeap<Entry>();
-  /** Over all checks, so that a result never fits a check that has replaced another. */
+  /** Probe numbers are unique across checks, so a late result cannot match a replacement check. */
   #probes = 0;
 
   constructor(random: RandomNumber, options: HealthCheckerOptions = {}) {
@@ -113,12 +112,12 @@ export class HealthChecker {
     return this.#entries.size;
   }
 
-  /** Undefined: not known yet, or no such check. */
+  /** Returns the check's status, or undefined if the check is unknown or has no result yet. */
   statusOf(key: string): CheckStatus | undefined {
     return this.#entries.get(key)?.status;
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When to send the next `tick`, or undefined if there are no checks. */
   get deadline(): Instant | undefined {
     const { earliest } = this.#heap;
     return earliest === undefined ? undefined : Instant.of(earliest.dueAt);
@@ -147,7 +146,7 @@ export class HealthChecker {
       out.push({ kind: 'refused', key, why: 'full' });
       return;
     }
-    // One that is due again at once would be due for ever.
+    // A zero period would make `tick` loop forever.
     if (check.kind === 'ttl') assert(check.ttlMs > 0, `ttlMs must be > 0, not ${check.ttlMs}`);
     else {
       const { intervalMs, timeoutMs, rise = RISE_DEFAULT, fall = FALL_DEFAULT } = check;
@@ -223,7 +222,7 @@ export class HealthChecker {
     this.#reschedule(entry, now + entry.check.ttlMs);
   }
 
-  /** Between healthy and critical it takes some in a row; a warning is healthy. */
+  /** Applies a probe result, with `rise` and `fall` for changes to or from critical. A warning counts as healthy. */
   #weigh(entry: Entry, status: CheckStatus, output: string, out: HealthCheckerEffect[]): void {
     const wasCritical = entry.status === 'critical';
     if (entry.status === undefined || wasCritical === (status === 'critical'))
@@ -240,7 +239,7 @@ export class HealthChecker {
     out.push({ kind: 'status', key: entry.key, status, output });
   }
 
-  /** The heap orders by `dueAt`, so an entry is replaced by one that is due then. */
+  /** Replaces the entry with a copy, because `dueAt` must not change while an entry is in the heap. */
   #reschedule(entry: Entry, dueAt: number): void {
     this.#heap.remove(entry);
     const next: Entry = { ...entry, dueAt, gone: false };

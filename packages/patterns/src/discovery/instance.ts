@@ -1,7 +1,7 @@
-/** A process that serves: what it says of itself when it registers, and what the registry knows of it. */
+/** A service instance: its registration, and the state that the registry keeps for it. */
 import { parseIpAddress } from './ip-address.ts';
 
-/** From best to worst. `draining`: well, but asks for no more requests. */
+/** Ordered from best to worst. A `draining` instance is healthy but accepts no new requests. */
 export type InstanceStatus = 'passing' | 'warning' | 'draining' | 'critical';
 
 export type CheckStatus = 'passing' | 'warning' | 'critical';
@@ -15,7 +15,7 @@ export interface ServicePort {
 export interface CheckState {
   readonly name: string;
   readonly status: CheckStatus;
-  /** What the check said, for people; cut at 512 characters. */
+  /** The check's human-readable output, truncated to 512 characters. */
   readonly output: string;
 }
 
@@ -24,34 +24,34 @@ export interface Registration {
   readonly service: string;
   /** A DNS label in lower case, unique in the service. */
   readonly id: string;
-  /** IPv4 and IPv6, 1 to 8. */
+  /** 1 to 8 IPv4 or IPv6 addresses. */
   readonly addresses: readonly string[];
-  /** The first is what the service is known for. At most 16. */
+  /** At most 16 ports. The first is the service's default port. */
   readonly ports: readonly ServicePort[];
-  /** At most 32, of at most 63 characters. */
+  /** At most 32 tags of at most 63 characters each. */
   readonly tags?: readonly string[];
-  /** Its capacity against the others', 1 to 65,535; default 1. */
+  /** Relative capacity, 1 to 65,535. Default 1. */
   readonly weight?: number;
-  /** Those of a lower number first, 0 to 65,535; default 0. */
+  /** Lower values are preferred, as in SRV records. 0 to 65,535; default 0. */
   readonly priority?: number;
   readonly zone?: string;
-  /** At most 64, keys of at most 128 and values of at most 512 characters. */
+  /** At most 64 entries, with keys of at most 128 characters and values of at most 512. */
   readonly meta?: Readonly<Record<string, string>>;
-  /** Without a renewal for so long it counts as lost. */
+  /** The instance is marked as lost if it is not renewed within this time. */
   readonly ttlMs: number;
-  /** Names of the checks that will be reported for it, at most 16. They count as critical until they are. */
+  /** Names of the instance's health checks, at most 16. Each is critical until first reported. */
   readonly checks?: readonly string[];
 }
 
 export interface Instance extends Omit<Required<Registration>, 'checks'> {
   readonly checks: readonly CheckState[];
   readonly status: InstanceStatus;
-  /** Its lease ran out; it is kept for a while, because it may only look lost. */
+  /** Its lease has expired. It is retained for a while, because the fault may be in the registry's network. */
   readonly isLost: boolean;
   readonly isDraining: boolean;
-  /** At which it was registered first. */
+  /** The revision of its first registration. */
   readonly createdRevision: number;
-  /** At which anything about it changed last. */
+  /** The revision of its latest change. */
   readonly revision: number;
 }
 
@@ -67,7 +67,7 @@ const CHECKS_MAX = 16;
 const NUMBER_MAX = 65_535;
 export const OUTPUT_LENGTH_MAX = 512;
 
-/** What is wrong with a registration, in words; undefined when nothing is. */
+/** Validates a registration. Returns an error message, or undefined if it is valid. */
 export function registrationFault(registration: Registration): string | undefined {
   const { service, id, addresses, ports, tags = [], meta = {}, checks = [], weight = 1, priority = 0 } = registration;
   if (!LABEL.test(service)) return `service must be a DNS label in lower case, not ${JSON.stringify(service)}`;
@@ -102,7 +102,7 @@ function isWithin(value: number, min: number): boolean {
   return Number.isInteger(value) && value >= min && value <= NUMBER_MAX;
 }
 
-/** The worst of what is known. */
+/** Returns the worst status implied by the checks, the lease and draining. */
 export function statusOf({
   checks,
   isLost,

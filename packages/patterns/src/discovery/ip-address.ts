@@ -1,4 +1,4 @@
-/** IP addresses in text, read strictly, and their names in the reverse tree. */
+/** A parsed IPv4 or IPv6 address. */
 
 export interface IpAddress {
   readonly family: 4 | 6;
@@ -6,12 +6,18 @@ export interface IpAddress {
   readonly bytes: readonly number[];
 }
 
-/** RFC 4291, section 2.2, and dotted IPv4; undefined for anything else: no leading zeros, no zone index, no prefix length. */
+/**
+ * Parses dotted IPv4, or IPv6 as in RFC 4291, section 2.2. Returns undefined for anything else, including IPv4 with
+ * leading zeros, zone indexes and prefix lengths.
+ */
 export function parseIpAddress(text: string): IpAddress | undefined {
   return text.includes(':') ? parseIpv6(text) : parseIpv4(text);
 }
 
-/** `1.2.0.192.in-addr.arpa` (RFC 1035, section 3.5), or 32 nibbles below `ip6.arpa` (RFC 3596, section 2.5). The same for all spellings of an address. */
+/**
+ * Returns the reverse DNS name: `1.2.0.192.in-addr.arpa` (RFC 1035, section 3.5), or 32 nibbles under `ip6.arpa` (RFC
+ * 3596, section 2.5).
+ */
 export function reverseName({ family, bytes }: IpAddress): string {
   if (family === 4) return `${bytes.toReversed().join('.')}.in-addr.arpa`;
   const nibbles = bytes.flatMap((byte) => [byte >>> 4, byte & 15]);
@@ -39,7 +45,9 @@ function parseIpv6(text: string): IpAddress | undefined {
   return { family: 6, bytes: groups.flatMap((group) => [group >>> 8, group & 255]) };
 }
 
-/** The 16-bit groups of one side of `::`; the last may be a dotted IPv4 address. Undefined when it is none. */
+/**
+ * Parses the 16-bit groups on one side of `::`. The last may be a dotted IPv4 address. Returns undefined if invalid.
+ */
 function groupsOf(text: string): number[] | undefined {
   if (text === '') return [];
   const groups: number[] = [];

@@ -1,11 +1,12 @@
 /**
- * Least request, as Envoy does it. With equal weights: of `choices` endpoints drawn at random, the one with the fewest requests outstanding. With
- * unequal ones: weighted turns, in which what is outstanding takes weight away,
+ * Envoy's least-request load balancer. With equal weights, it samples `choices` endpoints and picks the one with the
+ * fewest outstanding requests. With unequal weights, it uses weighted round robin with
  *
- *     weight now = weight · slow start / (outstanding + 1) ^ bias
+ *     effective weight = weight · slow start / (outstanding + 1) ^ bias
  *
- * so that an endpoint that is slow to answer gets fewer turns. bias 0 is weighted round robin. Pure but for the random function; O(choices) or
- * O(log endpoints), allocates nothing; O(endpoints · log endpoints) after they have changed.
+ * so slow endpoints are picked less often. A bias of 0 gives plain weighted round robin. Pure except for `random`. A
+ * pick is O(choices) or O(log endpoints) and allocates nothing. The first pick after a change is O(endpoints · log
+ * endpoints).
  */
 import { assert, type Instant, type RandomNumber } from '../base/index.ts';
 import type { Candidates } from './candidates.ts';
@@ -17,11 +18,11 @@ import { TwoChoices } from './two-choices.ts';
 
 export interface LeastRequestOptions {
   readonly endpoints: Endpoints;
-  /** Those of one zone; all when absent. */
+  /** Restricts picks, for example to one zone. Default: all candidates. */
   readonly candidates?: Candidates;
   /** Default 2. */
   readonly choices?: number;
-  /** How much outstanding requests count where weights differ; at least 0, default 1. */
+  /** How strongly outstanding requests reduce the weight when weights differ. At least 0; default 1. */
   readonly bias?: number;
   readonly slowStart?: SlowStart;
 }
@@ -33,7 +34,7 @@ export class LeastRequest implements Picker {
   readonly #slowStart: SlowStart | undefined;
   readonly #choices: TwoChoices;
   readonly #turns: EarliestDeadline;
-  /** Whose turns these are, also of those that cannot be picked at present; 0: nobody's, for generations begin at 1. */
+  /** The endpoint generation that each slot's deadline belongs to, kept while it is unavailable. 0 means none. */
   readonly #generations: Uint32Array;
   #turnsOf = -1;
 
@@ -65,7 +66,10 @@ export class LeastRequest implements Picker {
       : weight * this.#slowStart.factor(now - this.#endpoints.warmSince(slot));
   }
 
-  /** Those that stay keep their turn, and so do those that come back: who is often away would otherwise never have one. */
+  /**
+   * Updates the schedule after the candidates changed. Returning endpoints keep their deadline, so that flapping ones
+   * do not starve.
+   */
   #adopt(now: Instant): void {
     for (let slot = 0; slot < this.#endpoints.endpointsMax; slot++) {
       if (this.#candidates.has(slot) === this.#turns.has(slot)) continue;

@@ -1,15 +1,15 @@
 /**
- * How many backends a client needs: as many as keep the requests outstanding at each within a band (Finagle, `LoadBand.scala`). With the mean of the
- * requests outstanding, smoothed over `smoothMs`:
+ * Sizes a client's subset of backends so that the outstanding requests per backend stay within a band (Finagle,
+ * `LoadBand.scala`). With `mean` as the outstanding requests smoothed over `smoothMs`:
  *
- *     mean / size ≥ high: one more        mean / size ≤ low: one less
+ *     mean / size ≥ high: add one        mean / size ≤ low: remove one
  *
- * at most one step for each beginning or end of a request. The band must be wide enough that a step does not lead out of it on the other side. With
- * `rendezvousSubset` a step opens or closes one connection, for a subset contains all smaller ones. Not with `deterministicSubset` or
- * `deterministicAperture`: they are even only when all clients have the same size.
+ * The size changes by at most one per request start or end. The band must be wide enough that a step cannot overshoot
+ * it. Use it with `rendezvousSubset`, where a step opens or closes exactly one connection. `deterministicSubset` and
+ * `deterministicAperture` are balanced only if all clients use the same size.
  *
- * The mean is that over time: what was outstanding since the last event counts for as long as it was; there, what is outstanding after the event counts for the
- * time before it, so that one request after a long silence looks like a load of one all along. Pure; O(1), allocates nothing.
+ * The mean is weighted by time. Finagle instead applies the count after an event to the interval before it, so one
+ * request after a long idle period looks like constant load. Pure; O(1), with no allocation.
  */
 
 import { assert, type Instant } from '../base/index.ts';
@@ -21,7 +21,7 @@ export interface LoadBandOptions {
   readonly sizeMax: number;
   /** Default 0.5. */
   readonly low?: number;
-  /** At least twice `low`, so that the step from one to two stays in the band. Default 2. */
+  /** At least twice `low`, so that growing from one backend to two stays within the band. Default 2. */
   readonly high?: number;
   /** Default 5,000. */
   readonly smoothMs?: number;
@@ -58,7 +58,7 @@ export class LoadBand {
     return this.#size;
   }
 
-  /** Requests outstanding, smoothed, as of the last event. */
+  /** Smoothed number of outstanding requests, as of the last event. */
   get mean(): number {
     return this.#mean;
   }
@@ -68,7 +68,7 @@ export class LoadBand {
   }
 
   end(now: Instant): void {
-    assert(this.#outstanding > 0, 'only what has begun can end');
+    assert(this.#outstanding > 0, 'end() was called without a matching begin()');
     this.#change(-1, now);
   }
 

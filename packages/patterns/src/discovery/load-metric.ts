@@ -1,26 +1,26 @@
-/** How loaded an endpoint is: what a choice compares. */
+/** Measures endpoint load for a load balancer. */
 import type { Instant } from '../base/index.ts';
 import type { Endpoints } from './endpoints.ts';
 
 export interface LoadMetric {
-  /** Comparable with those of the other slots at the same time; the lowest is best. */
+  /** Returns the slot's load. Lower is better; values are comparable only at the same `now`. */
   load(slot: number, now: Instant): number;
-  /** Whether the load of one is less than that of another. A comparison returns no fraction, for which the engine would need memory. */
+  /** Whether `slot` has less load than `than`. Returning a boolean avoids allocating a boxed float. */
   isLess(slot: number, than: number, now: Instant): boolean;
-  /** A request is sent. Counts it with the endpoints too. */
+  /** Records the start of a request, and calls `Endpoints.begin`. */
   begin(slot: number, now: Instant): void;
-  /** The request that was sent at `beganAt` has ended, however it did. Once for each `begin`. */
+  /** Records the end of the request that started at `beganAt`, whatever its outcome. Call it once per `begin`. */
   end(slot: number, beganAt: Instant, now: Instant): void;
 }
 
-/** Picks a slot; `NO_SLOT` when there is none to pick. */
+/** A load balancer. `pick` returns a slot, or `NO_SLOT` if none is available. */
 export interface Picker {
   pick(now: Instant): number;
 }
 
 /**
- * Requests outstanding, by capacity. Idle ones are equal whatever their weights: then it is the draw that follows weights, and a heavy endpoint would
- * otherwise be preferred twice.
+ * Load as outstanding requests divided by weight. Idle endpoints tie regardless of weight, because the random draw
+ * already accounts for it.
  */
 export class OutstandingRequests implements LoadMetric {
   readonly #endpoints: Endpoints;

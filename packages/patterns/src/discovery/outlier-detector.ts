@@ -1,15 +1,16 @@
 /**
- * Outlier detection: takes an endpoint out that fails while the others do not, judged by the requests that are sent anyway (Envoy, "Outlier detection").
+ * Passive health checking: ejects an endpoint that fails while the others succeed, based on ordinary traffic (Envoy,
+ * "Outlier detection").
  *
- *              failures in a row, or at a tick a bad rate, and few enough are out
+ *              consecutive failures or a low success rate, within maxEjectionPercent
  *     admitted ------------------------------------------------------------------> ejected
  *        ^                                                                            |
- *        +-- a tick after min(base · times in a row, max) + jitter; or a check passes -+
+ *        +--- a tick after min(base · multiplier, max) + jitter, or a passing check --+
  *
- * The times in a row grow with each ejection and shrink by one with each tick of good behaviour. An endpoint whose failures have been counted up to the
- * threshold is counted anew, whether or not it was ejected.
+ * The multiplier grows with each ejection and falls by one for each interval without one. A consecutive-failure counter
+ * resets when it reaches its threshold, even if the endpoint is not ejected.
  *
- * Pure but for the random function; `record` O(1) and allocates nothing unless it ejects; a tick is O(slots).
+ * Pure except for `random`. `record` is O(1) and allocates only when it ejects. A tick is O(slots).
  */
 
 import { assert, Instant, type RandomNumber } from '../base/index.ts';
@@ -25,10 +26,10 @@ import {
 import { SuccessRates, successRateThreshold } from './success-rates.ts';
 
 export type OutlierEffect =
-  /** `forMs` without jitter and without the wait for a tick. */
+  /** `forMs` excludes jitter and the wait for the next tick. */
   | { readonly kind: 'eject'; readonly slot: number; readonly cause: OutlierCause; readonly forMs: number }
   | { readonly kind: 'readmit'; readonly slot: number }
-  /** It would have been ejected, but too many are out already, or the cause is not enforced. */
+  /** An outlier was not ejected, because too many already are or the cause is not enforced. */
   | {
       readonly kind: 'spared';
       readonly slot: number;
@@ -57,7 +58,7 @@ export class OutlierDetector {
   #ejected = 0;
   #nextTickAt: number;
 
-  /** For the slots of `Endpoints`: the integers from 0 to below `slotsMax`. 60 bytes each. */
+  /** Tracks the slots of an `Endpoints`, in [0, slotsMax). Uses 60 bytes per slot. */
   constructor(random: RandomNumber, slotsMax: number, now: Instant, options: OutlierOptions = {}) {
     expectTime(now);
     this.#random = random;
@@ -89,12 +90,12 @@ export class OutlierDetector {
     return this.#isEjected[slot] === 1;
   }
 
-  /** When `tick` is next worth calling. */
+  /** When to call `tick` next. */
   get deadline(): Instant {
     return Instant.of(this.#nextTickAt);
   }
 
-  /** A new endpoint, of which nothing is known. */
+  /** Starts tracking a new endpoint. */
   add(slot: number): void {
     assert(slot >= 0 && slot < this.#slotsMax, `a slot must be below ${this.#slotsMax}, not ${slot}`);
     assert(this.#isPresent[slot] === 0, `slot ${slot} must be free`);
@@ -107,7 +108,7 @@ export class OutlierDetector {
     this.#forgetFailures(slot);
   }
 
-  /** Whatever is still recorded for it is ignored. */
+  /** Stops tracking the slot. Later results for it are ignored. */
   remove(slot: number): void {
     if (this.#isPresent[slot] !== 1) return;
     this.#isPresent[slot] = 0;
@@ -116,7 +117,7 @@ export class OutlierDetector {
     this.#isEjected[slot] = 0;
   }
 
-  /** How a request ended. */
+  /** Records the result of a request. */
   record(slot: number, result: RequestResult, now: Instant, out: OutlierEffect[]): void {
     expectTime(now);
     if (this.#isPresent[slot] !== 1) return;
@@ -126,7 +127,10 @@ export class OutlierDetector {
     } else this.#recordAnswer(slot, result === 'local-failure' ? 'gateway-error' : result, now, out);
   }
 
-  /** An active health check of it has passed: it comes back at once. Do not tell where checks pass that requests do not. */
+  /**
+   * Readmits the endpoint immediately after a passing active health check. Do not call it if checks can pass while
+   * requests fail.
+   */
   checkPassed(slot: number, now: Instant, out: OutlierEffect[]): void {
     expectTime(now);
     if (this.isEjected(slot)) this.#readmit(slot, now, out);
@@ -190,7 +194,8 @@ export class OutlierDetector {
   ): void {
     const settings = this.#settings;
     const compared = this.#slotsWith(rates, settings.successRateRequestsMin);
-    // Whom the first rule ejects is still among those that the second one looks at.
+    // Collect these before any ejection, so that endpoints ejected for success rate still count towards the minimum
+    // number of hosts.
     const judged = this.#slotsWith(rates, settings.failurePercentageRequestsMin);
     if (compared.length > 0 && compared.length >= settings.successRateHostsMin) {
       const { threshold } = successRateThreshold(
@@ -204,7 +209,7 @@ export class OutlierDetector {
       if (100 - rates.rateOf(slot) >= settings.failurePercentage) this.#eject(slot, percentCause, now, out);
   }
 
-  /** Those that are admitted and had enough requests. */
+  /** Returns the slots that are not ejected and had at least `requestsMin` requests. */
   #slotsWith(rates: SuccessRates, requestsMin: number): number[] {
     const slots: number[] = [];
     for (let slot = 0; slot < this.#slotsMax; slot++) {
@@ -230,7 +235,7 @@ export class OutlierDetector {
     this.#ejected += 1;
     this.#ejectedAt[slot] = now;
     this.#jitterMs[slot] = randomBelow(this.#random, settings.ejectionJitterMs + 1);
-    // Counted no further than it makes a difference, so that it takes no longer than that to be forgotten.
+    // Cap the multiplier once it no longer lengthens the ejection, so that it decays in bounded time.
     if (this.#timesInARow[slot]! * settings.baseEjectionMs < settings.maxEjectionMs + settings.baseEjectionMs)
       this.#timesInARow[slot] = this.#timesInARow[slot]! + 1;
     out.push({ kind: 'eject', slot, cause, forMs: this.#ejectionMs(slot) });

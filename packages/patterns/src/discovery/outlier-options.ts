@@ -1,14 +1,14 @@
-/** What an outlier is, and what happens to one. Names and defaults are Envoy's where nothing else is said. */
+/** Options for outlier detection. Names and defaults follow Envoy unless noted. */
 import { assert } from '../base/index.ts';
 
-/** How a request ended, as far as it says something about the endpoint. */
+/** The result of a request, for outlier detection. */
 export type RequestResult =
   | 'success'
-  /** It answered that it failed: any 5xx but a gateway's. */
+  /** A 5xx response other than 502, 503 or 504. */
   | 'server-error'
-  /** It answered 502, 503 or 504: what is behind it failed. */
+  /** A 502, 503 or 504 response. */
   | 'gateway-error'
-  /** No answer came: refused, reset, timed out. */
+  /** No response: the connection was refused or reset, or the request timed out. */
   | 'local-failure';
 
 export type OutlierCause =
@@ -21,37 +21,43 @@ export type OutlierCause =
   | 'failure-percentage-local';
 
 export interface OutlierOptions {
-  /** How often rates are compared and ejections end. Default 10,000. */
+  /** Interval between rate analyses and readmissions. Default 10,000. */
   readonly intervalMs?: number;
-  /** How long the first ejection lasts; the n-th in a row n times as long. Default 30,000. */
+  /** Duration of the first ejection. The n-th consecutive ejection lasts n times as long. Default 30,000. */
   readonly baseEjectionMs?: number;
-  /** Longer it never lasts. Default 300,000, or `baseEjectionMs` when that is more. */
+  /** Maximum ejection duration. Default 300,000, or `baseEjectionMs` if that is larger. */
   readonly maxEjectionMs?: number;
-  /** A random time up to this is added, so that not all come back at once. Default 0. */
+  /** Maximum random time added to an ejection, so that endpoints do not all return at once. Default 0. */
   readonly ejectionJitterMs?: number;
-  /** What part of all may be ejected at a time. Default 10. */
+  /** Maximum percentage of endpoints ejected at a time. Default 10. */
   readonly maxEjectionPercent?: number;
-  /** One may always be ejected. Default true; in Envoy false, with which nothing is ever ejected from a cluster of fewer than ten. */
+  /**
+   * Allows one ejection regardless of `maxEjectionPercent`. Default true. Envoy's default of false never ejects from a
+   * cluster of fewer than ten.
+   */
   readonly alwaysEjectOne?: boolean;
-  /** Counts failures without an answer by themselves instead of as gateway errors. Default false. */
+  /** Counts local failures separately instead of as gateway errors. Default false. */
   readonly splitLocalFailures?: boolean;
-  /** Failures in a row. Defaults 5. */
+  /** Thresholds for consecutive failures. Each defaults to 5. */
   readonly consecutive5xx?: number;
   readonly consecutiveGatewayFailure?: number;
   readonly consecutiveLocalFailure?: number;
-  /** Ejects whose success rate is below the mean of all less so many standard deviations. Default 1.9. */
+  /** Ejects endpoints whose success rate is more than this many standard deviations below the mean. Default 1.9. */
   readonly successRateStdevFactor?: number;
-  /** Only when so many endpoints had enough requests in the interval. Default 5. */
+  /** Minimum number of endpoints with enough requests for success-rate analysis. Default 5. */
   readonly successRateHostsMin?: number;
-  /** Default 100. */
+  /** Minimum requests per interval for an endpoint to be included in success-rate analysis. Default 100. */
   readonly successRateRequestsMin?: number;
-  /** Ejects who fails at least so often, in percent. Default 85. */
+  /** Ejects endpoints that fail at least this percentage of requests. Default 85. */
   readonly failurePercentage?: number;
   /** Default 5. */
   readonly failurePercentageHostsMin?: number;
   /** Default 50. */
   readonly failurePercentageRequestsMin?: number;
-  /** Of each cause, in what part of the cases the endpoint is really ejected. Default 100; 0 for gateway failures and failure percentages. */
+  /**
+   * Probability, in percent, that each cause leads to an ejection. Default 100, but 0 for gateway failures and failure
+   * percentages.
+   */
   readonly enforcePercent?: Partial<Record<OutlierCause, number>>;
 }
 

@@ -1,12 +1,12 @@
 /**
- * When so few are healthy that the rest would break under the load of all, health is disregarded: most of those that look ill may only look so, and
- * a share of the requests fails instead of all of them (Envoy, "Panic threshold").
+ * Panic mode ignores health when so few endpoints are healthy that they would be overloaded. The health data may be
+ * wrong, and at worst some requests fail instead of all (Envoy, "Panic threshold").
  */
 
-/** As in Envoy: below half. */
+/** Envoy's default: panic when fewer than half are healthy. */
 export const PANIC_SHARE_DEFAULT = 0.5;
 
-/** Whether the healthy are fewer than `panicShare` of all. 0: never; nobody at all is no panic. */
+/** Whether the healthy fraction is below `panicShare`. Always false if `panicShare` or `total` is 0. */
 export function isPanic(healthy: number, total: number, panicShare: number): boolean {
   return total > 0 && healthy < total * panicShare;
 }

@@ -1,18 +1,20 @@
 /**
- * Peak EWMA: the expected time of an endpoint's next answer, from the answers it gave, believing bad news at once and good news slowly. The rule is
- * Finagle's (`PeakEwma.scala`, 2012):
+ * Peak EWMA estimates an endpoint's latency. It adopts a higher latency immediately and a lower one gradually. The rule
+ * is Finagle's (`PeakEwma.scala`, 2012):
  *
- *     an answer after rtt:  cost = rtt                          if rtt > cost
- *                           cost = cost · w + rtt · (1 − w)     otherwise, w = e^(−time since the last answer / decayMs)
- *     load               =  cost · w · (outstanding + 1)
- *     no answer yet      :  0 when nothing is outstanding, else so much that everybody else comes first
+ *     on a response:    cost = rtt                          if rtt > cost
+ *                       cost = cost · w + rtt · (1 − w)     otherwise; w = e^(−time since the last response / decayMs)
+ *     load:             cost · w · (outstanding + 1)
+ *     no response yet:  0 if nothing is outstanding, otherwise `PENALTY`
  *
- * It differs in three points. (1) Looking at a load changes nothing; there it ages the cost, so that the mean depends on how often one is compared.
- * (2) Silence counts: while requests are outstanding, the cost is at least the time since one began or ended, which some request has waited by now.
- * Otherwise an endpoint that answers nothing at all looks better the longer it is silent, for its cost decays faster than its requests add up. (3) With
- * weights, load = cost · w · (outstanding / weight + 1).
+ * There are three differences from Finagle:
  *
- * The decay gives an endpoint that was slow another chance when it has not been asked for some time. Pure; O(1), 28 bytes an endpoint.
+ * 1. Reading the load has no side effect, so the average does not depend on how often it is read.
+ * 2. While requests are outstanding, the cost is at least the time without progress. Otherwise the cost of an
+ *    unresponsive endpoint would decay faster than its requests accumulate.
+ * 3. With weights, load = cost · w · (outstanding / weight + 1).
+ *
+ * The decay gives a formerly slow endpoint another chance after some idle time. Pure; O(1), 28 bytes per endpoint.
  */
 
 import { assert, type Instant } from '../base/index.ts';
@@ -21,25 +23,25 @@ import type { Endpoints } from './endpoints.ts';
 import type { LoadMetric } from './load-metric.ts';
 
 export interface PeakEwmaOptions {
-  /** After so long, 63 % of what was known is forgotten. Default 10,000. */
+  /** Time constant of the decay: a sample loses 63 % of its weight in this time. Default 10,000. */
   readonly decayMs?: number;
 }
 
-/** The load of an endpoint that has been asked and has never answered: more than any cost that a clock can measure. */
+/** The load of an endpoint that has outstanding requests and has never responded. It exceeds any real cost. */
 export const PENALTY: number = 2 ** 47;
 
-/** Below what clocks tell apart; an answer within the same tick is not free of cost. */
+/** Lower bound on the RTT, so that a response within one clock tick has a non-zero cost. */
 const RTT_MIN_MS = 0.001;
 
 export class PeakEwma implements LoadMetric {
   readonly #endpoints: Endpoints;
   readonly #decayMs: number;
   readonly #costs: Float64Array;
-  /** When the cost was right. */
+  /** When each cost was last updated. */
   readonly #stamps: Float64Array;
-  /** When a request last began with none outstanding, or ended. */
+  /** The time of the last progress: a request ended, or one started on an idle endpoint. */
   readonly #quietSince: Float64Array;
-  /** Whose numbers these are; 0: nobody's, for generations begin at 1. */
+  /** The endpoint generation that each slot's cost belongs to. 0 means none. */
   readonly #generations: Uint32Array;
 
   constructor(endpoints: Endpoints, options: PeakEwmaOptions = {}) {
@@ -63,7 +65,7 @@ export class PeakEwma implements LoadMetric {
     return this.load(slot, now) < this.load(than, now);
   }
 
-  /** The round trip to expect, without what is queued there; 0 while nothing is known. */
+  /** Returns the expected round-trip time, excluding queueing, or 0 before the first response. */
   costMs(slot: number, now: Instant): number {
     if (!this.#isKnown(slot)) return 0;
     const decayed = this.#costs[slot]! * this.#decay(now - this.#stamps[slot]!);

@@ -1,15 +1,18 @@
-/** What a service registry is told and what it says. */
+/** Options of a `ServiceRegistry`. */
 import type { CheckStatus, Instance, Registration } from './instance.ts';
 import type { ServiceCatalogOptions } from './service-catalog.ts';
 
 export interface ServiceRegistryOptions extends ServiceCatalogOptions {
-  /** An instance that was critical for so long is removed. Default 600,000. */
+  /** An instance is removed after being critical for this long. Default 600,000. */
   readonly removeCriticalMs?: number;
-  /** Leases that may run out in a second; the rest wait, so that watchers are not flooded. Default 750. */
+  /** Maximum lease expiries per second. Further ones are delayed, to avoid flooding watchers. Default 750. */
   readonly expiriesPerSecondMax?: number;
   /** Default 100,000. */
   readonly watchersMax?: number;
-  /** What is wrong with a registration, in words. Default: whatever DNS could not answer. */
+  /**
+   * Validates a registration and returns an error message. Default: `registrationFault`, which enforces what DNS can
+   * serve.
+   */
   readonly faultOf?: (registration: Registration) => string | undefined;
 }
 
@@ -19,7 +22,7 @@ export interface InstanceName {
 }
 
 export type ServiceRegistryInput =
-  /** Again with the same id: replaces what it said of itself, and keeps what is known of checks that it still has. */
+  /** Registering an existing id replaces its registration, and keeps the state of the checks that it still lists. */
   | { readonly kind: 'register'; readonly registration: Registration }
   | ({ readonly kind: 'renew' | 'deregister' | 'drain' | 'undrain' } & InstanceName)
   | ({
@@ -28,7 +31,7 @@ export type ServiceRegistryInput =
       readonly status: CheckStatus;
       readonly output?: string;
     } & InstanceName)
-  /** Takes over what another registry kept: all leases get their full time and `extendMs` more (see `LeaseTable`). */
+  /** Takes over from another registry. Every lease restarts with its full TTL plus `extendMs` (see `LeaseTable`). */
   | {
       readonly kind: 'take-over';
       readonly instances: Iterable<Instance>;
@@ -40,7 +43,7 @@ export type ServiceRegistryInput =
 export type ServiceRegistryEffect =
   | ({ readonly kind: 'registered'; readonly revision: number } & InstanceName)
   | ({ readonly kind: 'renewed'; readonly ttlMs: number } & InstanceName)
-  /** `full`: try again later. `unknown`: register again. `unknown-check`: it was not among those registered. */
+  /** `full`: retry later. `unknown`: register again. `unknown-check`: the instance did not register that check. */
   | ({
       readonly kind: 'refused';
       readonly why: 'full' | 'invalid' | 'unknown' | 'unknown-check';

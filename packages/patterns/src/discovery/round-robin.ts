@@ -1,4 +1,4 @@
-/** Turns: equal ones, and weighted ones that are spread smoothly. For endpoints and requests that are all alike; load and latency are not looked at. */
+/** Options for the round-robin balancers. They ignore load and latency, so they suit uniform endpoints and requests. */
 import { type Instant, type RandomNumber, randomBelow } from '../base/index.ts';
 import type { Candidates } from './candidates.ts';
 import { type Endpoints, NO_SLOT } from './endpoints.ts';
@@ -7,20 +7,20 @@ import type { SlowStart } from './slow-start.ts';
 
 export interface RoundRobinOptions {
   readonly endpoints: Endpoints;
-  /** Those of one zone; all when absent. */
+  /** Restricts picks, for example to one zone. Default: all candidates. */
   readonly candidates?: Candidates;
 }
 
 /**
- * One after the other, whatever their weights: in the order of their slots, so that it goes on with the next one however often others come and go. O(1) but
- * for the slots that are passed over, allocates nothing.
+ * Unweighted round robin. It cycles in slot order, so membership changes do not disturb the rotation. O(1) plus the
+ * skipped slots, with no allocation.
  */
 export class RoundRobin implements Picker {
   readonly #candidates: Candidates;
-  /** The slot that was picked last; before the first pick, any number. */
+  /** The last picked slot, or a random number before the first pick. */
   #last: number;
 
-  /** Begins anywhere, so that callers that start together do not all begin with the same endpoint. */
+  /** Starts at a random slot, so that clients that start together do not all pick the same endpoint first. */
   constructor(random: RandomNumber, options: RoundRobinOptions) {
     this.#candidates = options.candidates ?? options.endpoints.candidates;
     this.#last = randomBelow(random, 2 ** 31);
@@ -38,16 +38,19 @@ export class RoundRobin implements Picker {
 }
 
 /**
- * Smooth weighted round robin (nginx, `ngx_http_upstream_get_peer`, 2012): everybody gains its weight, the richest is picked and pays what all have
- * gained together. With the weights 5, 1, 1 the turns are a a b a c a a, not five times a in a row. What an endpoint has saved up or owes stays its own while
- * it cannot be picked, as there; a new one begins in the middle. O(endpoints), allocates nothing.
+ * Smooth weighted round robin (nginx, `ngx_http_upstream_get_peer`, 2012). On each pick, every endpoint's credit grows
+ * by its weight. The endpoint with the most credit is picked and pays the total weight. Weights 5, 1, 1 give a a b a c
+ * a a.
+ *
+ * As in nginx, an unavailable endpoint keeps its credit. A new endpoint starts with the mean credit. O(endpoints), with
+ * no allocation.
  */
 export class SmoothRoundRobin implements Picker {
   readonly #endpoints: Endpoints;
   readonly #candidates: Candidates;
   readonly #slowStart: SlowStart | undefined;
   readonly #credits: Float64Array;
-  /** Whose credits these are; 0: nobody's, for generations begin at 1. */
+  /** The endpoint generation that each slot's credit belongs to. 0 means none. */
   readonly #generations: Uint32Array;
   #version = -1;
 
@@ -75,8 +78,8 @@ export class SmoothRoundRobin implements Picker {
   }
 
   /**
-   * Gives newcomers the mean credit of the others. And nobody keeps more, or owes more, than one round among those that are there now: what was due among many
-   * would otherwise be paid out by the few that are left, one turn after the other.
+   * Gives new endpoints the mean credit, and clamps all credits to within one total weight of the mean. Otherwise,
+   * credit accumulated in a larger set would cause long runs of picks after the set shrinks.
    */
   #adopt(now: Instant): void {
     const credits = this.#credits;

@@ -1,16 +1,18 @@
-/** Which instances of a service may be given to somebody who asks: only healthy ones, or, when too few are, all of them, and then that is said. */
+/**
+ * A query for the healthy instances of a service. If too few are healthy, all match and the result has `isPanic` set.
+ */
 import type { Instance } from './instance.ts';
 import { isPanic, PANIC_SHARE_DEFAULT } from './panic-threshold.ts';
 import type { ServiceCatalog } from './service-catalog.ts';
 
 export interface InstanceQuery {
   readonly service: string;
-  /** Only with this tag; case does not matter. */
+  /** Matches only instances with this tag, ignoring case. */
   readonly tag?: string;
   readonly zone?: string;
-  /** Also leaves out those with a warning. */
+  /** Also excludes instances with status `warning`. */
   readonly onlyPassing?: boolean;
-  /** Below this share of healthy ones all are given. 0: never. Default 0.5. */
+  /** If the healthy fraction falls below this, all instances are returned. 0 disables it. Default 0.5. */
   readonly panicShare?: number;
 }
 
@@ -19,14 +21,14 @@ export interface Selection {
   readonly isKnown: boolean;
   /** Sorted by id. */
   readonly instances: readonly Instance[];
-  /** So few are healthy that health was disregarded. */
+  /** Whether so few instances are healthy that health was ignored. */
   readonly isPanic: boolean;
   readonly healthy: number;
-  /** Of those asked for, draining ones left out: they are neither given nor missed. */
+  /** Number of matching instances, regardless of health. Draining instances are not counted. */
   readonly total: number;
 }
 
-/** O(instances of the service). */
+/** Returns the instances that match a query. O(instances of the service). */
 export function selectInstances(catalog: ServiceCatalog, query: InstanceQuery): Selection {
   const { service, zone, onlyPassing = false, panicShare = PANIC_SHARE_DEFAULT } = query;
   const tag = query.tag?.toLowerCase();

@@ -1,9 +1,10 @@
 /**
- * All services and their instances, versioned: every change has a revision of its own, and the last ones are remembered, so that a watcher that was
- * away goes on where it stopped (`StateWatch` of `leases`). The state that a registry keeps, and that copies of it follow.
+ * One change to a `ServiceCatalog`, the versioned set of all service instances that a registry keeps and caches follow.
+ * Each change has its own revision. Recent changes are retained so that a watcher can resume (see `StateWatch` in
+ * `leases`).
  *
- * Bounded: `instancesMax` in all, beyond which a new one is refused; `changesMax` remembered. Pure; a change is O(log n) and makes the lists of its
- * service anew when they are asked for next.
+ * The catalog holds at most `instancesMax` instances and retains `changesMax` changes. Pure. A change is O(log n), and
+ * the service's sorted list is rebuilt on the next read.
  */
 import { assert, textKey } from '../base/index.ts';
 import { RevisionLog } from '../leases/revision-log.ts';
@@ -16,7 +17,7 @@ export interface InstanceChange {
   readonly revision: number;
   readonly service: string;
   readonly id: string;
-  /** What it is now; undefined: gone. */
+  /** The new state, or undefined if the instance was removed. */
   readonly instance: Instance | undefined;
 }
 
@@ -29,18 +30,18 @@ export interface ServiceCatalogOptions {
 
 interface Service {
   readonly byId: Map<string, Instance>;
-  /** By id, until something changes. */
+  /** Cached list sorted by id, cleared on every change. */
   sorted: readonly Instance[] | undefined;
 }
 
 const NOBODY: readonly Instance[] = [];
 
-/** The key of an instance in watches; those of a service are next to each other. */
+/** Returns an instance's watch key. The keys of one service form a contiguous range. */
 export function instanceKey(service: string, id: string): string {
   return `${service}/${id}`;
 }
 
-/** What to watch for the instances of one service; of all when absent. */
+/** Returns the watch range for one service, or for all services if none is given. */
 export function serviceRange(service?: string): WatchRange {
   // '0' is the character after '/'.
   return service === undefined
@@ -75,17 +76,17 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     return this.#size >= this.#instancesMax;
   }
 
-  /** Of the last change; 0: there was none. */
+  /** The revision of the latest change, or 0 if there has been none. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Watchers that have to see a revision below this one need a whole copy instead. */
+  /** The oldest retained revision. A watcher that needs an earlier one must load a snapshot. */
   get compactRevision(): number {
     return this.#compactRevision;
   }
 
-  /** Names of those that have instances, in no order. */
+  /** The names of the services that have instances, in no particular order. */
   get services(): Iterable<string> {
     return this.#services.keys();
   }
@@ -98,7 +99,7 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     return this.#services.get(service)?.byId.get(textKey(id, 'an id'));
   }
 
-  /** Sorted by id; the same array as long as nothing changes. */
+  /** Returns the service's instances, sorted by id. The array is cached until the service changes. */
   instancesOf(service: string): readonly Instance[] {
     const known = this.#services.get(service);
     if (known === undefined) return NOBODY;
@@ -106,17 +107,20 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     return known.sorted;
   }
 
-  /** All, service by service. */
+  /** Iterates over all instances, grouped by service. */
   *all(): Generator<Instance, void> {
     for (const { byId } of this.#services.values()) yield* byId.values();
   }
 
-  /** Those with this address, by its name in the reverse tree (`reverseName`). */
+  /** Returns the instances at an address, given as its `reverseName`. */
   withReverseName(name: string): Iterable<Instance> {
     return this.#byAddress.get(name) ?? NOBODY;
   }
 
-  /** The next change. `RangeError` when a new instance does not fit: ask `isFull` first. The revision is given here. */
+  /**
+   * Adds or updates an instance at the next revision. Throws `RangeError` if a new instance does not fit; check
+   * `isFull` first.
+   */
   put(instance: Omit<Instance, 'revision' | 'createdRevision'>): Instance {
     const before = this.get(instance.service, instance.id);
     const revision = this.#revision + 1;
@@ -125,13 +129,13 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     return stored;
   }
 
-  /** The next change, if there is such an instance. */
+  /** Removes the instance at the next revision, if it exists. */
   remove(service: string, id: string): void {
     if (this.get(service, id) === undefined) return;
     this.apply({ revision: this.#revision + 1, service, id, instance: undefined });
   }
 
-  /** A change that was made elsewhere: the one that comes next, though revisions in between may have concerned others. */
+  /** Applies a change from another catalog. Revisions must increase, but may have gaps. */
   apply(change: InstanceChange): void {
     const { revision, service, id, instance } = change;
     assert(revision > this.#revision, `changes come in order: after ${this.#revision} came ${revision}`);
@@ -144,9 +148,12 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     this.log.append(change);
   }
 
-  /** Becomes a copy of another as it stood at `revision`; what was remembered is forgotten. */
+  /** Replaces the contents with a snapshot taken at `revision`, and discards the change history. */
   load(instances: Iterable<Instance>, revision: number): void {
-    assert(revision >= this.#revision, `a copy must not be older: ${this.#revision} came before ${revision}`);
+    assert(
+      revision >= this.#revision,
+      `the snapshot must not be older than the catalog: its revision is ${revision}, and the catalog is at ${this.#revision}`,
+    );
     this.#services.clear();
     this.#byAddress.clear();
     this.#size = 0;
@@ -159,7 +166,7 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     this.#compactRevision = revision + 1;
   }
 
-  /** Forgets all but the last `changesMax` changes. Only when watchers have been told of what is forgotten. */
+  /** Discards all but the last `changesMax` changes. Call it only after watchers have been flushed. */
   trim(): void {
     const from = this.log.end - this.#changesMax;
     if (from <= this.log.first) return;

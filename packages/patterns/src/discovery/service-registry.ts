@@ -1,17 +1,17 @@
 /**
- * The keeper of a service catalog: instances register for as long as they renew, their checks are reported, and what no longer answers is first marked
- * and only later removed. Leases are those of `leases` (`LeaseTable`), changes go to watchers by its `StateWatch`.
+ * A service registry. Instances register under a lease and report health checks. An instance whose lease expires is
+ * first marked as lost, and removed only later. It builds on `LeaseTable` and `StateWatch` from `leases`.
  *
  *     register --> passing <--reports--> warning            critical too long
  *                    ^  ^                             lost -----------------> removed
  *              undrain  +-- lease renewed ------+      ^  (or critical)
  *                    v                          |      |
- *                 draining                   critical <+-- lease ran out, or a check failed
+ *                 draining                   critical <+-- lease expired, or a check failed
  *
- * Lost is not gone: when the registry's own network fails, all leases run out together, and a registry that removed them would have nothing to answer. As
- * it is, they are critical, and the panic threshold answers with all of them (as Eureka keeps them in self-preservation).
+ * If the registry's own network fails, all leases expire together. Because lost instances are retained, panic mode can
+ * still return them, like Eureka's self-preservation.
  *
- * A kernel: no clock, no timers. Renewals are O(1) and no change; others O(log instances).
+ * Pure: no clock, no timers. Renewals are O(1) and create no revision. Other inputs are O(log instances).
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -37,9 +37,9 @@ import type {
 import { type InstanceChange, instanceKey, ServiceCatalog, serviceRange } from './service-catalog.ts';
 
 interface Entry extends InstanceName {
-  /** Of its lease; 0: it ran out. */
+  /** The lease id, or 0 if the lease has expired. */
   lease: number;
-  /** When it is critical. */
+  /** The scheduled removal, set while the instance is critical. */
   removal: Removal | undefined;
 }
 
@@ -73,7 +73,7 @@ export class ServiceRegistry {
     this.#leases.step({ kind: 'promote', term: this.#term, leases: [], extendMs: 0 }, Instant.of(0), []);
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When to send the next `tick`, or undefined if nothing is pending. */
   get deadline(): Instant | undefined {
     const lease = this.#leases.deadline;
     const removal = this.#removals.earliest?.dueAt;
@@ -81,7 +81,7 @@ export class ServiceRegistry {
     return removal === undefined ? lease : Instant.of(Math.min(lease, removal));
   }
 
-  /** The instances of a service, or all, from a revision on; 0: from now on. Nothing is told before `flush`. */
+  /** Watches one service, or all, from revision `from` (0 means now). Notifications are delivered by `flush`. */
   watch(
     service: string | undefined,
     from: number,
@@ -90,7 +90,9 @@ export class ServiceRegistry {
     return this.#watch.watch(serviceRange(service), from, deliver);
   }
 
-  /** Tells watchers what is new to them, and forgets changes beyond `changesMax`. True: call it again. */
+  /**
+   * Delivers pending notifications and trims the history to `changesMax`. Returns true if it should be called again.
+   */
   flush(budget?: number): boolean {
     const more = this.#watch.flush(budget);
     this.catalog.trim();
@@ -100,7 +102,7 @@ export class ServiceRegistry {
   step(input: ServiceRegistryInput, now: Instant, out: ServiceRegistryEffect[]): void {
     expectTime(now);
     this.#apply(input, now, out);
-    // Nobody will call `flush` for nobody.
+    // Without watchers the driver does not call `flush`, so trim the history here.
     if (this.#watch.size === 0) this.flush();
   }
 
@@ -145,7 +147,7 @@ export class ServiceRegistry {
     if (fault !== undefined) return this.#refuse(registration, 'invalid', fault, out);
     const before = this.catalog.get(service, id);
     if (before === undefined && this.catalog.isFull)
-      return this.#refuse(registration, 'full', 'the catalog holds as many instances as it may', out);
+      return this.#refuse(registration, 'full', 'the catalog is full (instancesMax)', out);
     const entry = this.#entries.get(instanceKey(service, id)) ?? { service, id, lease: 0, removal: undefined };
     this.#entries.set(instanceKey(service, id), entry);
     this.#grant(entry, ttlMs, now);
@@ -175,8 +177,8 @@ export class ServiceRegistry {
     const { checks } = this.#instanceOf(entry);
     const check = checks.find((each) => each.name === name);
     if (check === undefined)
-      return this.#refuse(entry, 'unknown-check', `it has no check ${JSON.stringify(name)}`, out);
-    // What a check says changes all the time; it is no news while it says the same of the status.
+      return this.#refuse(entry, 'unknown-check', `the instance has no check ${JSON.stringify(name)}`, out);
+    // Output changes constantly, so create a revision only when the status changes.
     if (check.status === status) return;
     const next = { name, status, output: output.slice(0, OUTPUT_LENGTH_MAX) };
     this.#update(entry, { checks: checks.map((each) => (each === check ? next : each)) }, now);
@@ -280,7 +282,7 @@ export class ServiceRegistry {
   }
 }
 
-/** What is said of an instance, with what was known of it before. */
+/** Builds an instance from a registration, keeping the check and draining state of its previous version. */
 function instanceOf(
   registration: Registration,
   before: Instance | undefined,

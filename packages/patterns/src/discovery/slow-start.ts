@@ -1,19 +1,19 @@
 /**
- * Slow start: an endpoint that has just come, or come back, gets its share of the requests little by little, while its caches fill and its code is
- * compiled (Envoy, "Slow start mode"):
+ * Slow start ramps up the traffic to a new or recovered endpoint while its caches and JIT compiler warm up (Envoy,
+ * "Slow start mode"):
  *
- *     factor = max(minShare, (max(time since it came, 1 s) / windowMs) ^ (1 / aggression))
+ *     factor = max(minShare, (max(age, 1 s) / windowMs) ^ (1 / aggression))
  *
- * Not for few requests or many new endpoints: when all are new, all get the same anyway. Pure; O(1).
+ * It has little effect with low traffic, or when all endpoints are new. Pure; O(1).
  */
 import { assert } from '../base/index.ts';
 
 export interface SlowStartOptions {
-  /** How long an endpoint is new. */
+  /** Duration of the ramp. */
   readonly windowMs: number;
-  /** 1: linear; above, quick at first; below, slow at first. Default 1. */
+  /** Shape of the ramp: 1 is linear, higher values rise faster at first, lower values more slowly. Default 1. */
   readonly aggression?: number;
-  /** What it gets at least, within 0 and 1. Default 0.1. */
+  /** Minimum fraction of the endpoint's weight, in (0, 1]. Default 0.1. */
   readonly minShare?: number;
 }
 
@@ -34,9 +34,9 @@ export class SlowStart {
     this.#minShare = minShare;
   }
 
-  /** What part of its share an endpoint gets that came so long ago: in (0, 1]. */
+  /** Returns the weight factor, in (0, 1], for an endpoint that became available `sinceMs` ago. */
   factor(sinceMs: number): number {
-    // Also when it is no number: a share that is none would stay in what is made of it.
+    // The negated comparison also catches NaN, which would corrupt the balancer's state.
     if (!(sinceMs < this.windowMs)) return 1;
     const timeFactor = Math.min(1, Math.max(sinceMs, FIRST_MS) / this.windowMs);
     return Math.max(this.#minShare, timeFactor ** this.#exponent);

@@ -1,25 +1,25 @@
 /**
- * Which few of many backends a client connects to, so that connections do not grow with clients times backends. Three rules; all clients must know the
- * same backends, in any order. Pure; O(backends · log backends).
+ * Subsetting connects each client to only a few backends, so that connections do not grow as clients · backends. All
+ * clients must know the same backends, in any order. Pure; O(backends · log backends).
  */
 import { hashKey, mix32 } from '../partitioning/key-hash.ts';
 
-/** One client among all of its kind, numbered without gaps. */
+/** A client's index among consecutively numbered clients. */
 export interface ClientPosition {
-  /** From 0 to below `clients`. */
+  /** In [0, clients). */
   readonly client: number;
   readonly clients: number;
 }
 
 /**
- * Deterministic subsetting ("Site Reliability Engineering", 2016, chapter 20): the clients go in rounds, each round deals all backends out once, in an
- * order of its own. So the numbers of connections of two backends differ by at most one. At least `size` backends: those that are left over go to some
- * subsets as one more, as the text has it (the program printed there leaves them out of the round).
+ * Deterministic subsetting ("Site Reliability Engineering", 2016, chapter 20). Clients are grouped into rounds, and
+ * each round divides all backends in its own order, so connection counts differ by at most one. Subsets have at least
+ * `size` backends: leftovers are distributed as the book's text describes, although its code omits them.
  *
- * The order of a round is that of hashes, not a shuffle of positions: a backend that comes or goes moves a subset's edges by one instead of exchanging all
- * that is in it. But when the number of subsets changes, ⌊backends / size⌋, most clients change to another subset.
+ * Backends are ordered by hash rather than shuffled, so adding or removing one shifts subset boundaries by one. Most
+ * clients still move when the number of subsets, ⌊backends / size⌋, changes.
  *
- * The client's number is enough; how many there are need not be known. `RangeError` for a negative or fractional number.
+ * The total number of clients is not needed. Throws `RangeError` if `client` is negative or fractional.
  */
 export function deterministicSubset(backends: readonly string[], client: number, size: number): string[] {
   checkSize(size);
@@ -32,8 +32,9 @@ export function deterministicSubset(backends: readonly string[], client: number,
 }
 
 /**
- * Rendezvous subsetting (gRPC proposal A68, "random subsetting"): the `size` backends whose hash together with the client's name is lowest. Clients need
- * no numbers, and a change of one backend changes at most one connection of a client; but the connections are spread only as by chance.
+ * Rendezvous subsetting (gRPC proposal A68, "random subsetting"): returns the `size` backends with the lowest hash for
+ * this client. Clients need no index, and a backend change affects at most one connection per client. The balance is
+ * only statistical.
  */
 export function rendezvousSubset(backends: readonly string[], clientName: string, size: number): string[] {
   checkSize(size);
@@ -42,17 +43,17 @@ export function rendezvousSubset(backends: readonly string[], clientName: string
 
 export interface ApertureEndpoint {
   readonly id: string;
-  /** What part of this backend belongs to the aperture, in (0, 1]. */
+  /** The fraction of this backend that lies within the aperture, in (0, 1]. */
   readonly weight: number;
 }
 
 /**
- * Deterministic aperture (Twitter, Finagle, `DeterministicAperture.scala`, 2017): clients and backends divide the same ring evenly; a client takes the arc
- * that begins at its place and is so many times as long as its own part that it covers at least `size` backends. The backends at the ends belong to
- * it in part and get a smaller weight; with the weights every backend gets exactly the same load from all clients together. A client that comes moves
- * all arcs a little.
+ * Deterministic aperture (Finagle, `DeterministicAperture.scala`, 2017). Clients and backends are spaced evenly on one
+ * ring. A client takes the shortest whole multiple of its own arc that covers at least `size` backends. Partly covered
+ * backends get a proportional weight, so every backend receives exactly the same total load. Adding a client shifts all
+ * arcs slightly.
  *
- * In whole numbers: the ring has clients · backends units. `RangeError` unless 0 ≤ client < clients.
+ * Uses integer arithmetic on a ring of clients · backends units. Throws `RangeError` unless 0 ≤ client < clients.
  */
 export function deterministicAperture(
   backends: readonly string[],
@@ -73,7 +74,7 @@ export function deterministicAperture(
   for (let at = Math.floor(from / clients); at * clients < until; at++) {
     const overlap = Math.min(until, (at + 1) * clients) - Math.max(from, at * clients);
     const id = ordered[at % count]!;
-    // The arc can end in the backend that it began in, after once around.
+    // The arc can wrap around and end in the backend where it started.
     const first = aperture[0];
     if (first?.id === id && at > Math.floor(from / clients))
       aperture[0] = { id, weight: first.weight + overlap / clients };
@@ -82,7 +83,7 @@ export function deterministicAperture(
   return aperture;
 }
 
-/** In the order of their hashes, mixed with the seed twice so that two orders have nothing to do with each other; equal ones by name. */
+/** Sorts by seeded hash, then by name. The seed is mixed in twice so that different seeds give independent orders. */
 function shuffled(backends: readonly string[], seed: number): string[] {
   return backends
     .map((id) => ({ id, hash: mix32(Math.imul(mix32(hashKey(id) ^ seed), 0x9e3779b1) + seed) }))

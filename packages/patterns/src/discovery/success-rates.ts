@@ -1,6 +1,9 @@
-/** The requests of each endpoint in the present interval, and whose rate falls out of line. */
+/** Per-endpoint success rates over the current outlier detection interval. */
 
-/** Below which rate an endpoint is an outlier: mean − factor · standard deviation (of the whole population). Rates in percent. */
+/**
+ * Returns the success rate below which an endpoint is an outlier: mean − factor · population standard deviation. Rates
+ * are percentages.
+ */
 export function successRateThreshold(
   rates: readonly number[],
   stdevFactor: number,
@@ -33,7 +36,7 @@ export class SuccessRates {
     return (100 * this.#successes[slot]!) / this.#requests[slot]!;
   }
 
-  /** Of one slot. */
+  /** Resets one slot. */
   forget(slot: number): void {
     this.#requests[slot] = 0;
     this.#successes[slot] = 0;

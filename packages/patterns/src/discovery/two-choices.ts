@@ -1,11 +1,11 @@
 /**
- * The power of two choices: draw two at random, take the less loaded. No list to keep sorted, no herd that runs to the one that looked best a moment
- * ago, and of n requests on n endpoints the fullest gets ln ln n / ln 2 + O(1) instead of ln n / ln ln n (Azar, Broder, Karlin and Upfal, "Balanced
- * Allocations", SIAM J. Comput. 1999; Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", IEEE TPDS 2001). More than two
- * choices help little more.
+ * The power of two choices: sample two endpoints at random and pick the less loaded. It needs no sorted list and avoids
+ * herding onto one endpoint. For n requests on n endpoints, the maximum load is ln ln n / ln 2 + O(1) instead of ln n /
+ * ln ln n. More choices add little. See Azar, Broder, Karlin and Upfal, "Balanced Allocations", SIAM J. Comput. 1999,
+ * and Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", IEEE TPDS 2001.
  *
- * Draws follow weights (`AliasTable`) and slow start: a new endpoint that is drawn is accepted with the probability of its factor, otherwise another is
- * drawn. Pure but for the random function; O(choices), allocates nothing.
+ * Sampling respects weights (`AliasTable`). Slow start uses rejection sampling: a new endpoint is accepted with
+ * probability equal to its factor. Pure except for `random`; O(choices), with no allocation.
  */
 import { assert, type Instant, type RandomNumber, randomBelow } from '../base/index.ts';
 import { randomFraction } from '../base/random-choice.ts';
@@ -18,14 +18,17 @@ import type { SlowStart } from './slow-start.ts';
 export interface TwoChoicesOptions {
   readonly endpoints: Endpoints;
   readonly metric: LoadMetric;
-  /** Those of one zone; all when absent. */
+  /** Restricts picks, for example to one zone. Default: all candidates. */
   readonly candidates?: Candidates;
-  /** How many are drawn: 1, which is a random choice, or more. Default 2. */
+  /** Number of endpoints to sample. 1 gives random balancing. Default 2. */
   readonly choices?: number;
   readonly slowStart?: SlowStart;
 }
 
-/** A draw that hits one already drawn, or a new one that is not accepted, is repeated so often. Then it counts: all may be new. */
+/**
+ * Maximum draws when a sample is a duplicate or is rejected by slow start. The last draw is always used, since all
+ * endpoints may be new.
+ */
 const DRAWS_MAX = 8;
 
 export class TwoChoices implements Picker {
@@ -60,7 +63,7 @@ export class TwoChoices implements Picker {
     return best;
   }
 
-  /** One other than `not`, if the weights let it be found. */
+  /** Samples a slot, avoiding `not` if possible. */
   #draw(now: Instant, not: number): number {
     let slot = NO_SLOT;
     for (let draws = 0; draws < DRAWS_MAX; draws++) {

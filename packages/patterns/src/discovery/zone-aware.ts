@@ -1,4 +1,4 @@
-/** A picker for each zone, and `planZoneRouting` to choose among them. */
+/** Options for `ZoneAware`, which selects a zone with `planZoneRouting` and then delegates to that zone's picker. */
 import { assert, type Instant, type RandomNumber } from '../base/index.ts';
 import type { Candidates } from './candidates.ts';
 import { type Endpoints, NO_SLOT } from './endpoints.ts';
@@ -7,11 +7,11 @@ import { pickZone, planZoneRouting, type ZoneAmounts, type ZonePlan } from './zo
 
 export interface ZoneAwareOptions {
   readonly endpoints: Endpoints;
-  /** The zone of whoever picks. */
+  /** The caller's own zone. */
   readonly zone: string;
-  /** Makes the picker of a zone, or of all. */
+  /** Creates the picker for a set of candidates: one zone, or all zones. */
   readonly pickerOf: (candidates: Candidates) => Picker;
-  /** With fewer endpoints than this, zones are not looked at. Default 6, as in Envoy. */
+  /** Zones are ignored with fewer endpoints than this. Default 6, as in Envoy. */
   readonly endpointsMin?: number;
 }
 
@@ -25,7 +25,7 @@ export class ZoneAware implements Picker {
   #plan: ZonePlan = { localShare: 1, others: [] };
   #planOf = -1;
 
-  /** Until `callersAre` is told, all callers count as living here. */
+  /** Until `callersAre` is called, all callers are assumed to be in the local zone. */
   constructor(random: RandomNumber, options: ZoneAwareOptions) {
     const { endpointsMin = 6 } = options;
     assert(endpointsMin >= 1, `endpointsMin must be >= 1, not ${endpointsMin}`);
@@ -36,13 +36,13 @@ export class ZoneAware implements Picker {
     this.#callers = new Map([[options.zone, 1]]);
   }
 
-  /** How many callers like this one live in each zone. */
+  /** Sets the number of calling instances in each zone. */
   callersAre(callers: ZoneAmounts): void {
     this.#callers = new Map(callers);
     this.#planOf = -1;
   }
 
-  /** What is in force. */
+  /** The current routing plan. */
   get plan(): ZonePlan {
     const { candidates } = this.#options.endpoints;
     if (this.#planOf !== candidates.version) {
@@ -52,7 +52,7 @@ export class ZoneAware implements Picker {
     return this.#plan;
   }
 
-  /** In panic, or with few endpoints, as if there were no zones: there is no capacity to weigh up. */
+  /** Picks a slot. Zones are ignored in panic mode or with fewer than `endpointsMin` candidates. */
   pick(now: Instant): number {
     const { endpoints, zone } = this.#options;
     if (endpoints.isPanicking || endpoints.candidates.size < this.#endpointsMin) return this.#overall.pick(now);

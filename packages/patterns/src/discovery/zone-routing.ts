@@ -1,25 +1,29 @@
 /**
- * Zone-aware routing: as much as possible stays in the caller's own zone, but no endpoint gets more than its share (Envoy, "Zone aware routing").
+ * Zone-aware routing keeps as much traffic as possible in the caller's zone while balancing load across endpoints
+ * (Envoy, "Zone aware routing").
  *
- *     the zone has at least as large a part of the capacity as of the callers:  all stay
- *     otherwise capacity / callers stay, and the rest goes to the zones that have more capacity than callers, in proportion to what they have over
+ * If the zone's share of the capacity is at least its share of the callers, all traffic stays local. Otherwise the
+ * fraction capacity share / caller share stays, and the rest goes to other zones in proportion to their spare capacity.
  *
- * Endpoints that fall ill make their zone's capacity smaller, and so the callers' requests flow over to the others. When all callers do this, every
- * endpoint gets the same. Pure; O(zones).
+ * Unhealthy endpoints reduce their zone's capacity, so traffic spills over. If all callers follow this rule, every
+ * endpoint gets equal load. Pure; O(zones).
  */
 import { expectFinite } from '../base/numbers.ts';
 
-/** What each zone has, in any unit; a zone that is not named has none. */
+/** A quantity per zone, in any unit. Missing zones count as 0. */
 export type ZoneAmounts = ReadonlyMap<string, number>;
 
 export interface ZonePlan {
-  /** What part stays, within 0 and 1. */
+  /** The fraction of requests that stay in the local zone, in [0, 1]. */
   readonly localShare: number;
-  /** Where the rest goes; the shares of all sum up to 1 − `localShare`. */
+  /** The fraction sent to each other zone. These sum to 1 − `localShare`. */
   readonly others: readonly { readonly zone: string; readonly share: number }[];
 }
 
-/** `callers`: how many instances there are like the one that asks; `capacity`: the weights of the endpoints that can be picked. */
+/**
+ * Computes a routing plan. `callers` counts the calling instances per zone, and `capacity` sums the weights of the
+ * available endpoints per zone.
+ */
 export function planZoneRouting(localZone: string, callers: ZoneAmounts, capacity: ZoneAmounts): ZonePlan {
   const callerShare = shareOf(callers, localZone);
   const capacityShare = shareOf(capacity, localZone);
@@ -29,7 +33,7 @@ export function planZoneRouting(localZone: string, callers: ZoneAmounts, capacit
     .filter((zone) => zone !== localZone)
     .map((zone) => ({ zone, share: Math.max(0, shareOf(capacity, zone) - shareOf(callers, zone)) }));
   const total = over.reduce((sum, { share }) => sum + share, 0);
-  // Without callers there is nothing to be over: by capacity, then.
+  // If no zone has spare capacity, as when there are no callers, distribute by total capacity.
   const rest = total > 0 ? over : over.map(({ zone }) => ({ zone, share: shareOf(capacity, zone) }));
   const sum = total > 0 ? total : rest.reduce((whole, { share }) => whole + share, 0);
   const others = rest
@@ -38,7 +42,7 @@ export function planZoneRouting(localZone: string, callers: ZoneAmounts, capacit
   return { localShare, others };
 }
 
-/** The zone of one request; `uniform` from [0, 1) decides. O(zones), allocates nothing. */
+/** Picks the zone for one request, given a uniform random number in [0, 1). O(zones), with no allocation. */
 export function pickZone(plan: ZonePlan, localZone: string, uniform: number): string {
   let left = uniform - plan.localShare;
   if (left < 0 || plan.others.length === 0) return localZone;
@@ -52,6 +56,6 @@ export function pickZone(plan: ZonePlan, localZone: string, uniform: number): st
 function shareOf(amounts: ZoneAmounts, zone: string): number {
   let total = 0;
   for (const amount of amounts.values()) total += amount;
-  expectFinite('what all zones have', total);
+  expectFinite('the total over all zones', total);
   return total === 0 ? 0 : (amounts.get(zone) ?? 0) / total;
 }

@@ -65,7 +65,9 @@ const perZone = fc.record({ x: amount, y: amount, z: amount }).filter((of) => of
 
 test('amounts that are no numbers are refused: no request would find a zone', () => {
   const one = new Map([['a', 1]]);
-  expect(() => planZoneRouting('a', new Map([['a', Number.NaN]]), one)).toThrow('what all zones have must be a finite');
+  expect(() => planZoneRouting('a', new Map([['a', Number.NaN]]), one)).toThrow(
+    'the total over all zones must be a finite',
+  );
 });
 
 test('when all callers follow their plans, every zone gets its part of the capacity and no more', () => {

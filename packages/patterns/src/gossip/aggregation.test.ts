@@ -97,7 +97,9 @@ describe('extrema', () => {
     }
     expect(SizeEstimate.ofMember(random, 3).equals(SizeEstimate.ofMember(random, 3))).toBe(false);
     expect(() => SizeEstimate.ofMember(random, 2)).toThrow(/three/);
-    expect(() => SizeEstimate.ofMember(random, 3).merge(SizeEstimate.ofMember(random, 4))).toThrow(/as many/);
+    expect(() => SizeEstimate.ofMember(random, 3).merge(SizeEstimate.ofMember(random, 4))).toThrow(
+      /same number of minima/,
+    );
   });
 });
 

@@ -1,12 +1,13 @@
 /**
- * Anti-entropy: from time to time two replicas compare all they have and settle every difference. Slow, and it never misses anything.
+ * Anti-entropy: two replicas periodically compare all their entries and resolve the differences. It is slow but
+ * guarantees convergence. See Demers et al., PODC 1987, section 1.3.
  *
- * Demers et al., PODC 1987, section 1.3 (push, pull, push-pull). Pull and push-pull end faster: who is left is missed by all with a
- * probability that is squared each round, while with push it falls only to 1/e. A digest names each key with its version; the newer version wins.
- * A version belongs to one value, so it must carry its writer (a packed hybrid timestamp with a node, a dot, a log index).
+ * Pull and push-pull converge faster: each round squares the fraction of outdated replicas, while push only divides it
+ * by e. A digest lists each key's version, and the higher version wins. A version must identify one value, so it must
+ * include its writer, as a packed hybrid timestamp with a node id, a dot or a log index does.
  *
- * For more than some thousands of keys compare by Merkle tree, ranges or rateless cells instead (`integrity`), and use this for what they find.
- * Deleted keys need a tombstone as their value, kept until all have it ("death certificates", section 2).
+ * Beyond a few thousand keys, find the differences with Merkle trees, ranges or rateless cells from `integrity` first.
+ * Represent deletions as tombstone values until all replicas have them ("death certificates", section 2).
  *
  * Pure; randomness is injected. A round is O(keys).
  */
@@ -22,7 +23,7 @@ export interface AntiEntropyOptions {
   readonly intervalMs: number;
   /** `push-pull` by default. */
   readonly mode?: 'push' | 'pull' | 'push-pull';
-  /** Entries in one message. 1000 by default; what does not fit waits for another round. */
+  /** Maximum entries per message. The rest wait for a later round. Default 1,000. */
   readonly maxEntries?: number;
 }
 
@@ -48,7 +49,7 @@ export type AntiEntropyInput<Value> =
 
 export type AntiEntropyEffect<Value> =
   | { readonly kind: 'send'; readonly to: string; readonly message: AntiEntropyMessage<Value> }
-  /** An entry came that is newer than ours. */
+  /** A peer sent an entry newer than the local one. */
   | { readonly kind: 'changed'; readonly entry: VersionedEntry<Value> };
 
 export class AntiEntropy<Value> {
@@ -103,7 +104,9 @@ export class AntiEntropy<Value> {
       out.push({ kind: 'send', to, message: { kind: 'digest', versions } });
   }
 
-  /** `push`: what we want of theirs. `pull`: what they lack. */
+  /**
+   * Compares a peer's digest. In `push` mode it requests the peer's newer entries, and in `pull` mode it sends ours.
+   */
   #compare(from: string, versions: readonly (readonly [string, number])[], out: AntiEntropyEffect<Value>[]): void {
     const { mode, maxEntries } = this.#options;
     const theirs = new Map(versions);
@@ -133,7 +136,7 @@ export class AntiEntropy<Value> {
   }
 
   #put(entry: VersionedEntry<Value>): boolean {
-    // Nothing is newer than infinity, and everything is newer than what is no number: the replicas would never agree.
+    // Infinity could never be superseded, and NaN would keep replicas from converging.
     assert(Number.isFinite(entry.version), 'version must be a finite number');
     const mine = this.#entries.get(entry.key);
     if (mine !== undefined && mine.version >= entry.version) return false;

@@ -1,11 +1,13 @@
 /**
- * Aggregates that survive loss and repetition, because merging is a join: the extrema of all members' values, and from them the number of members.
+ * Gossip aggregates that tolerate message loss and duplication, because merging is idempotent: the minimum and maximum
+ * over all members, and a size estimate derived from minima.
  *
- * Jelasity, Montresor, Babaoglu, "Gossip-Based Aggregation in Large Dynamic Networks", TOCS 2005 (minimum and maximum); Cardoso, Baquero,
- * Almeida, "Probabilistic Estimation of Network Size and Diameter", LADC 2009: everybody draws k exponential numbers, the minima of all are
- * exponential with rate N, and (k - 1) / (their sum) estimates N with a relative standard deviation of 1/√(k - 2).
+ * See Jelasity, Montresor and Babaoglu, "Gossip-Based Aggregation in Large Dynamic Networks", TOCS 2005, and Cardoso,
+ * Baquero and Almeida, "Probabilistic Estimation of Network Size and Diameter", LADC 2009. Each member draws k
+ * exponential variates. Their minima over N members are exponential with rate N, so (k - 1) / sum estimates N with a
+ * relative standard deviation of 1/√(k - 2).
  *
- * Immutable values. O(1), and O(k) for the size.
+ * Immutable. O(1), or O(k) for the size estimate.
  */
 import { assert, type RandomNumber } from '../base/index.ts';
 
@@ -34,17 +36,20 @@ export class Extrema {
 }
 
 export class SizeEstimate {
-  /** Minima; not to be changed. */
+  /** The element-wise minima. Do not modify. */
   readonly minima: Float64Array;
 
   constructor(minima: Float64Array) {
     assert(minima.length >= 3, 'an estimate needs three minima or more');
-    // The least of anything and what is no number is no number, for all who hear of it.
+    // A NaN would spread to every member through `Math.min`.
     for (const minimum of minima) if (!(minimum >= 0)) assert(false, 'minima must be numbers of 0 or more');
     this.minima = minima;
   }
 
-  /** One member's part. `k` numbers: 400 give 5 % standard deviation. Draw anew when members have left: minima never rise. */
+  /**
+   * Draws one member's `k` variates. 400 give a standard deviation of 5 %. The estimate never decreases, so draw again
+   * after members leave.
+   */
   static ofMember(random: RandomNumber, k: number): SizeEstimate {
     // 1 - random() is never 0, so the logarithm is finite.
     return new SizeEstimate(Float64Array.from({ length: k }, () => -Math.log(1 - random())));
@@ -57,7 +62,7 @@ export class SizeEstimate {
   }
 
   merge(other: SizeEstimate): SizeEstimate {
-    assert(other.minima.length === this.minima.length, 'both must have drawn as many numbers');
+    assert(other.minima.length === this.minima.length, 'estimates must have the same number of minima to be merged');
     return new SizeEstimate(this.minima.map((minimum, at) => Math.min(minimum, other.minima[at]!)));
   }
 

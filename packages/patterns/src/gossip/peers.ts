@@ -1,15 +1,20 @@
 import { type RandomNumber, randomBelow, randomSample } from '../base/index.ts';
 
-/** Whom a gossip kernel may talk to. `members` may include `self`, which is never chosen. */
+/** The membership from which gossip peers are chosen. `members` may include `self`, which is never chosen. */
 export interface GossipPeers {
   readonly self: string;
   readonly members: readonly string[];
 }
 
-/** At least four times as many members as are wanted are there, so that each try fails with a probability of 1/4 at most. */
+/**
+ * Sampling is used only with over four times as many members as needed, so each try fails with probability at most 1/4.
+ */
 const TRIES_PER_PEER = 32;
 
-/** Up to `count` distinct members other than `self`, uniformly chosen. O(count²) while they are few, else O(members). */
+/**
+ * Chooses up to `count` distinct members other than `self`, uniformly at random. O(count²) for a small `count`,
+ * otherwise O(members).
+ */
 export function choosePeers(random: RandomNumber, { self, members }: GossipPeers, count: number): string[] {
   if (members.length <= 4 * (count + 1))
     return randomSample(
@@ -18,7 +23,7 @@ export function choosePeers(random: RandomNumber, { self, members }: GossipPeers
       count,
     );
   const chosen: string[] = [];
-  // Members come twice, or the numbers are not random at all: then no number of tries would be enough.
+  // Bound the tries: with duplicate members or a broken random source, the loop might never finish.
   for (let tries = TRIES_PER_PEER * count; chosen.length < count && tries > 0; tries--) {
     const member = members[randomBelow(random, members.length)]!;
     if (member !== self && !chosen.includes(member)) chosen.push(member);

@@ -1,12 +1,13 @@
 /**
- * Plumtree: broadcast along a tree that the messages themselves carve out of a random overlay, and mend when it breaks. Close to one copy of each
- * body per member, where flooding sends one per link.
+ * Plumtree broadcasts along a self-repairing spanning tree embedded in a random overlay. Each member receives about one
+ * copy of a payload, whereas flooding sends one per link.
  *
- * Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007, section 3 (algorithms 1 and 2): bodies go to eager peers, `ihave` to lazy ones;
- * a duplicate prunes its link; a missing body grafts one. Differs: the optimisation of section 3.8 is left out; the store of bodies is bounded.
+ * Follows Leitão, Pereira and Rodrigues, "Epidemic Broadcast Trees", SRDS 2007, section 3 (algorithms 1 and 2). Eager
+ * peers receive payloads and lazy peers receive `ihave`. A duplicate prunes its link, and a missing payload grafts one.
+ * Unlike the paper, the payload store is bounded and the optimisation of section 3.8 is omitted.
  *
- * Links must be symmetric and come from a membership (`peer-up`, `peer-down`), 3 to 7 per member.
- * Pure. O(peers) per new body, O(1) per duplicate.
+ * A membership protocol must supply 3 to 7 symmetric links per member (`peer-up`, `peer-down`). Pure. O(peers) per new
+ * payload, O(1) per duplicate.
  */
 
 import { FirstIn } from '../base/first-in.ts';
@@ -14,13 +15,16 @@ import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface PlumtreeOptions {
-  /** How long a body announced by `ihave` may take before it is asked for. Above the latency of a whole path of the tree. */
+  /**
+   * How long to wait for a payload announced by `ihave` before requesting it. Should exceed the latency of the longest
+   * tree path.
+   */
   readonly graftAfterMs: number;
-  /** How long until the next announcer is asked. Above one round trip. */
+  /** How long to wait before requesting it from the next announcer. Should exceed one round trip. */
   readonly regraftAfterMs: number;
   /**
-   * Bodies kept to answer grafts; also how many are recognised as duplicates, and how many announced ones are waited
-   * for at a time. 10,000 by default.
+   * Maximum number of payloads retained to serve grafts and detect duplicates. Also limits the number of missing
+   * payloads tracked. Default 10,000.
    */
   readonly maxBodies?: number;
 }
@@ -32,9 +36,9 @@ export type PlumtreeMessage<Body> =
   | { readonly kind: 'prune' };
 
 export type PlumtreeInput<Body> =
-  /** `id` is unique for all time. */
+  /** `id` must never be reused. */
   | { readonly kind: 'broadcast'; readonly id: string; readonly body: Body }
-  /** Its body is dropped, for a driver that bounds them by size or age. It is not recognised as a duplicate any more. */
+  /** Drops a payload, so that a driver can limit them by size or age. It is then no longer detected as a duplicate. */
   | { readonly kind: 'forget'; readonly id: string }
   | { readonly kind: 'peer-up' | 'peer-down'; readonly peer: string }
   | { readonly kind: 'message'; readonly from: string; readonly message: PlumtreeMessage<Body> }
@@ -42,7 +46,7 @@ export type PlumtreeInput<Body> =
 
 export type PlumtreeEffect<Body> =
   | { readonly kind: 'send'; readonly to: string; readonly message: PlumtreeMessage<Body> }
-  /** Once per id, not at the member that broadcast it. */
+  /** Emitted once per id, on every member except the sender. */
   | { readonly kind: 'deliver'; readonly id: string; readonly body: Body };
 
 interface Missing {
@@ -75,7 +79,7 @@ export class Plumtree<Body> {
     return this.#options.maxBodies ?? 10_000;
   }
 
-  /** Peers that get bodies: the links of the tree. */
+  /** The peers that receive payloads, which form the tree's edges. */
   get eagerPeers(): readonly string[] {
     return [...this.#eager];
   }
@@ -108,7 +112,7 @@ export class Plumtree<Body> {
   }
 
   #message(from: string, message: PlumtreeMessage<Body>, now: Instant, out: PlumtreeEffect<Body>[]): void {
-    // A message may be the first we hear of a new link, or the last of one that is gone: only known peers make links.
+    // A message can arrive before `peer-up` or after `peer-down`. Only known peers may become links.
     const linked = this.#eager.has(from) || this.#lazy.has(from);
     switch (message.kind) {
       case 'gossip':
@@ -169,7 +173,7 @@ export class Plumtree<Body> {
       if (now < missing.dueAt) continue;
       const announcer = missing.announcers.shift();
       if (announcer === undefined) {
-        // Nobody left to ask; the next announcement starts over.
+        // No announcer is left. A later announcement restarts the process.
         this.#missing.delete(id);
         continue;
       }

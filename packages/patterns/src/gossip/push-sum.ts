@@ -1,16 +1,19 @@
 /**
- * Push-sum: every member learns the mean, sum or count over all members, each talking to one other per round.
+ * Push-sum computes a mean, sum or count over all members, each contacting one peer per round. See Kempe, Dobra and
+ * Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003, section 2.
  *
- * Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003, section 2, protocol Push-Sum: keep half of (sum, weight), send half;
- * sum/weight converges to the mean in O(log N + log 1/ε + log 1/δ) rounds. It rests on mass conservation: no share may be lost or counted twice.
- * So: hand a share that could not be sent back as `returned`; transport must not repeat messages; and start anew with a higher epoch after losses or when
- * members change (Jelasity, Montresor, Babaoglu, TOCS 2005, section 4), which also makes the answer follow the inputs.
+ * A member keeps half of its (sum, weight) and sends the other half. sum / weight converges in O(log N + log 1/ε + log
+ * 1/δ) rounds, provided that no share is lost or duplicated (mass conservation).
+ *
+ * Pass a share that could not be sent back to `receive`, and use a transport that does not duplicate messages. Restart
+ * with a higher epoch after losses, membership changes or changed inputs (Jelasity, Montresor and Babaoglu, TOCS 2005,
+ * section 4).
  *
  * Pure. O(1).
  */
 import { assert } from '../base/index.ts';
 
-/** Part of the mass, on its way. */
+/** A share of the mass, sent to a peer. */
 export interface PushSumShare {
   readonly epoch: number;
   readonly sum: number;
@@ -18,8 +21,8 @@ export interface PushSumShare {
 }
 
 /**
- * What each member starts with. Mean: its value and weight 1. Sum: its value, and weight 1 at exactly one member. Count: 1, and weight 1 at exactly
- * one member.
+ * A member's initial state. For a mean: its value, with weight 1. For a sum: its value, with weight 1 at exactly one
+ * member and 0 elsewhere. A count is a sum of 1s.
  */
 export interface PushSumStart {
   readonly sum: number;
@@ -36,7 +39,7 @@ export const pushSumStart: {
   count: (root) => ({ sum: 1, weight: root === 'root' ? 1 : 0 }),
 };
 
-/** Below it nothing is given away: halves would lose digits, then all, and with them the ratio that is the answer. */
+/** Below this weight nothing is shared, because further halving would underflow and corrupt the ratio. */
 const LEAST_WEIGHT = 2 ** -900;
 
 export class PushSum {
@@ -57,12 +60,12 @@ export class PushSum {
     return this.#epoch;
   }
 
-  /** The aggregate as far as known here; undefined while no weight has come by. */
+  /** The current estimate, or undefined until this member has received some weight. */
   get estimate(): number | undefined {
     return this.#weight > 0 ? this.#sum / this.#weight : undefined;
   }
 
-  /** One round: the half to be sent to a member chosen at random. It is no longer here. */
+  /** Splits off half of the local mass. Send it to a random peer once per round. */
   share(): PushSumShare {
     if (this.#weight > 0 && this.#weight < LEAST_WEIGHT) return { epoch: this.#epoch, sum: 0, weight: 0 };
     this.#sum /= 2;
@@ -71,8 +74,9 @@ export class PushSum {
   }
 
   /**
-   * A share has come, or one of ours was `returned` by the transport. `later`: it is of a higher epoch; call `restart` with that epoch and our present
-   * input, then give it in again. `stale`: of an epoch that is over, ignored.
+   * Adds a share from a peer, or one of ours that could not be sent. Returns `later` for a higher epoch: call `restart`
+   * with that epoch and the current input, then pass the share again. Returns `stale` for an earlier epoch, and ignores
+   * the share.
    */
   receive(share: PushSumShare): 'taken' | 'later' | 'stale' {
     assert(Number.isFinite(share.sum) && Number.isFinite(share.weight), 'a share must be finite');

@@ -1,13 +1,13 @@
 /**
- * Rumour mongering: who hears something new passes it on until it has met too many who knew it.
+ * Rumour mongering: a member forwards a new rumour until it has contacted too many members that already know it.
  *
- * Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC 1987, section 1.4 (complex epidemics): push, pull or both; losing
- * interest by a counter or by a coin; with feedback (only needless contacts count) or blind (every contact counts). A few are never reached:
- * back it up by anti-entropy.
+ * Follows Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC 1987, section 1.4, with its
+ * variants: push or pull, counter or coin, and feedback or blind. A few members may never be reached, so back it up
+ * with anti-entropy.
  *
  *     unknown --heard--> hot --lost interest--> cold --maxRumours newer ones--> forgotten
  *
- * Pure; randomness is injected. A round is O(hot) per partner; a message O(rumours in it).
+ * Pure; randomness is injected. A round is O(hot rumours) per peer, and a message is O(its rumours).
  */
 
 import { FirstIn } from '../base/first-in.ts';
@@ -20,17 +20,23 @@ export interface RumourOptions {
   readonly members: readonly string[];
   readonly random: RandomNumber;
   readonly intervalMs: number;
-  /** `push` by default. Pull asks in every round, also when there is nothing new; it pays where there always is. */
+  /** Default `push`. Pull sends a request every round, so it pays off only when updates are frequent. */
   readonly mode?: 'push' | 'pull' | 'push-pull';
-  /** `counter` by default: interest is lost after `k` contacts (with feedback: `k` rounds in a row with contacts of which none needed it). `coin`: with probability 1/k at each. */
+  /**
+   * When to stop spreading a rumour. `counter`: after `k` contacts or, with feedback, `k` consecutive rounds of only
+   * redundant contacts. `coin`: with probability 1/k each time. Default `counter`.
+   */
   readonly stop?: 'counter' | 'coin';
-  /** 3 by default. */
+  /** The parameter of the `stop` rule. Default 3. */
   readonly k?: number;
-  /** True by default: only contacts with somebody who knew it already count. */
+  /** If true, only contacts with members that already knew the rumour count towards `stop`. Default true. */
   readonly feedback?: boolean;
-  /** Partners per round. 1 by default. */
+  /** Peers contacted per round. Default 1. */
   readonly fanout?: number;
-  /** Rumours remembered. 10,000 by default. The oldest is forgotten first: then it would be news again. */
+  /**
+   * Maximum number of remembered rumours. The oldest is evicted first, and counts as new if it is received again.
+   * Default 10,000.
+   */
   readonly maxRumours?: number;
 }
 
@@ -41,7 +47,7 @@ export interface Rumour<Body> {
 
 export type RumourMessage<Body> =
   | { readonly kind: 'rumours'; readonly rumours: readonly Rumour<Body>[]; readonly pull: boolean }
-  /** To whom sent `rumours`: which of them were known already. */
+  /** The response to `rumours`, listing which were already known and which were new. */
   | { readonly kind: 'feedback'; readonly known: readonly string[]; readonly fresh: readonly string[] };
 
 export type RumourInput<Body> =
@@ -52,13 +58,13 @@ export type RumourInput<Body> =
 
 export type RumourEffect<Body> =
   | { readonly kind: 'send'; readonly to: string; readonly message: RumourMessage<Body> }
-  /** Heard for the first time. */
+  /** A rumour was received for the first time. */
   | { readonly kind: 'heard'; readonly rumour: Rumour<Body> };
 
 interface Hot<Body> {
   readonly rumour: Rumour<Body>;
   contacts: number;
-  /** What this round's contacts said: somebody needed it; somebody knew it. */
+  /** This round's feedback: whether any peer needed the rumour, and whether any already knew it. */
   needed: boolean;
   knownAlready: boolean;
 }
@@ -88,12 +94,12 @@ export class RumourMonger<Body> {
     return this.#known.has(id);
   }
 
-  /** Rumours still passed on. */
+  /** Number of rumours still being spread. */
   get hot(): number {
     return this.#hot.size;
   }
 
-  /** Undefined while there is nothing to push and nothing to ask for. */
+  /** When the next round is due. Undefined in push mode while there are no hot rumours. */
   get deadline(): Instant | undefined {
     return this.#hot.size > 0 || this.#options.mode !== 'push' ? this.#nextAt : undefined;
   }
@@ -135,7 +141,7 @@ export class RumourMonger<Body> {
   ): void {
     const known: string[] = [];
     const fresh: string[] = [];
-    // Taken before what has come is added: nobody needs its own rumour back.
+    // Build the reply before adding the received rumours, so that they are not echoed to the sender.
     const answer = message.pull ? this.#offer() : [];
     for (const rumour of message.rumours) {
       if (this.#known.has(rumour.id)) {
@@ -154,7 +160,7 @@ export class RumourMonger<Body> {
       out.push({ kind: 'send', to: from, message: { kind: 'rumours', rumours: answer, pull: false } });
   }
 
-  /** What is passed on in one contact. Blind interest is lost by passing on. */
+  /** Returns the hot rumours for one contact. Without feedback, each contact counts towards `stop`. */
   #offer(): Rumour<Body>[] {
     const rumours: Rumour<Body>[] = [];
     for (const hot of this.#hot.values()) {
@@ -175,7 +181,7 @@ export class RumourMonger<Body> {
     }
   }
 
-  /** Contacts are counted by rounds: one in which anybody needed the rumour begins the count again. */
+  /** Applies the last round's feedback. A rumour's counter is reset if any peer needed it. */
   #judge(): void {
     for (const hot of this.#hot.values()) {
       if (hot.needed) hot.contacts = 0;

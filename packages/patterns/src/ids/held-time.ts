@@ -1,25 +1,28 @@
 /**
- * The time that goes into ids that must not fall, when the clock does: the last one is held. RFC 9562 section 6.2, "Monotonicity and Counters".
- * A step back beyond `backMaxMs` is taken for a clock that was wrong before, not for one that is now.
+ * Keeps the timestamps of ids monotonic by reusing the last one when the clock goes backwards (RFC 9562, section 6.2).
+ * A jump of more than `backMaxMs` suggests that the earlier clock was wrong.
  */
 import type { WallTime } from '../base/index.ts';
 
-/** The clock has gone back further than is put up with. Ids that were made before may have times that are still to come. */
+/** The clock went backwards by more than `backMaxMs`. Earlier ids may have timestamps in the future. */
 export class ClockRegressionError extends Error {
   override readonly name = 'ClockRegressionError';
   readonly behindMs: number;
   constructor(behindMs: number) {
     super(
-      `the clock is ${behindMs} ms behind the last id; wait for it, or start anew if the clock had been wrong before`,
+      `the clock is ${behindMs} ms behind the last id; wait for it to catch up, or create a new generator if the earlier time was wrong`,
     );
     this.behindMs = behindMs;
   }
 }
 
 export interface HeldTimeOptions {
-  /** How far the clock may fall behind the last id, whose time is used meanwhile. Default 10,000. */
+  /** How far the clock may fall behind the last id. That id's timestamp is reused meanwhile. Default 10,000. */
   readonly backMaxMs?: number;
-  /** Beyond that: go on from the clock's time (ids stay unique by their random part, but fall once), or throw `ClockRegressionError`. Default `refuse`. */
+  /**
+   * What to do beyond `backMaxMs`. `refuse` throws `ClockRegressionError`. `restart` adopts the clock's time, so ids
+   * stay unique but their order breaks once. Default `refuse`.
+   */
   readonly beyond?: 'restart' | 'refuse';
 }
 
@@ -37,14 +40,14 @@ export class HeldTime {
     if (!(this.#backMaxMs >= 0)) throw new RangeError(`backMaxMs must not be negative, but is ${this.#backMaxMs}`);
   }
 
-  /** The time of the last id, −1 before the first. */
+  /** The timestamp of the last id, or −1 before the first. */
   get last(): number {
     return this.#last;
   }
 
-  /** True: there is a new time, in `last`. False: it is the last one still. */
+  /** Updates `last` from the clock. Returns true if it changed, or false if the previous timestamp must be reused. */
   advance(now: WallTime): boolean {
-    // Before the first id `last` is a time that there is none.
+    // `last` starts at −1, which must not be accepted as a valid time.
     if (now === this.#last && now >= 0) return false;
     if (!(now >= 0 && now < TIME_END)) throw new RangeError(`now must be from 0 to 2^48 − 1 ms, not ${now}`);
     const ms = Math.floor(now);
@@ -57,9 +60,9 @@ export class HeldTime {
     return true;
   }
 
-  /** Takes a millisecond from the future, when the present one is used up. */
+  /** Advances one millisecond ahead of the clock, when the current one has no ids left. */
   borrow(): void {
-    if (this.#last + 1 >= TIME_END) throw new RangeError('there is no millisecond left');
+    if (this.#last + 1 >= TIME_END) throw new RangeError('the 48-bit timestamp range is exhausted');
     this.#last += 1;
   }
 }

@@ -1,7 +1,9 @@
 /**
- * KSUID: 32 bits of seconds since 13 May 2014 and 128 random bits, as 27 characters that sort by time. github.com/segmentio/ksuid.
+ * KSUID: 32 bits of seconds since 13 May 2014 and 128 random bits, encoded as 27 characters that sort by time. See
+ * github.com/segmentio/ksuid.
  *
- * Nothing is kept from one to the next: no order within a second, no guessing, and a clock that goes back does no harm but to the order.
+ * Ids are independent of each other. They are unpredictable and unordered within a second, and a backward clock jump
+ * affects only their order.
  */
 import type { WallTime } from '../base/index.ts';
 import { type RandomFill, RandomPool } from './random-pool.ts';
@@ -16,7 +18,7 @@ const VALUES: Int8Array = Int8Array.from({ length: 128 }, (_, code) => ALPHABET.
 const LENGTH = 27;
 const WORDS = 5;
 const BYTES = WORDS * 4;
-/** Three characters at a time: a remainder and a word behind it fit into 2^53. */
+/** Encode three base-62 digits per division, so that remainder · 2^32 + word stays below 2^53. */
 const THREE = 62 ** 3;
 const words: Float64Array = new Float64Array(WORDS);
 
@@ -27,7 +29,7 @@ export class KsuidGenerator {
     this.#random = new RandomPool(options.random);
   }
 
-  /** Throws `RangeError` before 2014 and from 2150 on. */
+  /** Returns a new KSUID. Throws `RangeError` if `now` is outside the range from 2014 to 2150. */
   next(now: WallTime): string {
     words[0] = secondsOf(now);
     for (let i = 1; i < WORDS; i++) words[i] = this.#random.uint32();
@@ -42,7 +44,7 @@ function secondsOf(ms: number): number {
   return seconds;
 }
 
-/** Divides the five words by 62³ again and again. Leaves zeros. */
+/** Encodes `words` in base 62 by repeated division, which leaves them zeroed. */
 function wordsToText(): string {
   let text = '';
   let first = 0;
@@ -60,7 +62,7 @@ function wordsToText(): string {
   return text;
 }
 
-/** Throws `RangeError` unless there are twenty bytes. */
+/** Encodes 20 bytes as a KSUID. Throws `RangeError` for any other length. */
 export function ksuidFromBytes(bytes: Uint8Array): string {
   if (bytes.length !== BYTES) throw new RangeError(`a KSUID has 20 bytes, not ${bytes.length}`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, BYTES);
@@ -68,7 +70,9 @@ export function ksuidFromBytes(bytes: Uint8Array): string {
   return wordsToText();
 }
 
-/** The KSUID as twenty bytes; undefined when the text is not one, or greater than aWgEPTl1tmebfsQzFP4bxwgy80V. */
+/**
+ * Decodes a KSUID into 20 bytes. Returns undefined if the text is invalid or greater than aWgEPTl1tmebfsQzFP4bxwgy80V.
+ */
 export function ksuidToBytes(text: string): Uint8Array | undefined {
   if (text.length !== LENGTH) return undefined;
   const value = new Float64Array(WORDS);
@@ -89,7 +93,9 @@ export function ksuidToBytes(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** Milliseconds since 1970, in whole seconds; undefined when the text is not a KSUID. */
+/**
+ * Returns a KSUID's timestamp in Unix milliseconds, with one-second resolution, or undefined if the text is invalid.
+ */
 export function ksuidTime(text: string): number | undefined {
   const bytes = ksuidToBytes(text);
   if (bytes === undefined) return undefined;

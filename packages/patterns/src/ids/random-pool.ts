@@ -1,12 +1,12 @@
 /**
- * Fills an array with uniform random bytes: `crypto.getRandomValues`, or a seeded stream in simulation. A function that gives a fraction each time, such as
- * `Math.random`, is of this type too, and is asked for each byte.
+ * Fills an array with uniform random bytes, like `crypto.getRandomValues` or a seeded stream in a simulation. A
+ * function that returns a fraction, such as `Math.random`, also works and is called once per byte.
  */
 export type RandomFill = (target: Uint8Array) => unknown;
 
 const POOL_BYTES = 4096;
 
-/** Draws random bytes in large lots, because a call of the platform costs as much as hundreds of bytes. */
+/** Buffers random bytes, because each call to the platform's generator has a high fixed cost. */
 export class RandomPool {
   readonly #fill: RandomFill;
   readonly #bytes: Uint8Array = new Uint8Array(POOL_BYTES);
@@ -31,7 +31,7 @@ export class RandomPool {
 
   #refill(): void {
     const given = this.#fill(this.#bytes);
-    // It has filled nothing: all ids would have the same random part.
+    // A function like `Math.random` leaves the array unfilled, so call it for each byte.
     if (typeof given === 'number' && given > 0 && given < 1)
       for (let at = 0; at < POOL_BYTES; at++) this.#bytes[at] = (this.#fill(this.#bytes) as number) * 256;
     this.#at = 0;

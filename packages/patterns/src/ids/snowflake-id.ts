@@ -1,10 +1,10 @@
-/** A 64-bit integer as two unsigned halves, with the decimal text that databases and interfaces use. No bigint but where one is asked for. */
+/** An unsigned 64-bit id stored as two 32-bit halves. Decimal conversion avoids bigint for speed. */
 const MILLION = 1_000_000;
 const WORD = 0x1_0000_0000;
 const THOUSANDS: readonly string[] = Array.from({ length: 1000 }, (_, i) => String(i).padStart(3, '0'));
-/** Where two halves become one: arithmetic with bigints would make three of them on the way. */
+/** Scratch buffer for combining the halves. Bigint arithmetic would allocate three temporaries. */
 const view: DataView = new DataView(new ArrayBuffer(8));
-/** The digits before the last six, and their text: the same for most ids that one worker makes within a millisecond. */
+/** Cache of all but the last six digits, which rarely change between consecutive ids. */
 let lastHead = 0;
 let lastHeadText = '0';
 
@@ -19,10 +19,10 @@ export class SnowflakeId {
     this.low = low;
   }
 
-  /** From decimal text; undefined when it is not an integer from 0 to 2^64 − 1, in its shortest form. */
+  /** Parses decimal text. Returns undefined unless it is an integer from 0 to 2^64 − 1 without leading zeros. */
   static parse(text: string): SnowflakeId | undefined {
     if (!/^(0|[1-9]\d{0,19})$/.test(text)) return undefined;
-    // The last six digits and those before: both exact, and small enough to be multiplied.
+    // Split off the last six digits, so that both parts and their products are exact in doubles.
     const head = Number(text.slice(0, -6));
     const low = (head % WORD) * MILLION + Number(text.slice(-6));
     const high = Math.floor(head / WORD) * MILLION + Math.floor(low / WORD);
@@ -53,7 +53,7 @@ export class SnowflakeId {
     return view.getBigUint64(0);
   }
 
-  /** Negative, 0 or positive: the order of the integers, and so of the times. */
+  /** Compares ids numerically, and therefore by time. Returns a negative number, 0 or a positive number. */
   compare(other: SnowflakeId): number {
     return this.high - other.high || this.low - other.low;
   }

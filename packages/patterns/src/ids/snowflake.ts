@@ -1,25 +1,27 @@
 /**
- * Snowflake: 64-bit ids of a time, a worker's number and a sequence. Twitter, "Announcing Snowflake", 2010.
+ * The bit layout of Snowflake ids: 64-bit integers made of a timestamp, a worker id and a sequence number (Twitter,
+ * "Announcing Snowflake", 2010).
  *
- * Unique as long as no two generators have the same number at the same time: lease the numbers, see `WorkerIdLease`. And as long as no time is used twice:
- * the generator never goes back, and a new one with the number of an old one starts behind what the old one may have used (`notBefore`).
+ * Uniqueness has two conditions. No two generators may use the same worker id at once; see `WorkerIdLease`. And a
+ * generator that takes over a worker id must start after every timestamp that its predecessor may have used; see
+ * `notBefore`.
  *
- *   next(now): a SnowflakeId,
- *              or { wait, ms }: the clock is behind, or all of this unit's ids are used up; ask again after ms,
- *              or { refused, … }: the clock is further behind than the policy puts up with, or beyond what is reserved.
+ *     next(now) returns a SnowflakeId,
+ *               or { wait, ms }: the clock is behind, or the sequence is exhausted; retry after ms,
+ *               or { refused, … }: the clock is too far behind, or beyond the reserved range.
  */
 import { WallTime } from '../base/index.ts';
 import { SnowflakeId } from './snowflake-id.ts';
 
 export interface SnowflakeLayout {
-  /** Time 0, in milliseconds since 1970. */
+  /** The epoch, in Unix milliseconds. */
   readonly epochMs: number;
-  /** How long a unit of time is. */
+  /** The resolution of the timestamp. */
   readonly unitMs: number;
   readonly timeBits: number;
   readonly workerBits: number;
   readonly sequenceBits: number;
-  /** What comes behind the time first. */
+  /** The order of the fields after the timestamp. */
   readonly order: 'worker-sequence' | 'sequence-worker';
 }
 
@@ -32,7 +34,7 @@ export const TWITTER_LAYOUT: SnowflakeLayout = {
   sequenceBits: 12,
   order: 'worker-sequence',
 };
-/** 42 bits since 2015; the worker's ten bits are Discord's worker and process, five each. */
+/** 42 bits of milliseconds since 2015. The 10 worker bits hold Discord's 5-bit worker id and 5-bit process id. */
 export const DISCORD_LAYOUT: SnowflakeLayout = { ...TWITTER_LAYOUT, epochMs: 1_420_070_400_000, timeBits: 42 };
 /** 39 bits of 10 ms since September 2014, 8 of sequence, 16 of machine: 174 years, but 25,600 ids per second. */
 export const SONYFLAKE_LAYOUT: SnowflakeLayout = {
@@ -45,10 +47,10 @@ export const SONYFLAKE_LAYOUT: SnowflakeLayout = {
 };
 
 /**
- * When the clock is behind the last id, or a unit of time is used up:
- * - `wait`: say how long, up to `maxMs`.
- * - `borrow`: go on, ahead of the clock by up to `maxMs`; then wait.
- * - `refuse`: a clock that has gone back is an error; a unit that is used up is waited out.
+ * What to do when the clock is behind the last id, or the sequence is exhausted:
+ * - `wait`: return the time to wait, or refuse if the clock is more than `maxMs` behind.
+ * - `borrow`: run ahead of the clock by up to `maxMs`, then wait.
+ * - `refuse`: refuse if the clock is behind, and wait if the sequence is exhausted.
  */
 export type ClockPolicy =
   | { readonly kind: 'wait'; readonly maxMs: number }
@@ -58,7 +60,7 @@ export type ClockPolicy =
 export type SnowflakeOutcome =
   | SnowflakeId
   | { readonly kind: 'wait'; readonly ms: number }
-  /** `clock`: it is `ms` behind the last id. `reserved`: it is `ms` beyond what may be used. */
+  /** `clock`: the clock is `ms` behind the last id. `reserved`: the time is `ms` beyond `notAfter`. */
   | { readonly kind: 'refused'; readonly why: 'clock' | 'reserved'; readonly ms: number };
 
 export interface SnowflakeOptions {
@@ -67,9 +69,12 @@ export interface SnowflakeOptions {
   readonly layout?: SnowflakeLayout;
   /** Default: wait up to 1,000 ms. */
   readonly clock?: ClockPolicy;
-  /** No id gets this time or an earlier one: what the number's last holder may have used. */
+  /**
+   * Ids get timestamps strictly after this. Set it to the latest time that the worker id's previous holder may have
+   * used.
+   */
   readonly notBefore?: WallTime;
-  /** No id gets a later time than this, until `reserve` moves it on. */
+  /** Ids get no timestamp after this, until `reserve` extends it. */
   readonly notAfter?: WallTime;
 }
 
@@ -79,7 +84,7 @@ export class Snowflake {
   readonly #clock: ClockPolicy;
   readonly #sequenceEnd: number;
   readonly #timeEnd: number;
-  /** What a sequence number is multiplied by, and what stands for the worker. */
+  /** The multiplier that shifts the sequence into position, and the shifted worker id. */
   readonly #sequenceUnit: number;
   readonly #workerPart: number;
   readonly #tail: number;
@@ -113,19 +118,22 @@ export class Snowflake {
     }
   }
 
-  /** The end of the last id's unit of time: what a successor takes as `notBefore`. Undefined before the first. */
+  /** The end of the last id's time unit, which a successor passes as `notBefore`. Undefined before the first id. */
   get usedUntil(): WallTime | undefined {
     const { epochMs, unitMs } = this.layout;
     return this.#unit < 0 ? undefined : WallTime.of(epochMs + (this.#unit + 1) * unitMs - 1);
   }
 
-  /** Ids may have times up to this one from now on. `RangeError` when it is no number: that would be no limit. */
+  /** Sets the latest timestamp that ids may use. Throws `RangeError` for NaN, which would disable the limit. */
   reserve(notAfter: WallTime): void {
     expectTime('notAfter', notAfter);
     this.#lastUnit = Math.min(this.#timeEnd - 1, this.#unitOf(notAfter));
   }
 
-  /** The next id, greater than all before, or why there is none now. Throws `RangeError` when the time does not fit the layout. O(1). */
+  /**
+   * Returns an id greater than all earlier ones, or the reason why none is available. Throws `RangeError` if `now` does
+   * not fit the layout. O(1).
+   */
   next(now: WallTime): SnowflakeOutcome {
     const unit = this.#unitOf(now);
     if (!(unit >= 0 && unit < this.#timeEnd))
@@ -133,7 +141,7 @@ export class Snowflake {
     if (unit > this.#unit) return this.#issue(unit, 0);
     const borrowed = this.#unit - unit;
     const clock = this.#clock;
-    // Within the unit of the last id there is nothing to wait for or to borrow.
+    // Continue the sequence if still in the last id's time unit, or within the borrowing limit.
     if (borrowed === 0 || (clock.kind === 'borrow' && borrowed * this.layout.unitMs <= clock.maxMs)) {
       if (this.#sequence + 1 < this.#sequenceEnd) return this.#issue(this.#unit, this.#sequence + 1);
       if (
@@ -155,7 +163,7 @@ export class Snowflake {
     this.#unit = unit;
     this.#sequence = sequence;
     const tail = this.#workerPart + sequence * this.#sequenceUnit;
-    // unit · 2^tailBits + tail, divided at 32 bits.
+    // unit · 2^tailBits + tail, split into 32-bit halves.
     const perHigh = 0x1_0000_0000 / this.#tail;
     const high = Math.floor(unit / perHigh);
     return new SnowflakeId(high, (unit - high * perHigh) * this.#tail + tail);
@@ -171,13 +179,13 @@ export class Snowflake {
 }
 
 export interface SnowflakeParts {
-  /** The beginning of the unit of time. */
+  /** The start of the id's time unit. */
   readonly time: WallTime;
   readonly worker: number;
   readonly sequence: number;
 }
 
-/** What an id of this layout is made of; also as databases (bigint) and JSON (text) have it. `RangeError` when it is none. */
+/** Decodes an id, given as a `SnowflakeId`, bigint or decimal string. Throws `RangeError` if it is invalid. */
 export function snowflakeParts(
   id: SnowflakeId | bigint | string,
   layout: SnowflakeLayout = TWITTER_LAYOUT,
@@ -193,7 +201,7 @@ export function snowflakeParts(
 }
 
 function parsed(id: bigint | string): SnowflakeId {
-  // A number this large has lost its last digits.
+  // Reject numbers, which cannot represent 64-bit ids exactly.
   const parsed = typeof id === 'bigint' || typeof id === 'string' ? SnowflakeId.parse(String(id)) : undefined;
   if (parsed === undefined)
     throw new RangeError(

@@ -1,8 +1,9 @@
 /**
- * ULID: 48 bits of milliseconds and 80 random bits, as 26 characters that sort by time. github.com/ulid/spec.
+ * ULID: 48 bits of milliseconds and 80 random bits, encoded as 26 characters that sort by time. See
+ * github.com/ulid/spec.
  *
- * Monotonic within a generator: in the same millisecond, the random part is that of the last one plus 1 (specification, "Monotonicity"). So a ULID tells the
- * next ones: where ids must not be guessed, use a new generator for each, or KSUID.
+ * A generator is monotonic: within one millisecond it increments the random part. One ULID therefore reveals the next.
+ * For unpredictable ids, use KSUID or a new generator for each id.
  */
 import type { WallTime } from '../base/index.ts';
 import { HeldTime, type HeldTimeOptions } from './held-time.ts';
@@ -25,17 +26,17 @@ const PART = 2 ** 20;
 export interface UlidOptions extends HeldTimeOptions {
   readonly random: RandomFill;
   /**
-   * When 2^80 have been reached within a millisecond: throw `UlidOverflowError`, as the specification says, or go on with the next millisecond.
-   * Default `fail`.
+   * What to do if the random part overflows within a millisecond. `fail` throws `UlidOverflowError`, as the
+   * specification requires. `borrow` continues with the next millisecond. Default `fail`.
    */
   readonly onOverflow?: 'fail' | 'borrow';
 }
 
-/** The random part is at its greatest and the millisecond has not passed. Try again in the next one. */
+/** The random part overflowed within one millisecond. Retry in the next millisecond. */
 export class UlidOverflowError extends Error {
   override readonly name = 'UlidOverflowError';
   constructor() {
-    super('the random part of a ULID has reached its end within one millisecond; try again in the next one');
+    super('the random part of the ULID overflowed within one millisecond; try again in the next one');
   }
 }
 
@@ -47,7 +48,7 @@ export class UlidGenerator {
   #b = 0;
   #c = 0;
   #d = 0;
-  /** The characters for the time and the first three parts, which seldom change. */
+  /** Cached encoding of the time and the first three parts, which rarely change. */
   #head = '';
 
   constructor(options: UlidOptions) {
@@ -56,7 +57,7 @@ export class UlidGenerator {
     this.#onOverflow = options.onOverflow ?? 'fail';
   }
 
-  /** The next ULID, greater than all before. Throws `UlidOverflowError` or `ClockRegressionError`. */
+  /** Returns a ULID greater than all earlier ones. Throws `UlidOverflowError` or `ClockRegressionError`. */
   next(now: WallTime): string {
     if (this.#time.advance(now)) this.#draw();
     else if (this.#d + 1 < PART) this.#d += 1;
@@ -66,7 +67,7 @@ export class UlidGenerator {
 
   #draw(): void {
     const random = this.#random;
-    // 80 bits: four times 16, and four bits for each from a fifth.
+    // Each 20-bit part takes one 16-bit draw plus 4 bits of a fifth draw.
     const rest = random.uint16();
     this.#a = (random.uint16() << 4) | (rest >>> 12);
     this.#b = (random.uint16() << 4) | ((rest >>> 8) & 15);
@@ -95,7 +96,7 @@ export class UlidGenerator {
   }
 }
 
-/** Ten characters: 48 bits behind two zeros. */
+/** Encodes the 48-bit time as ten characters, padded with two zero bits. */
 function timeText(ms: number): string {
   const high = Math.floor(ms / PART);
   const low = ms % PART;
@@ -108,12 +109,15 @@ function timeText(ms: number): string {
   );
 }
 
-/** The ULID as sixteen bytes, in network order; undefined when the text is not one, or greater than 7ZZZZZZZZZZZZZZZZZZZZZZZZZ. */
+/**
+ * Decodes a ULID into 16 big-endian bytes. Returns undefined if the text is invalid or greater than
+ * 7ZZZZZZZZZZZZZZZZZZZZZZZZZ.
+ */
 export function ulidToBytes(text: string): Uint8Array | undefined {
   if (text.length !== LENGTH) return undefined;
   const bytes = new Uint8Array(BYTES);
   let held = 0;
-  // 26 · 5 = 130 bits: the first two must be 0, and are passed over.
+  // 26 · 5 = 130 bits. The first two must be 0 and are skipped.
   let bits = -2;
   let at = 0;
   for (let i = 0; i < LENGTH; i++) {
@@ -129,7 +133,7 @@ export function ulidToBytes(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** Throws `RangeError` unless there are sixteen bytes. */
+/** Encodes 16 bytes as a ULID. Throws `RangeError` for any other length. */
 export function ulidFromBytes(bytes: Uint8Array): string {
   if (bytes.length !== BYTES) throw new RangeError(`a ULID has 16 bytes, not ${bytes.length}`);
   let text = '';
@@ -143,7 +147,7 @@ export function ulidFromBytes(bytes: Uint8Array): string {
   return text;
 }
 
-/** Milliseconds since 1970; undefined when the text is not a ULID. */
+/** Returns a ULID's timestamp in Unix milliseconds, or undefined if the text is invalid. */
 export function ulidTime(text: string): number | undefined {
   if (text.length !== LENGTH) return undefined;
   let ms = 0;

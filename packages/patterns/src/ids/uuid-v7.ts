@@ -1,10 +1,12 @@
 /**
- * UUID version 7: RFC 9562 section 5.7. 48 bits of milliseconds, then in this generator a counter of 42 bits and 32 random bits.
+ * UUID version 7 (RFC 9562, section 5.7): 48 bits of milliseconds, followed here by a 42-bit counter and 32 random
+ * bits.
  *
- *   tttttttt-tttt-7ccc-Vccc-ccccrrrrrrrr      V: variant 10 and two bits of the counter
+ *     tttttttt-tttt-7ccc-Vccc-ccccrrrrrrrr      V: variant 10 and two bits of the counter
  *
- * Monotonic within a generator by method 1 of section 6.2: the counter starts each millisecond at a random value whose first bit is 0, so that at least 2^41
- * fit, and grows by 1; on overflow the time goes ahead of the clock. The last 32 bits are drawn anew each time, so that an id does not tell the next.
+ * A generator is monotonic by method 1 of section 6.2. Each millisecond, the counter starts at a random value with its
+ * top bit clear, leaving room for at least 2^41 ids. On overflow the timestamp runs ahead of the clock. The last 32
+ * bits are fresh for each id, so one id does not reveal the next.
  */
 import type { WallTime } from '../base/index.ts';
 import { HeldTime, type HeldTimeOptions } from './held-time.ts';
@@ -14,7 +16,7 @@ const HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toS
 const BYTES = 16;
 const LENGTH = 36;
 const HYPHEN = 45;
-/** What a hexadecimal digit stands for, by its character's code; −1 for all others. */
+/** The value of each hexadecimal digit by character code, or −1 for other characters. */
 const DIGITS: Int8Array = Int8Array.from({ length: 128 }, (_, code) =>
   '0123456789abcdef'.indexOf(String.fromCharCode(code).toLowerCase()),
 );
@@ -31,7 +33,7 @@ export class UuidV7Generator {
   /** The first 26 bits of the counter, and the last 16. */
   #high = 0;
   #low = 0;
-  /** The 24 characters up to the last 16 bits of the counter, which seldom change. */
+  /** Cached first 24 characters, which exclude the counter's low 16 bits and rarely change. */
   #head = '';
 
   constructor(options: UuidV7Options) {
@@ -39,7 +41,7 @@ export class UuidV7Generator {
     this.#random = new RandomPool(options.random);
   }
 
-  /** The next UUID, greater than all before. Throws `ClockRegressionError`. */
+  /** Returns a UUID greater than all earlier ones. Throws `ClockRegressionError`. */
   next(now: WallTime): string {
     if (this.#time.advance(now)) this.#draw();
     else if (this.#low + 1 < COUNTER_LOW_END) this.#low += 1;
@@ -58,7 +60,7 @@ export class UuidV7Generator {
   }
 
   #draw(): void {
-    // The first bit is 0.
+    // Keep the counter's top bit clear, to leave room for increments.
     this.#high = this.#random.uint32() >>> 7;
     this.#low = this.#random.uint16();
     this.#rewriteHead();
@@ -83,8 +85,8 @@ export class UuidV7Generator {
 }
 
 /**
- * The UUID of a time and ten bytes of anything, of which version and variant overwrite six bits. Not monotonic.
- * Throws `RangeError` unless the time fits 48 bits and there are ten bytes.
+ * Builds a UUIDv7 from a timestamp and ten arbitrary bytes, six bits of which are overwritten by the version and
+ * variant. Not monotonic. Throws `RangeError` unless the timestamp fits 48 bits and `tail` has ten bytes.
  */
 export function uuidV7Of(timestampMs: number, tail: Uint8Array): string {
   if (!(Number.isInteger(timestampMs) && timestampMs >= 0 && timestampMs < 2 ** 48))
@@ -102,7 +104,7 @@ export function uuidV7Of(timestampMs: number, tail: Uint8Array): string {
   return uuidFromBytes(bytes);
 }
 
-/** Any UUID's text as sixteen bytes; undefined when it is not one. */
+/** Decodes a UUID of any version into 16 bytes, or returns undefined if the text is invalid. */
 export function uuidToBytes(text: string): Uint8Array | undefined {
   if (text.length !== LENGTH) return undefined;
   const bytes = new Uint8Array(BYTES);
@@ -117,7 +119,7 @@ export function uuidToBytes(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** In lower case. Throws `RangeError` unless there are sixteen bytes. */
+/** Formats 16 bytes as a lower-case UUID. Throws `RangeError` for any other length. */
 export function uuidFromBytes(bytes: Uint8Array): string {
   if (bytes.length !== BYTES) throw new RangeError(`a UUID has 16 bytes, not ${bytes.length}`);
   let text = '';
@@ -128,7 +130,7 @@ export function uuidFromBytes(bytes: Uint8Array): string {
   return text;
 }
 
-/** Milliseconds since 1970; undefined when the text is not a UUID of version 7. */
+/** Returns a UUIDv7's timestamp in Unix milliseconds, or undefined if the text is not a UUIDv7. */
 export function uuidV7Time(text: string): number | undefined {
   const bytes = uuidToBytes(text);
   if (bytes === undefined || bytes[6]! >> 4 !== 7 || bytes[8]! >> 6 !== 2) return undefined;

@@ -1,60 +1,74 @@
 /**
- * Keeps a worker's number for a generator of ids: claimed under a lease, renewed, given back, and no longer used in time when it cannot be renewed.
- * Leases: Gray and Cheriton 1989. Numbers by lease: as Baidu's UidGenerator and Meituan's Leaf take theirs from a database or ZooKeeper.
+ * Leases a worker id for an id generator: claims it, renews it, releases it, and stops using it before the lease can
+ * expire. See Gray and Cheriton, 1989. Baidu's UidGenerator and Meituan's Leaf also allocate worker ids from a shared
+ * store.
  *
- *             start         taken: the next number                tick at renewAt
+ *             start         taken: try the next id                tick at renewAt
  *      idle --------> claiming(worker) --claimed--> holding(worker) -----------> holding, renewing
  *                        |        ^                    |    ^                        |
  *                        | all are taken               |    +-------- renewed -------+
- *                        v        | tick after retryMs |  lost, or time is up
- *                      waiting ---+                    +-----> lost (and claims anew)
+ *                        v        | tick after retryMs |  lost, or expired
+ *                      waiting ---+                    +-----> lost (and claims again)
  *
- * Two things make a number safe. It is used only until `ttlMs − marginMs` after the request was sent that got or renewed it: not after the answer came, since
- * the lease was granted somewhere in between. Answers may name their request (`sentAt`). One that does not is taken for that to the oldest renewal; and a number
- * that comes so when an earlier claim of it was never answered is renewed before it is used. And each claim and renewal tells the registry up to which wall time ids will be made, so that
- * the number's next holder starts behind that (`notBefore`), even if its clock is behind: whatever the clocks do, no (time, number) is used twice.
+ * Two rules ensure that no (timestamp, worker id) pair is used twice:
  *
- * Pure: no clock, no randomness. The caller passes `now`, and `wall` where it matters, and runs the effects over a `WorkerIdRegistry`.
+ * 1. An id is used only until `ttlMs − marginMs` after the claim or renewal was *sent*. A response can identify its
+ *    request by `sentAt`. Without it, a renewal response is attributed to the oldest pending renewal, and a grant that
+ *    might belong to an earlier unanswered claim is renewed before use.
+ * 2. Each claim and renewal reserves a range of wall-clock time in the registry. The next holder starts after that
+ *    range (`notBefore`), even if its clock is behind.
+ *
+ * Pure: no clock, no randomness. The caller passes `now` and `wall`, and executes the effects against a
+ * `WorkerIdRegistry`.
  */
 import { assert, Instant, WallTime } from '../base/index.ts';
 import { expectFinite, expectTime } from '../base/numbers.ts';
 
 /**
- * What has to keep the numbers: linearizable, with leases. A client of the core fills it with two keys per number: the holder's, which is
- * created under a lease if it is absent, and `reservedUntil`, which outlives the lease; both are written in one transaction.
+ * A linearizable store with leases that allocates worker ids. On the consistent store it uses two keys per id, written
+ * in one transaction: the holder, created under a lease if absent, and `reservedUntil`, which outlives the lease.
  */
 export interface WorkerIdRegistry {
-  /** The number for `ttlMs`, if nobody has it. `notBefore`: what its last holder reserved, or undefined when it never had one. */
+  /**
+   * Claims the worker id for `ttlMs`, or resolves with undefined if it is taken. `notBefore` is the previous holder's
+   * reservation, if any.
+   */
   claim(
     worker: number,
     holder: string,
     ttlMs: number,
     reservedUntil: WallTime,
   ): Promise<{ readonly fencingToken: number; readonly notBefore: WallTime | undefined } | undefined>;
-  /** `ttlMs` more, and more time reserved, never less. False: it is not held under this token any more. */
+  /**
+   * Renews the lease and extends the reservation, never shortening it. Resolves with false if the token no longer holds
+   * the id.
+   */
   renew(worker: number, fencingToken: number, reservedUntil: WallTime): Promise<boolean>;
-  /** Gives it back; `reservedUntil` is what was really used. */
+  /** Releases the worker id. `reservedUntil` is the latest timestamp actually used. */
   release(worker: number, fencingToken: number, reservedUntil: WallTime): Promise<void>;
 }
 
 export interface WorkerIdLeaseOptions {
-  /** Numbers 0 to workers − 1: 2^workerBits. */
+  /** Number of worker ids, normally 2^workerBits. */
   readonly workers: number;
-  /** The number that is tried first: random, so that not all begin at the same one. */
+  /** The id to try first. Choose it randomly to reduce contention. */
   readonly first: number;
-  /** How long the registry holds a number without renewal. */
+  /** How long the registry holds an id without renewal. */
   readonly ttlMs: number;
-  /** How much earlier this side stops: for clocks that run at different speeds and for pauses. Default ttlMs / 10. */
+  /** How long before expiry the id stops being used, to allow for clock drift and pauses. Default ttlMs / 10. */
   readonly marginMs?: number;
-  /** How long to wait when all are taken, or after an error. Default ttlMs / 3. */
+  /** Delay before retrying after an error, or when all ids are taken. Default ttlMs / 3. */
   readonly retryMs?: number;
-  /** How far ahead of the wall clock ids may be made: at least ttlMs and what the generator borrows. Default 2 · ttlMs. */
+  /**
+   * How far ahead of the wall clock timestamps are reserved. Must cover `ttlMs` plus any time the generator borrows.
+   * Default 2 · ttlMs.
+   */
   readonly reserveMs?: number;
 }
 
 export type WorkerIdLeaseInput =
   | { readonly kind: 'start' | 'tick'; readonly wall: WallTime }
-  /** `sentAt`: when the claim was sent that this answers, as `now` was then. Without it, it counts for the one under way. */
+  /** `sentAt` is the `now` at which the claim was sent. Default: the claim in flight. */
   | {
       readonly kind: 'claimed';
       readonly worker: number;
@@ -62,15 +76,15 @@ export type WorkerIdLeaseInput =
       readonly notBefore: WallTime | undefined;
       readonly sentAt?: Instant;
     }
-  /** Somebody else has it: the answer to `claim`. */
+  /** The claim failed because another process holds the id. */
   | { readonly kind: 'taken'; readonly worker: number; readonly wall: WallTime }
-  /** `sentAt`: when the renewal was sent that this answers, as `now` was then. Without it, it counts for the oldest that was not answered. */
+  /** `sentAt` is the `now` at which the renewal was sent. Default: the oldest pending renewal. */
   | { readonly kind: 'renewed'; readonly fencingToken: number; readonly sentAt?: Instant }
-  /** The registry does not know the token any more. */
+  /** The registry no longer recognises the token. */
   | { readonly kind: 'lost'; readonly fencingToken: number }
-  /** The registry did not answer, or not in time: nobody knows whether it was done. */
+  /** The request failed or timed out, and its outcome is unknown. */
   | { readonly kind: 'error' }
-  /** `used`: the last time that went into an id. */
+  /** `used` is the latest timestamp used in an id. */
   | { readonly kind: 'stop'; readonly used: WallTime };
 
 export type WorkerIdLeaseEffect =
@@ -82,12 +96,12 @@ export type WorkerIdLeaseEffect =
       readonly fencingToken: number;
       readonly reservedUntil: WallTime;
     }
-  /** Make no more ids with this number. */
+  /** Stop generating ids with this worker id. */
   | { readonly kind: 'lose'; readonly worker: number }
-  /** All numbers are taken; it is tried again later. */
+  /** All worker ids are taken. The claim is retried later. */
   | { readonly kind: 'exhausted' };
 
-/** A number that may be used. */
+/** A leased worker id and the timestamps it may use. */
 export interface WorkerIdGrant {
   readonly worker: number;
   readonly fencingToken: number;
@@ -106,14 +120,14 @@ type Phase =
   | { readonly kind: 'idle' }
   | ({ readonly kind: 'claiming'; readonly worker: number; readonly tried: number } & Request)
   | { readonly kind: 'waiting'; readonly until: Instant; readonly worker: number }
-  /** The registry has granted it, nobody knows since when: a renewal tells. */
+  /** The id was granted at an unknown time. A renewal establishes the expiry. */
   | ({ readonly kind: 'confirming'; readonly grant: WorkerIdGrant } & Request)
   | {
       readonly kind: 'holding';
       readonly grant: WorkerIdGrant;
       readonly until: Instant;
       readonly renewAt: Instant;
-      /** Renewals that were not answered, oldest first. As many as there are retries in a lease. */
+      /** Pending renewals, oldest first. Bounded by the number of retries within one lease. */
       readonly asked: Request[];
     };
 
@@ -124,9 +138,12 @@ export class WorkerIdLease {
   readonly #marginMs: number;
   readonly #retryMs: number;
   readonly #reserveMs: number;
-  /** Numbers of which a claim was never answered: an answer may be to that one. */
+  /** Worker ids with an unanswered claim, to which a late response might belong. */
   readonly #unanswered = new Set<number>();
-  /** The last token under which each number was granted: what comes under it again is the same answer once more, and may be to a lease that is over. */
+  /**
+   * The latest token granted for each worker id. A response with the same token is a duplicate, whose lease may have
+   * expired.
+   */
   readonly #granted = new Map<number, number>();
   #phase: Phase = { kind: 'idle' };
 
@@ -149,12 +166,15 @@ export class WorkerIdLease {
     if (!(this.#reserveMs >= ttlMs)) throw new RangeError(`reserveMs must be at least ttlMs, not ${this.#reserveMs}`);
   }
 
-  /** The number, if it may be used at `now`. Ask before each lot of ids: after a long pause nobody else says that time is up. */
+  /**
+   * Returns the grant if it is valid at `now`. Call it before each batch of ids, because the lease can expire during a
+   * pause before any tick runs.
+   */
   grant(now: Instant): WorkerIdGrant | undefined {
     return this.#phase.kind === 'holding' && now < this.#phase.until ? this.#phase.grant : undefined;
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When to send the next `tick`, or undefined when idle. */
   get deadline(): Instant | undefined {
     const phase = this.#phase;
     if (phase.kind === 'claiming' || phase.kind === 'confirming') return Instant.add(phase.sentAt, this.#ttlMs);
@@ -210,7 +230,7 @@ export class WorkerIdLease {
       return void out.push({ kind: 'renew', worker, fencingToken, reservedUntil: phase.reservedUntil });
     }
     if (!isAwaited || now >= this.#usableUntil(phase.sentAt)) {
-      // An answer that comes too late is of no use, and the number should not lie idle: nothing was made with it.
+      // The grant is too late or unexpected. Release the unused id so that others can claim it.
       if (!('grant' in phase) || phase.grant.fencingToken !== fencingToken)
         out.push({ kind: 'release', worker, fencingToken, reservedUntil: notBefore ?? WallTime.of(0) });
       if (isAwaited) this.#wait(now, worker);
@@ -237,12 +257,12 @@ export class WorkerIdLease {
     const at = sentAt === undefined ? 0 : asked.findIndex((request) => request.sentAt === sentAt);
     const request = asked[at];
     if (request === undefined) return;
-    // Whatever comes of those before it says less.
+    // Responses to earlier renewals can no longer extend the lease.
     asked.splice(0, at + 1);
     this.#hold({ ...grant, notAfter: request.reservedUntil }, request.sentAt, asked, until);
   }
 
-  /** `until`: as far as it could be used before. */
+  /** Enters `holding`. `until` is the previous expiry, which is never shortened. */
   #hold(grant: WorkerIdGrant, sentAt: Instant, asked: Request[] = [], until: Instant = sentAt): void {
     const renewAt = Instant.add(sentAt, this.#ttlMs / 3);
     const usableUntil = Instant.of(Math.max(until, this.#usableUntil(sentAt)));
@@ -269,7 +289,7 @@ export class WorkerIdLease {
     if (phase.kind === 'confirming') this.#wait(now, phase.grant.worker);
     if (phase.kind === 'holding') {
       const retryAt = now + Math.min(this.#retryMs, this.#ttlMs / 10);
-      // An error that comes late does not put off what is due.
+      // A late error must not postpone a renewal that is already due.
       this.#phase = { ...phase, renewAt: Instant.of(Math.min(phase.renewAt, retryAt)) };
     }
   }
@@ -278,7 +298,7 @@ export class WorkerIdLease {
     if (this.#phase.kind !== 'holding') return;
     const { worker } = this.#phase.grant;
     out.push({ kind: 'lose', worker });
-    // Not the same number at once: its lease may still run in the registry.
+    // Try the next id, because the registry may still hold the lease on this one.
     this.#phase = { kind: 'waiting', until: now, worker: (worker + 1) % this.#workers };
   }
 
@@ -290,7 +310,7 @@ export class WorkerIdLease {
     if (this.#phase.kind === 'holding' && now >= this.#phase.until) this.#lose(now, out);
     const phase = this.#phase;
     if (phase.kind === 'waiting' && now >= phase.until) return this.#claim(phase.worker, 0, now, wall, out);
-    // No answer within the lease: it has not been granted, or is worth nothing any more.
+    // No response within the TTL: the claim either failed or its lease is no longer usable.
     if (phase.kind === 'claiming' && now >= phase.sentAt + this.#ttlMs) {
       this.#unanswered.add(phase.worker);
       return this.#claim(phase.worker, phase.tried, now, wall, out);
@@ -299,7 +319,7 @@ export class WorkerIdLease {
       return this.#claim(phase.grant.worker, 0, now, wall, out);
     if (phase.kind === 'holding' && now >= phase.renewAt) {
       const { grant, asked } = phase;
-      // Never less than before, whatever the wall clock does: ids may have been made up to there.
+      // Never shrink the reservation, even if the wall clock went backwards: ids may already use those timestamps.
       const latest = asked.at(-1)?.reservedUntil ?? grant.notAfter;
       const reservedUntil = WallTime.of(Math.max(latest, wall + this.#reserveMs));
       asked.push({ sentAt: now, reservedUntil });
@@ -313,7 +333,7 @@ export class WorkerIdLease {
     if (this.#phase.kind === 'claiming') this.#unanswered.add(this.#phase.worker);
     if ('grant' in this.#phase) {
       const { worker, fencingToken, notBefore } = this.#phase.grant;
-      // What the last holder used stays used, also when nothing has been made since.
+      // Keep the previous holder's reservation, even if no ids were generated.
       const reservedUntil = WallTime.of(Math.max(used, notBefore ?? used));
       out.push({ kind: 'release', worker, fencingToken, reservedUntil });
     }

@@ -1,20 +1,21 @@
 /**
- * Client-side load shedding ("Site Reliability Engineering", 2016, chapter 21, "Client-Side Throttling"): a client that gets many refusals
- * sends only a part of its calls, and refuses the others itself, for nothing. The part follows from the last two minutes:
+ * Client-side throttling ("Site Reliability Engineering", 2016, chapter 21). When the service rejects many requests,
+ * the client rejects some locally instead of sending them. Over the last two minutes:
  *
- *     refused here with probability max(0, (requests - K · accepts) / (requests + 1))
+ *     rejection probability = max(0, (requests - K · accepts) / (requests + 1))
  *
- * `requests` counts all attempts, those refused here included (leave them out, and it never gets stricter than half); so some always
- * go through, and it recovers by itself. K = 2 lets about as many refusals through as answers; K = 1.1 spares the service more.
+ * `requests` includes locally rejected attempts; otherwise the probability could never exceed one half. Some requests
+ * always get through, so the throttle recovers by itself. With K = 2 the service rejects about as many requests as it
+ * accepts. K = 1.1 protects the service more.
  *
- * Pure: time and the random number are inputs. O(1).
+ * Pure: the time and the random number are inputs. O(1).
  */
 import type { Instant } from '../base/index.ts';
 import { expectAtLeast, expectFraction } from '../base/numbers.ts';
 import { SlidingWindow } from './sliding-window.ts';
 
 export interface AdaptiveThrottleOptions {
-  /** K, at least 1. Default 2. */
+  /** K in the formula. At least 1. Default 2. */
   readonly multiplier?: number;
   /** Default 120,000. */
   readonly windowMs?: number;
@@ -34,21 +35,21 @@ export class AdaptiveThrottle {
     this.#window = new SlidingWindow(options.windowMs ?? 120_000, options.buckets ?? 24, 2);
   }
 
-  /** In [0, 1). */
+  /** The probability that the next request is rejected, in [0, 1). */
   refusalProbability(now: Instant): number {
     this.#window.advance(now);
     const requests = this.#window.total(REQUESTS);
     return Math.max(0, (requests - this.#multiplier * this.#window.total(ACCEPTS)) / (requests + 1));
   }
 
-  /** Whether to send this request, which is counted either way. `draw` is uniform in [0, 1). */
+  /** Counts a request and returns whether to send it. `draw` is a uniform random number in [0, 1). */
   admit(draw: number, now: Instant): boolean {
     const isAdmitted = expectFraction('draw', draw) >= this.refusalProbability(now);
     this.#window.add(REQUESTS);
     return isAdmitted;
   }
 
-  /** The service took the request, whatever its answer. */
+  /** Records that the service accepted a request, whatever it responded. */
   accepted(now: Instant): void {
     this.#window.advance(now);
     this.#window.add(ACCEPTS);

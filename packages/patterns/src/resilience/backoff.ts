@@ -1,7 +1,7 @@
 /**
- * How long to wait before the next attempt (Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015, whose simulation the test
- * repeats). Without jitter clients that failed together come back together; full jitter makes the least load, decorrelated is as
- * fast with more of it. Pure: the random number is an input. O(1).
+ * How a retry delay is randomised (Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015). Without
+ * jitter, clients that fail together retry together. Full jitter causes the least load. Decorrelated jitter completes
+ * as quickly but causes more load.
  */
 import { assert } from '../base/index.ts';
 import { expectAtLeast, expectFraction } from '../base/numbers.ts';
@@ -12,17 +12,17 @@ export type Jitter =
   | { readonly kind: 'none' }
   /** Uniform in [0, exponential). */
   | { readonly kind: 'full' }
-  /** Half of the exponential, and uniform in the other half. */
+  /** Uniform in [exponential / 2, exponential). */
   | { readonly kind: 'equal' }
-  /** Uniform in [base, 3 · previous delay), from `base` on. `factor` plays no part. */
+  /** Uniform in [base, 3 · previous delay), starting from `base`. Ignores `factor`. */
   | { readonly kind: 'decorrelated' }
-  /** The exponential, and uniform within ± `part` of it: `0.2` for ±20 %. In (0, 1]. */
+  /** The exponential delay, varied uniformly by ± `part`: `0.2` means ±20 %. `part` is in (0, 1]. */
   | { readonly kind: 'around'; readonly part: number };
 
 export interface BackoffOptions {
   /** Delay after the first failure, before jitter. Default 100. */
   readonly baseMs?: number;
-  /** No delay is longer, jitter included. Default 20,000. */
+  /** Maximum delay, including jitter. Default 20,000. */
   readonly capMs?: number;
   /** Growth per attempt, at least 1. Default 2. */
   readonly factor?: number;
@@ -38,7 +38,7 @@ export class Backoff {
 
   constructor(options: BackoffOptions = {}) {
     this.#baseMs = options.baseMs ?? 100;
-    // A delay is a time that comes.
+    // Keep delays finite even if `capMs` is infinite.
     this.#capMs = Math.min(options.capMs ?? 20_000, Number.MAX_SAFE_INTEGER);
     this.#factor = options.factor ?? 2;
     this.#jitter = options.jitter ?? { kind: 'full' };
@@ -53,14 +53,14 @@ export class Backoff {
   }
 
   /**
-   * Delay after the `failures`-th failure in a row, counted from 1, when the delay before was `previousMs` (0 at first; only decorrelated
-   * jitter looks at it).
+   * Returns the delay after `failures` consecutive failures, counted from 1. `previousMs` is the previous delay,
+   * initially 0; only decorrelated jitter uses it.
    */
   delayMs(failures: number, previousMs: number, random: RandomNumber): number {
     expectAtLeast('failures', failures, 0);
     expectAtLeast('previousMs', previousMs, 0);
     const jitter = this.#jitter;
-    // The power grows beyond all numbers, and that times nothing would be no number.
+    // The power can overflow to Infinity, and 0 · Infinity is NaN.
     const exponential = this.#baseMs === 0 ? 0 : Math.min(this.#capMs, this.#baseMs * this.#factor ** (failures - 1));
     switch (jitter.kind) {
       case 'none':
@@ -80,5 +80,5 @@ export class Backoff {
 }
 
 function draw(random: RandomNumber): number {
-  return expectFraction('what random gives', random());
+  return expectFraction('the result of random()', random());
 }

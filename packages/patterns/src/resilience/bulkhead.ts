@@ -1,9 +1,10 @@
 /**
- * Bounds how many calls of one kind run at once, so that one slow dependency cannot take everything (Nygard, "Release It!", 2007, chapter 5).
- * The next ones wait in order of arrival, in a bounded queue; past that they are refused with `bulkhead-full`.
+ * A bulkhead limits concurrent calls, so that one slow dependency cannot exhaust the process's resources (Nygard,
+ * "Release It!", 2007, chapter 5). Excess calls wait in a bounded FIFO queue. When the queue is full, they fail with
+ * `bulkhead-full`.
  *
- * Put it inside of `Timeout`, so that waiting counts, or better: `Timeout` on both sides. A place is held until the operation ends, also
- * when its caller has given up: that is the point.
+ * Place it inside a `Timeout` so that queueing time counts, or preferably between two. A call holds its permit until
+ * the operation ends, even if the caller has cancelled, because the operation still uses resources.
  */
 import { assert } from '../base/index.ts';
 import { expectAtLeast } from '../base/numbers.ts';
@@ -14,9 +15,9 @@ import { PlacedCall } from './placed-call.ts';
 import { ResilienceError } from './resilience-error.ts';
 
 export interface BulkheadOptions extends PolicyOptions {
-  /** Calls that run at once. */
+  /** Maximum number of concurrent calls. */
   readonly concurrentMax: number;
-  /** Calls that wait. Default 0. */
+  /** Maximum number of queued calls. Default 0. */
   readonly waitersMax?: number;
 }
 
@@ -60,6 +61,8 @@ export class Bulkhead implements Policy {
     if (this.#events?.hasSubscribers === true)
       this.#events.publish({ kind: 'refused', policy: this.#name, code: 'bulkhead-full' });
     const { running, waiting } = this.#gate;
-    sink.fail(ResilienceError.of('bulkhead-full', `${this.#name}: ${running} calls run and ${waiting} wait already`));
+    sink.fail(
+      ResilienceError.of('bulkhead-full', `${this.#name}: full, with ${running} calls running and ${waiting} queued`),
+    );
   }
 }

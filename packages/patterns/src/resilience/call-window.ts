@@ -1,9 +1,9 @@
 import { assert } from '../base/index.ts';
 import { SlidingWindow } from './sliding-window.ts';
 
-/** How the latest calls went. */
+/** Outcomes of recent calls. */
 export interface CallWindow {
-  /** Calls, and how many of them failed, and were slow: a call may be both. */
+  /** Total calls in the window. A call can count as both `failed` and `slow`. */
   readonly calls: number;
   readonly failed: number;
   readonly slow: number;
@@ -15,7 +15,7 @@ export interface CallWindow {
 const FAILED = 1;
 const SLOW = 2;
 
-/** The last `size` calls, however long ago. One byte each; O(1). */
+/** A count-based window: the last `size` calls, regardless of age. One byte per call; O(1). */
 export class CountWindow implements CallWindow {
   readonly #marks: Uint8Array;
   #next = 0;
@@ -24,7 +24,7 @@ export class CountWindow implements CallWindow {
   #slow = 0;
 
   constructor(size: number) {
-    assert(Number.isInteger(size) && size > 0, `a window of calls must hold a positive number of them, not ${size}`);
+    assert(Number.isInteger(size) && size > 0, `the size of a call window must be a positive integer, not ${size}`);
     this.#marks = new Uint8Array(size);
   }
 
@@ -64,7 +64,7 @@ export class CountWindow implements CallWindow {
   }
 }
 
-/** The calls of the last `windowMs`, in buckets. */
+/** A time-based window: the calls of the last `windowMs`, counted in buckets. */
 export class TimeWindow implements CallWindow {
   readonly #window: SlidingWindow;
 

@@ -1,20 +1,21 @@
 /**
- * How policies and the operation that they guard are put together, without a promise or a closure per policy and call. A policy `bind`s
- * the stage after it and gives a stage; a stage `start`s a call and tells a sink how it ended. Only the outermost stage makes a promise.
+ * The protocol that chains policies around an operation without allocating a promise or closure per policy and call.
+ * `Policy.bind` wraps the next stage and returns a new one. `Stage.start` starts a call and reports its outcome to a
+ * sink. Only the outermost stage creates a promise.
  *
- * What a caller's own function throws that a policy asks about an error (`isRetryable`, `isFailure`, …) is what the call fails with, in place of that
- * error; the policy's state is as if the call had ended.
+ * If a user callback such as `isRetryable` or `isFailure` throws, the call fails with that exception instead of the
+ * original error. The policy still records the call as finished.
  *
  *     run -> Stage(retry) -> Stage(breaker) -> Stage(timeout) -> operation
  *              sink <---------- sink <----------- sink <------------+
  */
 import type { FailureIn } from './failed-answer.ts';
 
-/** What an operation gets to know of the call it belongs to. */
+/** The context passed to an operation. */
 export interface CallContext {
   /**
-   * Aborted when nobody waits for this attempt any more: the caller's own signal, a timeout, a hedge that lost. Made when first asked for:
-   * an operation that does not look at it pays nothing.
+   * Aborted when this attempt is no longer needed: the caller cancelled, a timeout fired, or another hedged attempt
+   * won. Created lazily, so it costs nothing if the operation does not read it.
    */
   readonly signal: AbortSignal;
   /** 1 for the first try; raised by retries and hedges. */
@@ -23,13 +24,13 @@ export interface CallContext {
 
 export type Operation<T> = (call: CallContext) => PromiseLike<T> | T;
 
-/** Told exactly once how a call ended. What comes after the first is ignored by whoever may get it. */
+/** Receives the outcome of a call exactly once. A sink that can be called again ignores the later outcomes. */
 export interface Sink {
   succeed(value: unknown): void;
   fail(error: unknown): void;
 }
 
-/** Told once that a call is no longer wanted. */
+/** Notified once when a call is cancelled. */
 export interface CancelListener {
   cancelled(reason: unknown): void;
 }
@@ -39,16 +40,17 @@ export interface Stage {
 }
 
 export interface Policy {
-  /** The stage that guards `next`. A policy bound twice keeps one state for both. */
+  /** Returns a stage that guards `next`. If a policy is bound twice, both stages share its state. */
   bind(next: Stage): Stage;
   /**
-   * Says of a policy that it ends no call while an attempt of it runs: all are such but those with a time of their own, or with several attempts at
-   * once. A call through such policies alone needs no promise beside its operation's. Default false.
+   * True if the policy never settles a call while one of its attempts is still running. This holds for all policies
+   * except those with their own timer or with concurrent attempts. A pipeline of such policies can chain on the
+   * operation's promise instead of creating another. Default false.
    */
   readonly endsWithAttempts?: boolean;
 }
 
-/** One attempt of one call. Policies that may give up an attempt alone start a `child` of it. */
+/** One attempt of a call. A policy that may cancel a single attempt starts a `child`. */
 export class Call implements CallContext, CancelListener {
   readonly operation: Operation<unknown>;
   readonly attempt: number;
@@ -82,23 +84,26 @@ export class Call implements CallContext, CancelListener {
     return this.#cancellation?.reason;
   }
 
-  /** Tells `sink` what becomes of what the operation gave. */
+  /** Forwards the operation's result to `sink` once it settles. */
   follow(result: unknown, sink: Sink, failureIn: FailureIn | undefined): void {
     settleWith(result, sink, failureIn);
   }
 
-  /** An attempt that is cancelled with this call, and can be cancelled alone. `end` it when it is over. */
+  /**
+   * Creates an attempt that is cancelled with this call and can also be cancelled separately. Call `end` on it when it
+   * finishes.
+   */
   child(attempt: number): Call {
     return new Call(this.operation, attempt, this);
   }
 
-  /** The parent forgets this attempt. */
+  /** Detaches this attempt from its parent. */
   end(): void {
     this.#parent?.ignore(this);
     this.#parent = undefined;
   }
 
-  /** Has no effect on a call that is already cancelled. */
+  /** Cancels the call and notifies its listeners. Does nothing if it is already cancelled. */
   cancel(reason: unknown): void {
     if (this.#cancellation !== undefined) return;
     this.#cancellation = { reason };
@@ -109,20 +114,20 @@ export class Call implements CallContext, CancelListener {
     this.#controller?.abort(reason);
   }
 
-  /** As a listener of the parent. */
+  /** Called when the parent is cancelled. */
   cancelled(reason: unknown): void {
     this.#parent = undefined;
     this.cancel(reason);
   }
 
-  /** A call that is already cancelled tells nobody any more: look at `isCancelled` first. */
+  /** Adds a cancellation listener. It never fires if the call is already cancelled, so check `isCancelled` first. */
   listen(listener: CancelListener): void {
     if (this.#listener === undefined) this.#listener = listener;
     else if (Array.isArray(this.#listener)) this.#listener.push(listener);
     else this.#listener = [this.#listener, listener];
   }
 
-  /** O(listeners), of which there are as many as attempts that run at once, and one for each wait. */
+  /** Removes a listener. O(listeners): there is one per concurrent attempt and one per pending wait. */
   ignore(listener: CancelListener): void {
     if (this.#listener === listener) this.#listener = undefined;
     else if (Array.isArray(this.#listener)) {
@@ -132,12 +137,12 @@ export class Call implements CallContext, CancelListener {
   }
 }
 
-/** Tells `sink` what becomes of `result`, at once when that is not a promise. */
+/** Forwards `result` to `sink`, synchronously if it is not a promise. */
 export function settleWith(result: unknown, sink: Sink, failureIn?: FailureIn): void {
   let promise: Promise<unknown>;
   try {
     if (!isThenable(result)) return answerWith(result, sink, failureIn);
-    // What is only like a promise may tell twice, or in somebody else's context.
+    // Wrap foreign thenables: they may call back twice, or in another async context.
     promise = result instanceof Promise ? result : Promise.resolve(result);
   } catch (error) {
     return sink.fail(error);
@@ -148,7 +153,7 @@ export function settleWith(result: unknown, sink: Sink, failureIn?: FailureIn): 
   );
 }
 
-/** An answer may tell of a failure. */
+/** Passes a resolved value to `sink`, as a failure if `failureIn` classifies it as one. */
 export function answerWith(value: unknown, sink: Sink, failureIn: FailureIn | undefined): void {
   if (failureIn === undefined) return sink.succeed(value);
   let failure: unknown;
@@ -161,7 +166,7 @@ export function answerWith(value: unknown, sink: Sink, failureIn: FailureIn | un
   else sink.fail(failure);
 }
 
-/** Promises/A+, 1.2: a function may be one, as the stubs of remote objects are. */
+/** A function can be a thenable too (Promises/A+, 1.2), as RPC stubs are. */
 function isThenable(value: unknown): value is PromiseLike<unknown> {
   return (
     ((typeof value === 'object' && value !== null) || typeof value === 'function') &&
@@ -169,7 +174,10 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
   );
 }
 
-/** Starts `next` for a call that had to wait. What a policy throws as it starts ends the call, as it does for one that did not wait. */
+/**
+ * Starts `next` for a call that was queued or delayed. If a policy throws while starting, the call fails with that
+ * error, as it would have without the wait.
+ */
 export function startLater(next: Stage, call: Call, sink: Sink): void {
   if (call.isCancelled) return sink.fail(call.reason);
   try {

@@ -8,8 +8,8 @@ import type { Time } from './world.ts';
 
 export interface CircuitBreakerOptions extends PolicyOptions, CircuitOptions {
   /**
-   * Whether an error says that the service is ill. A 404 does not. Default: all do but those that tell nothing about it: an `AbortError`, by which a user
-   * gave up, and the refusals of policies further in, which it has never seen.
+   * Whether an error indicates an unhealthy service; a 404, for example, does not. By default all errors count except
+   * an `AbortError` and rejections by inner policies, which never reached the service.
    */
   readonly isFailure?: (error: unknown) => boolean;
 }
@@ -17,8 +17,10 @@ export interface CircuitBreakerOptions extends PolicyOptions, CircuitOptions {
 const NO_TIME: Instant = Instant.of(0);
 
 /**
- * Calls under a `Circuit`. Refusals are `circuit-open` and cost no clock beyond one reading. A call that its caller cancelled counts neither
- * way. Put it inside of `Retry`, so that each attempt is counted, and outside of `Timeout`, so that timeouts are failures.
+ * A policy that guards calls with a `Circuit`. While the circuit is open, calls fail with `circuit-open` at the cost of
+ * one clock read. A call cancelled by its caller counts as neither success nor failure.
+ *
+ * Place it inside `Retry` so that each attempt is counted, and outside `Timeout` so that timeouts count as failures.
  */
 export class CircuitBreaker implements Policy {
   readonly endsWithAttempts = true;
@@ -29,7 +31,7 @@ export class CircuitBreaker implements Policy {
   readonly #name: string;
   readonly #events: EventChannel | undefined;
 
-  /** `time.loop`, if there is one, keeps calls from counting as slow that only this process was late to look at. */
+  /** If `time.loop` is set, a call does not count as slow merely because the event loop was blocked. */
   constructor(time: Pick<Time, 'clock' | 'loop'>, options: CircuitBreakerOptions = {}) {
     this.#time = new SteadyTime(time);
     this.#circuit = new Circuit(options);
@@ -57,22 +59,23 @@ export class CircuitBreaker implements Policy {
     next.start(call, new GuardedCall(this, call, sink, ticket, now));
   }
 
-  /** For its calls alone. */
+  /** Internal: records the outcome of a guarded call. */
   record(ticket: CircuitTicket, startedAt: Instant, failed: boolean): void {
     const circuit = this.#circuit;
     const before = circuit.state;
-    // A success of the last probe opens the circuit, too, when others failed.
+    // A successful last probe can also open the circuit, if earlier probes failed.
     const now = failed || circuit.needsTime || before !== 'closed' ? this.#time.now() : NO_TIME;
     let tookMs = circuit.needsTime ? now - startedAt : 0;
-    // How long the process was busy is known only by how late a timer was, and that began to count somewhere in between.
+    // Timer lag underestimates how long the event loop was blocked, because the timer fell due partway through.
+    // Subtract it twice.
     if (tookMs > this.#slowCallMs) tookMs -= 2 * this.#time.lateMs;
     circuit.record(ticket, failed, tookMs, now);
     if (before !== circuit.state) this.#changed(before);
   }
 
-  /** For its calls alone. */
+  /** Internal: classifies and records the error of a guarded call. */
   failed(call: Call, ticket: CircuitTicket, startedAt: Instant, error: unknown): void {
-    // A timeout further out cancels the call, too, and does say something about the service.
+    // Ignore cancellation unless it came from an outer timeout, which does reflect on the service.
     if (call.isCancelled && !isTimeout(call.reason)) return this.#circuit.cancel(ticket);
     const tellsNothing = !call.isCancelled && (isAbort(error) || isRefusal(error));
     let isFailure = true;
@@ -88,7 +91,13 @@ export class CircuitBreaker implements Policy {
     if (this.#events?.hasSubscribers === true)
       this.#events.publish({ kind: 'refused', policy: this.#name, code: 'circuit-open' });
     const waitMs = Math.max(0, this.#circuit.opensAgainAt - now);
-    sink.fail(ResilienceError.of('circuit-open', `${this.#name}: ${this.#circuit.state}, so nothing is asked`, waitMs));
+    sink.fail(
+      ResilienceError.of(
+        'circuit-open',
+        `${this.#name}: call rejected because the circuit is ${this.#circuit.state}`,
+        waitMs,
+      ),
+    );
   }
 
   #changed(from: CircuitState): void {

@@ -1,15 +1,15 @@
 /**
- * Circuit breaker: stops asking a service that fails, and finds out with a few probes when it is back (Nygard, "Release It!", 2007, chapter 5;
- * the rates and windows are those of resilience4j).
+ * The circuit breaker state machine. It stops calls to a failing service and detects recovery with a few probe calls
+ * (Nygard, "Release It!", 2007, chapter 5; rates and windows follow resilience4j).
  *
- *              too many failures, or slow calls            openMs is over, and somebody asks
+ *              too many failed or slow calls               first call after openMs
  *     closed ------------------------------------> open -----------------------------------> half-open
  *       ^                                           ^                                            |
  *       |                                           +--- the probes fail, or take openMs --------+
  *       +------------------------------------ enough probes succeed -----------------------------+
  *
- * Every admission has a ticket, the number of the state it was given in. What calls answer that were sent before the last change is no news
- * of the present state and is ignored: a slow failure from before must not reopen a circuit that has recovered, nor count as its probe.
+ * Each admitted call gets a ticket that identifies the current state. Results with a ticket from an earlier state are
+ * ignored, so a late failure cannot reopen a recovered circuit or count as a probe.
  *
  * Pure: no clock, no timers. O(1).
  */
@@ -20,27 +20,30 @@ import { type CallWindow, CountWindow, TimeWindow } from './call-window.ts';
 export type CircuitState = 'closed' | 'open' | 'half-open';
 
 export interface CircuitOptions {
-  /** Opens after so many failures in a row, whatever the rates. Default: never. */
+  /** Opens after this many consecutive failures, regardless of the rates. Default: disabled. */
   readonly failuresInARow?: number;
-  /** Opens when at least this part of the calls in the window failed. In (0, 1]; default 0.5. */
+  /** Opens when at least this fraction of the calls in the window failed. In (0, 1]; default 0.5. */
   readonly failureRate?: number;
-  /** A call that takes longer is slow, whether it succeeds or fails. Default: none is. */
+  /** Calls that take longer than this count as slow, whether they succeed or fail. Default: disabled. */
   readonly slowCallMs?: number;
-  /** Opens when at least this part of the calls in the window was slow. In (0, 1]; default 1. */
+  /** Opens when at least this fraction of the calls in the window were slow. In (0, 1]; default 1. */
   readonly slowRate?: number;
-  /** Which calls count: the last so many, or those of the last so many milliseconds. Default `{ calls: 100 }`. */
+  /** The sliding window, by number of calls or by time. Default `{ calls: 100 }`. */
   readonly window?: { readonly calls: number } | { readonly windowMs: number; readonly buckets?: number };
-  /** No rate is looked at before the window has so many calls, and only when a call fails or is slow: a success opens nothing. Default 20, or the window's size when that is less. */
+  /**
+   * Minimum number of calls in the window before rates are evaluated. They are evaluated only after a failed or slow
+   * call. Default 20, or the window size if smaller.
+   */
   readonly callsMin?: number;
-  /** How long nothing is let through. Default 30,000. */
+  /** How long the circuit stays open. Default 30,000. */
   readonly openMs?: number;
-  /** Each time that the probes fail, it stays open twice as long, up to this. Default: `openMs`, so always the same. */
+  /** The open period doubles each time the probes fail, up to this limit. Default `openMs` (no growth). */
   readonly openMaxMs?: number;
-  /** How many calls are let through to find out. The same rates decide. Default 3. */
+  /** Number of probe calls admitted when half-open. They are judged by the same rates. Default 3. */
   readonly probes?: number;
 }
 
-/** Proof of admission; to be given back with `record` or `cancel`. */
+/** Identifies an admitted call. Pass it to `record` or `cancel`. */
 export type CircuitTicket = number;
 export const REFUSED: CircuitTicket = -1;
 
@@ -57,7 +60,7 @@ export class Circuit {
   readonly #probed: CountWindow;
   readonly #isTimed: boolean;
   #state: CircuitState = 'closed';
-  /** Raised with every change of state. */
+  /** Incremented on every state change. */
   #generation = 0;
   #inARow = 0;
   #probing = 0;
@@ -95,27 +98,30 @@ export class Circuit {
     return this.#state;
   }
 
-  /** Whether `record` and `admit` look at their times while closed: where not, a caller need not read a clock, but for a failure. */
+  /**
+   * Whether `record` and `admit` use the time while closed. If false, the caller needs to read the clock only for
+   * failures.
+   */
   get needsTime(): boolean {
     return this.#isTimed || this.#slowCallMs !== Number.POSITIVE_INFINITY;
   }
 
-  /** When an open circuit will let a probe through; -infinity when not open. */
+  /** When an open circuit will admit a probe, or -Infinity if it is not open. */
   get opensAgainAt(): number {
     return this.#state === 'open' ? this.#changedAt + this.#openForMs : Number.NEGATIVE_INFINITY;
   }
 
-  /** A ticket, or `REFUSED`. */
+  /** Returns a ticket if the call may proceed, otherwise `REFUSED`. */
   admit(now: Instant): CircuitTicket {
     if (this.#state === 'closed') return this.#generation;
     expectTime(now);
-    // Another clock: what was waited for on the old one would come late, or never.
+    // The clock went backwards. Restart the open period, or it would end late or never.
     if (now < this.#changedAt) this.#changedAt = now;
     if (this.#state === 'open') {
       if (now < this.#changedAt + this.#openForMs) return REFUSED;
       this.#probe(now);
     } else if (this.#probing + this.#probed.calls >= this.#probes) {
-      // Probes that never answer must not keep it half-open for ever.
+      // Admit new probes eventually, so that hanging probes cannot keep the circuit half-open forever.
       if (now < this.#changedAt + this.#openForMs) return REFUSED;
       this.#probe(now);
     }
@@ -123,7 +129,7 @@ export class Circuit {
     return this.#generation;
   }
 
-  /** How an admitted call ended. `tookMs` is looked at only with `slowCallMs`. */
+  /** Records the outcome of an admitted call. `tookMs` is used only if `slowCallMs` is set. */
   record(ticket: CircuitTicket, failed: boolean, tookMs: number, now: Instant): void {
     if (ticket !== this.#generation) return;
     const slow = tookMs > this.#slowCallMs;
@@ -142,7 +148,7 @@ export class Circuit {
     else if (this.#window.calls >= this.#callsMin && this.#tooBad(this.#window)) this.#open(now, this.#openMs);
   }
 
-  /** An admitted call ended in a way that says nothing about the service. */
+  /** Releases the ticket of a call whose outcome says nothing about the service's health. */
   cancel(ticket: CircuitTicket): void {
     if (ticket === this.#generation && this.#state === 'half-open') this.#probing -= 1;
   }

@@ -1,18 +1,21 @@
 /**
- * Several policies as one: the first given is the outermost. What each sees and does follows from the order; the README says which orders
- * make sense. A call through four policies costs a few hundred nanoseconds, because the chain is built here, once.
+ * Combines policies into a pipeline, with the first policy outermost. Order matters; see the README. The chain is built
+ * once, so a call through four policies costs a few hundred nanoseconds.
  */
 import { offAbort, onAbort } from '../base/index.ts';
 import { answerWith, Call, type CallContext, type Operation, type Policy, type Sink, type Stage } from './call.ts';
 import { FailedAnswer, type FailureIn } from './failed-answer.ts';
 
 export interface RunOptions {
-  /** Ends the call: whatever waits (in a queue, for a next attempt) stops, and the operation's own signal is aborted. */
+  /** Cancels the call: it stops waiting in any queue or for a retry, and the operation's signal is aborted. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface PipelineOptions {
-  /** Which answers tell of a failure. Policies see those as failures; one that nothing better follows is what the caller gets. Default: none. */
+  /**
+   * Classifies resolved values as failures, such as HTTP 503 responses. Policies treat them like errors. If no attempt
+   * succeeds, the caller receives the last such value. Default: every resolved value is a success.
+   */
   readonly failureIn?: FailureIn | undefined;
 }
 
@@ -40,8 +43,9 @@ export class Pipeline {
   }
 
   /**
-   * Runs `operation` under the policies. Rejects with what it rejected with, with the `ResilienceError` of the policy that ended it, or, as
-   * soon as `signal` is aborted, with the signal's reason; an attempt that runs then goes on until it notices its own signal.
+   * Runs `operation` under the policies. Rejects with the operation's error, or with the `ResilienceError` of the
+   * policy that ended the call. When `signal` is aborted, it rejects immediately with the signal's reason; a running
+   * attempt continues until it observes its own signal.
    */
   run<T>(operation: Operation<T>, options?: RunOptions): Promise<T> {
     const signal = options?.signal;
@@ -55,7 +59,10 @@ export class Pipeline {
     return call.promise() as Promise<T>;
   }
 
-  /** `operation` with these policies around it; its arguments follow the call's context. */
+  /**
+   * Returns a function that runs `operation` under the policies. The operation receives the call context, then the
+   * arguments.
+   */
   wrap<A extends unknown[], T>(
     operation: (call: CallContext, ...args: A) => PromiseLike<T> | T,
   ): (...args: A) => Promise<T> {
@@ -63,20 +70,23 @@ export class Pipeline {
   }
 }
 
-/** `compose(retry, breaker, timeout)`: retries around the breaker around the timeout. No policy at all is fine. */
+/**
+ * Creates a pipeline. `compose(retry, breaker, timeout)` wraps the timeout in the breaker, and the breaker in the
+ * retry. The list may be empty.
+ */
 export function compose(...policies: readonly Policy[]): Pipeline {
   return new Pipeline(policies);
 }
 
 /**
- * The call as its caller sees it. Where nothing but its attempts ends it, its promise is that of the first attempt with what the policies do chained behind
- * it; a promise of its own is made only when it starts later, or goes on after that attempt.
+ * The outermost call, which owns the caller's promise. If only an attempt can settle the call, that promise is chained
+ * on the first attempt's. A separate promise is created only if the call starts later or outlives that attempt.
  */
 class RootCall extends Call implements Sink {
   #state: 'starting' | 'following' | 'pending' | 'succeeded' | 'failed';
-  /** What it succeeded or failed with. */
+  /** The result or the error. */
   #outcome: unknown;
-  /** Of the first attempt. */
+  /** The promise chained on the first attempt. */
   #chained: Promise<unknown> | undefined;
   #resolve: ((value: unknown) => void) | undefined;
   #reject: ((error: unknown) => void) | undefined;
@@ -90,7 +100,7 @@ class RootCall extends Call implements Sink {
   }
 
   override follow(result: unknown, sink: Sink, failureIn: FailureIn | undefined): void {
-    // What is like a promise may have a `then` that gives none.
+    // Chain only on real promises: a thenable's `then` may not return one.
     if (this.#state !== 'starting' || !(result instanceof Promise)) return super.follow(result, sink, failureIn);
     this.#state = 'following';
     this.#chained = result.then(
@@ -122,7 +132,7 @@ class RootCall extends Call implements Sink {
     this.#reject?.(error);
   }
 
-  /** To be asked for once, when the call has been started. */
+  /** Returns the caller's promise. Call it once, after the call has started. */
   promise(): Promise<unknown> {
     if (this.#chained !== undefined) return this.#chained;
     if (this.#state === 'succeeded') return Promise.resolve(this.#outcome);
@@ -144,7 +154,7 @@ class RootCall extends Call implements Sink {
     });
   }
 
-  /** Its caller's signal aborts. */
+  /** Handles the abort event of the caller's signal. */
   handleEvent(): void {
     const { reason } = this.#outer!;
     this.fail(reason);

@@ -1,8 +1,8 @@
 /**
- * How many calls may run at once, found out from how long they take: by Little's law a service that is full answers no more, only later.
- * Three rules, as in Netflix's concurrency-limits (2018). Fed with one sample for each window of calls, not with each call.
+ * A sample for an adaptive concurrency limit, aggregated over one window of calls.
  *
- * Pure. O(1).
+ * The limit is derived from latency: by Little's law, more concurrency on a saturated service adds latency but no
+ * throughput. The three algorithms follow Netflix's concurrency-limits (2018). They are pure and O(1).
  */
 import { assert } from '../base/index.ts';
 import { expectAbove, expectAtLeast, expectFinite } from '../base/numbers.ts';
@@ -10,14 +10,14 @@ import { expectAbove, expectAtLeast, expectFinite } from '../base/numbers.ts';
 export interface LimitSample {
   /** Mean round trip in the window. */
   readonly rttMs: number;
-  /** Most calls that ran at once in it. */
+  /** Peak concurrency in the window. */
   readonly inFlight: number;
-  /** Whether one was refused or timed out. */
+  /** Whether any call was rejected or timed out. */
   readonly dropped: boolean;
 }
 
 export interface ConcurrencyLimit {
-  /** Calls that may run at once: an integer >= 1. */
+  /** Maximum number of concurrent calls: an integer >= 1. */
   readonly limit: number;
   update(sample: LimitSample): void;
 }
@@ -29,20 +29,20 @@ export interface LimitRange {
 }
 
 export interface GradientLimitOptions extends LimitRange {
-  /** How much of each new estimate is taken over, in (0, 1]. Default 0.2. */
+  /** Weight of each new estimate, in (0, 1]. Default 0.2. */
   readonly smoothing?: number;
-  /** Queue that is allowed for: what the limit grows by while nothing gets slower. Default 4. */
+  /** Allowed queue size. The limit grows by this much while latency is stable. Default 4. */
   readonly queue?: number;
-  /** Samples that make up what is usual. Default 600. */
+  /** Number of samples in the long-term latency average. Default 600. */
   readonly longWindow?: number;
-  /** How much slower than usual is no reason to shrink. Default 1.5. */
+  /** Factor by which latency may exceed the long-term average before the limit shrinks. Default 1.5. */
   readonly tolerance?: number;
 }
 
 /**
- * Shrinks as calls take longer than they usually do (`Gradient2Limit`):
+ * A limit that shrinks when latency rises above its long-term average (`Gradient2Limit`):
  *
- *     gradient = usual · tolerance / now, within [0.5, 1]
+ *     gradient = long-term RTT · tolerance / current RTT, clamped to [0.5, 1]
  *     limit    = (1 − smoothing) · limit + smoothing · (gradient · limit + queue)
  */
 export class GradientLimit implements ConcurrencyLimit {
@@ -77,11 +77,11 @@ export class GradientLimit implements ConcurrencyLimit {
   update({ rttMs, inFlight }: LimitSample): void {
     expectSample(rttMs, inFlight);
     const usualMs = this.#usual.add(rttMs);
-    // Back to normal after a long time of overload: what was usual then must not be believed much longer.
+    // After a long overload the average is inflated, so decay it faster once latency recovers.
     if (usualMs > 2 * rttMs) this.#usual.scale(0.95);
-    // With so few calls nothing is learnt about how many would be too many.
+    // At less than half the limit, a sample says nothing about the service's capacity.
     if (inFlight < this.#estimate / 2) return;
-    // Where the clock is too coarse to see how long a call took, it took no longer than usual.
+    // A coarse clock can report a round trip of 0. Treat that as normal latency.
     const gradient = rttMs > 0 ? Math.max(0.5, Math.min(1, (this.#tolerance * usualMs) / rttMs)) : 1;
     const next = this.#estimate * gradient + this.#queue;
     this.#estimate = clamp(this.#estimate * (1 - this.#smoothing) + next * this.#smoothing, this.#min, this.#max);
@@ -89,16 +89,19 @@ export class GradientLimit implements ConcurrencyLimit {
 }
 
 export interface VegasLimitOptions extends LimitRange {
-  /** Queue, in calls, below which the limit grows and above which it shrinks. Default 3 and 6 times log10 of the limit. */
+  /**
+   * The limit grows while the estimated queue is below `alpha` and shrinks above `beta`. Defaults: 3 and 6 times
+   * log10(limit).
+   */
   readonly alpha?: number;
   readonly beta?: number;
-  /** After how many samples, times the limit, the shortest round trip is forgotten. Default 30. */
+  /** The minimum RTT is reset after `probeMultiplier` · limit samples. Default 30. */
   readonly probeMultiplier?: number;
 }
 
 /**
- * Keeps the queue that it estimates from the shortest round trip ever seen within bounds (Brakmo, O'Malley, Peterson, "TCP Vegas", SIGCOMM
- * 1994; `VegasLimit`): queue = limit · (1 − shortest / now). For services with even latencies.
+ * A limit that bounds the estimated queue, limit · (1 − minimum RTT / current RTT). Suits services with uniform
+ * latency. See Brakmo, O'Malley, Peterson, "TCP Vegas", SIGCOMM 1994, and Netflix's `VegasLimit`.
  */
 export class VegasLimit implements ConcurrencyLimit {
   readonly #options: VegasLimitOptions;
@@ -118,7 +121,7 @@ export class VegasLimit implements ConcurrencyLimit {
     this.#max = max;
     this.#probeMultiplier = options.probeMultiplier ?? 30;
     expectAbove('probeMultiplier', this.#probeMultiplier, 0);
-    // Compared with, and so without effect as `NaN`: it would stay as it is for ever.
+    // Reject NaN: every comparison with it is false, so the limit would never change.
     expectAtLeast('alpha', options.alpha ?? 0, 0);
     expectAtLeast('beta', options.beta ?? 0, 0);
   }
@@ -154,13 +157,16 @@ export class VegasLimit implements ConcurrencyLimit {
 }
 
 export interface AimdLimitOptions extends LimitRange {
-  /** What remains after a drop, in [0.5, 1). Default 0.9. */
+  /** Factor applied to the limit after a drop, in [0.5, 1). Default 0.9. */
   readonly keep?: number;
-  /** Round trips longer than this are drops. Default 5,000. */
+  /** Round trips longer than this count as drops. Default 5,000. */
   readonly timeoutMs?: number;
 }
 
-/** One more while all is well and the limit is used, a tenth fewer after a drop (Chiu and Jain, 1989). Needs drops to learn anything. */
+/**
+ * Additive increase, multiplicative decrease (Chiu and Jain, 1989). The limit grows by one while at least half of it is
+ * in use, and shrinks by the factor `keep` after a drop. Only drops reduce it.
+ */
 export class AimdLimit implements ConcurrencyLimit {
   readonly #min: number;
   readonly #max: number;
@@ -193,7 +199,9 @@ export class AimdLimit implements ConcurrencyLimit {
   }
 }
 
-/** The mean of the first `warmup` samples, from then on exponentially weighted as by a window of so many samples. */
+/**
+ * An exponential moving average over about `window` samples. Uses the arithmetic mean for the first `warmup` samples.
+ */
 export class ExponentialAverage {
   readonly #warmup: number;
   readonly #factor: number;
@@ -230,7 +238,7 @@ function checkRange(initial: number, min: number, max: number): void {
   assert(max >= initial && initial >= min, `initial must be between min and max: ${min}, ${initial}, ${max}`);
 }
 
-/** One that is no number would be part of every estimate after it. */
+/** Rejects non-finite samples, which would corrupt every later estimate. */
 function expectSample(rttMs: number, inFlight: number): void {
   expectFinite('rttMs', rttMs);
   expectFinite('inFlight', inFlight);

@@ -1,13 +1,13 @@
 /**
- * Things that are due at some time, earliest first, as a linked list that is sorted on the way in, from the end: when all wait equally long,
- * as timeouts of one policy do, entering and leaving are O(1), and nothing is allocated. Entering costs one step for each item that is due
- * later, so it is not for times in any order (use a heap or a wheel).
+ * A linked list sorted by due time, with insertion from the tail. If all items have the same delay, as the timeouts of
+ * one policy do, insertion and removal are O(1) and allocate nothing. Insertion takes one step per item that is due
+ * later, so use a heap or timer wheel for arbitrary times.
  */
 import { assert, Instant } from '../base/index.ts';
 import { SoleTimer } from './sole-timer.ts';
 import type { SteadyTime } from './steady-time.ts';
 
-/** An item of at most one list at a time. Only the list changes these fields. */
+/** A list node. It belongs to at most one list at a time, and only the list changes its fields. */
 export class DueItem {
   dueAt = 0;
   before: DueItem | undefined = undefined;
@@ -28,9 +28,9 @@ export class DueList<T extends DueItem> {
     return this.#first === undefined ? undefined : Instant.of(this.#first.dueAt);
   }
 
-  /** O(1) when nothing is due later; behind what is due at the same time. */
+  /** Inserts after all items due at or before `dueAt`. O(1) if no item is due later. */
   add(item: T, dueAt: number): void {
-    assert(!item.isWaiting, 'an item is in one list once');
+    assert(!item.isWaiting, 'the item is already in a list');
     item.isWaiting = true;
     item.dueAt = dueAt;
     let before = this.#last;
@@ -45,7 +45,7 @@ export class DueList<T extends DueItem> {
     this.#size += 1;
   }
 
-  /** O(1). False when it was not waiting. */
+  /** Removes the item in O(1). Returns false if it was not in the list. */
   remove(item: T): boolean {
     if (!item.isWaiting) return false;
     item.isWaiting = false;
@@ -59,7 +59,7 @@ export class DueList<T extends DueItem> {
     return true;
   }
 
-  /** Takes out the earliest item, if it is due at `now`. */
+  /** Removes and returns the earliest item if it is due at `now`. */
   takeDue(now: number): T | undefined {
     const first = this.#first;
     if (first === undefined || first.dueAt > now) return undefined;
@@ -68,19 +68,20 @@ export class DueList<T extends DueItem> {
   }
 }
 
-/** The longest that a timer stays armed: a program that has nothing else to do ends at most this much later. */
+/** Maximum timer duration. A leftover timer delays process exit by at most this long. */
 const SLICE_MS = 250;
-/** A timer that is later than this was kept waiting by a process that was busy. */
+/** A timer that fires later than this indicates a blocked event loop. */
 const LATE_MS = 5;
 
 /**
- * One timer for all items of a list. It is not moved when an item leaves, which nearly all do before their time: arming one costs
- * more than the rest of a call.
+ * One timer for all items of a list. It is not reset when an item is removed early, as most are, because arming a timer
+ * costs more than the rest of a call.
  *
- * Timers run before anything that has arrived is looked at. After a time in which the process was busy, answers lie there that came in time, and requests that
- * could not even leave. So a timer that is late judges nobody who has become due since: items are due once more after as long as it was late, but no longer than
- * they wait as a rule, and not before the event loop has been round. Twice is enough: one turn of the event loop takes in what arrived, and the second is for
- * what that kept busy again.
+ * Timers run before I/O callbacks. After the event loop was blocked, responses that arrived in time may still be
+ * unread, and requests may not have been sent. A late timer therefore grants a grace period instead of expiring items.
+ * The period equals the timer's lag, capped at the items' usual delay, and lasts at least one event-loop iteration. An
+ * item gets at most two: one iteration reads the pending I/O, and the second covers the case that this blocks the loop
+ * again.
  */
 export class SharedTimer<T extends DueItem> implements Disposable {
   readonly #time: SteadyTime;
@@ -90,15 +91,15 @@ export class SharedTimer<T extends DueItem> implements Disposable {
   readonly #timer = new SoleTimer();
   #armedAt = 0;
   #armedFor = Number.POSITIVE_INFINITY;
-  /** Nothing is due before. */
+  /** End of the grace period. No item expires before it. */
   #excusedUntil = Number.NEGATIVE_INFINITY;
-  /** When late timers in a row let items wait: the last time, and the one before. */
+  /** Start times of the last two consecutive grace periods. */
   #excusedAt = Number.NEGATIVE_INFINITY;
   #excusedBefore = Number.NEGATIVE_INFINITY;
-  /** Of the item that came last. */
+  /** The delay of the most recently added item. */
   #delayMs = 0;
 
-  /** `due` is called for each item whose time has come, which is then in the list no longer. */
+  /** `due` is called for each expired item, after its removal from the list. */
   constructor(time: SteadyTime, due: (item: T) => void) {
     this.#time = time;
     this.#due = due;
@@ -114,7 +115,7 @@ export class SharedTimer<T extends DueItem> implements Disposable {
     this.#delayMs = delayMs;
     this.#list.add(item, now + delayMs);
     if (item.dueAt < this.#armedFor) this.#arm(now);
-    // For the same time, so that it is known how late it is.
+    // Re-arm for the same due time, so that the timer's lag can still be measured.
     else if (this.#timer.isDoubtful(now, this.#time.epoch)) this.#set(now, this.#armedFor);
   }
 
@@ -122,7 +123,7 @@ export class SharedTimer<T extends DueItem> implements Disposable {
     return this.#list.remove(item);
   }
 
-  /** Takes out the earliest item, due or not. */
+  /** Removes and returns the earliest item, whether or not it is due. */
   take(): T | undefined {
     return this.#list.takeDue(Number.POSITIVE_INFINITY);
   }
@@ -158,12 +159,12 @@ export class SharedTimer<T extends DueItem> implements Disposable {
       for (let item = this.#list.takeDue(judgedTo); item !== undefined; item = this.#list.takeDue(judgedTo))
         this.#due(item);
     } finally {
-      // Also when one of them threw: the others are due all the same.
+      // Re-arm even if a callback threw, so that the remaining items still expire.
       this.#arm(this.#time.now());
     }
   }
 
-  /** What is in the list is due no more. */
+  /** Stops the timer. Items still in the list do not expire. */
   [Symbol.dispose](): void {
     this.#timer.stop();
     this.#armedFor = Number.POSITIVE_INFINITY;

@@ -1,6 +1,6 @@
 import type { CircuitState } from './circuit.ts';
 
-/** What policies tell about themselves. `policy` is the name given in the policy's options. */
+/** An event published by a policy. `policy` is the `name` from its options. */
 export type ResilienceEvent =
   | {
       readonly kind: 'retry';
@@ -9,7 +9,7 @@ export type ResilienceEvent =
       readonly delayMs: number;
       readonly error: unknown;
     }
-  /** No further attempt: there were enough, the error is final, or the budget is spent. */
+  /** Retrying stopped: attempts are exhausted, the error is not retryable, or the budget is spent. */
   | {
       readonly kind: 'gave-up';
       readonly policy: string;
@@ -19,22 +19,22 @@ export type ResilienceEvent =
     }
   | { readonly kind: 'timed-out'; readonly policy: string; readonly timeoutMs: number }
   | { readonly kind: 'circuit'; readonly policy: string; readonly from: CircuitState; readonly to: CircuitState }
-  /** A call was not let through. `code` is that of its error. */
+  /** A call was rejected. `code` is the error code. */
   | { readonly kind: 'refused'; readonly policy: string; readonly code: string }
   | { readonly kind: 'hedged'; readonly policy: string; readonly attempt: number; readonly delayMs: number }
   | { readonly kind: 'fell-back'; readonly policy: string; readonly error: unknown }
   | { readonly kind: 'limit'; readonly policy: string; readonly from: number; readonly to: number };
 
 /**
- * Where events go. A `Channel` of `node:diagnostics_channel` is one: pass `channel('quorate.resilience')`. Nothing is built for an event
- * while nobody subscribes. `publish` must not throw, as that of a `Channel` does not: the call that it tells of would not end.
+ * Receives policy events. A `node:diagnostics_channel` channel fits: pass `channel('quorate.resilience')`. Events are
+ * not created without subscribers. `publish` must not throw, or the call concerned would never settle.
  */
 export interface EventChannel {
   readonly hasSubscribers: boolean;
   publish(event: ResilienceEvent): void;
 }
 
-/** Name and events, as every policy takes them. */
+/** Options common to all policies. */
 export interface PolicyOptions {
   /** Appears in errors and events. Default: the policy's kind. */
   readonly name?: string;

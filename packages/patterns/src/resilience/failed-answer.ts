@@ -1,10 +1,10 @@
 /**
- * An answer that tells of a failure, as a response with status 503 does. Policies see this in place of an error, so that it is tried again, counted and replaced;
- * when nothing better comes, the caller gets the answer itself.
+ * Wraps a resolved value that represents a failure, such as an HTTP 503 response. Policies treat it as an error for
+ * retries, circuit breaking and fallback. If no attempt succeeds, the caller receives the unwrapped value.
  */
 export class FailedAnswer {
   readonly answer: unknown;
-  /** As an error's: when the service wants to be asked again. */
+  /** The retry delay that the service requested, in milliseconds. */
   readonly retryAfterMs: number | undefined;
 
   constructor(answer: unknown, retryAfterMs?: number) {
@@ -13,5 +13,5 @@ export class FailedAnswer {
   }
 }
 
-/** Whether an answer is a failure; undefined for a good one. */
+/** Returns a `FailedAnswer` if a resolved value represents a failure, otherwise undefined. */
 export type FailureIn = (answer: unknown) => FailedAnswer | undefined;

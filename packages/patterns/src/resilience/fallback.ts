@@ -3,16 +3,17 @@ import type { EventChannel, PolicyOptions } from './events.ts';
 import { isAbort } from './resilience-error.ts';
 
 export interface FallbackOptions extends PolicyOptions {
-  /** The answer instead: a value that is known to be old or partial, a default. It may fail itself. */
+  /** Produces the fallback result, such as stale data or a default. It may throw. */
   readonly answer: (error: unknown, call: CallContext) => unknown;
-  /** Which errors it stands in for. Default: all but an `AbortError`, by which a user gave up. */
+  /** Selects the errors that trigger the fallback. Default: all except `AbortError`. */
   readonly handles?: (error: unknown) => boolean;
 }
 
 /**
- * Another answer in place of a failure. Outermost, as a rule: further in it hides failures from breakers and retries. It must not need
- * what has just failed, and it should be exercised all the time: a path that is taken only in disasters does not work in them. A call that
- * its caller gave up gets none.
+ * A policy that replaces a failure with an alternative result. Cancelled calls get no fallback.
+ *
+ * It normally goes outermost; further in, it hides failures from circuit breakers and retries. The fallback must not
+ * depend on what just failed. Exercise it regularly, because a path used only during outages tends to be broken.
  */
 export class Fallback implements Policy {
   readonly endsWithAttempts = true;
@@ -36,7 +37,7 @@ export class Fallback implements Policy {
     };
   }
 
-  /** For its calls alone. */
+  /** Internal: applies the fallback to a failed call. */
   failed(call: Call, sink: Sink, error: unknown): void {
     let answer: unknown;
     try {

@@ -1,13 +1,13 @@
 /**
- * At most `limit` calls run, at most `waitersMax` more wait, first come, first served: nobody overtakes, a waiter that gives up leaves at
- * once and its place is nobody's, and a free place goes to the longest waiter, never to a newcomer. O(1) each, nothing allocated but by callers.
+ * A waiter in the queue of a `Gate`, which is a FIFO semaphore with `limit` permits and at most `waitersMax` waiters. A
+ * released permit goes to the oldest waiter, never to a new arrival. All operations are O(1) and allocate nothing.
  */
 export class GateWaiter {
   before: GateWaiter | undefined = undefined;
   after: GateWaiter | undefined = undefined;
   isWaiting = false;
 
-  /** Its turn has come; it holds a place from now on, to be given back with `leave`. */
+  /** Called when the waiter is granted a permit. Release it with `Gate.leave`. */
   enter(): void {}
 }
 
@@ -31,7 +31,7 @@ export class Gate {
     return this.#limit;
   }
 
-  /** More are let in at once; when it falls, nobody who runs is stopped. */
+  /** Raising the limit admits waiters immediately. Lowering it does not stop running calls. */
   set limit(limit: number) {
     this.#limit = limit;
     this.#admit();
@@ -45,7 +45,10 @@ export class Gate {
     return this.#waiting;
   }
 
-  /** `entered`: the caller goes on itself, `enter` is not called. `waiting`: `enter` will be, or `giveUp` is called. */
+  /**
+   * Requests a permit. `entered`: granted immediately, without a call to `enter`. `waiting`: `enter` is called later,
+   * unless `giveUp` removes the waiter first.
+   */
   ask(waiter: GateWaiter): Entry {
     if (this.#running < this.#limit && this.#first === undefined) {
       this.#running += 1;
@@ -66,14 +69,17 @@ export class Gate {
     this.#admit();
   }
 
-  /** False when it does not wait (any more). */
+  /** Removes a waiter from the queue. Returns false if it was not queued. */
   giveUp(waiter: GateWaiter): boolean {
     if (!waiter.isWaiting) return false;
     this.#unlink(waiter);
     return true;
   }
 
-  /** A call that ends within its own `enter` leads back here: the loop that runs goes on with the next, at any depth of stack. */
+  /**
+   * Admits waiters. A call that completes inside `enter` re-enters this method; the guard lets the outer loop continue
+   * instead of recursing.
+   */
   #admit(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;

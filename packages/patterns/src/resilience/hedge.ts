@@ -1,14 +1,14 @@
 /**
- * Hedged requests (Dean and Barroso, "The Tail at Scale", CACM 2013): when no answer is there after the time that most answers take, ask
- * once more, elsewhere; the first good answer wins, the others are cancelled. Cuts the tail for a few percent more calls: reading 1,000
- * keys, the 99.9th percentile fell from 1,800 ms to 74 ms for 2 % more (ibid.).
+ * Hedged requests (Dean and Barroso, "The Tail at Scale", CACM 2013). If a call takes longer than usual, a second
+ * attempt is sent. The first success wins and the other attempts are cancelled. In the paper, 2 % more requests cut the
+ * 99.9th percentile of reading 1,000 keys from 1,800 ms to 74 ms.
  *
- * Only for calls that may run twice; always with a budget, or a slow service gets twice the load. The operation sees `attempt` and should ask another
- * replica for each.
+ * Hedge only idempotent calls, and set a budget, or a slow service receives twice the load. The operation should use
+ * `attempt` to choose a different replica each time.
  *
- * As gRPC's (proposal A6): a failure starts the next attempt at once, and the one after that has its full delay again. An error's `retryAfterMs` says when the
- * next one starts; when it is negative, infinite or cannot be read there is none, as after the refusal of an open circuit, and the attempts that run
- * decide. An error that is final ends them all.
+ * Failures follow gRPC proposal A6. A failure starts the next attempt immediately and restarts the hedging delay. An
+ * error's `retryAfterMs` postpones that attempt. A negative, infinite or unparsable value, or an open circuit, stops
+ * further attempts and lets the running ones finish. A non-retryable error cancels all attempts.
  */
 import { assert } from '../base/index.ts';
 import { expectAbove, expectAtLeast } from '../base/numbers.ts';
@@ -23,35 +23,35 @@ import type { Time } from './world.ts';
 
 export interface HedgeOptions extends PolicyOptions {
   /**
-   * After which time the next attempt starts: fixed, or within which this part of the calls have their first answer, which is learnt from
-   * `initialMs` on. Default the 0.95 quantile, 100 ms at first.
+   * Delay before the next attempt: either fixed, or an adaptive estimate of a latency quantile that starts at
+   * `initialMs`. Default: the 0.95 quantile, starting at 100 ms.
    */
   readonly after?: { readonly ms: number } | { readonly quantile: number; readonly initialMs: number };
-  /** The first one included. Default 2. */
+  /** Maximum number of attempts, including the first. Default 2. */
   readonly attemptsMax?: number;
-  /** Asked before each further attempt. Default: none. */
+  /** Consulted before each additional attempt. Default: no budget. */
   readonly budget?: AttemptBudget;
-  /** Whether another attempt may go better. Default: all errors but those whose `retryable` is false, and an `AbortError`, by which a user gave up. */
+  /** Whether another attempt may succeed. Default: all errors except `AbortError` and those with `retryable: false`. */
   readonly isRetryable?: (error: unknown) => boolean;
 }
 
 /**
- * How far one call moves the learnt delay, as an exponent. What is learnt from is only whether the first answer was there in time: how long it would have
- * taken is not known of an attempt that was cancelled because another won, and to leave those out, or count them as shorter, makes the delay
- * ever shorter (a stochastic approximation of the quantile: Robbins and Monro, 1951).
+ * Step size of the quantile estimate, as an exponent (stochastic approximation: Robbins and Monro, 1951). The estimate
+ * uses only whether the first attempt finished within the delay. The latency of cancelled attempts is unknown, and
+ * omitting or truncating it would shrink the delay indefinitely.
  */
 const GAIN = 0.1;
 /**
- * One call moves the delay no further than to this many times what it was judged by, or to that part of it: of a thousand calls that hang at once each says only
- * that the delay should be longer than it was.
+ * A call moves the estimate at most this factor away from the delay it started with. Otherwise a thousand calls that
+ * hang together would compound the same evidence.
  */
 const REACH = 2;
-/** A learnt delay is never shorter: none that has come to nothing could grow again. */
+/** Minimum adaptive delay. Updates are multiplicative, so a delay of 0 could never grow again. */
 const DELAY_MIN_MS = 0.01;
-/** Until the delay is met for the first time it is only too long, and comes down fast. */
+/** Initial step size. The delay falls quickly until a call first exceeds it. */
 const GAIN_AT_FIRST = 1;
 
-/** Told to attempts that are not needed any more, as the reason of their signal. */
+/** The abort reason for attempts that are no longer needed. */
 const LOST = new DOMException('another attempt was faster', 'AbortError');
 
 export class Hedge implements Policy, Disposable {
@@ -85,7 +85,7 @@ export class Hedge implements Policy, Disposable {
     this.#timer = new SharedTimer(this.#time, (hedged) => this.#late(hedged));
   }
 
-  /** After which time a call gets its second attempt now. */
+  /** The current hedging delay. */
   get delayMs(): number {
     return this.#delayMs;
   }
@@ -107,7 +107,7 @@ export class Hedge implements Policy, Disposable {
     hedged.turn?.(hedged);
   }
 
-  /** For its calls alone: the next attempt, if there may be one, is due after that long, in place of when it was. */
+  /** Internal: reschedules the next attempt. Returns false if no attempts remain. */
   schedule(hedged: HedgedCall, delayMs: number): boolean {
     this.#timer.remove(hedged);
     if (hedged.attempts >= this.#attemptsMax) return false;
@@ -115,34 +115,34 @@ export class Hedge implements Policy, Disposable {
     return true;
   }
 
-  /** For its calls alone. */
+  /** Internal: cancels the scheduled attempt. */
   cancelNext(hedged: HedgedCall): void {
     this.#timer.remove(hedged);
   }
 
-  /** For its calls alone: whether there is a further attempt, which is paid for then. */
+  /** Internal: withdraws one attempt from the budget. Returns false if no further attempt is allowed. */
   pay(hedged: HedgedCall): boolean {
     return hedged.attempts < this.#attemptsMax && this.#budget?.withdraw(this.#time.now()) !== false;
   }
 
-  /** For its calls alone. */
+  /** Internal: publishes the `hedged` event. */
   hedged({ attempts, delayMs }: HedgedCall): void {
     if (this.#events?.hasSubscribers === true)
       this.#events.publish({ kind: 'hedged', policy: this.#name, attempt: attempts + 1, delayMs });
   }
 
-  /** For its calls alone. */
+  /** Internal: whether the error is retryable. */
   worthMore(error: unknown): boolean {
     return this.#isRetryable(error);
   }
 
-  /** For its calls alone. */
+  /** Internal: records a successful call. */
   answered(hedged: HedgedCall): void {
     this.#budget?.succeeded();
     if (hedged.attempts === 1) this.#learn(hedged.delayMs, false);
   }
 
-  /** From a call that was judged by `delayMs`. */
+  /** Updates the quantile estimate from a call that started with `delayMs`. */
   #learn(delayMs: number, wasLate: boolean): void {
     if (this.#quantile === undefined) return;
     if (wasLate) this.#gain = GAIN;
@@ -153,12 +153,14 @@ export class Hedge implements Policy, Disposable {
       : Math.min(now, Math.max(next, delayMs / REACH, DELAY_MIN_MS));
   }
 
-  /** For its calls alone. */
+  /** Internal: records a failed attempt in the budget. */
   failed(): void {
     this.#budget?.failed();
   }
 
-  /** Running calls get no further attempt by time. One that has only that to wait for ends with its last error. */
+  /**
+   * Stops the timer. Running calls are no longer hedged, and a call with no running attempt fails with its last error.
+   */
   [Symbol.dispose](): void {
     this.#timer[Symbol.dispose]();
     for (let hedged = this.#timer.take(); hedged !== undefined; hedged = this.#timer.take()) hedged.leave();
@@ -174,14 +176,14 @@ class HedgedCall extends DueItem implements CancelListener {
   readonly #next: Stage;
   readonly #running: Attempt[] = [];
   attempts = 0;
-  /** The policy's when the call began. */
+  /** The policy's hedging delay when the call started. */
   delayMs = 0;
-  /** The next attempt waits only for its time. */
+  /** The next attempt has already been withdrawn from the budget and only awaits its timer. */
   isPaid = false;
   #isOver = false;
-  /** After which the next attempt waits. */
+  /** The error that postponed the next attempt. */
   #error: unknown;
-  /** Whoever runs when the next attempt is due, it is this call's. */
+  /** Starts the next attempt in this call's async context. */
   turn: Turn<HedgedCall> | undefined;
 
   constructor(policy: Hedge, call: Call, sink: Sink, next: Stage) {
@@ -218,7 +220,7 @@ class HedgedCall extends DueItem implements CancelListener {
     else if (this.#running.length === 0) this.#fail(this.#error);
   }
 
-  /** The time of its next attempt will not come. */
+  /** Called when the policy is disposed and the scheduled attempt will never start. */
   leave(): void {
     if (this.#running.length > 0) return;
     this.#stop();
@@ -248,7 +250,7 @@ class HedgedCall extends DueItem implements CancelListener {
     }
     const pushback = pushbackMs(error);
     const isUnwanted = pushback === Number.POSITIVE_INFINITY;
-    // What the service never saw, or refused because it was malformed, is no sign that it is in trouble.
+    // Local rejections and non-retryable errors, such as a malformed request, do not indicate overload.
     if ((worthMore || isUnwanted) && !isRefusal(error)) this.#policy.failed();
     if (!worthMore) return this.#fail(error);
     if (isUnwanted || isOpenCircuit(error)) this.#stop();
@@ -261,7 +263,7 @@ class HedgedCall extends DueItem implements CancelListener {
     if (this.#running.length === 0) this.#fail(error);
   }
 
-  /** There is no further attempt. */
+  /** Prevents further attempts. */
   #stop(): void {
     this.attempts = Number.POSITIVE_INFINITY;
     this.isPaid = false;

@@ -1,12 +1,15 @@
 /**
- * What HTTP says of a failure: the status of a response, or of an error that a client library made of one, and when to ask again (RFC 9110, sections 9.2.2,
- * 10.2.3 and 15). By the shape, so that the responses of `fetch` and of the common libraries are understood.
+ * Classifies HTTP failures by status, method and `Retry-After` (RFC 9110, sections 9.2.2, 10.2.3 and 15). Values are
+ * inspected by shape, so responses and errors from `fetch` and the common client libraries all work.
  */
 import { FailedAnswer } from './failed-answer.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-/** Too slow, too many, or nobody there: the same request may go better soon. 500 and 501 are what the server makes of this very request. */
+/**
+ * Timeout, rate limiting or an unavailable upstream: a retry may succeed. 500 and 501 are assumed to be caused by the
+ * request itself.
+ */
 const PASSING: readonly number[] = [408, 429, 502, 503, 504];
 const SAFE_METHODS: readonly string[] = ['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE', 'QUERY'];
 
@@ -15,7 +18,7 @@ const fieldsOf = (value: unknown): Fields =>
 
 const isStatus = (value: unknown): value is number => typeof value === 'number' && value >= 100 && value <= 599;
 
-/** Of a response, or of an error that tells of one; undefined for all others. */
+/** Returns the HTTP status of a response or client error, or undefined if it has none. */
 export function statusOf(value: unknown): number | undefined {
   const { status, statusCode, response } = fieldsOf(value);
   const found = status ?? statusCode ?? fieldsOf(response)['status'] ?? fieldsOf(response)['statusCode'];
@@ -26,12 +29,12 @@ export function isPassingStatus(status: number): boolean {
   return PASSING.includes(status);
 }
 
-/** Whether to repeat a request has the same effect as to send it once. */
+/** Whether the HTTP method is idempotent. */
 export function isRepeatableMethod(method: string): boolean {
   return SAFE_METHODS.includes(method.toUpperCase());
 }
 
-/** Of the request that a response or an error tells of, where it does: a response of `fetch` does not. */
+/** Returns the request method recorded in a response or error, if any. `fetch` responses do not record it. */
 export function methodOf(value: unknown): string | undefined {
   const { request, config, options, response } = fieldsOf(value);
   const method = [request, config, options, fieldsOf(response)['config'], fieldsOf(response)['request']]
@@ -40,7 +43,10 @@ export function methodOf(value: unknown): string | undefined {
   return method as string | undefined;
 }
 
-/** What `Retry-After` says, in milliseconds from now; undefined when it says nothing that can be read. `wallMs` is for a date without the server's own beside it. */
+/**
+ * Parses `Retry-After` into milliseconds from now, or returns undefined if it is missing or invalid. A date is compared
+ * with the response's `Date` header, or with `wallMs` if there is none.
+ */
 export function retryAfterMs(value: unknown, wallMs: () => number): number | undefined {
   const { headers, response } = fieldsOf(value);
   const from = headers ?? fieldsOf(response)['headers'];
@@ -53,7 +59,7 @@ export function retryAfterMs(value: unknown, wallMs: () => number): number | und
   return Math.max(0, at - (Number.isNaN(sentAt) ? wallMs() : sentAt));
 }
 
-/** `Date.parse` takes `-3` for a day long ago, and the form of asctime, which names no zone, for local time. */
+/** Parses an HTTP date. `Date.parse` alone would accept `-3` as a date and read the asctime format as local time. */
 function instantOf(date: string): number {
   if (!/\d:\d\d/.test(date)) return Number.NaN;
   return Date.parse(/:\d\d \d{4}\s*$/.test(date) ? `${date} GMT` : date);
@@ -67,14 +73,14 @@ function headerOf(headers: unknown, name: string): string | undefined {
 }
 
 /**
- * A response of `fetch`, or of what is like it, that tells of a failure: the server was too slow, is too busy or has failed itself. What it says of the request
- * (404, 400) is an answer.
+ * Returns a `FailedAnswer` for a `fetch`-like response with status 408, 429 or 5xx. Other responses, including 400 and
+ * 404, are ordinary results.
  */
 export function failedResponse(answer: unknown, wallMs: () => number): FailedAnswer | undefined {
   if (typeof answer !== 'object' || answer === null) return undefined;
   const { status, headers } = answer as Fields;
   if (!isStatus(status) || (status < 500 && !isPassingStatus(status))) return undefined;
-  // Rows of a table may have a status, too.
+  // Require headers too: other objects, such as database rows, can have a `status`.
   if (typeof headers !== 'object' || headers === null) return undefined;
   return new FailedAnswer(answer, retryAfterMs(answer, wallMs));
 }

@@ -1,6 +1,6 @@
 /**
- * A bulkhead whose size follows what the service can take (`ConcurrencyLimit`). Calls beyond it are refused with `limit-reached`, or wait if
- * so configured: but a queue hides from the callers what the limit is there to tell them.
+ * A bulkhead whose size adapts to the service's capacity (see `ConcurrencyLimit`). Excess calls fail with
+ * `limit-reached`. They can be queued instead, but a queue hides back-pressure from callers.
  */
 
 import { expectAtLeast } from '../base/numbers.ts';
@@ -14,15 +14,18 @@ import { SteadyTime } from './steady-time.ts';
 import type { Time } from './world.ts';
 
 export interface LimitConcurrencyOptions extends PolicyOptions {
-  /** Default: a `GradientLimit` with its defaults. Not to be shared. */
+  /** The limit algorithm. Do not share an instance between policies. Default: a new `GradientLimit`. */
   readonly limit?: ConcurrencyLimit;
-  /** Calls that wait. Default 0. */
+  /** Maximum number of queued calls. Default 0. */
   readonly waitersMax?: number;
-  /** The limit is looked at anew after this time, once there are enough calls. Default 1,000. */
+  /** Interval between limit updates. An update also needs `samplesMin` samples. Default 1,000. */
   readonly windowMs?: number;
-  /** Default 10. */
+  /** Minimum number of samples per update. Default 10. */
   readonly samplesMin?: number;
-  /** Whether an error says that the service is full. Default: those with code `timed-out`, and the platform's `TimeoutError`. Other failures tell nothing about the load. */
+  /**
+   * Whether an error indicates overload. Other failures are not sampled. Default: errors with code `timed-out`, and the
+   * platform's `TimeoutError`.
+   */
   readonly isDrop?: (error: unknown) => boolean;
 }
 
@@ -76,17 +79,17 @@ export class LimitConcurrency implements Policy {
     };
   }
 
-  /** For its calls alone. */
+  /** Internal: records the start of a call and returns the time. */
   begin(): number {
     if (this.#gate.running > this.#inFlight) this.#inFlight = this.#gate.running;
     return this.#time.now();
   }
 
-  /** For its calls alone. `error` is undefined for a success. */
+  /** Internal: records the end of a call. `error` is undefined on success. */
   end(startedAt: number, isCancelled: boolean, hasFailed: boolean, error: unknown): void {
     const now = this.#time.now();
     const isDrop = hasFailed && this.#isDrop(error);
-    // A failure may come at once, and a cancelled call ended early: neither says how long an answer takes.
+    // Failed and cancelled calls may end early, so their duration is not a latency sample.
     if (isDrop) this.#dropped = true;
     if (isDrop || (!hasFailed && !isCancelled)) this.#sample(now - startedAt, now);
   }
@@ -99,7 +102,7 @@ export class LimitConcurrency implements Policy {
     this.#limit.update({ rttMs: this.#sumMs / this.#samples, inFlight: this.#inFlight, dropped: this.#dropped });
     this.#startWindow(now);
     const to = this.#limit.limit;
-    // One below 1, or that is no number, would let nobody in any more, and so never learn otherwise.
+    // Ignore a limit below 1 or NaN. It would admit no calls, so no sample could ever correct it.
     if (to === from || !(to >= 1)) return;
     if (this.#events?.hasSubscribers === true) this.#events.publish({ kind: 'limit', policy: this.#name, from, to });
     this.#gate.limit = to;
@@ -117,7 +120,7 @@ export class LimitConcurrency implements Policy {
     if (this.#events?.hasSubscribers === true)
       this.#events.publish({ kind: 'refused', policy: this.#name, code: 'limit-reached' });
     sink.fail(
-      ResilienceError.of('limit-reached', `${this.#name}: ${this.#gate.running} calls run, more would be slower`),
+      ResilienceError.of('limit-reached', `${this.#name}: limit reached with ${this.#gate.running} calls running`),
     );
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The `max` values that were used last, by key. O(1). As a list beside a map: a map alone would have to take a key out and in again to
- * know that it was used, which costs several times as much.
+ * A node of the recency list. `LruMap` keeps the `max` most recently used entries, with O(1) operations. It uses a
+ * linked list because deleting and reinserting `Map` keys is several times slower.
  */
 interface Node<V, K> {
   readonly key: K;
@@ -24,12 +24,12 @@ export class LruMap<V, K = string> {
     return this.#nodes.size;
   }
 
-  /** In no order of use. */
+  /** The keys, not ordered by recency. */
   keys(): IterableIterator<K> {
     return this.#nodes.keys();
   }
 
-  /** Counts as a use. */
+  /** Returns the value and marks it as most recently used. */
   get(key: K): V | undefined {
     const node = this.#nodes.get(key);
     if (node === undefined) return undefined;
@@ -40,12 +40,12 @@ export class LruMap<V, K = string> {
     return node.value;
   }
 
-  /** Counts as no use. */
+  /** Returns the value without changing its recency. */
   peek(key: K): V | undefined {
     return this.#nodes.get(key)?.value;
   }
 
-  /** Counts as a use. The one that was used the longest ago leaves when there are too many. */
+  /** Stores the value as most recently used. Evicts the least recently used entry if the map is full. */
   set(key: K, value: V): void {
     this.delete(key);
     const node: Node<V, K> = { key, value, older: undefined, newer: undefined };
@@ -54,7 +54,7 @@ export class LruMap<V, K = string> {
     if (this.#nodes.size > this.#max) this.delete(this.#oldest!.key);
   }
 
-  /** False when it was not there. */
+  /** Returns false if the key was absent. */
   delete(key: K): boolean {
     const node = this.#nodes.get(key);
     if (node === undefined) return false;

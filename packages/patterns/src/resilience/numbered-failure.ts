@@ -1,25 +1,31 @@
-/** Errors that say by a number what they are: those of gRPC and of some databases. The same number means another thing to each. */
+/**
+ * Classifies the numeric error codes of gRPC and several databases. The same number has a different meaning in each
+ * system.
+ */
 import { isPassingStatus } from './http-failure.ts';
 import { pushbackMs } from './resilience-error.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-/** Of SQL Server, where `code` is `EREQUEST`: a deadlock, a lock that took too long, a database that moves or has too much to do. */
+/** SQL Server (`code` is `EREQUEST`): deadlock, lock timeout, or a database that is being moved or is overloaded. */
 const PASSING_IN_SQL_SERVER: readonly unknown[] = [1205, 1222, 10928, 10929, 40197, 40501, 40613, 49918, 49919, 49920];
-/** Of SQLite: `SQLITE_BUSY` and `SQLITE_LOCKED`, in the low byte. */
+/** SQLite: `SQLITE_BUSY` and `SQLITE_LOCKED`, in the low byte. */
 const PASSING_IN_SQLITE: readonly number[] = [5, 6];
-/** Of Cassandra: unavailable, overloaded, starting, and both time-outs. */
+/** Cassandra: unavailable, overloaded, bootstrapping, write timeout and read timeout. */
 const PASSING_IN_CASSANDRA: readonly number[] = [0x1000, 0x1001, 0x1002, 0x1100, 0x1200];
-/** Of MySQL and MariaDB, whose `code` is a name: too many connections, a server that stops or has lost its cluster, a transaction that was rolled back. */
+/**
+ * MySQL and MariaDB SQLSTATE classes: connection errors (too many connections, shutdown, lost cluster) and transaction
+ * rollback.
+ */
 const PASSING_IN_MYSQL = /^(08|40)/;
-/** What MongoDB attaches to what may be tried again. */
+/** MongoDB's labels for retryable errors. */
 const PASSING_LABELS: readonly unknown[] = ['RetryableWriteError', 'TransientTransactionError'];
 
 const DEADLINE_EXCEEDED = 4;
 const RESOURCE_EXHAUSTED = 8;
 const UNAVAILABLE = 14;
 
-/** Whether the same may go better soon, by the numbers of an error or of what caused it; undefined when they say nothing. */
+/** Whether the numeric code of an error or its cause is transient. Returns undefined if there is no such code. */
 export function passesByNumber(error: unknown): boolean | undefined {
   if (typeof error !== 'object' || error === null) return undefined;
   const { number, errcode, errorLabels, sqlState, cause } = error as Fields;
@@ -32,14 +38,14 @@ export function passesByNumber(error: unknown): boolean | undefined {
 
 function passesByCode(error: object): boolean | undefined {
   const { code, cmd, details, rawMessage } = error as Fields;
-  // 0 is what a `DOMException` has without a code, and a command that failed has its exit status there.
+  // A `DOMException` without a code has 0, and a failed child process has its exit status in `code`.
   if (typeof code !== 'number' || code === 0 || cmd !== undefined) return undefined;
   if (details === undefined && rawMessage === undefined)
     return isPassingStatus(code) || PASSING_IN_CASSANDRA.includes(code);
   return code === UNAVAILABLE || code === DEADLINE_EXCEEDED || (code === RESOURCE_EXHAUSTED && asksAgain(error));
 }
 
-/** A quota that is used up stays so, unless the server says when to come again. */
+/** An exhausted quota is transient only if the server specifies a retry delay. */
 function asksAgain(error: object): boolean {
   const waitMs = pushbackMs(error);
   return waitMs !== undefined && waitMs !== Number.POSITIVE_INFINITY;

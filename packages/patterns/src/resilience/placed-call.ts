@@ -4,7 +4,7 @@ import { type Turn, turnOf } from './turn.ts';
 
 const begin = (placed: PlacedCall): void => placed.begin();
 
-/** A call that asks a gate for a place, waits for it if need be, and holds it until what is further in has ended. */
+/** A call that acquires a permit from a `Gate`, queueing if necessary, and holds it until the inner stages finish. */
 export class PlacedCall extends GateWaiter implements Sink, CancelListener {
   readonly call: Call;
   readonly sink: Sink;
@@ -21,7 +21,7 @@ export class PlacedCall extends GateWaiter implements Sink, CancelListener {
     this.gate = gate;
   }
 
-  /** False when it may not even wait. */
+  /** Requests a permit. Returns false if the queue is full. */
   ask(): boolean {
     const entry = this.gate.ask(this);
     if (entry === 'entered') this.begin();
@@ -47,7 +47,7 @@ export class PlacedCall extends GateWaiter implements Sink, CancelListener {
     try {
       this.next.start(this.call, this);
     } catch (error) {
-      // A policy threw as it started, and nobody else would give back the place.
+      // An inner policy threw while starting. Release the permit here unless the call has already settled.
       if (!this.hasPlace) throw error;
       this.fail(error);
     }

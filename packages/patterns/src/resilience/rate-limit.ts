@@ -1,10 +1,12 @@
 /**
- * No more than so many calls a second leave here. Calls past that wait in order of arrival up to `waitMaxMs`, or are refused at once with
- * `rate-limited` and the time after which a token will be there. For promises to others (a quota); against overload, limit concurrency:
- * a rate that was right yesterday is wrong when the service is slow.
+ * Limits outgoing calls per second. Excess calls wait in FIFO order for up to `waitMaxMs`, or fail immediately with
+ * `rate-limited` and the time until the next token.
  *
- * Tokens are taken when a call leaves, not when it comes: who stops waiting costs the others nothing, and after a time in which this process was busy those
- * who wait go on leaving at the rate. They wait longer than was foreseen then.
+ * Use it to respect a quota. To prevent overload, limit concurrency instead: a fixed rate is too high once the service
+ * slows down.
+ *
+ * A token is consumed when a call starts, not when it is queued. Cancelled waiters therefore cost nothing. After the
+ * event loop was blocked, waiters are still released at the configured rate and may wait longer than predicted.
  */
 import { Instant } from '../base/index.ts';
 import { expectAtLeast } from '../base/numbers.ts';
@@ -18,11 +20,13 @@ import { type Turn, turnOf } from './turn.ts';
 import type { Time } from './world.ts';
 
 export interface RateLimitOptions extends PolicyOptions, TokenBucketOptions {
-  /** The longest that a call waits for its token. Default 0: it is refused. At most rate · wait calls wait. */
+  /**
+   * Maximum time a call waits for a token. This bounds the queue to rate · wait calls. Default 0 (reject immediately).
+   */
   readonly waitMaxMs?: number;
 }
 
-/** Sums of fractions of a token come out a little short. */
+/** Tolerance for floating-point error in fractional tokens. */
 const ROUNDING_MS = 1e-3;
 
 export class RateLimit implements Policy {
@@ -39,7 +43,7 @@ export class RateLimit implements Policy {
 
   constructor(time: Time, options: RateLimitOptions) {
     this.#bucket = new TokenBucket(options);
-    // No call would ever pass.
+    // With a burst below 1, no call could ever start.
     expectAtLeast('burst', options.burst, 1);
     this.#time = new SteadyTime(time);
     this.#msPerToken = 1000 / options.ratePerSecond;
@@ -54,9 +58,9 @@ export class RateLimit implements Policy {
       start: (call, sink) => {
         if (call.isCancelled) return sink.fail(call.reason);
         const now = this.#time.now();
-        // Nobody overtakes those who wait.
+        // New calls must not overtake queued ones.
         if (this.#waiting.size === 0 && this.#bucket.take(1, now)) return next.start(call, sink);
-        // Also when it is refused: those who wait would keep everybody out.
+        // Check the timer even if this call is rejected: with a lost timer, the queue would block all calls forever.
         if (this.#timer.isDoubtful(now, this.#time.epoch)) this.#set(now);
         const firstMs = this.#bucket.waitMs(1, now);
         const waitMs = this.#waiting.size === 0 ? firstMs : firstMs + this.#waiting.size * this.#msPerToken;
@@ -67,7 +71,7 @@ export class RateLimit implements Policy {
     };
   }
 
-  /** For its calls alone. */
+  /** Internal: removes a cancelled call from the queue. */
   giveUp(waiting: WaitingCall): void {
     this.#waiting.delete(waiting);
     if (this.#waiting.size > 0) return;
@@ -77,11 +81,14 @@ export class RateLimit implements Policy {
   #refuse(sink: Sink, waitMs: number): void {
     if (this.#events?.hasSubscribers === true)
       this.#events.publish({ kind: 'refused', policy: this.#name, code: 'rate-limited' });
-    const when = waitMs === NEVER ? 'no token will ever come' : `no token for ${Math.ceil(waitMs)} ms`;
+    const when =
+      waitMs === NEVER
+        ? 'rate limit exceeded and no token will ever be available'
+        : `rate limit exceeded; retry in ${Math.ceil(waitMs)} ms`;
     sink.fail(ResilienceError.of('rate-limited', `${this.#name}: ${when}`, waitMs));
   }
 
-  /** One timer, for who is first. */
+  /** Arms one timer for the head of the queue. */
   #arm(now: Instant): void {
     if (!this.#timer.isSet && this.#waiting.size > 0) this.#set(now);
   }
@@ -100,7 +107,7 @@ export class RateLimit implements Policy {
 
   #serve(dueAt: Instant): void {
     const now = this.#time.now();
-    // The first has its token at `dueAt`, though the clock may be coarse and say that this is still to come.
+    // The first waiter's token is due at `dueAt`, even if a coarse clock has not reached that time yet.
     let aheadMs = Math.max(0, dueAt - now);
     for (const first of this.#waiting) {
       if (this.#bucket.reserve(1, now, aheadMs + ROUNDING_MS) === NEVER) break;

@@ -1,12 +1,14 @@
 import { withoutStack } from '../base/index.ts';
 
 /**
- * - `timed-out`: the time given to the call is over. It may have had its effect.
- * - `circuit-open`: too much has failed lately; asked again after `retryAfterMs`.
- * - `bulkhead-full`: as many calls run and wait as may.
- * - `limit-reached`: as many calls run as the adaptive limit allows now.
- * - `rate-limited`: more calls than the rate allows; a token is there after `retryAfterMs`.
- * - `throttled`: the backend refuses much, so this call was not even sent.
+ * Why a policy ended a call.
+ *
+ * - `timed-out`: the timeout expired. The operation may have taken effect.
+ * - `circuit-open`: too many recent calls failed. Retry after `retryAfterMs`.
+ * - `bulkhead-full`: all permits are in use and the queue is full.
+ * - `limit-reached`: the adaptive concurrency limit is reached.
+ * - `rate-limited`: the rate limit is exceeded. A token is available after `retryAfterMs`.
+ * - `throttled`: the service is rejecting many requests, so this one was not sent.
  */
 export type ResilienceErrorCode =
   | 'timed-out'
@@ -16,17 +18,20 @@ export type ResilienceErrorCode =
   | 'rate-limited'
   | 'throttled';
 
-/** What a refused or given-up call has done to the world. */
+/** Whether a rejected or abandoned call may have taken effect. */
 export type CallOutcome = 'not-applied' | 'unknown';
 
-/** A policy has ended the call. Refusals are frequent and carry no stack: the code says where they come from. */
+/**
+ * Thrown when a policy ends a call. It has no stack trace, because rejections are frequent and `code` identifies the
+ * source.
+ */
 export class ResilienceError extends Error {
   override readonly name = 'ResilienceError';
   readonly code: ResilienceErrorCode;
-  /** Whether asking again, later, may lead to another answer. True of all of these. */
+  /** Whether a later retry may succeed. Always true. */
   readonly retryable: boolean = true;
   readonly outcome: CallOutcome;
-  /** Not worth asking again before that many milliseconds; undefined when not known. */
+  /** Minimum delay before a retry is useful, in milliseconds, or undefined if unknown. */
   readonly retryAfterMs: number | undefined;
 
   private constructor(code: ResilienceErrorCode, message: string, retryAfterMs: number | undefined) {
@@ -36,32 +41,32 @@ export class ResilienceError extends Error {
     this.retryAfterMs = retryAfterMs;
   }
 
-  /** O(1), without a stack. */
+  /** Creates an error without capturing a stack trace. */
   static of(code: ResilienceErrorCode, message: string, retryAfterMs?: number): ResilienceError {
     return withoutStack(() => new ResilienceError(code, message, retryAfterMs));
   }
 }
 
-/** Whether a policy, or whoever uses the same code, gave up waiting. */
+/** Whether the error has the code `timed-out`. */
 export function isTimeout(error: unknown): boolean {
   return typeof error === 'object' && error !== null && (error as { code?: unknown }).code === 'timed-out';
 }
 
-/** The same, and what the platform says of a signal whose time was up (`AbortSignal.timeout`). */
+/** Like `isTimeout`, but also accepts the platform's `TimeoutError`, as from `AbortSignal.timeout`. */
 export function isTimeUp(error: unknown): boolean {
   return isTimeout(error) || (error as { name?: unknown } | null | undefined)?.name === 'TimeoutError';
 }
 
 /**
- * Whether a user gave up himself, which says nothing about the service: what an aborted `AbortSignal` gives. Node.js says so, too, of a signal whose time
- * was up, and has that as the cause.
+ * Whether the error is a cancellation by the caller (`AbortError`), which says nothing about the service. Node.js also
+ * reports signal timeouts as an `AbortError` with the timeout as its cause; those are excluded.
  */
 export function isAbort(error: unknown): boolean {
   if (typeof error !== 'object' || error === null || (error as { name?: unknown }).name !== 'AbortError') return false;
   return !isTimeUp((error as { cause?: unknown }).cause);
 }
 
-/** Whether a policy here refused the call, so that the service never saw it. */
+/** Whether a policy rejected the call before it reached the service. */
 export function isRefusal(error: unknown): boolean {
   return error instanceof ResilienceError && error.outcome === 'not-applied';
 }
@@ -70,15 +75,15 @@ export function isOpenCircuit(error: unknown): boolean {
   return typeof error === 'object' && error !== null && (error as { code?: unknown }).code === 'circuit-open';
 }
 
-/** Whether another attempt may go better: an error whose `retryable` is false says that it will not, and a user who gave up wants none. */
+/** Whether a retry may succeed. False if the error has `retryable: false` or is a cancellation by the caller. */
 export function isNotFinal(error: unknown): boolean {
   const retryable = typeof error === 'object' && error !== null ? (error as { retryable?: unknown }).retryable : true;
   return retryable === undefined ? !isAbort(error) : retryable !== false;
 }
 
 /**
- * After how many milliseconds an error wants to be asked again: its `retryAfterMs`, or what gRPC has in the metadata. Undefined when it does not say; infinite when not at all, which is also what
- * a number means that is negative or cannot be read (gRPC proposal A6, "Pushback").
+ * Returns the retry delay that an error requests, from `retryAfterMs` or gRPC metadata, or undefined if there is none.
+ * Infinity means "do not retry", as does a negative or unparsable value (gRPC proposal A6, "Pushback").
  */
 export function pushbackMs(error: unknown): number | undefined {
   if (typeof error !== 'object' || error === null) return undefined;

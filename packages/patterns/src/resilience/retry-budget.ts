@@ -1,33 +1,38 @@
 /**
- * Bounds retries to a part of the calls, for all callers together. Retries help against rare failures; when everything fails they multiply
- * the load (three layers of three retries: 64 times), and keep a service down that would come back. Every layer that retries has a budget.
+ * A retry budget limits retries to a fraction of all calls. During an outage, retries multiply the load (64 times for
+ * three layers of three retries) and can prevent recovery. Give every retrying layer a budget.
  */
 import { assert, type Instant } from '../base/index.ts';
 import { expectAbove, expectAtLeast } from '../base/numbers.ts';
 import { SlidingWindow } from './sliding-window.ts';
 
-/** What retries and hedges ask before they send something more. */
+/** The budget that `Retry` and `Hedge` consult before each additional attempt. */
 export interface AttemptBudget {
-  /** A call was sent for the first time. */
+  /** Records a first attempt. */
   deposit(now: Instant): void;
-  /** One more attempt; false: there may be none now. */
+  /** Requests an additional attempt. Returns false if the budget is exhausted. */
   withdraw(now: Instant): boolean;
-  /** An attempt succeeded. */
+  /** Records a successful attempt. */
   succeeded(): void;
-  /** An attempt failed in a way that says something about the service: not for one that was refused for good, as a malformed request is. */
+  /**
+   * Records a failure that reflects the service's health. Not called for permanent errors such as a malformed request.
+   */
   failed(): void;
 }
 
 export interface RetryBudgetOptions {
-  /** Retries for each call. Default 0.2. */
+  /** Retries allowed per call. Default 0.2. */
   readonly ratio?: number;
-  /** Retries that are always there, for when there are few calls. Default 10. */
+  /** Retries per second that are always allowed, for periods of low traffic. Default 10. */
   readonly reservePerSecond?: number;
-  /** How long a call's share may be used. Default 10,000. */
+  /** How long each call's deposit remains valid. Default 10,000. */
   readonly windowMs?: number;
 }
 
-/** A budget by the rate of calls (Finagle's `RetryBudget`; Envoy's is like it): ratio · calls + reserve, in a sliding window. O(1). */
+/**
+ * A budget of ratio · calls + reserve retries in a sliding window, like Finagle's `RetryBudget` and Envoy's retry
+ * budget. O(1).
+ */
 export class RetryBudget implements AttemptBudget {
   readonly #ratio: number;
   readonly #reserve: number;
@@ -54,7 +59,7 @@ export class RetryBudget implements AttemptBudget {
   }
 
   withdraw(now: Instant): boolean {
-    // Sums of fractions of a call come out a little short.
+    // Tolerate floating-point error in the fractional deposits.
     if (this.balance(now) < 1 - 1e-9) return false;
     this.#window.add(1);
     return true;
@@ -67,13 +72,14 @@ export class RetryBudget implements AttemptBudget {
 export interface RetryThrottleOptions {
   /** In (0, 1000]. Default 10. */
   readonly tokensMax?: number;
-  /** Tokens for each success, > 0. Default 0.1. */
+  /** Tokens added per success, > 0. Default 0.1. */
   readonly tokenRatio?: number;
 }
 
 /**
- * A budget by how calls end (gRPC proposal A6, "Throttling Retry Attempts and Hedged RPCs"): a failure takes a token, a success gives a
- * part of one, and nothing is retried while half of them or fewer are left. Needs no clock. O(1).
+ * A budget based on call outcomes (gRPC proposal A6, "Throttling Retry Attempts and Hedged RPCs"). A failure removes
+ * one token and a success adds `tokenRatio`. Retries stop while at most half of the tokens remain. Needs no clock.
+ * O(1).
  */
 export class RetryThrottle implements AttemptBudget {
   readonly #max: number;
@@ -84,7 +90,8 @@ export class RetryThrottle implements AttemptBudget {
     const { tokensMax = 10, tokenRatio = 0.1 } = options;
     assert(tokensMax > 0 && tokensMax <= 1000, `tokensMax must be in (0, 1000], not ${tokensMax}`);
     expectAbove('tokenRatio', tokenRatio, 0);
-    // The proposal looks at three decimal places; whole thousandths have no rounding. With none of them, tokens would never come back.
+    // The proposal uses three decimal places, so count in integer thousandths. The minimum of 1 ensures that tokens are
+    // replenished.
     this.#max = Math.max(1, Math.round(tokensMax * 1000));
     this.#ratio = Math.max(1, Math.round(tokenRatio * 1000));
     this.#tokens = this.#max;

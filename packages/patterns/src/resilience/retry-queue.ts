@@ -1,15 +1,16 @@
 /**
- * Work that must happen in the end, though it fails now: each item is tried until it succeeds, with growing delays, a bounded number at once,
- * and after so many failures it is dead, and given to whoever looks after such. Unlike `Retry`, nobody waits for the result.
+ * A queue for work that must eventually succeed. Items are retried with backoff and bounded concurrency, and are
+ * dead-lettered after `attemptsMax` failures. Unlike with `Retry`, no caller waits for the result.
  *
- *     add -> due --attempt--> running --succeeded--> (gone)
+ *     add -> due --attempt--> running --succeeded--> (removed)
  *             ^                  | failed
- *             +---- delayed <----+--- attempts are used up ---> dead (gone)
+ *             +---- delayed <----+--- attempts exhausted ---> dead (removed)
  *
- * The caller keeps items in a durable place if they must survive: everything that changes is an input or an effect. Order is by due time, so
- * it is not kept among items that fail; where it must be, use one queue for each key with `runningMax` 1 and no delay.
+ * Every state change is an input or an effect, so the caller can persist items. Items run in order of due time, so
+ * failures reorder them. To preserve order, use one queue per key with `runningMax` 1 and no delay.
  *
- * An answer can be lost, and then the item would run for ever and hold its place: `attemptMaxMs` ends that. One that comes late after all names its `attempt`.
+ * Set `attemptMaxMs` if a result can be lost; otherwise the item occupies its slot forever. A late result is identified
+ * by its `attempt`.
  *
  * Pure: no clock, no timers. O(log n).
  */
@@ -21,23 +22,28 @@ import { ResilienceError } from './resilience-error.ts';
 import type { RandomNumber } from './world.ts';
 
 export interface RetryQueueOptions {
-  /** Items that wait, run or are delayed. Default 10,000. */
+  /** Maximum number of waiting, running and delayed items. Default 10,000. */
   readonly itemsMax?: number;
-  /** Default 1. */
+  /** Maximum number of concurrent attempts. Default 1. */
   readonly runningMax?: number;
-  /** Default 10. */
+  /** Attempts before an item is dead-lettered. Default 10. */
   readonly attemptsMax?: number;
-  /** An attempt that has not ended after this time has failed, with a `timed-out`. Default: it runs until it is told how it ended. */
+  /** An attempt fails with `timed-out` after this long. Default: no timeout. */
   readonly attemptMaxMs?: number;
   readonly backoff?: BackoffOptions;
 }
 
 export type RetryQueueInput<T> =
-  /** `id` must not be in the queue. `attempts`: what it has behind it, when it comes from a durable place; default 0. */
+  /** `id` must not be in the queue. `attempts` is the number of earlier attempts of a restored item; default 0. */
   | { readonly kind: 'add'; readonly id: string; readonly item: T; readonly attempts?: number }
-  /** `attempt`: that of the effect. With it an earlier one may succeed late, too, and the item is done. Default: the one that runs. */
+  /**
+   * `attempt` is the number from the effect; default: the running attempt. A late success of an earlier attempt also
+   * completes the item.
+   */
   | { readonly kind: 'succeeded'; readonly id: string; readonly attempt?: number }
-  /** `isFinal`: no attempt will ever succeed. `attempt`: that of the effect; it is of no interest when it is not the one that runs. */
+  /**
+   * `isFinal` means that no retry can succeed. The input is ignored if `attempt` is set and is not the running attempt.
+   */
   | {
       readonly kind: 'failed';
       readonly id: string;
@@ -51,7 +57,7 @@ export type RetryQueueEffect<T> =
   | { readonly kind: 'attempt'; readonly id: string; readonly item: T; readonly attempt: number }
   | { readonly kind: 'delayed'; readonly id: string; readonly attempts: number; readonly delayMs: number }
   | { readonly kind: 'dead'; readonly id: string; readonly item: T; readonly attempts: number; readonly error: unknown }
-  /** There are `itemsMax` already, or the id is there. The item was not taken. */
+  /** The item was not added, because the queue is full or already contains the id. */
   | { readonly kind: 'refused'; readonly id: string; readonly item: T; readonly why: 'full' | 'duplicate' };
 
 interface Queued<T> extends Due {
@@ -60,7 +66,7 @@ interface Queued<T> extends Due {
   attempts: number;
   delayMs: number;
   isRunning: boolean;
-  /** When the attempt that runs is given up. */
+  /** The timeout of the running attempt. */
   limit: Limit<T> | undefined;
 }
 
@@ -101,7 +107,7 @@ export class RetryQueue<T> {
     return this.#running;
   }
 
-  /** When `tick` is next worth calling; undefined while nothing waits that may run, and nothing runs that is to be given up. */
+  /** When to send the next `tick`. Undefined if no item can start and no attempt can time out. */
   get deadline(): Instant | undefined {
     const next = this.#running >= this.#runningMax ? undefined : this.#waiting.earliest?.dueAt;
     const limit = this.#limits.earliest?.dueAt;
@@ -149,7 +155,7 @@ export class RetryQueue<T> {
     this.#waiting.add(queued);
   }
 
-  /** The item that runs under that id leaves; an answer for one that does not is of no interest. */
+  /** Removes and returns the item if it is running. */
   #take(id: string): Queued<T> | undefined {
     const queued = this.#items.get(id);
     if (queued === undefined || !queued.isRunning) return undefined;

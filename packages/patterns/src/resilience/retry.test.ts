@@ -311,7 +311,7 @@ test('a delay is a number that comes, whatever the base and the cap', () => {
 test('random numbers that are none, or no fractions, are refused by name', () => {
   for (const value of [Number.NaN, -0.1, 4_000_000_000])
     expect(() => new Backoff().delayMs(1, 0, () => value)).toThrow(
-      `what random gives must be a number in [0, 1), not ${value}`,
+      `the result of random() must be a number in [0, 1), not ${value}`,
     );
   expect(() => new Backoff().delayMs(Number.NaN, 0, at(0))).toThrow('failures must be >= 0, not NaN');
 });
@@ -328,7 +328,9 @@ test('what will never be worth asking again is not asked again', async () => {
   const events = new Recorded();
   const pipeline = compose(new Retry(time, () => 0.5, { events }), new RateLimit(time, { ratePerSecond: 0, burst: 1 }));
   expect(await pipeline.run(() => 1)).toBe(1);
-  await expect(pipeline.run(() => 1)).rejects.toThrow('rate limit: no token will ever come');
+  await expect(pipeline.run(() => 1)).rejects.toThrow(
+    'rate limit: rate limit exceeded and no token will ever be available',
+  );
   expect(events.events).toMatchObject([{ kind: 'gave-up', why: 'error', attempts: 1 }]);
   expect(time.pending).toBe(0);
 });

@@ -1,10 +1,10 @@
 /**
- * Tries again after a failure: with growing, jittered delays, a bounded number of attempts, and, where others call the same service, a
- * budget. Retry only what is idempotent or carries a request id (see `transactions`, idempotent receiver).
+ * Retries failed calls with exponential backoff, jitter, an attempt limit and an optional shared budget. Retry only
+ * calls that are idempotent or carry a request id (see the idempotent receiver in `transactions`).
  *
- * A service says with an error's `retryAfterMs` when it wants to be asked again (gRPC proposal A6, "Pushback"): that takes the place of the delay, which begins
- * anew after it. A number that is negative, infinite or cannot be read means: not at all. Of a refusal by a policy further in it is the least that
- * is waited.
+ * An error's `retryAfterMs` replaces the delay and resets the backoff (gRPC proposal A6, "Pushback"). A negative,
+ * infinite or unparsable value means "do not retry". If the error is a rejection by an inner policy, `retryAfterMs` is
+ * only a minimum delay.
  */
 
 import { expectAtLeast } from '../base/numbers.ts';
@@ -17,23 +17,25 @@ import { SteadyTime } from './steady-time.ts';
 import { turnOf } from './turn.ts';
 import type { RandomNumber, Time } from './world.ts';
 
-/** There were enough attempts, the error is final, or the budget is spent. */
+/** Why retrying stopped: attempts are exhausted, the error is not retryable, or the budget is spent. */
 export type WhyLast = 'attempts' | 'error' | 'budget';
 
 export interface RetryOptions extends PolicyOptions {
-  /** The first one included. Default 3. */
+  /** Maximum number of attempts, including the first. Default 3. */
   readonly attemptsMax?: number;
   readonly backoff?: BackoffOptions;
   /**
-   * Which errors are worth another attempt. Default: all but those whose `retryable` is false, an `AbortError`, by which a user gave up, and the refusals of
-   * an open circuit, which would be waited for longer than anybody waits for an answer.
+   * Whether to retry an error. Default: all errors except `AbortError`, those with `retryable: false`, and
+   * `circuit-open`, since a circuit stays open longer than callers usually wait.
    */
   readonly isRetryable?: (error: unknown, attempt: number) => boolean;
-  /** Shared by all that call the same service. Default: none. */
+  /** Share one budget among all callers of the same service. Default: no budget. */
   readonly budget?: AttemptBudget;
-  /** When the service wants to be asked again, infinite for not at all. Default: what the error's `retryAfterMs` says. */
+  /**
+   * Returns the delay that the service requested, or Infinity for "do not retry". Default: the error's `retryAfterMs`.
+   */
   readonly pushbackMs?: (error: unknown) => number | undefined;
-  /** What a call fails with that gets no further attempt. Default: the last error. */
+  /** Produces the error to reject with when retrying stops. Default: the last error. */
   readonly lastError?: (error: unknown, attempts: number, why: WhyLast) => unknown;
 }
 
@@ -73,17 +75,17 @@ export class Retry implements Policy {
     };
   }
 
-  /** For its calls alone. */
+  /** Internal: records a success in the budget. */
   succeeded(): void {
     this.#budget?.succeeded();
   }
 
-  /** For its calls alone: after which delay there is another attempt, or undefined. */
+  /** Internal: returns the delay before the next attempt, or undefined to stop retrying. */
   delayAfter(error: unknown, attempt: number, waits: Waits): number | undefined {
     const isRetryable = this.#isRetryable(error, attempt);
     const pushback = this.#pushbackMs(error);
     const isUnwanted = pushback === Number.POSITIVE_INFINITY;
-    // What the service never saw, or refused because it was malformed, is no sign that it is in trouble.
+    // Local rejections and non-retryable errors, such as a malformed request, do not indicate overload.
     if ((isRetryable || isUnwanted) && !isRefusal(error)) this.#budget?.failed();
     if (!isRetryable || isUnwanted) return this.#giveUp('error', attempt, error, waits);
     if (attempt >= this.#attemptsMax) return this.#giveUp('attempts', attempt, error, waits);
@@ -105,7 +107,7 @@ export class Retry implements Policy {
     return waits.delayMs;
   }
 
-  /** For its calls alone. */
+  /** Internal: schedules the next attempt. */
   wait(delayMs: number, fn: () => void): Disposable {
     return this.#time.after(delayMs, fn);
   }
@@ -117,11 +119,11 @@ export class Retry implements Policy {
   }
 }
 
-/** How often a call has waited since a service last said how long, and how long the last time. */
+/** Backoff state of a call: the number of delays since the last pushback, and the latest delay. */
 interface Waits {
   delays: number;
   delayMs: number;
-  /** When there is no further attempt. */
+  /** The error to reject with once retrying stops. */
   lastError: unknown;
 }
 
@@ -168,7 +170,7 @@ class RetriedCall implements Sink, CancelListener, Waits {
     this.#timer = this.#policy.wait(delayMs, () => turn(this));
   }
 
-  /** While it waits for the next attempt. */
+  /** Called if the call is cancelled during the backoff delay. */
   cancelled(reason: unknown): void {
     this.#timer?.[Symbol.dispose]();
     this.#timer = undefined;
@@ -176,7 +178,7 @@ class RetriedCall implements Sink, CancelListener, Waits {
   }
 
   again(): void {
-    // Cancelled since its time came, and told so.
+    // The call was cancelled after the timer fired, and has already been rejected.
     if (this.#timer === undefined) return;
     this.#timer = undefined;
     this.#call.ignore(this);

@@ -7,15 +7,16 @@ import type { RandomNumber, Time } from './world.ts';
 
 export interface ShedLoadOptions extends PolicyOptions, AdaptiveThrottleOptions {
   /**
-   * Whether an error says that the service has no capacity: 429, 503, a timeout. All else is an answer, and counts as accepted: an error
-   * that is the caller's own fault must not make the throttle stricter.
+   * Whether an error indicates overload, such as 429, 503 or a timeout. Any other error counts as an accepted request,
+   * so that client errors do not increase throttling.
    */
   readonly isOverload: (error: unknown) => boolean;
 }
 
 /**
- * Calls under an `AdaptiveThrottle`: refusals are `throttled`. Put it inside of `Retry` (each attempt is a request) and next to the
- * operation: refusals of a breaker further in are none of the service's.
+ * A policy that applies an `AdaptiveThrottle`. Rejected calls fail with `throttled`. Place it inside `Retry`, so that
+ * each attempt counts, and close to the operation, so that rejections by an inner circuit breaker are not mistaken for
+ * the service's.
  */
 export class ShedLoad implements Policy {
   readonly endsWithAttempts = true;
@@ -35,7 +36,7 @@ export class ShedLoad implements Policy {
     this.#events = options.events;
   }
 
-  /** How likely the next call is to be refused, in [0, 1). */
+  /** The probability that the next call is rejected, in [0, 1). */
   get refusalProbability(): number {
     return this.#throttle.refusalProbability(this.#time.now());
   }
@@ -49,19 +50,24 @@ export class ShedLoad implements Policy {
         }
         if (this.#events?.hasSubscribers === true)
           this.#events.publish({ kind: 'refused', policy: this.#name, code: 'throttled' });
-        sink.fail(ResilienceError.of('throttled', `${this.#name}: the service refuses too much; not sent`));
+        sink.fail(
+          ResilienceError.of(
+            'throttled',
+            `${this.#name}: call not sent because the service is rejecting too many requests`,
+          ),
+        );
       },
     };
   }
 
-  /** For its calls alone. */
+  /** Internal: records an accepted request. */
   accepted(): void {
     this.#throttle.accepted(this.#time.now());
   }
 
-  /** For its calls alone. */
+  /** Internal: classifies and records a failed request. */
   failed(call: Call, error: unknown): void {
-    // What the service would have said to a caller who left is not known: no reason to be stricter, unless time was up.
+    // A cancelled call says nothing about overload, unless a timeout cancelled it.
     const isLeft = call.isCancelled && !isTimeout(call.reason);
     let isOverload = false;
     try {

@@ -1,6 +1,7 @@
 /**
- * Counts of the last `windowMs`, in buckets: what is counted leaves between `windowMs - bucketMs` and `windowMs` after it came. Buckets
- * begin at multiples of their length. Memory: one number for each bucket and kind. O(1), but for a jump over many buckets.
+ * Counters over the last `windowMs`, kept in buckets aligned to multiples of the bucket length. A count expires between
+ * `windowMs - bucketMs` and `windowMs` after it was added. Stores one number per bucket and counter. O(1) unless time
+ * skips many buckets.
  */
 import { assert } from '../base/index.ts';
 import { expectAbove, expectTime } from '../base/numbers.ts';
@@ -13,7 +14,7 @@ export class SlidingWindow {
   readonly #totals: Float64Array;
   #slot = Number.NEGATIVE_INFINITY;
 
-  /** `kinds`: how many different things are counted, told apart by an index from 0. */
+  /** `kinds` is the number of counters, indexed from 0. */
   constructor(windowMs: number, buckets: number, kinds: number) {
     expectAbove('windowMs', windowMs, 0);
     assert(Number.isInteger(buckets) && buckets > 0, `buckets must be a positive integer, not ${buckets}`);
@@ -24,7 +25,10 @@ export class SlidingWindow {
     this.#totals = new Float64Array(kinds);
   }
 
-  /** Forgets what is too old at `now`. A `now` before the last one changes nothing, unless by more than the window: that is another clock. */
+  /**
+   * Expires old buckets. An earlier `now` is ignored, unless it is a whole window earlier: then the clock was reset and
+   * the counts are cleared.
+   */
   advance(now: number): void {
     const slot = Math.floor(now / this.#bucketMs);
     if (slot <= this.#slot && this.#slot - slot < this.#buckets) return;
@@ -41,7 +45,7 @@ export class SlidingWindow {
     this.#totals[kind] = this.#totals[kind]! + amount;
   }
 
-  /** As of the last `advance`. */
+  /** The counter's total as of the last `advance`. */
   total(kind: number): number {
     return this.#totals[kind]!;
   }

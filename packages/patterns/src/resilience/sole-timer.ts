@@ -1,11 +1,15 @@
 /**
- * One timer that many wait behind, over whatever the caller gave for timers. Tests put others in the place of the platform's, and take them away again with all
- * that was set: then it never comes, and everybody would wait for ever. Nobody says so, and therefore it is set anew now and then, when somebody asks.
+ * A single timer that serves many waiters and survives being lost. When a test suite installs or removes fake timers,
+ * pending timers are discarded without notice and the waiters would hang. The owner therefore re-arms the timer on
+ * later calls.
  */
 
-/** So long a timer is trusted to be there still. Setting one more often would cost more than the calls that it is for. */
+/** How long a timer is assumed to still exist. Re-arming more often would cost more than the calls it serves. */
 const TRUSTED_MS = 1;
-/** One that is due within this time, or late, is not taken back: under steady load it would be put off again and again. */
+/**
+ * A timer that is overdue or due within this time is not cancelled. Under steady load it would otherwise be postponed
+ * indefinitely.
+ */
 const NEAR_MS = 2;
 
 export class SoleTimer {
@@ -13,19 +17,19 @@ export class SoleTimer {
   #setAt = 0;
   #dueAt = 0;
   #epoch: unknown;
-  /** Grows when one has come or all are stopped. The others of its time are of no interest then. */
+  /** Incremented when a timer fires or `stop` is called. Other timers from the same round are then ignored. */
   #round = 0;
 
   get isSet(): boolean {
     return this.#timer !== undefined;
   }
 
-  /** Whether it is time to set it anew. `epoch`: of the timers. */
+  /** Whether the timer may have been lost and should be re-armed. `epoch` is `TimerSource.epoch`. */
   isDoubtful(now: number, epoch: unknown): boolean {
     return (now - this.#setAt >= TRUSTED_MS || epoch !== this.#epoch) && this.#timer !== undefined;
   }
 
-  /** In place of the one before, if there is one. `start` asks for a timer that calls what it is given, at `dueAt`. */
+  /** Arms the timer, replacing any previous one. `start` must schedule its argument to run at `dueAt`. */
   set(now: number, dueAt: number, epoch: unknown, start: (fire: () => void) => Disposable, fn: () => void): void {
     if (this.#dueAt > now + NEAR_MS) this.#timer?.[Symbol.dispose]();
     const round = this.#round;

@@ -1,13 +1,14 @@
 /**
- * A cache that answers at once with what it has while it fetches anew, and with what it had when fetching fails (RFC 5861, sections 3 and 4):
+ * An LRU cache that serves stale values while it revalidates in the background, and when a fetch fails (RFC 5861,
+ * sections 3 and 4):
  *
  *     age:   0 ......... freshMs ............ + staleMs ............ + staleIfErrorMs
- *            fresh       stale, and fetched    waits for a fetch;     gone
- *                        in the background     stale if that fails    (longest of both)
+ *            fresh       stale, revalidated    waits for a fetch;     expired
+ *                        in the background     stale if that fails    (the longer of the two)
  *
- * However many ask for a key, it is fetched once, for the first of them. Who gives up leaves; a fetch that nobody waits for any more goes on only if it is a
- * background one. One of those that takes too long, or that somebody has waited for in vain, is overdue: the next who asks fetches anew, and whichever
- * ends first answers all. O(1); least recently used entries leave first.
+ * Concurrent requests for a key share the first caller's fetch. A foreground fetch is cancelled when its last waiter
+ * cancels. A background fetch continues, but becomes overdue if it exceeds `refreshMaxMs` or a waiter cancels. The next
+ * request then starts another fetch, and the first to finish serves all waiters. O(1).
  */
 
 import { offAbort, onAbort } from '../base/index.ts';
@@ -18,23 +19,23 @@ import { isAbort } from './resilience-error.ts';
 import { SteadyTime } from './steady-time.ts';
 import type { Time } from './world.ts';
 
-/** `K`: what a key is; two are the same when a `Map` says so. */
+/** Keys of type `K` are compared as in a `Map`. */
 export interface StaleWhileRevalidateOptions<V, K = string> {
-  /** Up to this age nothing is fetched. */
+  /** How long a value is served without revalidation. */
   readonly freshMs: number;
-  /** For so long after that the old value is answered while a new one is fetched. Default 0. */
+  /** How long after `freshMs` the stale value is served during revalidation. Default 0. */
   readonly staleMs?: number;
-  /** For so long after `freshMs` the old value is answered when fetching fails. Default 0. */
+  /** How long after `freshMs` the stale value is served if a fetch fails. Default 0. */
   readonly staleIfErrorMs?: number;
-  /** A fetch in the background that takes longer keeps nobody from fetching anew. Default 30,000. */
+  /** A background fetch that takes longer than this no longer blocks a new one. Default 30,000. */
   readonly refreshMaxMs?: number;
-  /** Keys that are kept. Default 1,000. */
+  /** Maximum number of cached keys. Default 1,000. */
   readonly entriesMax?: number;
-  /** Told of errors that no caller sees, because the old value was answered. */
+  /** Called with fetch errors that no caller sees because a stale value was served. */
   readonly onError?: (key: K, error: unknown, old: V) => void;
-  /** How old a value was when it came, such as one from another cache. Default 0. */
+  /** Returns the age that a value already has when fetched, for example from another cache. Default 0. */
   readonly ageMs?: (value: V) => number;
-  /** Whether a value may be kept. Default: all. */
+  /** Whether a value may be cached. Default: always. */
   readonly mayKeep?: (value: V) => boolean;
 }
 
@@ -51,16 +52,18 @@ interface Entry<V> {
   readonly at: number;
 }
 
-/** A fetch under way, and who waits for it. */
+/** An in-flight fetch and its waiters. */
 class Fetch<V> {
   readonly call: Call;
   readonly isBackground: boolean;
   readonly startedAt: number;
   readonly promise: Promise<Entry<V>>;
   waiters = 0;
-  /** Somebody has left who waited for it. */
+  /** Whether a waiter has cancelled. */
   wasLeft = false;
-  /** Another fetch has the answer. Only for those in the background, which alone are ever overdue. */
+  /**
+   * Resolves this fetch with another fetch's result. Set only for background fetches, since only they become overdue.
+   */
   answer: ((entry: Entry<V>) => void) | undefined;
 
   constructor(
@@ -82,7 +85,7 @@ class Fetch<V> {
   }
 }
 
-/** Told to a fetch that another one was faster than. */
+/** The abort reason for an overdue fetch that has been superseded. */
 const OVERDUE = new DOMException('a later fetch was faster', 'AbortError');
 
 export class StaleWhileRevalidate<V, K = string> {
@@ -94,7 +97,7 @@ export class StaleWhileRevalidate<V, K = string> {
   readonly #refreshMaxMs: number;
   readonly #entries: LruMap<Entry<V>, K>;
   readonly #fetches = new Map<K, Fetch<V>>();
-  /** Those in whose place another fetch was begun: one for each key at most. */
+  /** Overdue fetches that have been replaced but are still running. At most one per key. */
   readonly #overdue = new Map<K, Fetch<V>>();
 
   constructor(time: Pick<Time, 'clock'>, options: StaleWhileRevalidateOptions<V, K>) {
@@ -117,14 +120,14 @@ export class StaleWhileRevalidate<V, K = string> {
     return this.#entries.size;
   }
 
-  /** Fetches that are under way. */
+  /** Number of fetches in flight. */
   get fetching(): number {
     return this.#fetches.size + this.#overdue.size;
   }
 
   /**
-   * The value of `key`, fetched by `fetch` if need be, whose `call.signal` is aborted when nobody waits for it any more. Rejects with what `fetch` rejects
-   * with when there is no old value that may stand in, or with the reason of `signal`.
+   * Returns the value of `key`, calling `fetch` if necessary. The fetch's `call.signal` is aborted when it has no
+   * waiters left. Rejects with the fetch's error if no stale value may be served, or with the reason of `signal`.
    */
   get(key: K, fetch: Operation<V>, signal?: AbortSignal): Promise<Cached<V>> {
     if (signal?.aborted === true) return Promise.reject(signal.reason);
@@ -139,23 +142,26 @@ export class StaleWhileRevalidate<V, K = string> {
     return this.#wait(key, fetch, signal);
   }
 
-  /** The value of `key` while it is fresh, without a promise. Counts as a use. */
+  /** Returns the value synchronously if it is fresh. Marks the key as recently used. */
   fresh(key: K): V | undefined {
     const entry = this.#entries.get(key);
     return entry !== undefined && this.#time.now() - entry.at < this.#freshMs ? entry.value : undefined;
   }
 
-  /** The value of `key`, whatever its age. Does not count as a use. */
+  /** Returns the value regardless of age, without marking the key as recently used. */
   peek(key: K): V | undefined {
     return this.#entries.peek(key)?.value;
   }
 
-  /** Those that are kept or being fetched. O(n). */
+  /** Returns the keys that are cached or being fetched. O(n). */
   keys(): Set<K> {
     return new Set([...this.#entries.keys(), ...this.#fetches.keys(), ...this.#overdue.keys()]);
   }
 
-  /** For a fetch that has answered with an old value, and has got a newer one since. Does nothing unless `isOld` says so of what is kept. */
+  /**
+   * Replaces the cached value if `isOld` returns true for it. For a fetch that returned an old value and has since
+   * obtained a newer one.
+   */
   replace(key: K, value: V, isOld: (kept: V) => boolean): void {
     const entry = this.#entries.peek(key);
     if (entry === undefined || !isOld(entry.value) || this.#options.mayKeep?.(value) === false) return;
@@ -166,7 +172,7 @@ export class StaleWhileRevalidate<V, K = string> {
     return { value, at: this.#time.now() - (this.#options.ageMs?.(value) ?? 0) };
   }
 
-  /** The next `get` fetches. A fetch under way is not kept. */
+  /** Invalidates the key. The result of a fetch already in flight is not cached. */
   forget(key: K): void {
     this.#entries.delete(key);
     this.#fetches.delete(key);
@@ -185,7 +191,7 @@ export class StaleWhileRevalidate<V, K = string> {
         running.wasLeft = true;
         throw error;
       }
-      // Who began it has given up, not this caller.
+      // The caller that started the shared fetch cancelled it. This caller did not, so fetch again.
       if (others !== undefined && isAbort(error)) return this.#wait(key, fetch, signal);
       const old = this.#entries.peek(key);
       const ageMs = old === undefined ? Number.POSITIVE_INFINITY : this.#time.now() - old.at;
@@ -207,7 +213,7 @@ export class StaleWhileRevalidate<V, K = string> {
     promise.catch((error: unknown) => this.#options.onError?.(key, error, old));
   }
 
-  /** The fetch of this key that is worth waiting for. */
+  /** Returns the in-flight fetch for the key, unless it is overdue. */
   #underWay(key: K): Fetch<V> | undefined {
     const running = this.#fetches.get(key);
     if (running === undefined || !running.isBackground) return running;
@@ -226,7 +232,7 @@ export class StaleWhileRevalidate<V, K = string> {
   }
 
   async #load(key: K, operation: Operation<V>, running: Fetch<V>): Promise<Entry<V>> {
-    // Whom the operation calls finds it under way.
+    // Yield first, so that the fetch is registered before the operation can call back into the cache.
     await undefined;
     try {
       const entry = this.#entryOf(await operation(running.call));
@@ -242,7 +248,7 @@ export class StaleWhileRevalidate<V, K = string> {
     if (this.#options.mayKeep?.(entry.value) !== false) this.#entries.set(key, entry);
     const overdue = this.#overdue.get(key);
     if (overdue === undefined || overdue === from) return;
-    // It would overwrite what is newer.
+    // Cancel the overdue fetch, whose result would overwrite the newer value.
     this.#overdue.delete(key);
     overdue.answer?.(entry);
     overdue.call.cancel(OVERDUE);

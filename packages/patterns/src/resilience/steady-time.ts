@@ -1,21 +1,21 @@
 import { Instant } from '../base/index.ts';
 import type { MonotonicClock, Time } from './world.ts';
 
-/** `setTimeout` counts in 31 bits, and calls at once for what is further away: no timer is asked for more than half of that. */
+/** `setTimeout` fires immediately for delays that exceed 31 bits. Stay at half of that limit. */
 const TIMER_MAX_MS = 2 ** 30;
 
-/** `setTimeout` counts whole milliseconds, of the time to wait and of its own clock: it may call up to two too early. */
+/** `setTimeout` truncates both the delay and its own clock to milliseconds, so it can fire up to 2 ms early. */
 const EARLY_MS = 2;
 
 /**
- * The caller's time as policies need it: it never goes back and is always a number, and can be waited for however long, though the clock is set back or
- * faked in between and the timers are as simple as `setTimeout`.
+ * Wraps the caller's clock and timers for use by policies. The time is always finite and monotonic, and delays can be
+ * arbitrarily long, even if the clock is reset or faked and the timers are plain `setTimeout`.
  */
 export class SteadyTime {
   readonly #time: Pick<Time, 'clock'> & Partial<Time>;
   readonly #clock: MonotonicClock;
   #last = Instant.of(Number.NEGATIVE_INFINITY);
-  /** By so much this time is ahead of the clock, since that went back. */
+  /** Offset added to the clock to compensate for backward jumps. */
   #aheadMs = 0;
 
   constructor(time: Pick<Time, 'clock'> & Partial<Time>) {
@@ -30,21 +30,25 @@ export class SteadyTime {
     return now;
   }
 
-  /** The time stands still for a reading that is no time, and goes on from where it was after one that went back. */
+  /**
+   * Handles a bad reading. A non-finite reading leaves the time unchanged. After a backward jump, time continues from
+   * its last value.
+   */
   #odd(now: number): Instant {
     if (this.#last === Number.NEGATIVE_INFINITY) return Instant.of(0);
     if (Number.isFinite(now)) this.#aheadMs += this.#last - now;
     return this.#last;
   }
 
-  /** Of the timers. */
+  /** The epoch of the timer source. */
   get epoch(): unknown {
     return this.#time.timers?.epoch;
   }
 
   /**
-   * What time it is when a timer has come that was set at `setAt` for `when`. If less than half of that has passed, the clock is not that of the timers, as in a
-   * test that fakes these alone: then the timers count, and the clock is that much ahead. Only of timers that may be replaced, which have an epoch.
+   * Returns the current time after a timer fired that was set at `setAt` for `when`. If less than half of the delay has
+   * elapsed, the timers are assumed to be faked while the clock is not, and the time advances to `when`. Applies only
+   * to timer sources with an epoch.
    */
   reached(when: Instant, setAt: number): Instant {
     const now = this.now();
@@ -54,30 +58,30 @@ export class SteadyTime {
     return this.now();
   }
 
-  /** For who gave timers, and for times that are not far away. */
+  /** Schedules `fn` for a time in the near future. Requires `timers`. */
   at(when: Instant, fn: () => void): Disposable {
     return this.#time.timers!.at(Instant.add(when, -this.#aheadMs), fn);
   }
 
-  /** For who gave timers. */
+  /** Schedules `fn` after a delay of any length. Requires `timers`. */
   after(delayMs: number, fn: () => void): Disposable {
-    // What is due already cannot be called too early.
+    // A timer that is already due cannot fire early, so it needs no correction.
     return delayMs <= 0 ? this.at(this.now(), fn) : new Wait(this, delayMs, fn);
   }
 
-  /** How late this process was lately, as far as is known. */
+  /** Recent event-loop delay, or 0 if unknown. */
   get lateMs(): number {
     return this.#time.loop?.delayMs() ?? 0;
   }
 }
 
-/** One wait, with as many timers as it takes. */
+/** A delay that chains several timers if it exceeds the maximum timer duration. */
 class Wait implements Disposable {
   readonly #time: SteadyTime;
   readonly #fn: () => void;
   readonly #fired = (): void => this.#fire();
   #when: Instant;
-  /** After `#when`. */
+  /** The delay remaining after `#when`. */
   #leftMs: number;
   #timer: Disposable;
 
@@ -97,7 +101,8 @@ class Wait implements Disposable {
       this.#timer = this.#time.at(this.#when, this.#fired);
       return;
     }
-    // By more than that the clock is not that of the timers, as in a test that fakes one of them: then these count.
+    // Wait again if the timer was slightly early. A larger gap means that the clock or the timers are faked; then trust
+    // the timers.
     const earlyMs = this.#when - now;
     if (earlyMs > 0 && earlyMs <= EARLY_MS) this.#timer = this.#time.at(Instant.add(this.#when, EARLY_MS), this.#fn);
     else this.#fn();

@@ -1,9 +1,10 @@
 /**
- * Gives up a call after a fixed time: its caller hears of it at once, its signal is aborted, and what it answers later is ignored. Whether it
- * had its effect is not known then (`outcome: 'unknown'`): retry only what is idempotent. Time in which this process was too busy to look at
- * answers does not count: those that are there are taken first.
+ * Fails a call after a fixed time. The caller is rejected immediately, the operation's signal is aborted, and a late
+ * result is ignored. The operation may have taken effect (`outcome: 'unknown'`), so retry only idempotent calls. If the
+ * event loop was blocked, pending responses are processed before calls time out.
  *
- * Put it inside of `Retry` for the time of one attempt, outside for the time of all. O(1), one timer for all calls.
+ * Place it inside `Retry` to limit each attempt, or outside to limit the whole call. O(1), with one timer for all
+ * calls.
  */
 
 import { expectAbove } from '../base/numbers.ts';
@@ -33,7 +34,7 @@ export class Timeout implements Policy, Disposable {
     this.#timer = new SharedTimer(new SteadyTime(time), (timed) => this.#expire(timed));
   }
 
-  /** Calls that are being timed. */
+  /** Number of calls in flight. */
   get pending(): number {
     return this.#timer.size;
   }
@@ -56,7 +57,7 @@ export class Timeout implements Policy, Disposable {
     timed.expire(ResilienceError.of('timed-out', `${this.#name}: no answer within ${this.#timeoutMs} ms`));
   }
 
-  /** Running calls are timed no more. */
+  /** Stops the timer. Running calls no longer time out. */
   [Symbol.dispose](): void {
     this.#timer[Symbol.dispose]();
   }
@@ -68,9 +69,12 @@ class TimedCall extends DueItem implements Sink {
   readonly call: Call;
   readonly sink: Sink;
   readonly timer: SharedTimer<TimedCall>;
-  /** Policies further out may go on with the call. Where there are none, only the caller's promise hears of its end, and that needs no turn. */
+  /**
+   * Restores the caller's async context for outer policies that may continue the call. Not needed if this policy is
+   * outermost.
+   */
   readonly turn: Turn<TimedCall> | undefined;
-  /** What it ends with when its time is up. */
+  /** The timeout error, set on expiry. */
   error: ResilienceError | undefined = undefined;
 
   constructor(parent: Call, sink: Sink, timer: SharedTimer<TimedCall>) {

@@ -1,25 +1,25 @@
 /**
- * Token bucket: `ratePerSecond` on average, `burst` at once. A reservation may take tokens that are not there yet, and then has to wait
- * for them; so those who wait are served in order, and nobody has to ask twice (as `golang.org/x/time/rate`, whose tests are repeated here).
+ * A token bucket that allows `ratePerSecond` on average and bursts of `burst`. As in `golang.org/x/time/rate`, a
+ * reservation may borrow future tokens and then waits for them, so waiters are served in order without polling.
  *
- * Pure: no clock. O(1), and a few numbers of memory, but for what is cancelled while others wait behind it.
+ * Pure: no clock. O(1) time. Memory is constant, except for cancelled reservations that have later ones behind them.
  */
 import { expectAbove, expectAtLeast, expectTime } from '../base/numbers.ts';
 
 export interface TokenBucketOptions {
-  /** Tokens that come in a second. 0: none ever come; the burst is all there is. */
+  /** Tokens added per second. With 0, only the initial burst is available. */
   readonly ratePerSecond: number;
-  /** Tokens that it holds at most, and has at the beginning. */
+  /** Capacity of the bucket, which starts full. */
   readonly burst: number;
 }
 
-/** Sums of fractions of a token come out a little short: one that is missing for no longer than this is there. */
+/** Tolerance for floating-point error: a token due within this time counts as available. */
 const ROUNDING_MS = 1e-3;
 
-/** What `reserve` answers when there is no way. */
+/** Returned by `reserve` when the reservation cannot be satisfied. */
 export const NEVER: number = Number.POSITIVE_INFINITY;
 
-/** What is left of a reservation that was cancelled while later ones counted on its tokens. */
+/** Unrefunded tokens of a cancelled reservation that later reservations were scheduled behind. */
 interface Gap {
   readonly count: number;
   readonly tokens: number;
@@ -27,20 +27,20 @@ interface Gap {
 
 const GAPS_MIN = 64;
 
-/** Times that were reckoned in two ways are the same to a microsecond. */
+/** Rounds a due time to microseconds, so that times computed in different ways compare equal. */
 const keyOf = (dueAt: number): number => Math.round(dueAt * 1000);
 
 export class TokenBucket {
   #perMs: number;
   #burst: number;
   #tokens: number;
-  /** When `#tokens` was right. */
+  /** When `#tokens` was last updated. */
   #at = Number.NaN;
   /** When the last reservation is due. */
   #lastDueAt = Number.NEGATIVE_INFINITY;
-  /** By when they were due. None once nobody waits. */
+  /** Gaps by due time. Undefined when no reservation is waiting. */
   #gaps: Map<number, Gap> | undefined;
-  /** So many are let come together before old ones are looked for. */
+  /** Expired gaps are purged when the map reaches this size. */
   #gapsMax = GAPS_MIN;
 
   constructor(options: TokenBucketOptions) {
@@ -53,19 +53,19 @@ export class TokenBucket {
 
   /** Tokens at `now`; negative while reservations wait. */
   tokens(now: number): number {
-    // A clock that goes back brings no tokens, and takes none.
+    // A clock that goes backwards neither adds nor removes tokens.
     if (!(now > this.#at)) return this.#tokens;
     return Math.min(this.#burst, this.#tokens + (now - this.#at) * this.#perMs);
   }
 
-  /** Takes `count` tokens if they are there. */
+  /** Consumes `count` tokens if they are available now. */
   take(count: number, now: number): boolean {
     return this.reserve(count, now, 0) === 0;
   }
 
   /**
-   * Takes `count` tokens, now or from those to come, unless that would mean to wait longer than `waitMaxMs`. The milliseconds to wait, 0
-   * for none; `NEVER` when nothing was taken. More than the burst are never there at once.
+   * Reserves `count` tokens and returns the milliseconds to wait for them. Returns `NEVER` and reserves nothing if the
+   * wait would exceed `waitMaxMs` or `count` exceeds the burst.
    */
   reserve(count: number, now: number, waitMaxMs: number = NEVER): number {
     if (!(count >= 0)) expectAtLeast('count', count, 0);
@@ -81,13 +81,16 @@ export class TokenBucket {
     return waitMs;
   }
 
-  /** The first time, or that of another clock: on the old one none would pass for long. */
+  /**
+   * Restarts the refill from `now`, on first use or after the clock went backwards. Otherwise refilling would stall
+   * until the clock caught up.
+   */
   #restart(now: number): void {
     expectTime(now);
     this.#at = now;
   }
 
-  /** How long `count` tokens would have to be waited for; takes nothing. */
+  /** Returns the wait for `count` tokens without reserving them. */
   waitMs(count: number, now: number): number {
     const missing = count - this.tokens(now);
     return count > this.#burst ? NEVER : missing <= 0 ? 0 : this.#comeAfter(missing);
@@ -99,8 +102,8 @@ export class TokenBucket {
   }
 
   /**
-   * A reservation that is due at `dueAt` will not be used: its tokens come back, but those that later reservations already count on only when these are cancelled,
-   * too. Without effect once it is due.
+   * Cancels the reservation due at `dueAt` and refunds its tokens. Tokens that later reservations were scheduled behind
+   * are refunded only when those are cancelled too. Has no effect after `dueAt`.
    */
   cancel(count: number, dueAt: number, now: number): void {
     expectTime(now);
@@ -119,7 +122,7 @@ export class TokenBucket {
       this.#giveBack(gap.tokens, now);
       before -= gap.count / this.#perMs;
     }
-    // Nobody waits any more, and those that were cancelled without waiting get what was counted on since.
+    // No reservation is waiting now, so also refund a cancelled one that was due immediately.
     this.#lastDueAt = now;
     const gap = this.#takeGap(now);
     if (gap !== undefined) this.#giveBack(gap.tokens, now);
@@ -133,7 +136,7 @@ export class TokenBucket {
   #addGap(dueAt: number, gap: Gap, now: number): void {
     this.#gaps ??= new Map();
     if (this.#gaps.size >= this.#gapsMax) {
-      // Whose time has passed is of no use any more, and where somebody always waits nothing else removes it.
+      // Purge expired gaps. Nothing else removes them while the queue is never empty.
       for (const key of this.#gaps.keys()) if (key < keyOf(now)) this.#gaps.delete(key);
       this.#gapsMax = 2 * this.#gaps.size + GAPS_MIN;
     }
@@ -149,7 +152,7 @@ export class TokenBucket {
     return gap;
   }
 
-  /** The new rate holds from `now` on; who waits goes on waiting as long as it was told. */
+  /** Changes the rate from `now` on. Existing reservations keep their due times. */
   setRate(ratePerSecond: number, now: number): void {
     expectAtLeast('ratePerSecond', ratePerSecond, 0);
     expectTime(now);
@@ -158,7 +161,7 @@ export class TokenBucket {
     this.#perMs = ratePerSecond / 1000;
   }
 
-  /** Tokens beyond a smaller burst are gone at once. */
+  /** Changes the capacity and discards any excess tokens. */
   setBurst(burst: number, now: number): void {
     expectAbove('burst', burst, 0);
     expectTime(now);

@@ -1,6 +1,6 @@
 /**
- * Which failures pass, so that the same call may go better soon. An error that says what it is (by a status, a code, its `retryable`) is believed; one that says
- * nothing is taken for passing, unless it is a defect of the program.
+ * Classifies failures as transient or permanent. A status, code or `retryable` property decides if present. An
+ * unrecognised error counts as transient unless it is a programming error, such as a `TypeError`.
  */
 import { InvariantError } from '../base/index.ts';
 import { FailedAnswer } from './failed-answer.ts';
@@ -8,7 +8,7 @@ import { isPassingStatus, isRepeatableMethod, methodOf, statusOf } from './http-
 import { passesByNumber } from './numbered-failure.ts';
 import { isAbort, isNotFinal, isOpenCircuit, isRefusal, isTimeUp } from './resilience-error.ts';
 
-/** There was no connection, so that nothing was sent. */
+/** The connection failed, so the request was never sent. */
 const NOT_SENT: readonly string[] = [
   'ECONNREFUSED',
   'ENOTFOUND',
@@ -20,7 +20,7 @@ const NOT_SENT: readonly string[] = [
   'UND_ERR_CONNECT_TIMEOUT',
   'ConnectionRefused',
 ];
-/** The connection was lost, or a database says that the transaction may be tried again. */
+/** The connection was lost, or a database reports a retryable transaction. */
 const PASSING: readonly string[] = [
   ...NOT_SENT,
   'ECONNRESET',
@@ -40,7 +40,7 @@ const PASSING: readonly string[] = [
   'PROTOCOL_CONNECTION_LOST',
   'ER_LOCK_DEADLOCK',
   'ER_LOCK_WAIT_TIMEOUT',
-  // Of Prisma: no connection, time-outs, a connection that was closed, none that is free, a deadlock.
+  // Prisma: unreachable server, timeouts, closed connection, exhausted pool, deadlock.
   'P1001',
   'P1002',
   'P1008',
@@ -48,11 +48,17 @@ const PASSING: readonly string[] = [
   'P2024',
   'P2034',
 ];
-/** SQLSTATE: the connection, a transaction that was rolled back, too few resources, a server that stops or starts. */
+/**
+ * SQLSTATE: connection exception, transaction rollback, insufficient resources, server shutdown or startup, lock not
+ * available.
+ */
 const PASSING_STATE = /^(08|40|53)[0-9A-Z]{3}$|^57P0[123]$|^55P03$/;
-/** With what follows, as in `SQLITE_BUSY_SNAPSHOT`. */
+/** Includes extended codes such as `SQLITE_BUSY_SNAPSHOT`. */
 const PASSING_IN_SQLITE = /^SQLITE_(BUSY|LOCKED)(_|$)/;
-/** What engines say when `fetch` has no connection. They all use `TypeError`, as for a defect, and there is no code. */
+/**
+ * Network error messages from `fetch` in different runtimes. All are a `TypeError` without a code, so only the text
+ * distinguishes them from programming errors.
+ */
 const NO_CONNECTION =
   /^(fetch failed|Failed to fetch|Load failed|Network request failed|NetworkError when|The network connection was lost|The Internet connection appears|error sending request|terminated$)/;
 const DEFECTS: readonly string[] = [
@@ -65,8 +71,9 @@ const DEFECTS: readonly string[] = [
 ];
 
 /**
- * Whether it is safe, and of use, to make the call again. `method`: of the HTTP request, where the failure does not tell. What must not be sent twice (POST, PATCH) is
- * sent again only if it cannot have had an effect: there was no connection, or the server refused it with 429.
+ * Whether a retry is safe and may succeed. `method` is the HTTP method, used if the failure does not record it.
+ * Non-idempotent requests (POST, PATCH) qualify only if they cannot have taken effect: they were never sent, or the
+ * server responded with 429.
  */
 export function isTransient(failure: unknown, method?: string): boolean {
   const told = failure instanceof FailedAnswer ? failure.answer : failure;
@@ -95,7 +102,7 @@ function hadNoEffect(told: unknown): boolean {
   return statusOf(told) === 429 || (isRefusal(told) && !isOpenCircuit(told)) || NOT_SENT.includes(codeOf(told) ?? '');
 }
 
-/** Its own, or that of what caused it: `fetch` has it there. */
+/** Returns the code of the error or of its cause, where `fetch` puts it. */
 function codeOf(error: unknown): string | undefined {
   if (typeof error !== 'object' || error === null || isAbort(error)) return undefined;
   const { code, cause } = error as { readonly code?: unknown; readonly cause?: unknown };

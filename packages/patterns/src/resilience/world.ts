@@ -1,29 +1,30 @@
 import type { Instant } from '../base/index.ts';
 
-/** Never goes back; its zero is arbitrary. `clock` of `@quorate/env` fits. */
+/** A clock that never goes backwards and has an arbitrary origin. `clock` from `@quorate/env` implements it. */
 export interface MonotonicClock {
   monotonic(): Instant;
 }
 
 /**
- * Calls `fn` once, not before `when` and never inside the call of `at`; disposing before that cancels it. `timers` of `@quorate/env` fits.
+ * Schedules callbacks. `at` calls `fn` once, never before `when` and never synchronously. Dispose the result to cancel.
+ * `timers` from `@quorate/env` implements it.
  */
 export interface TimerSource {
   at(when: Instant, fn: () => void): Disposable;
-  /** Another value than before when timers that were set will never come, because others were put in their place, as tests do. */
+  /** Changes when pending timers have been discarded, for example because a test installed fake timers. */
   readonly epoch?: unknown;
 }
 
-/** How late the event loop was at its worst lately. `loop` of `@quorate/env` fits. */
+/** Reports the worst recent event-loop delay. `loop` from `@quorate/env` implements it. */
 interface EventLoopDelay {
   delayMs(): number;
 }
 
-/** What policies need of the outside world. An `Env` of `@quorate/env` is one. */
+/** The clock and timers that policies use. `Env` from `@quorate/env` implements it. */
 export interface Time {
   readonly clock: MonotonicClock;
   readonly timers: TimerSource;
-  /** Lets calls that took long only because this process was busy be told from slow ones. */
+  /** Used to distinguish slow calls from a blocked event loop. */
   readonly loop?: EventLoopDelay;
 }
 

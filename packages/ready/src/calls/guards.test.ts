@@ -107,7 +107,10 @@ test('a circuit breaker opens after errors and failed responses, and then reject
   expect(breaker.state).toBe('open');
   let asked = false;
   const refused = breaker(() => (asked = true));
-  await expect(refused).rejects.toMatchObject({ code: 'circuit-open', message: 'stock: open, so nothing is asked' });
+  await expect(refused).rejects.toMatchObject({
+    code: 'circuit-open',
+    message: 'stock: call rejected because the circuit is open',
+  });
   expect(asked).toBe(false);
   expect(() => circuitBreaker({ failureRat: 0.5 } as object)).toThrow('did you mean "failureRate"?');
 });
@@ -177,7 +180,7 @@ test('resilient retries within its timeout, opens the circuit and uses the fallb
       'here',
       expect.stringMatching(/^stock: timeout: no answer within 2000 ms$|^retry: gave up after 4 attempts/),
       expect.stringMatching(/^retry: gave up after 4 attempts: down$|^stock: circuit breaker: open/),
-      'stock: circuit breaker: open, so nothing is asked',
+      'stock: circuit breaker: call rejected because the circuit is open',
     ],
     state: 'open',
   });
