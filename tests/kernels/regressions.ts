@@ -128,7 +128,7 @@ export const regressions: readonly Regression[] = [
     family: 'election',
     kernel: 'lease election',
     file: 'patterns/dist/election/lease-election.js',
-    find: 'Math.min(question.sentAt, now - ageMs)',
+    find: 'Math.min(request.sentAt, now - ageMs)',
     replace: 'now - ageMs',
   },
   {
@@ -152,7 +152,7 @@ export const regressions: readonly Regression[] = [
     family: 'election',
     kernel: 'external leader',
     file: 'patterns/dist/election/external-leader.js',
-    find: 'this.#over = { token: Math.max(',
+    find: 'this.#ended = { token: Math.max(',
     replace: 'void { token: Math.max(',
   },
   {
@@ -180,8 +180,8 @@ export const regressions: readonly Regression[] = [
     family: 'election',
     kernel: 'emergent leader',
     file: 'patterns/dist/election/emergent-leader.js',
-    find: 'if (from === this.#leader)\n                    this.#leader = undefined;\n                return this.#found',
-    replace: 'return this.#found',
+    find: 'if (from === this.#leader)\n                    this.#leader = undefined;\n                return this.#respondToLost',
+    replace: 'return this.#respondToLost',
   },
   {
     name: 'a message settled by a late response blocks the next one',
@@ -243,7 +243,7 @@ export const regressions: readonly Regression[] = [
     family: 'replication',
     kernel: 'hinted handoff',
     file: 'patterns/dist/replication/hinted-handoff.js',
-    find: 'this.#owed >= targetsMax',
+    find: 'this.#targetsWithHints >= targetsMax',
     replace: 'this.#targets.size >= targetsMax',
   },
   {
