@@ -21,11 +21,11 @@ write('removed.ts', '');
 git('add', '.');
 unlinkSync(join(root, 'removed.ts'));
 
-test('the check passes on a good checkout, and does not look at ignored or removed files', () => {
+test('the check passes on a valid checkout, and skips ignored and deleted files', () => {
   expect(check()).toMatchObject({ status: 0, stdout: expect.stringMatching(/^2 files, \d+ rules, 0 problems\n$/) });
 });
 
-test('the check fails on a problem, names its place and its rule, and looks at files not yet added', () => {
+test('the check reports the file and rule of a problem, including in untracked files', () => {
   write('utils.ts', '');
   const { status, stdout } = check();
   expect(status).toBe(1);

@@ -27,7 +27,7 @@ b();
 ~~~
 `;
 
-/** Inside the workspace, so that packages are found by name; ignored by git. */
+/** Generated modules go here, inside the workspace so that package imports resolve. The folder is ignored by git. */
 const folder = new URL('./.examples/', import.meta.url);
 beforeAll(() => void mkdirSync(folder, { recursive: true }));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -38,7 +38,7 @@ const write = (name: string, content: string): string => {
 };
 
 describe('runnable examples', () => {
-  test('are the blocks fenced as "ts run" or "js run", with their lines and labels', () => {
+  test('are the blocks fenced as "ts run" or "js run", with their line numbers and labels', () => {
     expect(examplesIn('A.md', text)).toEqual([
       { path: 'A.md', line: 3, language: 'ts', labels: [], code: 'const a = 1;' },
       { path: 'A.md', line: 12, language: 'js', labels: ['slow', 'node'], code: 'a();\n\nb();' },
@@ -49,13 +49,13 @@ describe('runnable examples', () => {
   });
 });
 
-describe('what an example says of its values', () => {
+describe('a "// =>" assertion', () => {
   let count = 0;
   const run = (code: string): Promise<unknown> => {
     const [example] = examplesIn('A.md', `\`\`\`ts run\n${code}\n\`\`\``);
     return import(/* @vite-ignore */ write(`claim-${count++}.ts`, moduleOf(example!)));
   };
-  test('holds', async () => {
+  test('passes when the value matches', async () => {
     await run(`const a: unknown[] = [1, undefined];
 a; // => [1, undefined]
 2n +
@@ -64,23 +64,23 @@ new Set('x'); // => ['x']
 ({ a: Number.NaN }); // => { a: Number.NaN }
 a.push(2); // 3: not claimed, only told`);
   });
-  test('fails where it does not, and names the line', async () => {
+  test('fails with the line number when the value differs', async () => {
     await expect(run('const a: number = 1;\nif (a > 0) {\n  a + 1; // => 3\n}')).rejects.toThrow(
       'A.md:4: the value is 2, not 3',
     );
     await expect(run('undefined; // => null')).rejects.toThrow('A.md:2: the value is "undefined", not null');
   });
-  test('cannot be said of anything but a statement', () => {
+  test('is rejected unless it follows an expression statement', () => {
     const [example] = examplesIn('A.md', '```ts run\nconst a = 1; // => 1\n```');
     expect(() => moduleOf(example!)).toThrow(
-      'A.md:2: "// =>" claims the value of a statement; there is none on this line',
+      'A.md:2: "// =>" must follow an expression statement on the same line',
     );
   });
 });
 
 describe('the manual', () => {
   const examples = examplesOf(openRepo(fileURLToPath(new URL('../..', import.meta.url))));
-  /** What the examples labelled "cluster" connect to. */
+  /** The node that examples labelled "cluster" connect to. */
   let node: RunningNode;
   const dataDir = mkdtempSync(join(tmpdir(), 'quorate-manual-'));
   beforeAll(async () => {
@@ -107,13 +107,13 @@ describe('the manual', () => {
     let server: PostgresServer;
     beforeAll(async () => {
       server = await PostgresServer.start(programs!);
-      // Where `pg` and postgres.js look when they are told nothing.
+      // `pg` and postgres.js read their default connection settings from these variables.
       vi.stubEnv('PGHOST', server.host);
       vi.stubEnv('PGPORT', String(server.port));
       vi.stubEnv('PGUSER', 'postgres');
     });
     afterAll(() => server?.stop());
-    /** What one page does once, another may do too. */
+    /** Gives each example its own database, so that examples can reuse table names and idempotency keys. */
     const runInOwnDatabase = async (example: (typeof examples)[number]): Promise<void> => {
       const database = `example_${examples.indexOf(example)}`;
       await server.createDatabase(database);
@@ -140,7 +140,7 @@ describe('the manual', () => {
         });
     });
   });
-  test('cannot hide an example that fails', async () => {
+  test('reports an example that throws', async () => {
     const [example] = examplesIn('A.md', '```ts run\nconst a: number = 1;\nthrow new Error("a is " + a);\n```');
     await expect(import(/* @vite-ignore */ write('failing.ts', moduleOf(example!)))).rejects.toThrow('a is 1');
   });
@@ -153,7 +153,7 @@ describe('the manual', () => {
       ),
     ).toEqual([]);
   });
-  test('cannot hide an example with a type error', () => {
+  test('reports an example with a type error', () => {
     write('wrong-0.ts', moduleOf(examplesIn('A.md', '```ts run\nexport const a: number = "1";\n```')[0]!));
     expect(typeErrors('wrong-*', ['A.md'])).toEqual(["A.md:2: Type 'string' is not assignable to type 'number'."]);
   });

@@ -5,13 +5,18 @@ import { walk } from '../check/walk.js';
 /** @import { Repo } from '../check/types.ts' */
 
 /**
- * An example from the manual that is meant to be run: a block fenced as "ts run" or "js run". Words after that are its `labels`.
+ * A runnable example: a Markdown block fenced as "ts run" or "js run". Further words on the fence are its `labels`.
  *
- * @typedef {{ readonly path: string, readonly line: number, readonly language: string, readonly labels: readonly string[], readonly code: string }} Example
+ * @typedef {object} Example
+ * @property {string} path
+ * @property {number} line
+ * @property {string} language
+ * @property {readonly string[]} labels
+ * @property {string} code
  */
 
 /**
- * The runnable examples of one Markdown text.
+ * Returns the runnable examples in a Markdown text.
  *
  * @param {string} path
  * @param {string} text
@@ -25,7 +30,7 @@ export function examplesIn(path, text) {
 }
 
 /**
- * The runnable examples of all Markdown files of a repository.
+ * Returns the runnable examples in all Markdown files of a repository.
  *
  * @param {Repo} repo
  * @returns {Example[]}
@@ -34,8 +39,8 @@ export const examplesOf = (repo) =>
   repo.paths.filter((path) => path.endsWith('.md')).flatMap((path) => examplesIn(path, repo.text(path)));
 
 /**
- * An example as a module whose lines have the numbers that they have in the manual, so that errors point there. It throws when a claim is
- * wrong: a statement followed by "// => 5" claims that its value is 5.
+ * Converts an example to a module, padded so that its line numbers match the Markdown file. An expression statement
+ * followed by `// => 5` becomes an assertion that its value is 5.
  *
  * @param {Example} example
  * @returns {string}
@@ -43,7 +48,7 @@ export const examplesOf = (repo) =>
 export function moduleOf({ path, line, language, code }) {
   const whole = `${'\n'.repeat(line - 1)}${code}\n`;
   const { program, comments, lineOf } = parseModule(`${path}.${language}`, whole);
-  /** @type {Map<number, string>} By the line that they stand on. */
+  /** @type {Map<number, string>} Expected values by line number. */
   const claims = new Map();
   for (const { start, end } of comments) {
     const claim = /^\/\/ => (.+)$/.exec(whole.slice(start, end));
@@ -59,14 +64,14 @@ export function moduleOf({ path, line, language, code }) {
     claims.delete(lineOf(node.end - 1));
     edits.push({ at: start, text: '__claim(' }, { at: end, text: `, (${claim}), ${lineOf(start)})` });
   });
-  const [astray] = claims.keys();
-  if (astray !== undefined)
-    throw new Error(`${path}:${astray}: "// =>" claims the value of a statement; there is none on this line`);
+  const [misplaced] = claims.keys();
+  if (misplaced !== undefined)
+    throw new Error(`${path}:${misplaced}: "// =>" must follow an expression statement on the same line`);
   const claimed = edits.reduceRight((text, { at, text: put }) => text.slice(0, at) + put + text.slice(at), whole);
   return `${claimed}${CLAIM[/** @type {'ts' | 'js'} */ (language)](path)}`;
 }
 
-/** Values are compared as text: what is claimed is written out in the manual, so it is short. */
+/** The body of the generated assertion function. It compares values as JSON, which suffices for short literals. */
 const BODY = `
   const shown = (value) => JSON.stringify(value, (_key, each) =>
     each === undefined || typeof each === 'bigint' || Number.isNaN(each) ? String(each) : each instanceof Set || each instanceof Map ? [...each] : each);

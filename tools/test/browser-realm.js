@@ -4,7 +4,7 @@ import { freeNames } from './free-names.js';
 
 /** @import { Node } from '../check/types.ts' */
 
-/** What every browser has besides the language, as far as it is used here. */
+/** The web platform globals that the browser-compatible packages may use. */
 export const WEB_GLOBALS = [
   'AbortController',
   'DOMException',
@@ -18,16 +18,16 @@ export const WEB_GLOBALS = [
   'console',
 ];
 
-/** Objects that hold all globals. */
-const WHOLE = ['globalThis', 'window', 'self', 'global'];
+/** Names of the global object. */
+const GLOBAL_OBJECT_NAMES = ['globalThis', 'window', 'self', 'global'];
 
-/** What the language itself has, and no program takes as a whole. */
-const LANGUAGE = new Set([...vm.runInNewContext('Object.getOwnPropertyNames(globalThis)'), 'arguments']);
-for (const name of [...WHOLE, 'console']) LANGUAGE.delete(name);
+/** The ECMAScript built-in globals, excluding the global object itself and `console`. */
+const BUILT_INS = new Set([...vm.runInNewContext('Object.getOwnPropertyNames(globalThis)'), 'arguments']);
+for (const name of [...GLOBAL_OBJECT_NAMES, 'console']) BUILT_INS.delete(name);
 
 /**
- * The globals that a program uses besides those of the language: by their names, and as members of `globalThis`. `Symbol.dispose` and
- * `Symbol.asyncDispose` count, since not every browser has them.
+ * Returns the non-ECMAScript globals that a program uses, by name or as properties of `globalThis`. `Symbol.dispose`
+ * and `Symbol.asyncDispose` are included, because some browsers lack them.
  *
  * @param {string} code
  * @returns {string[]}
@@ -38,17 +38,17 @@ export function globalsOf(code) {
     const parent = parents.at(-1);
     const member = parent?.type === 'MemberExpression' && parent['object'] === node ? memberOf(parent) : undefined;
     const name = node['name'];
-    if (WHOLE.includes(name)) return member === undefined ? [name] : [member];
+    if (GLOBAL_OBJECT_NAMES.includes(name)) return member === undefined ? [name] : [member];
     return name === 'Symbol' && /^(d|asyncD)ispose$/.test(member ?? '') ? [`Symbol.${member}`] : [name];
   });
-  return [...new Set(names)].filter((name) => !LANGUAGE.has(name)).sort();
+  return [...new Set(names)].filter((name) => !BUILT_INS.has(name)).sort();
 }
 
 /** @param {Node} access */
 const memberOf = ({ property, computed }) => (computed ? property.value : property.name);
 
 /**
- * Runs a bundle in a realm that has the language and the given globals, and nothing else. Gives what it exports.
+ * Runs a bundle in a realm that has only the ECMAScript built-ins and the given globals. Returns its exports.
  *
  * @param {string} code
  * @param {readonly string[]} globals
@@ -56,7 +56,7 @@ const memberOf = ({ property, computed }) => (computed ? property.value : proper
  */
 export async function runInBrowserRealm(code, globals) {
   const context = vm.createContext({});
-  // Taken away first: V8 gives every realm a console.
+  // V8 adds a console to every realm. Remove it, so that it exists only if `globals` lists it.
   vm.runInContext('delete globalThis.console;', context);
   for (const name of globals) {
     if (name.startsWith('Symbol.')) vm.runInContext(`${name} ??= Symbol('${name}');`, context);
@@ -66,7 +66,7 @@ export async function runInBrowserRealm(code, globals) {
 }
 
 /**
- * A module without imports as the body of a function that returns its exports.
+ * Converts a module without imports to a function body that returns its exports.
  *
  * @param {string} code
  */

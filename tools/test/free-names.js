@@ -3,7 +3,8 @@ import { childrenOf } from '../check/walk.js';
 /** @import { Node } from '../check/types.ts' */
 
 /**
- * The uses of names that nothing in the file declares: its globals. Each with the nodes around it, innermost last.
+ * Finds the references to names that the file does not declare, that is, to globals. Each comes with its ancestor
+ * nodes, innermost last.
  *
  * @param {Node} program
  * @returns {{ readonly node: Node, readonly parents: readonly Node[] }[]}
@@ -49,7 +50,7 @@ const opensScope = (node) =>
   );
 
 /**
- * A name that is looked up, not one that is declared or that names a property, an import, an export or a label.
+ * Whether an identifier refers to a variable, as opposed to naming a property, an import, an export or a label.
  *
  * @param {Node} node
  * @param {Node | undefined} parent
@@ -80,7 +81,7 @@ function isReference(node, parent) {
 }
 
 /**
- * The names that a scope declares itself. `var` counts for its function, wherever in it it stands.
+ * Returns the names declared in a scope. `var` declarations are hoisted to their function.
  *
  * @param {Node} scope
  * @returns {Set<string>}
@@ -100,7 +101,7 @@ function declaredIn(scope) {
 }
 
 /**
- * Adds what `var` declares below a node, but not within functions below it.
+ * Adds the names declared with `var` under a node, without entering nested functions.
  *
  * @param {Node} node
  * @param {Set<string>} names

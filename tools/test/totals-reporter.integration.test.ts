@@ -16,14 +16,14 @@ function run(...names: string[]) {
   return { status, last: stdout.split('\n').at(-2), isLastLine: stdout.endsWith('\n') };
 }
 
-describe('the last line has the totals, and the exit status follows them,', () => {
+describe('the last line shows the totals, and the exit status matches them,', () => {
   test.each([
     ['when all pass', ['passing'], '2 passed, 0 failed, 1 skipped', 0],
     ['when a test fails', ['passing', 'failing'], '3 passed, 1 failed, 1 skipped', 1],
     ['when a file cannot be loaded', ['passing', 'unloadable'], '2 passed, 1 failed, 1 skipped', 1],
-    ['when a group cannot be prepared', ['unprepared'], '1 passed, 1 failed, 2 skipped', 1],
-    ['when nobody catches an error', ['uncaught'], '1 passed, 1 failed', 1],
-    ['when all is skipped', ['skipping'], '0 passed, 0 failed, 1 skipped', 1],
+    ['when the setup of a suite fails', ['unprepared'], '1 passed, 1 failed, 2 skipped', 1],
+    ['when an error is uncaught', ['uncaught'], '1 passed, 1 failed', 1],
+    ['when all tests are skipped', ['skipping'], '0 passed, 0 failed, 1 skipped', 1],
     ['when a file has no tests', ['passing', 'empty'], '2 passed, 1 failed, 1 skipped', 1],
     ['when there are no files', ['nowhere'], '0 passed, 0 failed', 1],
   ])('%s', (_name, names, totals, status) => {

@@ -29,6 +29,6 @@ function count(module: TestModule, totals: Totals): void {
     totals[state === 'passed' || state === 'failed' ? state : 'skipped'] += 1;
   }
   const broken = [...module.children.allSuites()].filter((group) => group.errors().length > 0).length;
-  // A module repeats what its groups report.
+  // A module repeats its suites' errors, so count its own only if no suite failed.
   totals.failed += broken > 0 ? broken : Math.min(module.errors().length, 1);
 }

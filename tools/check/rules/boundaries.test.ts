@@ -25,31 +25,31 @@ const house = {
 const problems = (path: string, text: string): string[] =>
   boundaries.check(repoOf({ ...house, [path]: text })).map(({ path: at, line, message }) => `${at}:${line} ${message}`);
 
-describe('allowed are', () => {
+describe('allows', () => {
   test.each([
-    ['a neighbour in the table', 'packages/env/src/a.ts', "import { assert } from '@quorate/patterns/base';"],
-    ['the root of a package that has one', 'packages/cluster/src/a.ts', "import type { Env } from '@quorate/env';"],
+    ['a package permitted by the import table', 'packages/env/src/a.ts', "import { assert } from '@quorate/patterns/base';"],
+    ['the root entry point of a package that exports one', 'packages/cluster/src/a.ts', "import type { Env } from '@quorate/env';"],
     ['a file of the same package', 'packages/patterns/src/time/a.ts', "import { assert } from '../base/assert.ts';"],
     ['a declared dependency', 'packages/cluster/src/a.ts', "import BTree from 'sorted-btree';"],
-    ['node: where the world may be touched', 'packages/env/src/node/a.ts', "import fs from 'node:fs';"],
+    ['node: imports in Node.js-specific code', 'packages/env/src/node/a.ts', "import fs from 'node:fs';"],
     ['node: in tests of pure packages', 'packages/patterns/src/a.test.ts', "import fs from 'node:fs';"],
     ['sim in tests of drivers', 'packages/cluster/src/a.test.ts', "import { x } from '@quorate/sim/check';"],
-    ['test tools of the repository', 'packages/patterns/src/a.test.ts', "import { test } from 'vitest';"],
-    ['what is bundled into a page', 'packages/lab/src/page/a.tsx', "import { render } from 'preact';"],
+    ['development dependencies of the root in tests', 'packages/patterns/src/a.test.ts', "import { test } from 'vitest';"],
+    ['a dependency that is bundled into a page', 'packages/lab/src/page/a.tsx', "import { render } from 'preact';"],
     ['dependencies of the tests', 'tests/a.test.ts', "import { x } from '@quorate/sim/check';"],
-    ['what the package.json of an example names', 'examples/toys/main.mjs', "import 'express';"],
+    ['a dependency declared by an example', 'examples/toys/main.mjs', "import 'express';"],
     [
-      'imports that are only text',
+      'import statements inside comments and strings',
       'packages/patterns/src/a.ts',
       "// import 'node:fs'\nexport const a = `import 'node:fs'`;",
     ],
   ])('%s', (_name, path, text) => expect(problems(path, text)).toEqual([]));
 });
 
-describe('refused are', () => {
+describe('rejects', () => {
   test.each([
     [
-      'a neighbour that is not in the table',
+      'a package not permitted by the import table',
       'packages/patterns/src/a.ts',
       "import '@quorate/env';",
       'patterns may not import env (it may: nothing)',
@@ -61,15 +61,15 @@ describe('refused are', () => {
       'cluster may not import sim (it may: patterns, env)',
     ],
     [
-      'types of it, too',
+      'a type import from a forbidden package',
       'packages/patterns/src/a.ts',
       "import type { Env } from '@quorate/env';",
       'may not import env',
     ],
-    ['and re-exports', 'packages/patterns/src/a.ts', "export { x } from '@quorate/env';", 'may not import env'],
-    ['and dynamic imports', 'packages/patterns/src/a.ts', "await import('@quorate/env');", 'may not import env'],
+    ['a re-export from a forbidden package', 'packages/patterns/src/a.ts', "export { x } from '@quorate/env';", 'may not import env'],
+    ['a dynamic import of a forbidden package', 'packages/patterns/src/a.ts', "await import('@quorate/env');", 'may not import env'],
     [
-      'and imports in types',
+      'an import type expression for a forbidden package',
       'packages/patterns/src/a.ts',
       "type E = import('@quorate/env').Env;",
       'may not import env',
@@ -87,7 +87,7 @@ describe('refused are', () => {
       'import other packages by name',
     ],
     [
-      'a path past the exports',
+      'a path that bypasses the exports',
       'packages/env/src/a.ts',
       "import '@quorate/patterns/src/base/assert.ts';",
       'does not export',
@@ -104,9 +104,9 @@ describe('refused are', () => {
       "import '@quorate/patterns';",
       'imports the root of patterns, which that package does not export',
     ],
-    ['the own package by name', 'packages/env/src/a.ts', "import '@quorate/env';", 'imports its own package by name'],
+    ['a package importing itself by name', 'packages/env/src/a.ts', "import '@quorate/env';", 'imports its own package by name'],
     [
-      'an undeclared neighbour',
+      'an undeclared workspace dependency',
       'packages/cluster/src/a.ts',
       "import '@quorate/patterns/base';",
       'which packages/cluster/package.json does not declare',
@@ -148,8 +148,8 @@ describe('refused are', () => {
       'imports node:fs',
     ],
     ['a builtin without node:', 'tests/a.test.ts', "import 'fs';", 'write node:fs'],
-    ['a file that is not there', 'packages/env/src/a.ts', "import './b';", 'imports ./b, which does not exist'],
-    ['a package that is not in the table', 'packages/fresh/src/a.ts', "import '@quorate/env';", 'not in the table'],
+    ['a missing file', 'packages/env/src/a.ts', "import './b';", 'imports ./b, which does not exist'],
+    ['a package missing from the import table', 'packages/fresh/src/a.ts', "import '@quorate/env';", 'not in the table'],
   ])('%s', (_name, path, text, message) => {
     const found = problems(path, `\n${text}`);
     expect(found).toHaveLength(1);

@@ -5,7 +5,7 @@ import { globals } from './globals.js';
 const problems = (text: string, path = 'packages/patterns/src/a.ts'): string[] =>
   globals.check(repoOf({ [path]: text })).map(({ line, message }) => `${line} ${message}`);
 
-describe('refused in pure code is', () => {
+describe('rejects in pure code', () => {
   test.each([
     ['const t = Date.now();', 'Date'],
     ['const t = new Date();', 'Date'],
@@ -44,16 +44,16 @@ describe('refused in pure code is', () => {
   });
 });
 
-describe('allowed in pure code is', () => {
+describe('allows in pure code', () => {
   test.each([
-    ['// Date.now()\n/* process */ const s = "setTimeout(Math.random)";', 'what is only text'],
-    ['Math.max(1, 2); const { max } = Math;', 'the rest of Math'],
-    ['const a = new AbortController(); a.signal; AbortSignal.abort();', 'the rest of AbortSignal'],
+    ['// Date.now()\n/* process */ const s = "setTimeout(Math.random)";', 'comments and strings'],
+    ['Math.max(1, 2); const { max } = Math;', 'other members of Math'],
+    ['const a = new AbortController(); a.signal; AbortSignal.abort();', 'other members of AbortSignal'],
     ['function f(process: { pid: number }) { return process.pid; }', 'a parameter of that name'],
     ['import { performance } from "./a.ts"; performance();', 'an import of that name'],
     ['const { crypto } = options; { use(crypto); }', 'a variable of that name'],
     ['for (const process of all) process.kill();', 'a loop variable of that name'],
-    ['function f() { if (a) { for (var process = 1; ; ) {} } return process; }', 'what var declares further in'],
+    ['function f() { if (a) { for (var process = 1; ; ) {} } return process; }', 'a hoisted var of that name'],
     ['try {} catch (process) { process; }', 'a caught error of that name'],
     ['class Date {} new Date();', 'a class of that name'],
     ['env.clock.process(); const o = { process: 1, setTimeout() {} }; o.Buffer;', 'a property of that name'],
@@ -62,9 +62,9 @@ describe('allowed in pure code is', () => {
   ])('%s (%s)', (text) => expect(problems(text)).toEqual([]));
 });
 
-test('the line is told', () => expect(problems('\n\nDate.now();')[0]).toMatch(/^3 /));
+test('reports the line number', () => expect(problems('\n\nDate.now();')[0]).toMatch(/^3 /));
 
-test('code that may touch the world is left alone', () => {
+test('ignores code that is allowed to use I/O', () => {
   for (const path of [
     'packages/env/src/node/a.ts',
     'packages/quorate/src/a.ts',
@@ -76,13 +76,13 @@ test('code that may touch the world is left alone', () => {
   }
 });
 
-test('tests of pure code may read settings and clocks, but neither wait nor throw dice', () => {
+test('tests of pure code may read the environment and clocks, but not use timers or Math.random', () => {
   const path = 'packages/sim/src/a.test.ts';
   expect(problems('process.env; performance.now(); Buffer.from("");', path)).toEqual([]);
   expect(problems('await new Promise((done) => setTimeout(done, 10)); Math.random();', path)).toHaveLength(2);
 });
 
-test('a named exception holds for its file and its name, and must be used', () => {
+test('an exception covers one name in one file, and is reported when unused', () => {
   const path = 'packages/sim/src/engine/drain.ts';
   expect(problems('globalThis.process; new MessageChannel();', path)).toEqual([]);
   expect(problems('globalThis.process; new MessageChannel(); Date.now();', path)).toHaveLength(1);

@@ -1,4 +1,4 @@
-import { acceptedFile, wrongAccepted } from '../../test/mutation/accepted.js';
+import { acceptedFile, acceptedProblems } from '../../test/mutation/accepted.js';
 import { familiesOf, mutantsOfFamily } from '../../test/mutation/family.js';
 
 /** @import { Rule } from '../types.ts' */
@@ -19,7 +19,7 @@ export const mutants = {
       ...families
         .filter(({ accepted }) => repo.has(accepted))
         .flatMap((family) =>
-          wrongAccepted(repo, family.name, mutantsOfFamily(repo, family)).map((message) => ({
+          acceptedProblems(repo, family.name, mutantsOfFamily(repo, family)).map((message) => ({
             path: family.accepted,
             line: 0,
             message,

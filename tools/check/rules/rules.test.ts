@@ -19,7 +19,7 @@ type Files = Readonly<Record<string, string>>;
 const problems = (rule: Rule, files: Files): string[] =>
   rule.check(repoOf(files)).map(({ path, line, message }) => `${path}:${line} ${message}`);
 
-/** The rule has nothing to say about the good files, and one thing about the bad ones. */
+/** Asserts that the rule accepts the good files and reports exactly one problem for the bad ones. */
 const shows = (rule: Rule, bad: Files, message: string, good: Files): void => {
   expect(problems(rule, good)).toEqual([]);
   const found = problems(rule, bad);
@@ -33,14 +33,14 @@ describe('cycles', () => {
     [`${src}/b.ts`]: "export { c } from './d/c.ts';",
     [`${src}/d/c.ts`]: "import { a } from '../a.ts'; export const c = a;",
   };
-  test('a file that needs itself by a long way round is found', () =>
+  test('reports an indirect import cycle', () =>
     shows(
       cycles,
       { ...rest, [`${src}/a.ts`]: "import { c } from './b.ts'; export const a = 1;" },
       `${src}/a.ts:0 is part of an import cycle: ${src}/a.ts → ${src}/b.ts → ${src}/d/c.ts → ${src}/a.ts`,
       { ...rest, [`${src}/a.ts`]: 'export const a = 1;' },
     ));
-  test('types that go round are found too, but where a folder is one thing in parts', () => {
+  test('reports type-only cycles, except in exempt folders', () => {
     const parts = 'packages/sim/src/disk';
     const round = { [`${parts}/a.ts`]: "import type { b } from './b.ts';", [`${parts}/b.ts`]: "import './a.ts';" };
     const types = {
@@ -49,23 +49,23 @@ describe('cycles', () => {
     };
     shows(cycles, types, `${src}/a.ts:0 is part of an import cycle`, round);
   });
-  test('a folder that has no such parts any more needs no exception', () =>
+  test('reports an unused type cycle exemption', () =>
     shows(cycles, { 'packages/sim/src/disk/a.ts': '' }, 'no longer has a type cycle', {}));
-  test('a file that imports itself is found', () =>
+  test('reports a file that imports itself', () =>
     expect(problems(cycles, { 'tools/a.js': "import './a.js';" })).toHaveLength(1));
 });
 
-describe('rooms', () => {
+describe('layers', () => {
   const file = 'packages/cluster/src/protocol/codec/a.ts';
   const rest = { 'packages/cluster/src/wire/b.ts': '', 'packages/cluster/src/core/service/c.ts': '' };
-  test('a room that needs one before it is found; types, and an index that names its exports, may look back', () => {
+  test('reports an import from a higher layer, except in type imports and index files', () => {
     const good = "import '../../wire/b.ts'; import type { C } from '../../core/service/c.ts';";
     const index = { 'packages/cluster/src/wire/index.ts': "export { c } from '../core/service/c.ts';" };
     const bad = "import { c } from '../../core/service/c.ts';";
     const message = `${file}:1 protocol imports packages/cluster/src/core/service/c.ts from a higher layer`;
     shows(layers, { ...rest, [file]: bad }, message, { ...rest, ...index, [file]: good });
   });
-  test('a new folder is given its place', () =>
+  test('reports a folder that belongs to no layer', () =>
     shows(layers, { 'packages/cluster/src/new/a.ts': '' }, 'is in no layer', { 'packages/patterns/src/new/a.ts': '' }));
 });
 
@@ -78,10 +78,10 @@ describe('exports', () => {
     ['export *', 'a.ts', "export * from './b.ts';", 'export * hides'],
     ['export * as', 'a.ts', "export * as b from './b.ts';", 'export * hides'],
     ['a default export', 'a.ts', 'export default 1;', 'default export'],
-    ['a default export in disguise', 'a.ts', 'const a = 1; export { a as default };', 'default export'],
+    ['an export renamed to default', 'a.ts', 'const a = 1; export { a as default };', 'default export'],
     ['export =', 'a.ts', 'export = 1;', 'export = is not for ESM'],
     ['an enum', 'a.ts', 'export enum A { B }', 'enum A'],
-    ['an enum of its own', 'a.ts', 'const enum A { B }', 'enum A'],
+    ['an unexported const enum', 'a.ts', 'const enum A { B }', 'enum A'],
     ['a namespace', 'a.ts', 'export namespace A { export const b = 1; }', 'namespace A'],
     ['code in an index', 'index.ts', 'export const a = 1;', 'an index.ts only names its exports'],
     [
@@ -90,12 +90,12 @@ describe('exports', () => {
       "import { a } from './a.ts'; export { a };",
       'an index.ts only names its exports',
     ],
-  ])('%s is found', (_name, file, text, message) => {
+  ])('reports %s', (_name, file, text, message) => {
     const found = problems(exportsByName, { [`${src}/${file}`]: text });
     expect(found[0]).toContain(`${src}/${file}:1 `);
     expect(found[0]).toContain(message);
   });
-  test('named exports are fine, and whatever is not published', () => {
+  test('allows named exports, and anything in unpublished files', () => {
     expect(
       problems(exportsByName, { ...good, 'vitest.config.ts': 'export default {};', [`${src}/a.test.ts`]: 'enum A {}' }),
     ).toEqual([]);
@@ -117,7 +117,7 @@ describe('families', () => {
   const without = (path: string): string[] =>
     problems(families, Object.fromEntries(Object.entries(good).filter(([each]) => each !== path)));
 
-  test('that can be found and show something that runs are fine', () => expect(problems(families, good)).toEqual([]));
+  test('accepts a family with a README, an example and a catalogue row', () => expect(problems(families, good)).toEqual([]));
   test.each([
     [readme, `${readme}:0 quorate/patterns/toys/top has no README that explains its patterns and when to use them`],
     [
@@ -126,8 +126,8 @@ describe('families', () => {
     ],
     ['examples/toys/main.ts', 'examples/toys:0 is missing: an example of quorate/patterns/toys/top to run'],
     ['examples/README.md', 'examples/README.md:0 does not name examples/toys'],
-  ])('without %s are named', (path, problem) => expect(without(path)).toContain(problem));
-  test('are named where the catalogue promises what they do not export', () => {
+  ])('reports a missing %s', (path, problem) => expect(without(path)).toContain(problem));
+  test('reports catalogue names that are not exported', () => {
     const { 'docs/api/patterns/toys/top.md': _gone, ...rest } = good;
     expect(problems(families, rest)).toEqual(['docs/catalogue.md:3 quorate/patterns/toys/top exports no spin']);
     const misspelt = good['docs/catalogue.md'].replace('turn()', 'trun()');
@@ -137,8 +137,8 @@ describe('families', () => {
   });
   test.each([
     ['is not run', "```ts\nimport { spin } from 'quorate/patterns/toys/top';\n```\n"],
-    ['is of another family', "```ts run\nimport { assert } from 'quorate/patterns/base';\n```\n"],
-  ])('are named when their example %s', (_what, text) => {
+    ['imports another family', "```ts run\nimport { assert } from 'quorate/patterns/base';\n```\n"],
+  ])('reports a README whose example %s', (_what, text) => {
     expect(problems(families, { ...good, [readme]: text })).toEqual([
       `${readme}:0 has no example that is run: a block fenced as "ts run" that imports quorate/patterns/toys/top`,
     ]);
@@ -154,12 +154,12 @@ describe('leftovers', () => {
     ['test.fails("a", f);'],
     ['xit("a", f);'],
     ['const t = suite.skip;'],
-  ])('%s is found', (text) => {
+  ])('reports %s', (text) => {
     const [found] = problems(leftovers, { [`${src}/a.test.ts`]: `\n${text}` });
     expect(found).toContain(`${src}/a.test.ts:2 `);
     expect(found).toContain('is left in');
   });
-  test('conditions, other objects and text are fine', () => {
+  test('allows conditional skips, other objects and comments', () => {
     const text =
       'test.skipIf(!there)("a", f); describe.runIf(x)("b", f); stream.skip(3); test("c", f); // test.only("d", f)';
     expect(problems(leftovers, { [`${src}/a.test.ts`]: text, [`${src}/b.ts`]: 'test.only()' })).toEqual([]);
@@ -171,18 +171,18 @@ describe('links', () => {
   test.each([
     ['to no file', '[x](docs/c.md)', 'leads nowhere (there is no docs/c.md)'],
     ['to no heading', '[x](docs/b.md#nowhere)', 'docs/b.md has no heading #nowhere'],
-    ['to no heading of the same file', '[x](#nowhere)', 'has no heading #nowhere'],
+    ['to a missing heading in the same file', '[x](#nowhere)', 'has no heading #nowhere'],
     ['out of the repository', '[x](../elsewhere.md)', 'leaves the repository'],
-    ['from the root of something', '[x](/docs/b.md)', 'is absolute'],
+    ['with an absolute path', '[x](/docs/b.md)', 'is absolute'],
     ['of a picture', '![x](x.png)', 'leads nowhere'],
     ['by reference', '[x]: docs/c.md', 'leads nowhere'],
-  ])('a link %s is found', (_name, text, message) => {
+  ])('reports a link %s', (_name, text, message) => {
     const found = problems(links, { ...files, 'README.md': `# A\n\n${text}` });
     expect(found).toHaveLength(1);
     expect(found[0]).toContain('README.md:3 ');
     expect(found[0]).toContain(message);
   });
-  test('links that lead somewhere are fine, and what only looks like one', () => {
+  test('allows valid links, external links and link syntax in code', () => {
     const text =
       '# A b\n[x](docs/b.md#the-title), [x](docs/b.md#code-and-more), [x](docs/b.md#the-title-1), [x](#a-b), [x](docs/), [x](packages/x)\n' +
       '[x](https://example.org/nowhere) `[x](nowhere)`\n```ts\nf[0](nowhere)\n```\n[y]: ./docs/b.md\n';
@@ -204,13 +204,13 @@ describe('mutants', () => {
   };
   const file = 'tools/test/mutation/accepted/toy.json';
 
-  test('that are accepted are there', () => {
+  test('reports an accepted mutant that no longer exists', () => {
     expect(problems(mutants, { ...code, [file]: JSON.stringify([entry]) })).toEqual([]);
     expect(problems(mutants, { ...code, [file]: JSON.stringify([{ ...entry, function: 'g' }]) })).toEqual([
-      `${file}:0 toy.ts, g: ${entry.original} → ${entry.mutated}: there is no such mutant any more; remove it`,
+      `${file}:0 toy.ts, g: ${entry.original} → ${entry.mutated}: this mutant no longer exists; update or remove the entry`,
     ]);
   });
-  test('are accepted in families that are there', () => {
+  test('reports a file for an unknown family', () => {
     expect(problems(mutants, { [file]: '[]' })).toEqual([`${file}:0 there is no family of this name; remove it`]);
   });
 });
@@ -219,10 +219,10 @@ describe('names', () => {
   test.each([
     ['a folder', { [`${src}/utils/a.ts`]: '' }, '"utils" says nothing'],
     ['a file', { [`${src}/helpers.ts`]: '' }, '"helpers.ts" says nothing'],
-    ['a test of one', { 'tools/common.test.ts': '' }, 'says nothing'],
+    ['a test file', { 'tools/common.test.ts': '' }, 'says nothing'],
     ['a file in CamelCase', { [`${src}/HashRing.ts`]: '' }, 'kebab-case'],
-    ['an interface with an I', { [`${src}/a.ts`]: 'interface IRing {}' }, 'interface IRing: leave out the I'],
-  ])('%s is found', (_name, bad, message) =>
+    ['an interface with an I prefix', { [`${src}/a.ts`]: 'interface IRing {}' }, 'interface IRing: leave out the I'],
+  ])('reports %s', (_name, bad, message) =>
     shows(names, bad as unknown as Files, message, {
       [`${src}/hash-ring.prop.test.ts`]: 'interface Ring {} interface IPv4 {} interface Item {}',
       'docs/utils.md': '',
@@ -239,24 +239,24 @@ describe('packages', () => {
   };
   test.each([
     [
-      'a dependency of a package that has none',
+      'a dependency of a package that must have none',
       { 'packages/env/package.json': json({ lodash: '4' }) },
       'depends on lodash; patterns, env, ready, sim have no',
     ],
     [
-      'a neighbour outside of the table',
+      'a workspace dependency not permitted by the import table',
       { 'packages/env/package.json': json({ '@quorate/sim': '1.0.0' }) },
       'depends on @quorate/sim, which env may not import',
     ],
     [
-      'another version of a neighbour',
+      'a workspace dependency with a version range',
       { 'packages/env/package.json': json({ '@quorate/patterns': '^1.0.0' }) },
       'expected exactly 1.0.0',
     ],
     ['another version', { 'packages/env/package.json': json({}, '1.0.1') }, 'all packages have one version'],
-    ['a package nobody knows', { 'packages/fresh/package.json': json({}) }, 'not in the table'],
-  ])('%s is found', (_name, bad, message) => shows(packages, { ...good, ...bad }, message, good));
-  test('a package must be fit to be published alone', () => {
+    ['a package missing from the import table', { 'packages/fresh/package.json': json({}) }, 'not in the table'],
+  ])('reports %s', (_name, bad, message) => shows(packages, { ...good, ...bad }, message, good));
+  test('requires the metadata for publishing a package on its own', () => {
     const folder = 'packages/patterns/';
     const files = ['dist', '!**/*.test.ts', '!**/*.fixture.ts', '!**/testdata'];
     const whole = { version: '1.0.0', keywords: ['raft'], engines: { node: '>=20' }, files };
@@ -280,7 +280,7 @@ describe('packages', () => {
     for (const wrong of [{}, dependencies])
       expect(problems(packages, rootWith(wrong))).toEqual([expect.stringContaining('"dependencies" must match')]);
   });
-  test('a lock file that lacks platform packages is found, and can be completed', () => {
+  test('reports a lock file that lacks platform packages, and can complete it', () => {
     const optionalDependencies = {
       '@x/cli-linux-x64-musl': '1.2.0',
       '@x/cli-win32-arm64': '1.2.0',
@@ -305,8 +305,8 @@ describe('packages', () => {
   });
 });
 
-describe('places', () => {
-  // In pieces, so that this file passes the rule itself.
+describe('machine-paths', () => {
+  // Assembled from parts, so that this file passes the rule itself.
   const home = ['', 'home', 'jane', ''].join('/');
   const registry = ['registry', 'npmjs', 'org'].join('.');
   const good = {
@@ -318,7 +318,7 @@ describe('places', () => {
   };
   test.each([
     ['the checkout', { 'a.md': 'see\n/somewhere/checkout/README.md' }, 'a.md:2 contains a machine-specific path'],
-    ['what stands beside it', { 'a.json': '"/somewhere/else"' }, 'contains a machine-specific path (/somewhere/'],
+    ['a sibling of the checkout', { 'a.json': '"/somewhere/else"' }, 'contains a machine-specific path (/somewhere/'],
     ['a home', { 'a.sh': `cd ${home}x` }, `contains a machine-specific path (${home}`],
     ['a registry', { '.npmrc': `registry=https://${registry}/` }, 'names the package registry'],
     [
@@ -326,7 +326,7 @@ describe('places', () => {
       { 'package-lock.json': JSON.stringify({ packages: { a: { resolved: 'https://example.org/a.tgz' } } }) },
       'has download addresses (1, first of a)',
     ],
-  ])('%s is found', (_name, bad, message) => shows(machinePathsRule, bad as unknown as Files, message, good));
+  ])('reports %s', (_name, bad, message) => shows(machinePathsRule, bad as unknown as Files, message, good));
 });
 
 describe('sizes', () => {
@@ -335,23 +335,23 @@ describe('sizes', () => {
     'tools/check/file-length-exceptions.json': JSON.stringify({ [path]: reason }),
   });
   const reason = 'a table that is read as one';
-  test('a long file without a reason is found', () =>
+  test('reports a long file without an exception', () =>
     shows(sizes, { 'a.ts': lines(501) }, 'a.ts:0 501 lines, of at most 500', {
       'a.ts': lines(500),
       'b.md': lines(900),
     }));
-  test('a reason must be one', () =>
+  test('requires a meaningful reason for an exception', () =>
     shows(sizes, { 'a.ts': lines(501), ...exceptions('a.ts', 'because') }, '501 lines', {
       'a.ts': lines(501),
       ...exceptions('a.ts', reason),
     }));
-  test('a reason that is not needed is found', () =>
+  test('reports an unused exception', () =>
     shows(sizes, { 'a.ts': lines(5), ...exceptions('a.ts', reason) }, 'not too long any more', { 'a.ts': lines(5) }));
-  test('a big file is found', () =>
+  test('reports a file over 1 MiB', () =>
     shows(sizes, { 'a.bin': 'x'.repeat((1 << 20) + 1) }, '1048577 bytes', { 'a.bin': 'x'.repeat(1 << 20) }));
 });
 
 describe('syntax', () => {
-  test('a file that cannot be parsed is found', () =>
+  test('reports a file that cannot be parsed', () =>
     shows(syntax, { 'a.ts': 'const = 1;' }, 'a.ts:0 cannot be parsed', { 'a.ts': '' }));
 });

@@ -39,7 +39,7 @@ export interface Other {
     ]);
     expect(used).toEqual([]);
   });
-  test('lists types that are spoken of though nobody can import them, however far away', () => {
+  test('lists unexported types that exports reference, directly or indirectly', () => {
     const { exported, used } = surfaceOf({
       'dist/index.d.ts': "export { f } from './f.ts';",
       'dist/f.d.ts':
@@ -49,7 +49,7 @@ export interface Other {
     expect(exported).toEqual(['function f(x: X): g.G<H>;']);
     expect(used).toEqual(['interface Base {\n}', 'interface G<T> extends Base {\n  t: T;\n}', 'type H = number;']);
   });
-  test('lists a type once, where it can be imported', () => {
+  test('lists a type only under the subpath that exports it', () => {
     const files = new Map([
       ['@quorate/a/b', 'dist/b/index.d.ts'],
       ['@quorate/a/c', 'dist/c/index.d.ts'],
@@ -65,7 +65,7 @@ export interface Other {
       { specifier: '@quorate/a/c', exported: ['type C = B;'], used: [] },
     ]);
   });
-  test('shows a union the same, whatever comments stand in it', () => {
+  test('formats a union the same with and without comments', () => {
     const lines = [
       '{ readonly kind: "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" }',
       '{ readonly kind: "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb" }',
@@ -76,14 +76,14 @@ export interface Other {
     expect(shown(` ${lines.join(' | ')}`)).toEqual(expected);
     expect(shown(`\n/** A. */\n| ${lines.join('\n/** B. */\n| ').replaceAll('" }', '";\n}')}`)).toEqual(expected);
   });
-  test('cannot be read when it names what is not there', () => {
+  test('throws if a re-exported name does not exist', () => {
     expect(() => surfaceOf({ 'dist/index.d.ts': "export { a } from './a.ts';", 'dist/a.d.ts': '' })).toThrow(
       'dist/a.d.ts exports no a; run npm run build',
     );
   });
 });
 
-test('a difference lists the lines that one side lacks', () => {
+test('a diff lists the removed and added lines', () => {
   expect(differenceOf('a\nb\nb\nc\n', 'b\na\nd\n')).toEqual(['- b', '- c', '+ d']);
   expect(differenceOf('a\n', 'a\n')).toEqual([]);
 });
@@ -106,13 +106,13 @@ describe('the check', () => {
   write('packages/patterns/dist/time/index.d.ts', "export { tick } from './tick.ts';");
   write('packages/patterns/dist/time/tick.d.ts', 'export declare function tick(): void;');
 
-  test('fails when nothing is recorded, and writes nothing', () => {
+  test('fails without a snapshot, and writes nothing', () => {
     const { status, stdout } = run('--check');
     expect(status).toBe(1);
     expect(stdout).toContain('run npm run api');
     expect(existsSync(join(root, page))).toBe(false);
   });
-  test('passes on what was recorded', () => {
+  test('passes when the snapshot is current', () => {
     expect(run().stdout).toBe('1 subpaths, 1 pages written, 0 removed\n');
     expect(readFileSync(join(root, page), 'utf8')).toContain('```ts\nfunction tick(): void;\n```');
     expect(run('--check')).toMatchObject({ status: 0, stdout: '1 subpaths, 0 not as recorded\n' });
@@ -126,7 +126,7 @@ describe('the check', () => {
     + function tick(by: number): void;
 If the change is intended, run npm run api`);
   });
-  test('fails when a recorded subpath is gone, and recording removes its page', () => {
+  test('fails when a subpath was removed, and updating deletes its page', () => {
     rmSync(join(root, 'packages/patterns/src/time'), { recursive: true });
     expect(run('--check')).toMatchObject({ status: 1, stdout: expect.stringContaining(`${page}: this subpath`) });
     expect(run().stdout).toBe('0 subpaths, 0 pages written, 1 removed\n');

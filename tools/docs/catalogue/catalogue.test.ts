@@ -22,17 +22,17 @@ const page = (...cells: readonly string[]): string =>
 const usesWith = (more: Readonly<Record<string, string>>, text = page()): string[] =>
   rowsInUse(repoOf({ ...files, ...more }), text).map(({ usedBy }) => usedBy);
 
-test('a pattern is used by what imports it, and so is what it needs itself, but nothing else of the same file', () => {
+test('an import counts as a use of the export and its dependencies, but not of other exports in the file', () => {
   const link = linkTo('core', 'cluster/src/core/a.ts');
   expect(usesWith({ [`${core}/a.ts`]: useOf('Top') })).toEqual([link, link, '']);
 });
 
-test('where a part has a file that names a pattern, that one is shown', () =>
+test('a file that imports a pattern directly is preferred as the link', () =>
   expect(usesWith({ [`${core}/a.ts`]: useOf('Top'), [`${core}/b.ts`]: useOf('spin') })[1]).toBe(
     linkTo('core', 'cluster/src/core/b.ts'),
   ));
 
-test('tests, types, the lab, what is only passed on and names that a member has too are no use', () =>
+test('tests, type imports, the lab, re-exports and properties of the same name do not count as uses', () =>
   expect(
     usesWith({
       [`${core}/a.ts`]: "import type { Top } from '@quorate/patterns/toys';",
@@ -45,18 +45,18 @@ test('tests, types, the lab, what is only passed on and names that a member has 
     }),
   ).toEqual(['', '', linkTo('Redis port', 'gateways/src/redis/a.ts')]));
 
-test('a row that only says more of the one above is used with it', () => {
+test('a continuation row inherits the uses of the row above', () => {
   const more = '| a top | `Top` | [toys] |\n| … that hums | always | [toys] |';
   const link = linkTo('core', 'cluster/src/core/a.ts');
   expect(usesWith(aAndB, more)).toEqual([link, link]);
 });
 
-test('a link that is right stays, whatever else uses the pattern', () => {
+test('an existing valid link is kept when other files also use the pattern', () => {
   const chosen = linkTo('core', 'cluster/src/core/b.ts');
   expect(usesWith(aAndB, page(` ${chosen} |`))[0]).toBe(chosen);
 });
 
-test('a column that is out of date is found', () => {
+test('the catalogue rule reports outdated rows', () => {
   const link = linkTo('core', 'cluster/src/core/a.ts');
   const repo = { ...files, [`${core}/a.ts`]: useOf('rest') };
   const text = page(` ${link} |`, ' |', ' |');

@@ -18,7 +18,7 @@ export function rowsInUse(repo, text) {
   /** @type {readonly string[]} */
   let kernels = [];
   return rowsOf(text).map((row) => {
-    if (!row.isMore || row.exports.length > 0) kernels = row.exports.map((name) => `${row.family}/${name}`);
+    if (!row.isContinuation || row.exports.length > 0) kernels = row.exports.map((name) => `${row.family}/${name}`);
     const links = [...users(kernels)].map(([part, paths]) => {
       const all = paths.map((path) => `[${part}](${relative(dirname(CATALOGUE), path)})`);
       return all.find((link) => row.usedBy.includes(link)) ?? all[0];

@@ -3,25 +3,27 @@ import { childrenOf } from '../../check/walk.js';
 /** @import { Module, Node } from '../../check/types.ts' */
 
 /**
- * A name of another module: `imported` is what it is called there, `*` for all that it exports.
+ * A reference to another module's export. `imported` is the exported name, or `*` for all exports.
  *
- * @typedef {{ readonly specifier: string, readonly imported: string }} Foreign
+ * @typedef {{ readonly specifier: string, readonly imported: string }} ImportRef
  */
 
 /**
- * What a module needs while it runs, name by name. What exists only for the compiler is left out.
+ * The runtime dependencies of a module's declarations. Types are excluded.
  *
  * @typedef {object} Names
- * @property {ReadonlyMap<string, Foreign>} imports By their names here.
- * @property {ReadonlyMap<string, Foreign | string>} exports What each is: a name of this module, or of another.
- * @property {ReadonlyMap<string, ReadonlySet<string>>} needs The names that a declaration speaks of. Under `''` are those of the other statements.
+ * @property {ReadonlyMap<string, ImportRef>} imports Imports by local name.
+ * @property {ReadonlyMap<string, ImportRef | string>} exports Each export's local name, or its source if it is
+ * re-exported.
+ * @property {ReadonlyMap<string, ReadonlySet<string>>} needs The names that each declaration references. The key `''`
+ * holds those of top-level statements that declare nothing.
  */
 
 /** @param {Module} module @returns {Names} */
 export function namesOf({ program }) {
-  /** @type {Map<string, Foreign>} */
+  /** @type {Map<string, ImportRef>} */
   const imports = new Map();
-  /** @type {Map<string, Foreign | string>} */
+  /** @type {Map<string, ImportRef | string>} */
   const exports = new Map();
   /** @type {Map<string, Set<string>>} */
   const needs = new Map([['', new Set()]]);
@@ -44,7 +46,7 @@ export function namesOf({ program }) {
   return { imports, exports, needs };
 }
 
-/** @param {Map<string, Foreign>} imports @param {Node} statement */
+/** @param {Map<string, ImportRef>} imports @param {Node} statement */
 function addImports(imports, statement) {
   const specifier = statement['source'].value;
   for (const each of statement['specifiers']) {
@@ -59,7 +61,7 @@ function addImports(imports, statement) {
   }
 }
 
-/** @param {Map<string, Foreign | string>} exports @param {Node} statement */
+/** @param {Map<string, ImportRef | string>} exports @param {Node} statement */
 function addExports(exports, statement) {
   const specifier = statement['source']?.value;
   for (const each of statement['specifiers']) {
@@ -69,7 +71,7 @@ function addExports(exports, statement) {
   }
 }
 
-/** @param {Node} node An identifier, or the text that may stand in its place. @returns {string} */
+/** @param {Node} node An identifier or a string literal. @returns {string} */
 const nameOf = (node) => node['name'] ?? node['value'];
 
 /** @param {Node} node @returns {string[]} */
@@ -81,7 +83,7 @@ function declaredBy(node) {
 }
 
 /**
- * Every identifier below a node that may stand for a declaration; names of members, of fields and of types do not.
+ * Collects the identifiers under a node that may refer to a declaration, excluding property names and types.
  *
  * @param {Node} node
  * @param {Set<string>} [found]

@@ -1,16 +1,16 @@
 export const CATALOGUE = 'docs/catalogue.md';
 
 /**
- * A line of the catalogue: what one wants, what to take, from which family, and who uses it.
+ * A row of the catalogue: use case, pattern, family and users.
  *
  * @typedef {object} Row
  * @property {number} line
  * @property {string} family
  * @property {readonly string[]} exports
- * @property {readonly string[]} ready The ready-made functions.
- * @property {boolean} isMore It says more of the row above.
- * @property {string} head All but the last cell.
- * @property {string} usedBy Links to the files that show it.
+ * @property {readonly string[]} ready The functions of `quorate/ready` that the row names.
+ * @property {boolean} isContinuation Whether the row starts with `…` and continues the row above.
+ * @property {string} head The row's text without its last cell.
+ * @property {string} usedBy The last cell: links to files that use the pattern.
  */
 
 /** @param {string} text @returns {Row[]} */
@@ -25,7 +25,7 @@ export function rowsOf(text) {
       family,
       exports: names.filter((name) => !name.endsWith('()')),
       ready: names.filter((name) => name.endsWith('()')).map((name) => name.slice(0, -2)),
-      isMore: want.startsWith('…'),
+      isContinuation: want.startsWith('…'),
       head,
       usedBy: (usedBy ?? '').trim(),
     };

@@ -3,18 +3,19 @@ import { isPackageCode, PRODUCTION_FOLDERS } from '../../check/layout.js';
 import { namesOf } from './names.js';
 
 /** @import { Repo } from '../../check/types.ts' */
-/** @import { Foreign, Names } from './names.js' */
+/** @import { ImportRef, Names } from './names.js' */
 
 /**
- * Answers which files of each part of what runs use one of some exports of the patterns, each given as `family/name`. What a used kernel needs itself is used, too,
- * but where a part has files that name an export themselves, only those are given.
+ * Returns a function that finds the files using any of the given pattern exports (`family/name`), grouped by production
+ * component. It lists files that import an export directly. If a component has none, it lists those that use the export
+ * through another pattern.
  *
  * @param {Repo} repo
  * @returns {(names: readonly string[]) => Map<string, readonly string[]>}
  */
 export function usersOf(repo) {
   const patterns = new Patterns(repo);
-  const offered = patterns.offered();
+  const publicExports = patterns.publicExports();
   const parts = Object.entries(PRODUCTION_FOLDERS);
   const files = repo.paths.filter(isPackageCode).flatMap((path) => {
     const part = parts.find(([folder]) => path.startsWith(folder))?.[1];
@@ -24,10 +25,10 @@ export function usersOf(repo) {
       : [{ path, part, named: new Set(named), needed: patterns.neededFor(named) }];
   });
   return (names) => {
-    const places = names.flatMap((name) => offered.get(name) ?? []);
+    const declarations = names.flatMap((name) => publicExports.get(name) ?? []);
     const pathsOf = (/** @type {string} */ part, /** @type {'named' | 'needed'} */ how) =>
       files
-        .filter((file) => file.part === part && places.some((place) => file[how].has(place)))
+        .filter((file) => file.part === part && declarations.some((declaration) => file[how].has(declaration)))
         .map(({ path }) => path);
     const used = [...new Set(parts.map(([, part]) => part))].map((part) => {
       const direct = pathsOf(part, 'named');
@@ -37,7 +38,7 @@ export function usersOf(repo) {
   };
 }
 
-/** The declarations of the patterns, each as `path#name`, and what they need of each other. */
+/** The dependency graph of the declarations in the patterns package. Each is identified as `path#name`. */
 class Patterns {
   /** @type {Map<string, Names>} */
   #names = new Map();
@@ -48,49 +49,63 @@ class Patterns {
     this.#repo = repo;
   }
 
-  /** Where each export of a family is declared. @returns {Map<string, string>} */
-  offered() {
+  /** Maps each `family/name` export to its declaration. @returns {Map<string, string>} */
+  publicExports() {
     /** @type {Map<string, string>} */
-    const offered = new Map();
+    const publicExports = new Map();
     for (const path of this.#repo.paths) {
       const family = /^packages\/patterns\/src\/(.+)\/index\.ts$/.exec(path)?.[1];
       if (family === undefined) continue;
       for (const name of this.#namesIn(path).exports.keys())
-        for (const place of this.#declared(path, name)) offered.set(`${family}/${name}`, place);
+        for (const declaration of this.#declared(path, name)) publicExports.set(`${family}/${name}`, declaration);
     }
-    return offered;
+    return publicExports;
   }
 
-  /** The declarations that a file imports. What it only passes on, it does not use. @param {string} path @returns {string[]} */
+  /**
+   * Returns the pattern declarations that a file imports. Re-exports do not count.
+   *
+   * @param {string} path
+   * @returns {string[]}
+   */
   namedBy(path) {
     return [...this.#namesIn(path).imports.values()]
       .flatMap((what) => this.#follow(path, what))
-      .filter((place) => place.startsWith(PATTERNS));
+      .filter((declaration) => declaration.startsWith(PATTERNS));
   }
 
-  /** These declarations, and all that they need. @param {readonly string[]} places @returns {Set<string>} */
-  neededFor(places) {
+  /**
+   * Returns the given declarations and their transitive dependencies.
+   *
+   * @param {readonly string[]} declarations
+   * @returns {Set<string>}
+   */
+  neededFor(declarations) {
     /** @type {Set<string>} */
     const needed = new Set();
-    const open = [...places];
-    for (let place = open.pop(); place !== undefined; place = open.pop()) {
-      if (needed.has(place)) continue;
-      needed.add(place);
-      open.push(...this.#next(place));
+    const open = [...declarations];
+    for (let declaration = open.pop(); declaration !== undefined; declaration = open.pop()) {
+      if (needed.has(declaration)) continue;
+      needed.add(declaration);
+      open.push(...this.#next(declaration));
     }
     return needed;
   }
 
-  /** What one declaration needs, and its module before that can run. @param {string} place */
-  #next(place) {
-    const [path, name] = /** @type {[string, string]} */ (place.split('#'));
+  /**
+   * Returns the direct dependencies of a declaration and of its module's top-level statements.
+   *
+   * @param {string} declaration
+   */
+  #next(declaration) {
+    const [path, name] = /** @type {[string, string]} */ (declaration.split('#'));
     const { imports, needs } = this.#namesIn(path);
     return [...(needs.get(name) ?? []), ...(needs.get('') ?? [])].flatMap((each) =>
       imports.has(each) || needs.has(each) ? this.#follow(path, imports.get(each) ?? each) : [],
     );
   }
 
-  /** @param {string} path @param {Foreign | string} what @returns {string[]} */
+  /** @param {string} path @param {ImportRef | string} what @returns {string[]} */
   #follow(path, what) {
     if (typeof what === 'string') return [`${path}#${what}`];
     const family = /^@quorate\/patterns\/(.+)$/.exec(what.specifier)?.[1];

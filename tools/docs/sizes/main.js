@@ -1,13 +1,13 @@
 /**
- * `npm run sizes` measures what each import of `@quorate/patterns` and `@quorate/ready` adds to a page, and writes docs/tables/sizes.md; with `--check` it writes
- * nothing, and ends with status 1 when the table does not hold any more.
+ * `npm run sizes` measures the browser bundle size of each export of `@quorate/patterns` and `@quorate/ready`, and
+ * writes docs/tables/sizes.md. With `--check` it writes nothing, and exits with status 1 if the table is out of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { openRepo } from '../../check/repo.js';
 import { measure } from './measure.js';
-import { tableOf, wrongWith } from './table.js';
+import { tableOf, problemsWith } from './table.js';
 
 const { values } = parseArgs({ options: { check: { type: 'boolean' } } });
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -22,16 +22,16 @@ for (const specifier of specifiers) measured.push(await measure(specifier));
 const count = measured.reduce((sum, each) => sum + each.exports.size, 0);
 
 if (values.check) {
-  const wrong = wrongWith(readFileSync(file, 'utf8'), measured);
-  for (const message of wrong) process.stdout.write(`${message}\n`);
-  if (wrong.length > 0)
+  const problems = problemsWith(readFileSync(file, 'utf8'), measured);
+  for (const message of problems) process.stdout.write(`${message}\n`);
+  if (problems.length > 0)
     process.stdout.write(
-      'If an import drags in what it does not need, mend that; if it is meant, run npm run sizes.\n',
+      'If an export pulls in code that it does not need, fix that. If the change is intended, run npm run sizes.\n',
     );
   process.stdout.write(
-    `${count} exports of ${measured.length} subpaths, ${wrong.length} not as in docs/tables/sizes.md\n`,
+    `${count} exports of ${measured.length} subpaths, ${problems.length} differ from docs/tables/sizes.md\n`,
   );
-  process.exitCode = wrong.length === 0 ? 0 : 1;
+  process.exitCode = problems.length === 0 ? 0 : 1;
 } else {
   writeFileSync(file, tableOf(measured));
   process.stdout.write(`${count} exports of ${measured.length} subpaths measured\n`);

@@ -2,10 +2,12 @@ import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { bundle } from '../../build/browser-bundle.js';
 
 /** @typedef {{ readonly minified: number, readonly gzip: number, readonly brotli: number }} Size In bytes. */
-/** @typedef {{ readonly specifier: string, readonly whole: Size, readonly exports: ReadonlyMap<string, Size> }} Measured */
+/**
+ * @typedef {{ readonly specifier: string, readonly whole: Size, readonly exports: ReadonlyMap<string, Size> }} Measured
+ */
 
 /**
- * What importing a subpath adds to a page: the whole of it, and each of its exports alone.
+ * Measures the bundle size of a whole subpath, and of each of its exports alone.
  *
  * @param {string} specifier
  * @returns {Promise<Measured>}

@@ -1,21 +1,19 @@
 /** @import { Measured, Size } from './measure.js' */
 
-/** Exports below this have no line of their own; all of them are bound by it. */
+/** Smaller exports are not listed. An unlisted export fails the check if it grows beyond this size. */
 const LISTED_BYTES_MIN = 1000;
-/** How far above its line an export may grow: a tenth, for a small one a little more. */
+/** Returns the largest accepted size: the recorded size plus 10% or 150 bytes, whichever is more. */
 const allowed = (/** @type {number} */ recorded) => Math.floor(Math.max(recorded * 1.1, recorded + 150));
 
-const HEAD = `# What an import adds
+const HEAD = `# Bundle sizes
 
-Bytes that a page loads more when it imports one thing from \`@quorate/patterns\` or \`@quorate/ready\` and nothing else: bundled for browsers, minified, and compressed as a
-server would. What several imports share counts once, so a whole subpath is less than the sum of its lines. Exports of less than
-${(LISTED_BYTES_MIN / 1000).toFixed(0)} kB are not listed.
+These tables show how many bytes one import from \`@quorate/patterns\` or \`@quorate/ready\` adds to a browser bundle, minified and compressed. Exports share code, so a whole subpath is smaller than the sum of its rows. Exports under ${(LISTED_BYTES_MIN / 1000).toFixed(0)} kB are not listed.
 
-Made by \`npm run sizes\`. \`npm run sizes -- --check\` fails when something is more than a tenth above its line, has no line, or is gone.
+\`npm run sizes\` generates this page. \`npm run sizes -- --check\` fails if an export has grown by more than 10% (and more than 150 bytes), is missing from the table, or no longer exists.
 `;
 
 /**
- * The table as it is kept.
+ * Formats the contents of docs/tables/sizes.md.
  *
  * @param {readonly Measured[]} measured
  * @returns {string}
@@ -42,13 +40,13 @@ export function tableOf(measured) {
 
 /** @param {string} name @param {Size} size */
 const line = (name, { minified, gzip, brotli }) =>
-  `| ${name === '*' ? 'all of it' : `\`${name}\``} | ${[minified, gzip, brotli].map(grouped).join(' | ')} |`;
+  `| ${name === '*' ? 'all exports' : `\`${name}\``} | ${[minified, gzip, brotli].map(grouped).join(' | ')} |`;
 
 /** @param {number} count */
 const grouped = (count) => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 
 /**
- * The minified sizes that a table names, by subpath and export.
+ * Parses the minified sizes from the table, by subpath and export.
  *
  * @param {string} table
  * @returns {Map<string, Map<string, number>>}
@@ -60,7 +58,7 @@ export function readTable(table) {
   let lines = new Map();
   for (const text of table.split('\n')) {
     const heading = /^## (\S+)$/.exec(text);
-    const row = /^\| (?:all of it|`(.+?)`) \| ([\d,]+) \|/.exec(text);
+    const row = /^\| (?:all exports|`(.+?)`) \| ([\d,]+) \|/.exec(text);
     if (heading !== null) {
       lines = new Map();
       recorded.set(/** @type {string} */ (heading[1]), lines);
@@ -71,22 +69,22 @@ export function readTable(table) {
 }
 
 /**
- * What is wrong with a table, one sentence each.
+ * Compares the table with new measurements and returns a message for each problem.
  *
  * @param {string} table
  * @param {readonly Measured[]} measured
  * @returns {string[]}
  */
-export function wrongWith(table, measured) {
+export function problemsWith(table, measured) {
   const recorded = readTable(table);
-  const wrong = measured.flatMap((each) => {
+  const problems = measured.flatMap((each) => {
     const lines = recorded.get(each.specifier);
     if (lines === undefined) return [`${each.specifier} is not in the table`];
-    return wrongLines(each, lines);
+    return problemsOfSubpath(each, lines);
   });
   const known = new Set(measured.map(({ specifier }) => specifier));
   const gone = [...recorded.keys()].filter((specifier) => !known.has(specifier));
-  return [...wrong, ...gone.map((specifier) => `${specifier} is in the table, but cannot be imported`)];
+  return [...problems, ...gone.map((specifier) => `${specifier} is in the table, but cannot be imported`)];
 }
 
 /**
@@ -94,9 +92,9 @@ export function wrongWith(table, measured) {
  * @param {ReadonlyMap<string, number>} lines
  * @returns {string[]}
  */
-function wrongLines({ specifier, exports: all }, lines) {
+function problemsOfSubpath({ specifier, exports: all }, lines) {
   const gone = [...lines.keys()].filter((name) => name !== '*' && !all.has(name));
-  const wrong = [...all].flatMap(([name, { minified }]) => {
+  const problems = [...all].flatMap(([name, { minified }]) => {
     const recorded = lines.get(name);
     const most = recorded === undefined ? LISTED_BYTES_MIN : allowed(recorded);
     if (minified <= most) return [];
@@ -106,5 +104,5 @@ function wrongLines({ specifier, exports: all }, lines) {
         : `where the table has ${recorded}, and at most ${most} are allowed`;
     return [`${name} of ${specifier} adds ${minified} bytes, ${was}`];
   });
-  return [...wrong, ...gone.map((name) => `${name} is in the table, but ${specifier} does not export it`)];
+  return [...problems, ...gone.map((name) => `${name} is in the table, but ${specifier} does not export it`)];
 }

@@ -1,5 +1,5 @@
 /**
- * A module as it was built, from `packages/` on: decoders are seldom part of what a package shows.
+ * Imports a compiled module by its path under `packages/`, because most decoders are not public exports.
  *
  * @param {string} path
  * @returns {Promise<any>}

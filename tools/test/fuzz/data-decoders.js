@@ -1,4 +1,4 @@
-/** What processes that share data say to each other, and Redis's clients to them. */
+/** Fuzz targets for the membership and store protocols, and for the Redis gateway. */
 import { built, text } from './built.js';
 
 /** @import { Decoder } from './decoders.js' */
@@ -36,18 +36,18 @@ function commands(input) {
 
 /** @type {Readonly<Record<string, Decoder>>} */
 export const DATA = {
-  'datagrams of members': {
+  'membership datagrams': {
     errors: ['BytesError'],
     samples: packetsOf(other, message, context),
     decode: (input) => readPacket(input, context),
   },
-  'changes of data': {
+  'store changes': {
     errors: ['BytesError'],
     samples: [encoded((writer) => codec.writeChanges(changes, writer))],
     decode: (input) => codec.readChanges(new ByteReader(input)),
     encode: (value) => encoded((writer) => codec.writeChanges(value, writer)),
   },
-  'records with epochs': {
+  'epoch records': {
     errors: ['BytesError'],
     samples: [
       encoded((writer) => epochs.writeEpochRecords(writer, [{ name: '3/7', epoch: 2, value: text('owners') }])),
@@ -55,7 +55,7 @@ export const DATA = {
     decode: (input) => epochs.readEpochRecords(new ByteReader(input)),
     encode: (value) => encoded((writer) => epochs.writeEpochRecords(writer, value)),
   },
-  'messages of broadcast trees': {
+  'broadcast messages': {
     errors: [],
     samples: [
       { kind: 'hello', run: 300, number: 2 },
@@ -63,34 +63,34 @@ export const DATA = {
     ].map((said) => Buffer.concat(piecesOf(said))),
     decode: saidIn,
   },
-  'keys of partitions': {
+  'partition keys': {
     errors: ['BytesError'],
     samples: [encoded((writer) => writeTarget(target, writer))],
     decode: (input) => readTarget(target.place, new ByteReader(input)),
     encode: (value) => encoded((writer) => writeTarget(value, writer)),
   },
-  'buckets of data': {
+  'anti-entropy buckets': {
     errors: ['BytesError'],
     samples: [encoded((writer) => codec.writeBuckets([1, 2], listed, writer))],
     decode: (input) => codec.readBuckets(new ByteReader(input)),
   },
-  'differences of data': {
+  'anti-entropy differences': {
     errors: ['BytesError'],
     samples: [codec.difference({ changes, wanted: [{ namespace: 'n', key: 'k' }], answered: 2 })],
     decode: codec.readDifference,
     encode: codec.difference,
   },
-  'how much a process has': {
+  'store sizes': {
     errors: ['BytesError'],
     samples: [codec.stockAnswer({ keys: 300, bytes: 70_000, isWhole: true })],
     decode: codec.readStock,
   },
-  "Redis's commands": {
+  'Redis commands': {
     errors: ['ProtocolError'],
     samples: ['*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2\r\n\r\n\r\n', 'GET "a b"\r\n*1\r\n$4\r\nPING\r\n'],
     decode: commands,
   },
-  "Redis's scripts": {
+  'Redis scripts': {
     errors: ['Refusal'],
     samples: ["local n = redis.call('get', KEYS[1]) or 0\nif n + 1 > 2 then return {1, 'a'} end -- end\nreturn #ARGV"],
     decode: (input) => parseScript(input.toString()),

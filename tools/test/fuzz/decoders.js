@@ -1,4 +1,4 @@
-/** Every decoder whose input may come from somebody else: over a network, in a file, in a link. A new one is a line in the list of its area. */
+/** All decoders of untrusted input from a network, a file or a URL. Add a new decoder to the list for its area. */
 import { DATA } from './data-decoders.js';
 import { ETCD } from './etcd-decoders.js';
 import { NATIVE } from './native-decoders.js';
@@ -6,10 +6,10 @@ import { TEXTS } from './text-decoders.js';
 
 /**
  * @typedef {object} Decoder
- * @property {readonly string[]} errors the names of the errors by which it may refuse
- * @property {readonly (Uint8Array | string)[]} samples valid input
+ * @property {readonly string[]} errors The names of the errors that it may throw for invalid input.
+ * @property {readonly (Uint8Array | string)[]} samples Valid inputs, which the fuzzer mutates.
  * @property {(input: Buffer) => any} decode
- * @property {((value: any) => Uint8Array | string)=} encode where a value has an encoding
+ * @property {((value: any) => Uint8Array | string)=} encode If set, decoded values must survive a round trip.
  */
 
 /** @type {Readonly<Record<string, Decoder>>} */

@@ -1,4 +1,4 @@
-/** What etcd's clients send to its ports, and etcd's own files. */
+/** Fuzz targets for the etcd gateway's protocols and for etcd's database files. */
 import { createServer } from 'node:http';
 import { Duplex } from 'node:stream';
 import { built, text } from './built.js';
@@ -40,7 +40,13 @@ function written(type, message) {
   return frame(type, message).subarray(5);
 }
 
-/** One of the type with something in every field, as deep as it goes. @param {any} type @param {number=} depth @returns {any} */
+/**
+ * Creates a message with every field set, nested up to `depth` levels.
+ *
+ * @param {any} type
+ * @param {number=} depth
+ * @returns {any}
+ */
 function full(type, depth = 3) {
   const message = type.create();
   for (const field of type.fields) {
@@ -64,7 +70,7 @@ function full(type, depth = 3) {
   return message;
 }
 
-/** All messages by one decoder: the first byte chooses. */
+/** One fuzz target covers all protobuf types. The first byte of the input selects the type. */
 const MESSAGES = types.map((type, i) => Buffer.concat([Buffer.of(i), written(type, full(type))]));
 const typeAt = (/** @type {Buffer} */ input) => types[(input[0] ?? 0) % types.length];
 
@@ -102,7 +108,7 @@ function http2Frame(type, flags, id, payload) {
   return Buffer.concat([head, payload]);
 }
 
-/** What is said at this level was not foreseen. */
+/** A logger that throws on `error`, because the gateway logs only unexpected failures at that level. */
 const LOG = {
   error(/** @type {string} */ message, /** @type {any} */ fields) {
     throw new Error(`${message} ${JSON.stringify(fields)}`);
@@ -124,7 +130,7 @@ const options = {
   translateError: (/** @type {any} */ error, /** @type {any} */ context) => toGrpcError(error, context, LOG),
 };
 
-/** Takes everything, and sends what it is told. */
+/** An in-memory socket that discards writes. The caller pushes its incoming data. */
 class Peer extends Duplex {
   /** @override */
   _read() {}
@@ -136,7 +142,11 @@ class Peer extends Duplex {
   setNoDelay() {}
 }
 
-/** A whole connection: whatever comes, it ends in order or for a fault of the protocol. @param {Buffer} input */
+/**
+ * Feeds the input to a gRPC server connection, which may fail only with a protocol error.
+ *
+ * @param {Buffer} input
+ */
 async function connection(input) {
   /** @type {Error | undefined} */
   let reason;
@@ -158,7 +168,11 @@ const server = createServer((request, response) => {
   else response.end();
 });
 
-/** A whole connection, too: nothing that a request holds may be thrown by anybody. @param {Buffer} input */
+/**
+ * Feeds the input to an HTTP/1 connection. No request may cause an uncaught exception.
+ *
+ * @param {Buffer} input
+ */
 async function http1(input) {
   const peer = new Peer();
   server.emit('connection', peer);
@@ -212,7 +226,7 @@ async function fromDatabase(input) {
   const source = {
     sizeBytes: input.length,
     read(/** @type {number} */ at, /** @type {number} */ length) {
-      if (at < 0 || at + length > input.length) throw new Error(`${length} bytes at ${at} are not there`);
+      if (at < 0 || at + length > input.length) throw new Error(`a read of ${length} bytes at offset ${at} is out of bounds`);
       return input.subarray(at, at + length);
     },
   };
@@ -242,7 +256,7 @@ export const ETCD = {
     decode: (input) => ({ at: (input[0] ?? 0) % types.length, message: typeAt(input).decode(input.subarray(1)) }),
     encode: ({ at, message }) => Buffer.concat([Buffer.of(at), written(types[at], message)]),
   },
-  'JSON of the gateway': {
+  'JSON gateway bodies': {
     errors: ['SyntaxError', 'ProtobufError'],
     samples: [JSON_BODY, '{"compare":[]}{}'],
     decode: jsonBody,
@@ -265,7 +279,7 @@ export const ETCD = {
     decode: (input) => decodeHuffman(input, 0, input.length),
   },
   'gRPC frames': { errors: [], samples: [frame(RangeRequest, full(RangeRequest))], decode: assembled },
-  'gRPC messages in headers': {
+  'grpc-message headers': {
     errors: [],
     samples: ['a%20b%E2%82%AC'],
     decode: (input) => decodeMessage(input.toString('latin1')),
@@ -296,5 +310,5 @@ export const ETCD = {
     ],
     decode: http1,
   },
-  "etcd's databases": { errors: ['BoltError'], samples: [database()], decode: fromDatabase },
+  'etcd databases': { errors: ['BoltError'], samples: [database()], decode: fromDatabase },
 };

@@ -1,21 +1,22 @@
 import { Worker } from 'node:worker_threads';
 
-/** Room for the modules and for what one input may lead to. */
+/** The worker's heap limit. It must hold the loaded modules and the allocations for one input. */
 const HEAP_MIB_MAX = 96;
-/** One input that takes so long has no end: the machine may have much else to do. */
+/** An input that takes this long is treated as a hang. The limit is generous because the machine may be busy. */
 const INPUT_MS_MAX = 60_000;
 
 /**
  * @typedef {object} Outcome
  * @property {string} name
  * @property {number} inputs
- * @property {number} values how many were understood
- * @property {number} refusals and how many were refused, as they should be
+ * @property {number} values The number of inputs decoded successfully.
+ * @property {number} rejections The number of inputs rejected with an error.
  * @property {{ nth: number, what: string, input?: string, text?: string } | undefined} failure
  */
 
 /**
- * Gives the decoder of that name inputs for so long, in a thread whose memory is bounded. `from` and `count` choose some of the seed's inputs.
+ * Fuzzes the named decoder for `ms` milliseconds of CPU time, in a worker thread with a memory limit. `from` and
+ * `count` select a range of the seed's inputs.
  *
  * @param {string} name
  * @param {{ seed?: number, ms?: number, from?: number, count?: number }} options
@@ -24,7 +25,7 @@ const INPUT_MS_MAX = 60_000;
 export function fuzz(name, { seed = 1, ms = 1000, from = 0, count = Number.POSITIVE_INFINITY }) {
   const progress = new Int32Array(new SharedArrayBuffer(4)).fill(-1);
   const worker = new Worker(new URL('./worker.js', import.meta.url), {
-    // Whoever starts it may have conditions by which packages are read from their sources.
+    // Do not inherit `--conditions` flags, which would resolve packages to their TypeScript sources.
     execArgv: [],
     workerData: { name, seed, from, count, ms, progress },
     resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB_MAX, maxYoungGenerationSizeMb: 16 },
@@ -37,15 +38,15 @@ export function fuzz(name, { seed = 1, ms = 1000, from = 0, count = Number.POSIT
     };
     const failed = (/** @type {string} */ what) => {
       const nth = progress[0] ?? -1;
-      end({ name, inputs: nth, values: 0, refusals: 0, failure: { nth, what } });
+      end({ name, inputs: nth, values: 0, rejections: 0, failure: { nth, what } });
     };
     let last = -3;
     const watchdog = setInterval(() => {
-      if (progress[0] === last) failed(`input ${last} has kept it busy for ${INPUT_MS_MAX / 1000} s`);
+      if (progress[0] === last) failed(`input ${last} did not finish within ${INPUT_MS_MAX / 1000} s`);
       last = progress[0] ?? -3;
     }, INPUT_MS_MAX);
     worker.once('message', end);
-    // Too much memory is one of them.
+    // Worker errors include running out of memory.
     worker.once('error', (error) => failed(String(error.stack ?? error)));
   });
 }

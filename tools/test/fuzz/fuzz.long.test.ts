@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { fuzz } from './fuzz.js';
 
-/** For longer: `npm run fuzz`. */
+/** CPU time per decoder. Use `npm run fuzz` for longer runs. */
 const MS = Number(process.env['QUORATE_FUZZ_MS'] ?? 200);
 
 const run = (script: string, ...typed: string[]): string =>
@@ -11,12 +11,12 @@ const run = (script: string, ...typed: string[]): string =>
 
 const names = run('./main.js', '--list').trim().split('\n');
 
-test.each(names)('whatever they are given, %s are understood or refused', async (name) => {
+test.each(names)('%s: every input is decoded or rejected with an expected error', async (name) => {
   const { values, failure } = await fuzz(name, { ms: MS });
-  expect(failure, `again: npm run fuzz -- --input ${failure?.nth} '${name}'`).toBeUndefined();
+  expect(failure, `to reproduce: npm run fuzz -- --input ${failure?.nth} '${name}'`).toBeUndefined();
   expect(values).toBeGreaterThan(0);
 });
 
-test('every decoder of the packages is in the list', () => {
-  expect(JSON.parse(run('./unheard.js'))).toEqual([]);
+test('every decoder in the packages has a fuzz target', () => {
+  expect(JSON.parse(run('./uncovered-decoders.js'))).toEqual([]);
 });

@@ -1,17 +1,17 @@
-/** `npm run fuzz -- --help`. The exit status is 1 when a decoder has done what none may do. */
+/** Entry point of `npm run fuzz`. Exits with status 1 if a decoder fails. */
 import { parseArgs } from 'node:util';
 import { DECODERS } from './decoders.js';
 import { fuzz } from './fuzz.js';
 
 const HELP = `npm run fuzz -- [options] [DECODER…]
 
-Gives every decoder that is open to a network what is nearly valid, and what is not at all: each answers with a value that encodes back to the same, or
-with an error of its kind, within bounded memory and time.
+Feeds mutated and random input to the decoders of untrusted data. Within memory and time limits, each must
+return a value that survives a round trip, or throw one of its expected errors.
 
-  --seconds N    so long each, as the processor counts (60)
-  --seed N       other inputs (1)
-  --input N      this one input of the seed alone
-  --list         the names of the decoders`;
+  --seconds N    CPU seconds per decoder (default: 60)
+  --seed N       seed for the inputs (default: 1)
+  --input N      run only this input of the seed, to reproduce a failure
+  --list         list the decoders`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -24,9 +24,9 @@ const { values, positionals } = parseArgs({
   },
 });
 const names = Object.keys(DECODERS);
-const say = (/** @type {string} */ text) => void process.stdout.write(`${text}\n`);
-if (values.help) say(HELP);
-else if (values.list) for (const name of names) say(name);
+const print = (/** @type {string} */ text) => void process.stdout.write(`${text}\n`);
+if (values.help) print(HELP);
+else if (values.list) for (const name of names) print(name);
 else await run(positionals.length === 0 ? names : positionals);
 
 /** @param {readonly string[]} chosen */
@@ -35,14 +35,14 @@ async function run(chosen) {
   const one = values.input === undefined ? {} : { from: Number(values.input), count: 1 };
   let failures = 0;
   for (const name of chosen) {
-    if (!names.includes(name)) throw new RangeError(`there is no decoder ${name}: see --list`);
-    const { inputs, values: understood, refusals, failure } = await fuzz(name, { seed, ms, ...one });
-    say(`${name}: ${inputs} inputs, ${understood} understood, ${refusals} refused`);
+    if (!names.includes(name)) throw new RangeError(`unknown decoder ${name}; run with --list to see the names`);
+    const { inputs, values: decoded, rejections, failure } = await fuzz(name, { seed, ms, ...one });
+    print(`${name}: ${inputs} inputs, ${decoded} decoded, ${rejections} rejected`);
     if (failure === undefined) continue;
     failures += 1;
-    say(`  FAILED at input ${failure.nth}: ${failure.what}\n  ${failure.input ?? ''}`);
-    say(`  again: npm run fuzz -- --seed ${seed} --input ${failure.nth} '${name}'`);
+    print(`  FAILED at input ${failure.nth}: ${failure.what}\n  ${failure.input ?? ''}`);
+    print(`  to reproduce: npm run fuzz -- --seed ${seed} --input ${failure.nth} '${name}'`);
   }
-  say(`${chosen.length} decoders, ${failures} failures`);
+  print(`${chosen.length} decoders, ${failures} failures`);
   process.exitCode = failures > 0 ? 1 : 0;
 }

@@ -1,10 +1,10 @@
-/** Bytes that are nearly what a decoder expects, all from one seed. */
+/** Generates fuzz inputs deterministically from a seed, mostly by mutating valid samples. */
 
-/** Lengths and counts that decoders believe too readily. */
+/** Boundary values for length and count fields. */
 const EDGES = [0, 1, 0x7f, 0x80, 0xff, 0x7fff, 0xffff, 0x7fffffff, 0x80000000, 0xffffffff];
 
 /**
- * The input of that number: a piece of chance, or one of the samples with a few changes.
+ * Returns the nth input of a seed: either random bytes, or a sample with one to four mutations.
  *
  * @param {number} seed
  * @param {number} nth

@@ -1,4 +1,4 @@
-/** What nodes and native clients send each other. */
+/** Fuzz targets for the native protocol between nodes and clients. */
 import { built, text } from './built.js';
 
 /** @import { Decoder } from './decoders.js' */
@@ -46,7 +46,7 @@ const member = { id: 1, name: 'n1', peerAddress: 'n1:1', clientUrls: ['http://n1
 const alarm = { kind: 'alarm', action: 'activate', memberId: 1, alarm: 'no-space' };
 
 /**
- * A body of the protocol, which is read and written by a pair of functions.
+ * Creates a fuzz target from a reader, a writer and sample values.
  *
  * @param {(reader: any) => any} read
  * @param {(writer: any, value: any) => void} write
@@ -87,7 +87,7 @@ function frames(input) {
   const decoder = new wire.FrameDecoder((/** @type {number} */ kind, /** @type {Uint8Array} */ payload) =>
     seen.push([kind, payload.slice()]),
   );
-  // In two pieces, the first of which may end anywhere.
+  // Push the input in two chunks, to exercise frames that span a chunk boundary.
   const middle = input.length >> 1;
   decoder.push(input.subarray(0, middle));
   if (middle > wire.PREFACE.length) decoder.established();
@@ -191,7 +191,7 @@ export const NATIVE = {
     [1, text('abc')],
     [200, text('')],
   ]),
-  // Whoever speaks another version is answered with a refusal.
+  // No round trip here: a hello of an unsupported version decodes, so that the node can reject it.
   hello: {
     errors: ['WireError'],
     samples: [
@@ -247,7 +247,7 @@ export const NATIVE = {
     ),
     decode: commands.decodeCommand,
   },
-  answers: {
+  responses: {
     errors: ['CoreError'],
     samples: [
       { kind: 'range', revision: 300, kvs: [kv], more: true, count: 2 },
@@ -279,7 +279,7 @@ export const NATIVE = {
     keys: [text('k')],
   }),
   members: body(statuses.readMemberStatus, statuses.writeMemberStatus, member),
-  'lists of members': {
+  'member lists': {
     errors: ['BytesError'],
     samples: [
       encoded((writer) => {
@@ -299,13 +299,13 @@ export const NATIVE = {
     samples: [encoded((writer) => writer.text('{"raft":{}}'))],
     decode: (input) => statuses.decodeStatus(new ByteReader(input)),
   },
-  'changes of users': body(
+  'user changes': body(
     users.readUserChange,
     users.writeUserChange,
     { action: 'permit', user: '', role: 'r', permission },
     { action: 'add-user', user: 'u', password: 'p' },
   ),
-  'shown users': body(users.readAuthInfo, users.writeAuthInfo, {
+  'auth info': body(users.readAuthInfo, users.writeAuthInfo, {
     enabled: true,
     authRevision: 3,
     revision: 2,

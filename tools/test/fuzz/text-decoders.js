@@ -1,4 +1,4 @@
-/** What people write, or take from somewhere: histories, faults, links, addresses. */
+/** Fuzz targets for text formats: histories, fault schedules, lab links and addresses. */
 import { readFileSync } from 'node:fs';
 import { built, text } from './built.js';
 
@@ -38,7 +38,7 @@ export const TEXTS = {
     samples: [sample('register-ok.txt')],
     decode: (input) => readHistory(input.toString(), registerVocabulary),
   },
-  'histories of keys': {
+  'key-value histories': {
     errors: ['HistoryFormatError'],
     samples: [sample('kv-ok.edn')],
     decode: (input) => readHistory(input.toString(), kvVocabulary),
@@ -62,7 +62,7 @@ export const TEXTS = {
     decode: (input) => readScenario(JSON.parse(input.toString())),
     encode: formatScenario,
   },
-  'links to runs': {
+  'lab links': {
     errors: ['RangeError'],
     samples: [
       formatLink({ ...DEFAULT_LINK, without: [1, 2], interventions: [{ atMs: 1200, kind: 'kill', node: 'n1' }] }),
@@ -70,19 +70,19 @@ export const TEXTS = {
     decode: (input) => readLink(input.toString()),
     encode: formatLink,
   },
-  'links to runs of shared data': {
+  'data lab links': {
     errors: ['RangeError'],
     samples: [formatDataLink({ ...DEFAULT_DATA_LINK, atMs: 6000 })],
     decode: (input) => readDataLink(input.toString()),
     encode: formatDataLink,
   },
-  'settings of quorums': {
+  'quorum settings': {
     errors: ['RangeError'],
     samples: ['3/2/2', '3/1/1/sloppy'],
     decode: (input) => parseQuorumSetting(input.toString()),
     encode: formatQuorumSetting,
   },
-  'links to keys': {
+  'dashboard links': {
     errors: [],
     samples: [formatPlace({ view: 'keys', under: 'a/', from: 'a/b', open: 'a/c%', revision: 3 })],
     decode: (input) => readPlace(input.toString()),
@@ -94,7 +94,7 @@ export const TEXTS = {
     decode: (input) => addresses.parseAddress(input.toString()),
     encode: addresses.formatAddress,
   },
-  'files of members': {
+  'members files': {
     errors: [],
     samples: [text('[{"id":1,"name":"n1","peerAddress":"n1:1","clientUrls":[]}]')],
     decode: members,

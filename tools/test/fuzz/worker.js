@@ -1,10 +1,10 @@
-/** Gives one decoder input after input until its time is over, and says what it did with the first that it must not do. */
+/** The worker thread that fuzzes one decoder until its time is up or an input fails, and then posts the result. */
 import { isDeepStrictEqual } from 'node:util';
 import { parentPort, workerData } from 'node:worker_threads';
 import { DECODERS } from './decoders.js';
 import { inputOf } from './mutate.js';
 
-/** What one input may make a decoder allocate, however much it claims to hold. */
+/** The most that a decoder may allocate for one input, whatever lengths the input declares. */
 const INPUT_BYTES_MAX = 4 * 1024 * 1024;
 
 /** @type {{ name: string, seed: number, from: number, count: number, ms: number, progress: Int32Array }} */
@@ -16,16 +16,16 @@ countAllocations();
 
 const samples = [];
 for (const sample of decoder.samples) samples.push(typeof sample === 'string' ? Buffer.from(sample) : sample);
-const result = { name, inputs: 0, values: 0, refusals: 0, failure: /** @type {object | undefined} */ (undefined) };
-for (const sample of samples) await look(-1, Buffer.from(sample));
-if (result.refusals > 0) fail(-1, Buffer.alloc(0), 'a sample was refused: it must be valid');
-// Time of the processor: what else the machine does must not make it try less.
+const result = { name, inputs: 0, values: 0, rejections: 0, failure: /** @type {object | undefined} */ (undefined) };
+for (const sample of samples) await check(-1, Buffer.from(sample));
+if (result.rejections > 0) fail(-1, Buffer.alloc(0), 'a sample was rejected, but samples must be valid');
+// Measure CPU time, so that a busy machine does not reduce the number of inputs.
 const started = process.cpuUsage().user;
 for (let nth = from; nth < from + count && result.failure === undefined; nth++) {
   if (nth % 64 === 0 && process.cpuUsage().user - started > ms * 1000) break;
   Atomics.store(progress, 0, nth);
   const input = inputOf(seed, nth, samples);
-  await look(nth, input);
+  await check(nth, input);
 }
 Atomics.store(progress, 0, -2);
 parentPort?.postMessage(result);
@@ -34,10 +34,10 @@ parentPort?.postMessage(result);
  * @param {number} nth
  * @param {Buffer} input
  */
-async function look(nth, input) {
+async function check(nth, input) {
   result.inputs += 1;
   allocated = 0;
-  // Views of it are what the decoder returns: what it does to them must be seen.
+  // Pass a copy, because the decoder may modify its input and a failure report needs the original.
   const given = Buffer.from(input);
   let value;
   try {
@@ -46,23 +46,23 @@ async function look(nth, input) {
   } catch (error) {
     const { name: kind = 'nothing', stack = String(error) } = /** @type {Error} */ (error ?? {});
     if (!decoder.errors.includes(kind)) fail(nth, input, stack);
-    result.refusals += 1;
+    result.rejections += 1;
     return;
   } finally {
-    if (allocated > INPUT_BYTES_MAX) fail(nth, input, `${allocated} bytes were allocated for ${input.length}`);
+    if (allocated > INPUT_BYTES_MAX) fail(nth, input, `${allocated} bytes were allocated for an input of ${input.length} bytes`);
   }
   result.values += 1;
   if (decoder.encode === undefined) return;
   try {
     const again = decoder.decode(Buffer.from(decoder.encode(value)));
-    if (!isDeepStrictEqual(plain(again), plain(value))) fail(nth, input, 'the value encodes to another one');
+    if (!isDeepStrictEqual(plain(again), plain(value))) fail(nth, input, 'the value changed when it was encoded and decoded again');
   } catch (error) {
     fail(nth, input, `the value cannot be encoded and decoded again: ${/** @type {Error} */ (error).stack}`);
   }
 }
 
 /**
- * What the value says: bytes are bytes in whatever kind of array, and what is empty is as good as absent.
+ * Normalises a value for comparison. All byte array types compare equal, and empty fields count as absent.
  *
  * @param {unknown} value
  * @returns {unknown}
@@ -90,7 +90,7 @@ function fail(nth, input, what) {
   };
 }
 
-/** Buffers are outside of the heap, whose bound does not see them. */
+/** Counts buffer allocations, which are outside the heap and so escape its size limit. */
 function countAllocations() {
   const { alloc, allocUnsafe, allocUnsafeSlow } = Buffer;
   const counted =

@@ -4,9 +4,15 @@ import { keyOf } from './results.js';
 /** @import { Mutant } from './types.ts' */
 
 /**
- * Mutants that no test need notice, with the reason: mostly because they are the same program in other words.
+ * A mutant that is allowed to survive, with the reason. Most are equivalent to the original program.
  *
- * @typedef {{ readonly file: string, readonly function: string, readonly original: string, readonly mutated: string, readonly nth?: number, readonly reason: string }} Accepted
+ * @typedef {object} Accepted
+ * @property {string} file
+ * @property {string} function
+ * @property {string} original
+ * @property {string} mutated
+ * @property {number} [nth]
+ * @property {string} reason
  */
 
 const REASON_LENGTH_MIN = 20;
@@ -15,7 +21,8 @@ const REASON_LENGTH_MIN = 20;
 export const acceptedFile = (family) => `tools/test/mutation/accepted/${family.replaceAll('/', '-')}.json`;
 
 /**
- * The accepted mutants of a family, by key. Undefined for a family without such a file: it is measured, but not held to anything.
+ * Returns a family's accepted mutants by key. Returns undefined if the family has no such file, in which case its
+ * survivors are reported but do not fail the run.
  *
  * @param {Repo} repo
  * @param {string} family
@@ -31,22 +38,23 @@ export function acceptedOf(repo, family) {
 }
 
 /**
- * What is wrong with a family's accepted mutants, whatever the tests say: one that is not there any more, twice there, or without a reason.
+ * Validates a family's accepted mutants without running tests. Reports entries that are stale, duplicated or lack a
+ * reason.
  *
  * @param {Repo} repo
  * @param {string} family
  * @param {readonly Mutant[]} mutants
  * @returns {string[]}
  */
-export function wrongAccepted(repo, family, mutants) {
+export function acceptedProblems(repo, family, mutants) {
   const accepted = acceptedOf(repo, family);
   if (accepted === undefined) return [];
   const known = new Set(mutants.map(keyOf));
   const wrong = [...accepted].flatMap(([key, { file, function: name, original, mutated, reason }]) => {
-    const what = `${file}, ${name || 'outside of functions'}: ${original} → ${mutated}`;
-    if (!known.has(key)) return [`${what}: there is no such mutant any more; remove it`];
-    return typeof reason === 'string' && reason.length >= REASON_LENGTH_MIN ? [] : [`${what}: give a reason`];
+    const what = `${file}, ${name || 'top level'}: ${original} → ${mutated}`;
+    if (!known.has(key)) return [`${what}: this mutant no longer exists; update or remove the entry`];
+    return typeof reason === 'string' && reason.length >= REASON_LENGTH_MIN ? [] : [`${what}: add a reason of at least ${REASON_LENGTH_MIN} characters`];
   });
   const count = /** @type {any} */ (repo.json(acceptedFile(family))).length;
-  return count === accepted.size ? wrong : [...wrong, `${count - accepted.size} are there twice; remove them`];
+  return count === accepted.size ? wrong : [...wrong, `duplicate entries: ${count - accepted.size}; remove them`];
 }

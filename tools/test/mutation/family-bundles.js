@@ -13,12 +13,12 @@ import { bundleTest } from './test-bundle.js';
 export const hashOf = (text) => createHash('sha256').update(text).digest('hex').slice(0, 16);
 
 /**
- * Bundles a family's tests with all its mutants. Gives the bundles' files, and a hash that changes when any of the tests does.
+ * Bundles a family's tests with its instrumented sources. Returns the bundle files and a hash of their contents.
  *
  * @param {Repo} repo
  * @param {Family} family
  * @param {readonly Mutant[]} mutants
- * @returns {Promise<{ readonly bundles: readonly { readonly test: string, readonly file: string }[], readonly hash: string }>}
+ * @returns {Promise<{ bundles: readonly { readonly test: string, readonly file: string }[], hash: string }>}
  */
 export async function bundleTests(repo, { sources, tests }, mutants) {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-mutation-'));

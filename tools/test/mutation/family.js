@@ -4,12 +4,14 @@ import { mutantsOf } from './mutants.js';
 /** @import { Repo } from '../../check/types.ts' */
 /** @import { Mutant } from './types.ts' */
 
-/** @typedef {{ readonly name: string, readonly sources: readonly string[], readonly tests: readonly string[] }} Family */
+/**
+ * @typedef {{ readonly name: string, readonly sources: readonly string[], readonly tests: readonly string[] }} Family
+ */
 
-const ROOM = 'packages/patterns/src/';
+const PATTERNS = 'packages/patterns/src/';
 
 /**
- * The families of the patterns: the folders with an `index.ts`. To a family belongs what is below its folder and not in another one.
+ * Lists the pattern families, which are the folders with an `index.ts`. A family's files exclude nested families.
  *
  * @param {Repo} repo
  * @returns {Family[]}
@@ -19,7 +21,7 @@ export function familiesOf(repo) {
   return names.map((name) => {
     const inner = names.filter((other) => other.startsWith(`${name}/`));
     const paths = repo.paths.filter(
-      (path) => path.startsWith(`${ROOM}${name}/`) && !inner.some((other) => path.startsWith(`${ROOM}${other}/`)),
+      (path) => path.startsWith(`${PATTERNS}${name}/`) && !inner.some((other) => path.startsWith(`${PATTERNS}${other}/`)),
     );
     const sources = paths.filter((path) => isPackageCode(path) && !path.endsWith('/index.ts'));
     return {
@@ -31,7 +33,7 @@ export function familiesOf(repo) {
 }
 
 /**
- * A family's mutants, numbered by their place in the list.
+ * Lists a family's mutants. A mutant's ID is its index in this list.
  *
  * @param {Repo} repo
  * @param {Family} family

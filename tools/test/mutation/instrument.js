@@ -1,10 +1,10 @@
 /** @import { Mutant } from './types.ts' */
 
-/** The function that says whether a mutant is the one being tried. */
+/** The name of the function that instrumented code calls to ask whether a mutant is active. */
 export const SWITCH = '__isMutant';
 
 /**
- * A module with all its mutants in it, each behind a switch with its number.
+ * Rewrites a module to contain all its mutants, each behind a runtime switch on its ID.
  *
  * @param {string} text
  * @param {readonly { readonly id: number, readonly mutant: Pick<Mutant, 'start' | 'end' | 'replacement'> }[]} numbered
@@ -19,7 +19,7 @@ export function instrument(text, numbered) {
     if (!sites.has(key)) sites.set(key, { start, end, mutants: [] });
     sites.get(key)?.mutants.push({ id, replacement });
   }
-  // Outer sites before those within them.
+  // Sort enclosing sites before the sites nested in them.
   const ordered = [...sites.values()].sort((a, b) => a.start - b.start || b.end - a.end);
   let next = 0;
   return within(0, text.length);
@@ -37,7 +37,7 @@ export function instrument(text, numbered) {
 }
 
 /**
- * What a replacement holds is left as it is: no other mutant is tried at the same time.
+ * Wraps a site in its switches. Replacements need no nested switches, because only one mutant is active at a time.
  *
  * @param {{ readonly mutants: readonly { readonly id: number, readonly replacement: string }[] }} site
  * @param {string} original
@@ -45,5 +45,5 @@ export function instrument(text, numbered) {
 function switched({ mutants }, original) {
   const [first] = mutants;
   if (first?.replacement === '') return `{ if (${SWITCH}(${first.id})) {} else ${original} }`;
-  return mutants.reduce((kept, { id, replacement }) => `(${SWITCH}(${id}) ? (${replacement}) : (${kept}))`, original);
+  return mutants.reduce((cached, { id, replacement }) => `(${SWITCH}(${id}) ? (${replacement}) : (${cached}))`, original);
 }

@@ -1,6 +1,6 @@
 /**
- * Tries mutants of the patterns on the tests of their families: `npm run mutation -- --help`. The exit status is 1 when a family that has a file of
- * reasons has a survivor without a reason, or a reason without a survivor.
+ * Entry point of `npm run mutation`. Exits with status 1 if a family with a file in `accepted/` has an unlisted
+ * survivor, or lists a mutant that no longer survives.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,21 +18,21 @@ import { scoreOf, tableOf } from './table.js';
 
 const OUT = fileURLToPath(new URL('./out/', import.meta.url));
 const TABLE = new URL('../../../docs/tables/mutation.md', import.meta.url);
-const say = (/** @type {string} */ text) => void process.stdout.write(`${text}\n`);
+const print = (/** @type {string} */ text) => void process.stdout.write(`${text}\n`);
 
 const HELP = `npm run mutation -- [options]
 
-Tries mutants of packages/patterns on the tests of their families, and lists what survived in tools/test/mutation/out/survivors.json.
-Goes on where the last run ended.
+Runs mutation tests on packages/patterns, and lists the survivors in tools/test/mutation/out/survivors.json.
+Results are cached, so a run resumes where the last one stopped.
 
-  --family a,b   these families only
-  --held         the families that have a file of reasons
-  --file PART    only files with PART in their path
-  --sample N     only N mutants of each family, drawn by --seed S (1)
-  --minutes M    no new mutant after so long
-  --workers W    so many at a time (1)
-  --fresh        forget what is known from earlier runs
-  --table        write docs/tables/mutation.md, once all is known; with --sample, once at least the sample is`;
+  --family a,b   test only these families
+  --held         test only the families that have a file in accepted/
+  --file PART    mutate only files whose path contains PART
+  --sample N     test a random sample of N mutants per family, chosen by --seed S (default: 1)
+  --minutes M    start no new mutant after M minutes
+  --workers W    number of worker processes (default: 1)
+  --fresh        discard the cached results
+  --table        write docs/tables/mutation.md from the cached results, which must cover all mutants or the --sample`;
 
 const { values } = options();
 
@@ -40,7 +40,7 @@ function options() {
   try {
     return readOptions();
   } catch (error) {
-    say(`${/** @type {Error} */ (error).message}\n\n${HELP}`);
+    print(`${/** @type {Error} */ (error).message}\n\n${HELP}`);
     process.exit(2);
   }
 }
@@ -63,7 +63,7 @@ function readOptions() {
 }
 
 if (values.help) {
-  say(HELP);
+  print(HELP);
   process.exit(0);
 }
 
@@ -73,10 +73,8 @@ const families = familiesOf(repo).filter(
   ({ name }) => (names === undefined || names.includes(name)) && (!values.held || repo.has(acceptedFile(name))),
 );
 if (names !== undefined && families.length < names.length) {
-  say(
-    `there are the families ${familiesOf(repo)
-      .map(({ name }) => name)
-      .join(', ')}`,
+  print(
+    `unknown family; choose from ${familiesOf(repo).map(({ name }) => name).join(', ')}`,
   );
   process.exit(2);
 }
@@ -96,30 +94,30 @@ for (const family of families) {
     workers: Number(values.workers),
     isWanted: (/** @type {Mutant} */ { path }) => path.includes(values.file),
     isOver: () => performance.now() > endMs,
-    say,
+    print,
   };
-  // For the table a sample is the second best.
+  // For the table, prefer complete results and fall back to the sample.
   const whole = values.table ? await runFamily(repo, family, options) : undefined;
   const run = whole?.left === 0 ? whole : await runFamily(repo, family, { ...options, sample });
   left += run.left;
   const alive = run.tried.filter(({ result }) => result.outcome === 'survived' || result.outcome === 'not-covered');
   const unexplained = alive.filter(({ isAccepted }) => !isAccepted);
   survivors.push(...unexplained);
-  const isHeld = acceptedOf(repo, family.name) !== undefined;
-  const complaints = [
+  const isEnforced = acceptedOf(repo, family.name) !== undefined;
+  const problems = [
     ...run.wrong,
     ...run.tried
       .filter(({ isAccepted, result }) => isAccepted && (result.outcome === 'killed' || result.outcome === 'ran-on'))
       .map(
         ({ mutant }) =>
-          `${mutant.path}:${mutant.line}: ${mutant.original} → ${mutant.mutated}: is noticed now; remove it`,
+          `${mutant.path}:${mutant.line}: ${mutant.original} → ${mutant.mutated}: a test now detects this mutant; remove the entry`,
       ),
   ];
-  for (const complaint of complaints) say(`${acceptedFile(family.name)}: ${complaint}`);
-  if (isHeld)
+  for (const problem of problems) print(`${acceptedFile(family.name)}: ${problem}`);
+  if (isEnforced)
     for (const { mutant } of unexplained)
-      say(`${mutant.path}:${mutant.line}: nothing notices ${mutant.original} → ${mutant.mutated}`);
-  wrong += complaints.length + (isHeld ? unexplained.length : 0);
+      print(`${mutant.path}:${mutant.line}: no test detects ${mutant.original} → ${mutant.mutated}`);
+  wrong += problems.length + (isEnforced ? unexplained.length : 0);
   scores.push(
     scoreOf(
       family.name,
@@ -127,8 +125,8 @@ for (const family of families) {
       run.tried.map(({ result, isAccepted }) => ({ outcome: result.outcome, isAccepted })),
     ),
   );
-  say(
-    `${family.name}: ${run.tried.length} tried, ${alive.length} alive, ${unexplained.length} of them without a reason${run.left > 0 ? `, ${run.left} left for the next run` : ''}`,
+  print(
+    `${family.name}: ${run.tried.length} tested, ${alive.length} undetected, ${unexplained.length} of them not accepted${run.left > 0 ? `, ${run.left} left for the next run` : ''}`,
   );
 }
 mkdirSync(OUT, { recursive: true });
@@ -141,6 +139,6 @@ const listed = survivors.map(({ mutant: { path, line, function: name, original, 
   outcome: result.outcome,
 }));
 writeFileSync(join(OUT, 'survivors.json'), `${JSON.stringify(listed, null, 1)}\n`);
-if (values.table && left > 0) say(`${left} have not been tried: the table stays as it is`);
+if (values.table && left > 0) print(`the table was not written, because ${left} mutants have not been tested`);
 else if (values.table) writeFileSync(TABLE, tableOf(scores));
 process.exitCode = wrong === 0 && !(values.table && left > 0) ? 0 : 1;

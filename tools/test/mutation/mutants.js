@@ -7,7 +7,7 @@ import { replacementsOf } from './operators.js';
 /** @import { Mutant } from './types.ts' */
 
 /**
- * All mutants of a module, in the order of the source. Two that make the same program count once.
+ * Lists a module's mutants in source order. Mutations that produce the same program are listed once.
  *
  * @param {string} path
  * @param {string} text
@@ -22,8 +22,8 @@ export function mutantsOf(path, text) {
   /** @type {Map<string, number>} */
   const counts = new Map();
   visit(module.program, undefined, '', (node, role, name) => {
-    const place = { role, text: (/** @type {Node} */ each) => text.slice(each.start, each.end) };
-    for (const replacement of replacementsOf(node, place)) {
+    const context = { role, text: (/** @type {Node} */ each) => text.slice(each.start, each.end) };
+    for (const replacement of replacementsOf(node, context)) {
       const change = changeOf(text, node, replacement);
       if (programs.has(change.program)) continue;
       programs.add(change.program);
@@ -49,7 +49,7 @@ export function mutantsOf(path, text) {
 }
 
 /**
- * The lines around a change before and after it, and what tells it from all others.
+ * Returns the affected lines before and after a mutation, and a key that identifies the resulting program.
  *
  * @param {string} text
  * @param {Node} node
@@ -60,7 +60,7 @@ function changeOf(text, node, replacement) {
   const newline = text.indexOf('\n', node.end);
   const to = newline === -1 ? text.length : newline;
   const changed = text.slice(from, node.start) + replacement + text.slice(node.end, to);
-  // Lines before and after the change that it leaves as they are do not tell two changes apart.
+  // Trim the common prefix and suffix, so that different mutations with the same result get the same key.
   let [first, last] = [0, 0];
   const whole = text.slice(from, to);
   while (first < Math.min(whole.length, changed.length) && whole[first] === changed[first]) first++;
@@ -73,7 +73,7 @@ function changeOf(text, node, replacement) {
 const onOneLine = (text) => text.replace(/\s+/g, ' ').trim();
 
 /**
- * Calls `see` for every node that may change, with what it is there for and the function that it stands in.
+ * Calls `see` for every mutable node, with its role and the name of its enclosing function.
  *
  * @param {Node} node
  * @param {Node | undefined} parent
@@ -84,10 +84,10 @@ const onOneLine = (text) => text.replace(/\s+/g, ' ').trim();
 function visit(node, parent, name, see, role = 'value') {
   if (isTypeSyntax(node) || isOutOfScope(node)) return;
   if (node.type === 'ParenthesizedExpression') return visit(node['expression'], node, name, see, role);
-  if (!isLink(node, parent)) see(node, role, name);
+  if (!isChainLink(node, parent)) see(node, role, name);
   const inner = nameWithin(node, parent, name);
   for (const child of childrenOf(node)) {
-    if (isKept(child, node)) continue;
+    if (isSkipped(child, node)) continue;
     visit(child, node, inner, see, roleOf(child, node, role, parent));
   }
 }
@@ -95,19 +95,20 @@ function visit(node, parent, name, see, role = 'value') {
 /** @param {Node} node */
 const isTypeSyntax = (node) => /^TS(?!(As|Satisfies|NonNull|Instantiation)Expression|TypeAssertion)/.test(node.type);
 
-/** Not worth while: imports, and the words of an error. @param {Node} node */
+/** Imports, re-exports and error construction are not worth mutating. @param {Node} node */
 const isOutOfScope = (node) =>
   /^(Import|ExportAll)/.test(node.type) ||
   (node.type === 'ExportNamedDeclaration' && node['declaration'] === null) ||
   (node.type === 'NewExpression' && /Error$/.test(node['callee'].name ?? ''));
 
 /**
- * A part of a chain `a?.b.c()` must stay in it, and what a method is taken from must stay next to the call.
+ * Whether a node is a callee or part of a member chain. Wrapping it in a switch would lose `this`, or break the
+ * short-circuiting of `a?.b.c()`.
  *
  * @param {Node} node
  * @param {Node | undefined} parent
  */
-const isLink = (node, parent) =>
+const isChainLink = (node, parent) =>
   (parent?.type === 'CallExpression' && parent['callee'] === node) ||
   (isPart(node) &&
     ((parent?.type === 'MemberExpression' && parent['object'] === node) ||
@@ -118,14 +119,14 @@ const isLink = (node, parent) =>
 const isPart = (node) => /^(MemberExpression|CallExpression|TSNonNullExpression)$/.test(node.type);
 
 /**
- * What may not become an expression: names and keys, what is assigned to, and the words of an assertion.
+ * Whether a child is skipped: property keys, the digits of a negative number, and assertion messages.
  *
  * @param {Node} child
  * @param {Node} node
  */
-function isKept(child, node) {
+function isSkipped(child, node) {
   if (node['key'] === child && !node['computed']) return true;
-  // Without its sign it is another number already.
+  // A negative literal is already mutated by dropping its sign.
   if (node.type === 'UnaryExpression' && node['operator'] === '-') return child.type === 'Literal';
   if (node.type === 'CallExpression' && node['callee'].name === 'assert') return node['arguments'].indexOf(child) > 0;
   return false;

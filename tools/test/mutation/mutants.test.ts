@@ -7,7 +7,7 @@ import { mutantsOf } from './mutants.js';
 
 const mutated = (text: string): string[] => mutantsOf('a.ts', text).map((mutant) => mutant.mutated);
 
-describe('tried in place of', () => {
+describe('mutation operators', () => {
   test.each([
     ['x = a + b;', ['', 'x = a - b;']],
     ["x = a + 'b';", ['']],
@@ -54,21 +54,21 @@ describe('tried in place of', () => {
   test.each([
     ['types', 'type A = 1 | 2; interface B { readonly c: 3 } const d = e as 4;'],
     [
-      'imports and the words of an error',
+      'imports and error messages',
       "import a from 'b'; export { c } from 'd'; throw new RangeError(text(1 + 2));",
     ],
     ['names of members', 'const a = { b: c }; const { d } = e;'],
     [
-      'calls that the language wants, and what cannot be reached',
+      'super and unreachable calls',
       'class A extends B { constructor() { super(c); unreachable(d); } }',
     ],
     ['nothing returned', 'function f() { return undefined; }'],
-  ])('nothing: %s', (_what, text) => {
+  ])('no mutants for %s', (_what, text) => {
     expect(mutated(text)).toEqual([]);
   });
 });
 
-test('a mutant is known by its function and its line, and counted where these are the same', () => {
+test('a mutant is identified by its function and line text, and numbered among identical ones', () => {
   const text = 'class A {\n  #b() {\n    f(1);\n    f(1);\n  }\n}\nconst g = () => {\n  h(2);\n};\n';
   const known = mutantsOf('a.ts', text).map(({ function: name, line, original, mutated: to, nth }) => [
     name,
@@ -90,7 +90,9 @@ test('a mutant is known by its function and its line, and counted where these ar
   ]);
 });
 
-/** What a script gives when the mutant of that number is on. It calls `step` in loops, which ends those that would run on. */
+/**
+ * Runs a script with the given mutant active and returns its result. Its loops call `step`, which stops endless ones.
+ */
 function outcomeOf(text: string, active = -1): unknown {
   let steps = 0;
   const step = (): void => {
@@ -104,7 +106,7 @@ function outcomeOf(text: string, active = -1): unknown {
   }
 }
 
-test('a program with all mutants in it does as each of them would by itself', () => {
+test('the instrumented program behaves like each mutant applied alone', () => {
   const text = `
 const seen = [];
 class Counter {
@@ -140,7 +142,7 @@ const result = [seen, largest([2, 5, 3]), seen.some((each) => each === 'two') ||
   expect([mutants.length > 60, different > mutants.length / 2]).toEqual([true, true]);
 });
 
-test('every mutant of a real kernel is a program', () => {
+test('every mutant of a real kernel parses', () => {
   const path = '../../../packages/patterns/src/election/emergent-leader.ts';
   const text = readFileSync(new URL(path, import.meta.url), 'utf8');
   const mutants = mutantsOf(path, text);

@@ -1,21 +1,30 @@
 /** @import { Node } from '../../check/types.ts' */
 
 /**
- * What may stand in place of a node: the text of it. An empty one takes a statement away.
+ * Source texts that can replace a node. An empty string removes a statement.
  *
  * @typedef {readonly string[]} Replacements
  */
 
 /**
- * - `test`: the whole condition of an `if` or `?:`, tried as true and as false; `loop`: that of a loop, tried as false.
- * - `clause`: an operand within one. Negating it is not worth while: what notices that it is left out notices that too.
- * - `items`: what a loop goes through, tried as nothing. `returned`: what a function gives back. `value`: all else.
- * - `alone`: a statement that is all of a branch or a loop's body. Taking it away does what taking away the branch or the loop does.
+ * A node's role in its parent, which determines the useful mutations.
+ *
+ * - `test`: the condition of an `if` or `?:`. It is replaced with `true` and with `false`.
+ * - `loop`: a loop condition. It is replaced with `false`.
+ * - `clause`: an operand of a condition. It is not negated, because a test that detects its removal detects that too.
+ * - `items`: the iterable of a `for…of` loop. It is replaced with `[]`.
+ * - `returned`: a return value.
+ * - `alone`: the only statement of a branch or loop body. It is not removed, because a false condition does the same.
+ * - `value`: anything else.
  *
  * @typedef {'test' | 'loop' | 'clause' | 'items' | 'returned' | 'value' | 'alone'} Role
  */
 
-/** @typedef {{ readonly role: Role, readonly text: (node: Node) => string }} Place Where a node stands, and the text of nodes. */
+/**
+ * A node's role, and a function that returns the source text of any node.
+ *
+ * @typedef {{ readonly role: Role, readonly text: (node: Node) => string }} Context
+ */
 
 const ARITHMETIC = { '+': '-', '-': '+', '*': '/', '/': '*', '%': '*', '**': '*' };
 const BITS = { '<<': '>>', '>>': '<<', '>>>': '>>', '&': '|', '|': '&', '^': '&' };
@@ -37,7 +46,7 @@ const ASSIGNMENT = {
   '||=': '=',
   '&&=': '=',
 };
-/** Methods and what is called instead. */
+/** Method names and their replacements. */
 const METHODS = {
   some: 'every',
   every: 'some',
@@ -55,26 +64,26 @@ const METHODS = {
   ceil: 'floor',
   round: 'floor',
 };
-/** Methods whose receiver can stand in their place. */
+/** Methods whose call is replaced with its receiver. */
 const OMITTED = ['filter', 'sort', 'toSorted', 'reverse', 'toReversed', 'slice', 'concat', 'trim'];
-/** Above this, a constant is one of a hash or a limit of the language: one step is enough. */
+/** Larger constants are hash constants or language limits, for which one mutation (+1) is enough. */
 const SMALL_MAX = 1 << 20;
 
 /**
- * The replacements for an expression or statement.
+ * Returns the mutations of an expression or statement.
  *
  * @param {Node} node
- * @param {Place} place
+ * @param {Context} context
  * @returns {Replacements}
  */
-export function replacementsOf(node, place) {
-  return [...(BY_ROLE[place.role] ?? []), ...(BY_TYPE[node.type]?.(node, place) ?? []), ...returned(node, place)];
+export function replacementsOf(node, context) {
+  return [...(BY_ROLE[context.role] ?? []), ...(BY_TYPE[node.type]?.(node, context) ?? []), ...returned(node, context)];
 }
 
 /** @type {Partial<Record<Role, Replacements>>} */
 const BY_ROLE = { test: ['true', 'false'], loop: ['false'], items: ['[]'] };
 
-/** @type {Record<string, (node: Node, place: Place) => Replacements>} */
+/** @type {Record<string, (node: Node, context: Context) => Replacements>} */
 const BY_TYPE = {
   BinaryExpression: binary,
   LogicalExpression: logical,
@@ -87,28 +96,28 @@ const BY_TYPE = {
     const other = lookup(ASSIGNMENT, operator);
     return other === undefined ? [] : [`${text(left)} ${other} ${text(right)}`];
   },
-  Literal: (node, place) => (isJudged(place.role) ? literal(node) : []),
+  Literal: (node, context) => (isValueRole(context.role) ? literal(node) : []),
   CallExpression: call,
   ChainExpression: chain,
   ExpressionStatement: statement,
 };
 
-/** @param {Node} node @param {Place} place @returns {Replacements} */
+/** @param {Node} node @param {Context} context @returns {Replacements} */
 function binary({ operator, left, right }, { role, text }) {
   const isText = [left, right].some((side) => side.type === 'TemplateLiteral' || typeof side.value === 'string');
   const others = [
     ...(isText ? [] : [lookup(ARITHMETIC, operator)]),
     lookup(BITS, operator),
     lookup(BOUNDARY, operator),
-    ...(isJudged(role) ? [lookup(NEGATED, operator)] : []),
+    ...(isValueRole(role) ? [lookup(NEGATED, operator)] : []),
   ];
   return others.filter((other) => other !== undefined).map((other) => `${text(left)} ${other} ${text(right)}`);
 }
 
-/** @param {Node} node @param {Place} place @returns {Replacements} */
+/** @param {Node} node @param {Context} context @returns {Replacements} */
 function logical({ operator, left, right }, { role, text }) {
   const sides = [text(left), text(right)];
-  if (!isJudged(role) || operator === '??' || !isBoolean(left) || !isBoolean(right)) return sides;
+  if (!isValueRole(role) || operator === '??' || !isBoolean(left) || !isBoolean(right)) return sides;
   return [...sides, operator === '&&' ? 'false' : 'true'];
 }
 
@@ -122,9 +131,9 @@ function isBoolean(node) {
   );
 }
 
-/** @param {Node} node @param {Place} place @returns {Replacements} */
+/** @param {Node} node @param {Context} context @returns {Replacements} */
 function unary({ operator, argument }, { role, text }) {
-  if (operator === '!') return isJudged(role) ? [text(argument)] : [];
+  if (operator === '!') return isValueRole(role) ? [text(argument)] : [];
   return operator === '-' || operator === '~' ? [text(argument)] : [];
 }
 
@@ -138,7 +147,7 @@ function literal({ value, bigint }) {
     : [String(value + 1)];
 }
 
-/** @param {Node} node @param {Place} place @returns {Replacements} */
+/** @param {Node} node @param {Context} context @returns {Replacements} */
 function call(node, { text }) {
   const { callee } = node;
   if (callee.type !== 'MemberExpression' || callee.computed || callee.property.type !== 'Identifier') return [];
@@ -151,10 +160,10 @@ function call(node, { text }) {
 }
 
 /**
- * Each `?.` as if what is before it were always there.
+ * Replaces each `?.` in a chain with a non-optional access.
  *
  * @param {Node} node
- * @param {Place} place
+ * @param {Context} context
  * @returns {Replacements}
  */
 function chain(node, { text }) {
@@ -170,7 +179,7 @@ function chain(node, { text }) {
   return replacements;
 }
 
-/** @param {Node} node @param {Place} place @returns {Replacements} */
+/** @param {Node} node @param {Context} context @returns {Replacements} */
 function statement({ expression, directive }, { role, text }) {
   if (role === 'alone' || typeof directive === 'string') return [];
   return /^(super|unreachable)\(/.test(text(expression)) ? [] : [''];
@@ -180,17 +189,17 @@ const PLAIN =
   /^(Identifier|MemberExpression|CallExpression|ChainExpression|NewExpression|ObjectExpression|ArrayExpression|AwaitExpression)$/;
 
 /**
- * What is given back without being computed here.
+ * Replaces a return value with `undefined`. Operator expressions are left to their own mutations.
  *
  * @param {Node} node
- * @param {Place} place
+ * @param {Context} context
  * @returns {Replacements}
  */
 const returned = (node, { role }) =>
   role === 'returned' && PLAIN.test(node.type) && node['name'] !== 'undefined' ? ['undefined'] : [];
 
-/** Whether both outcomes of an expression matter where it stands. @param {Role} role */
-const isJudged = (role) => role === 'value' || role === 'returned';
+/** Whether an expression is used as a value, not as a condition, and so is worth negating. @param {Role} role */
+const isValueRole = (role) => role === 'value' || role === 'returned';
 
 /** @param {Record<string, string>} table @param {string} name @returns {string | undefined} */
 const lookup = (table, name) => (Object.hasOwn(table, name) ? table[name] : undefined);

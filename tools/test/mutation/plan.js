@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 /** @typedef {{ readonly test: string, readonly file: string, readonly recorded: RecordedFile }} RecordedBundle */
 
 /**
- * What to run for a mutant, in this order.
+ * The tests to run for a mutant, in order, and their limits.
  *
  * @typedef {{
  *   readonly steps: readonly { readonly file: string, readonly tests: readonly number[] }[],
@@ -14,17 +14,19 @@ import { basename } from 'node:path';
  * }} Plan
  */
 
-/** How much more often than usual a mutant's place may be passed in a test, and how much longer this may take, before it runs on. */
+/**
+ * A mutant times out when a test exceeds its recorded hit count or CPU time, multiplied by a factor, plus a minimum.
+ */
 const HITS_FACTOR = 30;
 const HITS_MIN = 5000;
 const CPU_FACTOR = 8;
 const CPU_MS_MIN = 2000;
 
-/** Tests beside a file are more likely to notice than others that take as long. */
+/** Discounts the cost of the mutated file's own tests, which are more likely to kill the mutant. */
 const OWN_FACTOR = 0.25;
 
 /**
- * The tests that come by the mutant's place, the quickest first. Undefined if none does.
+ * Plans the tests that cover a mutant, fastest first. Returns undefined if no test covers it.
  *
  * @param {number} id
  * @param {Mutant} mutant
@@ -35,11 +37,11 @@ export function planOf(id, mutant, bundles) {
   let timesMax = 0;
   const steps = bundles.flatMap(({ test: path, file, recorded: { whileLoading, tests } }) => {
     const loading = timesOf(whileLoading, id);
-    const coming = tests.flatMap(({ passed }, index) => (loading > 0 || timesOf(passed, id) > 0 ? [index] : []));
-    if (coming.length === 0) return [];
+    const covering = tests.flatMap(({ passed }, index) => (loading > 0 || timesOf(passed, id) > 0 ? [index] : []));
+    if (covering.length === 0) return [];
     timesMax = Math.max(timesMax, loading, ...tests.map(({ passed }) => timesOf(passed, id)));
-    // A test that needs the ones before it brings all of its file.
-    const groups = tests.every(({ isAlone }) => isAlone) ? coming.map((index) => [index]) : [[...tests.keys()]];
+    // If any test depends on earlier tests, run the whole file.
+    const groups = tests.every(({ isAlone }) => isAlone) ? covering.map((index) => [index]) : [[...tests.keys()]];
     const isOwn = basename(path).startsWith(`${basename(mutant.path, '.ts')}.`);
     return groups.map((group) => {
       const cpuMs = group.reduce((sum, index) => sum + /** @type {RecordedTest} */ (tests[index]).cpuMs, 0);

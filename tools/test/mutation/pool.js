@@ -6,31 +6,33 @@ import { fileURLToPath } from 'node:url';
 /** @import { RecordedFile, Request, Result, Started } from './types.ts' */
 
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
-/** A mutant that fills the memory ends its worker soon. */
+/** A small heap limit, so that a mutant that allocates endlessly crashes its worker quickly. */
 const HEAP_MB = 768;
-const LOOK_MS = 100;
-/** For loading a file, before its first test. */
+const POLL_MS = 100;
+/** The CPU time allowed for loading a file, before its first test. */
 const LOAD_MS_MAX = 10_000;
 const RECORD_MS_MAX = 600_000;
-/** Whatever the processor did: on a busy machine a worker may get little of it. */
+/** The wall-clock limit as a multiple of the CPU limit. It is large because a busy machine may starve the worker. */
 const WALL_FACTOR = 30;
 
-/** A process that runs tests. It is started again when a mutant keeps it busy, or ends it. */
+/** A child process that runs tests. It is restarted when a mutant hangs or crashes it. */
 export class Worker {
   /** @type {ChildProcess | undefined} */
   #process;
   #at = 0;
 
   /**
+   * Runs a test bundle without mutants and records its coverage.
+   *
    * @param {string} file
-   * @param {number} mutants How many there are.
+   * @param {number} mutants The number of mutants in the family.
    * @returns {Promise<RecordedFile>}
    */
   async record(file, mutants) {
-    const answer = await this.#ask({ kind: 'record', at: ++this.#at, file, mutants }, () => 0);
-    if (answer === undefined) throw new Error(`the tests of ${file} did not end`);
+    const answer = await this.#request({ kind: 'record', at: ++this.#at, file, mutants }, () => 0);
+    if (answer === undefined) throw new Error(`the tests of ${file} did not finish`);
     const { whileLoading, tests, failed } = /** @type {any} */ (answer);
-    if (failed !== undefined) throw new Error(`the tests of ${file} cannot be run here: ${failed}`);
+    if (failed !== undefined) throw new Error(`the tests of ${file} cannot run in the mutation worker: ${failed}`);
     return {
       whileLoading: new Map(whileLoading),
       tests: tests.map((/** @type {any} */ test) => ({ ...test, passed: new Map(test.passed) })),
@@ -38,12 +40,14 @@ export class Worker {
   }
 
   /**
+   * Runs the planned tests with one mutant active.
+   *
    * @param {Omit<Request & { kind: 'try' }, 'kind' | 'at'>} request
-   * @param {(file: string, test: number) => number} cpuMsMax What a test may need.
+   * @param {(file: string, test: number) => number} cpuMsMax Returns the CPU time limit of a test.
    * @returns {Promise<Result>}
    */
   async try(request, cpuMsMax) {
-    const answer = await this.#ask({ kind: 'try', at: ++this.#at, ...request }, cpuMsMax);
+    const answer = await this.#request({ kind: 'try', at: ++this.#at, ...request }, cpuMsMax);
     return /** @type {any} */ (answer ?? { outcome: 'ran-on', by: '', error: '' });
   }
 
@@ -53,13 +57,13 @@ export class Worker {
   }
 
   /**
-   * The answer; undefined when the worker ended, or was ended, without one.
+   * Sends a request and resolves with the response, or with undefined if the worker crashes or is killed first.
    *
    * @param {Request} request
    * @param {(file: string, test: number) => number} cpuMsMax
    * @returns {Promise<unknown>}
    */
-  #ask(request, cpuMsMax) {
+  #request(request, cpuMsMax) {
     const worker = this.#started();
     return new Promise((resolve) => {
       let startedMs = performance.now();
@@ -69,7 +73,7 @@ export class Worker {
         const wallMs = performance.now() - startedMs;
         const cpuMs = (cpuMsOf(worker.pid) ?? wallMs) - cpuBefore;
         if (cpuMs > most || wallMs > most * WALL_FACTOR) worker.kill('SIGKILL');
-      }, LOOK_MS);
+      }, POLL_MS);
       const settle = (/** @type {unknown} */ answer) => {
         clearInterval(watch);
         worker.removeAllListeners('exit').removeAllListeners('message');
@@ -99,7 +103,7 @@ export class Worker {
 }
 
 /**
- * Processor time that a process has used; undefined where the system does not say.
+ * Returns a process's CPU time in milliseconds, or undefined if /proc is unavailable.
  *
  * @param {number | undefined} pid
  */

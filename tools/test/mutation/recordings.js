@@ -3,37 +3,37 @@ import { dirname } from 'node:path';
 
 /** @import { RecordedFile } from './types.ts' */
 
-/** What tests pass without a mutant, kept from run to run while they are the same. */
+/** A disk cache of each test's coverage without mutants. It is discarded when the test bundles change. */
 export class Recordings {
   /** @type {string} */
   #file;
   /** @type {string} */
   #hash;
   /** @type {Map<string, RecordedFile>} */
-  #kept = new Map();
+  #cached = new Map();
 
-  /** @param {string} file @param {string} hash Of the tests and of all that they import. */
+  /** @param {string} file @param {string} hash The hash of the tests and everything they import. */
   constructor(file, hash) {
     this.#file = file;
     this.#hash = hash;
-    const kept = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
-    if (kept.hash !== hash) return;
-    for (const { test, whileLoading, tests } of kept.recordings) {
+    const cached = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
+    if (cached.hash !== hash) return;
+    for (const { test, whileLoading, tests } of cached.recordings) {
       const restored = tests.map((/** @type {any} */ each) => ({ ...each, passed: new Map(each.passed) }));
-      this.#kept.set(test, { whileLoading: new Map(whileLoading), tests: restored });
+      this.#cached.set(test, { whileLoading: new Map(whileLoading), tests: restored });
     }
   }
 
   /** @param {string} test @returns {RecordedFile | undefined} */
   find(test) {
-    return this.#kept.get(test);
+    return this.#cached.get(test);
   }
 
   /** @param {string} test @param {RecordedFile} recorded */
   add(test, recorded) {
-    if (this.#kept.has(test)) return;
-    this.#kept.set(test, recorded);
-    const recordings = [...this.#kept].map(([name, { whileLoading, tests }]) => ({
+    if (this.#cached.has(test)) return;
+    this.#cached.set(test, recorded);
+    const recordings = [...this.#cached].map(([name, { whileLoading, tests }]) => ({
       test: name,
       whileLoading: [...whileLoading],
       tests: tests.map((each) => ({ ...each, passed: [...each.passed] })),

@@ -3,17 +3,25 @@ import { dirname } from 'node:path';
 
 /** @import { Mutant, Result } from './types.ts' */
 
-/** A mutant by what it is, not by where its line happens to stand. @param {Pick<Mutant, 'path' | 'function' | 'original' | 'mutated' | 'nth'>} mutant */
+/**
+ * Identifies a mutant by its content, so that the key is unaffected when lines move.
+ *
+ * @param {Pick<Mutant, 'path' | 'function' | 'original' | 'mutated' | 'nth'>} mutant
+ */
 export const keyOf = (mutant) => [mutant.path, mutant.function, mutant.original, mutant.mutated, mutant.nth].join('\n');
 
-/** @typedef {Result & { readonly key: string, readonly source: string, readonly tests: string }} Kept A result, with hashes of what it is about. */
+/**
+ * A cached result, with the hashes of the source file and the tests that produced it.
+ *
+ * @typedef {Result & { readonly key: string, readonly source: string, readonly tests: string }} CachedResult
+ */
 
-/** What became of mutants, kept from run to run: a line of JSON for each. */
+/** A disk cache of mutant results, with one line of JSON for each. */
 export class Results {
   /** @type {string} */
   #file;
-  /** @type {Map<string, Kept>} */
-  #kept = new Map();
+  /** @type {Map<string, CachedResult>} */
+  #cached = new Map();
 
   /** @param {string} file @param {{ readonly isFresh: boolean }} options */
   constructor(file, { isFresh }) {
@@ -21,19 +29,20 @@ export class Results {
     if (isFresh) rmSync(file, { force: true });
     if (!existsSync(file)) return;
     const text = readFileSync(file, 'utf8');
-    // The last line of a run that was ended may be cut short.
+    // An interrupted run may have left an incomplete last line.
     const whole = text.slice(0, text.lastIndexOf('\n') + 1);
     if (whole !== text) writeFileSync(file, whole);
-    for (const line of whole.split('\n')) if (line !== '') this.#keep(JSON.parse(line));
+    for (const line of whole.split('\n')) if (line !== '') this.#remember(JSON.parse(line));
   }
 
-  /** @param {Kept} kept */
-  #keep(kept) {
-    this.#kept.set(kept.key, kept);
+  /** @param {CachedResult} cached */
+  #remember(cached) {
+    this.#cached.set(cached.key, cached);
   }
 
   /**
-   * What is known of a mutant. A test that failed would fail again; that none did is true for these tests only.
+   * Returns a mutant's cached result. A detected mutant stays valid until its source changes. An undetected one is also
+   * invalidated when the tests change.
    *
    * @param {string} key
    * @param {string} source
@@ -41,15 +50,15 @@ export class Results {
    * @returns {Result | undefined}
    */
   find(key, source, tests) {
-    const kept = this.#kept.get(key);
-    if (kept === undefined || kept.source !== source) return undefined;
-    return kept.tests === tests || kept.outcome === 'killed' || kept.outcome === 'ran-on' ? kept : undefined;
+    const cached = this.#cached.get(key);
+    if (cached === undefined || cached.source !== source) return undefined;
+    return cached.tests === tests || cached.outcome === 'killed' || cached.outcome === 'ran-on' ? cached : undefined;
   }
 
-  /** @param {Kept} kept */
-  add(kept) {
-    this.#keep(kept);
+  /** @param {CachedResult} cached */
+  add(cached) {
+    this.#remember(cached);
     mkdirSync(dirname(this.#file), { recursive: true });
-    appendFileSync(this.#file, `${JSON.stringify(kept)}\n`);
+    appendFileSync(this.#file, `${JSON.stringify(cached)}\n`);
   }
 }

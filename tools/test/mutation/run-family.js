@@ -1,4 +1,4 @@
-import { acceptedOf, wrongAccepted } from './accepted.js';
+import { acceptedOf, acceptedProblems } from './accepted.js';
 import { mutantsOfFamily } from './family.js';
 import { bundleTests, hashOf } from './family-bundles.js';
 import { planOf } from './plan.js';
@@ -16,7 +16,7 @@ import { sampled } from './sample.js';
 /** @typedef {{ readonly mutant: Mutant, readonly result: Result, readonly isAccepted: boolean }} Tried */
 
 /**
- * Tries a family's mutants, all or a sample.
+ * Tests all mutants of a family, or a sample of them.
  *
  * @param {Repo} repo
  * @param {Family} family
@@ -27,11 +27,11 @@ import { sampled } from './sample.js';
  *   readonly isWanted: (mutant: Mutant) => boolean,
  *   readonly sample?: { readonly count: number, readonly seed: number } | undefined,
  *   readonly isOver: () => boolean,
- *   readonly say: (text: string) => void,
+ *   readonly print: (text: string) => void,
  * }} options
- * @returns {Promise<{ readonly tried: readonly Tried[], readonly left: number, readonly mutants: number, readonly wrong: readonly string[] }>}
+ * @returns {Promise<{ tried: readonly Tried[], left: number, mutants: number, wrong: readonly string[] }>}
  */
-export async function runFamily(repo, family, { results, recordingsFile, workers, isWanted, sample, isOver, say }) {
+export async function runFamily(repo, family, { results, recordingsFile, workers, isWanted, sample, isOver, print }) {
   const mutants = mutantsOfFamily(repo, family);
   const accepted = acceptedOf(repo, family.name);
   const wanted = mutants.map((mutant, id) => ({ mutant, id })).filter(({ mutant }) => isWanted(mutant));
@@ -55,13 +55,13 @@ export async function runFamily(repo, family, { results, recordingsFile, workers
         mutants.length,
         new Recordings(recordingsFile, hash),
       );
-      const progress = progressOf(say, family.name, open.length);
+      const progress = progressOf(print, family.name, open.length);
       await Promise.all(pool.map((worker) => work(worker, recorded, progress)));
     } finally {
       for (const worker of pool) worker.stop();
     }
   }
-  return { tried, left: open.length, mutants: mutants.length, wrong: wrongAccepted(repo, family.name, mutants) };
+  return { tried, left: open.length, mutants: mutants.length, wrong: acceptedProblems(repo, family.name, mutants) };
 
   /** @param {Mutant} mutant @param {Result} result */
   function note(mutant, result) {
@@ -115,26 +115,26 @@ async function record(worker, bundles, mutants, recordings) {
   return recorded;
 }
 
-const SAY_EVERY_MS = 5000;
+const PROGRESS_INTERVAL_MS = 5000;
 
 /**
- * @param {(text: string) => void} say
+ * @param {(text: string) => void} print
  * @param {string} name
  * @param {number} count
  */
-function progressOf(say, name, count) {
+function progressOf(print, name, count) {
   /** @type {Record<string, number>} */
   const counts = {};
   const startedMs = performance.now();
-  let [done, saidMs] = [0, startedMs];
+  let [done, printedMs] = [0, startedMs];
   return (/** @type {Result} */ { outcome }) => {
     counts[outcome] = (counts[outcome] ?? 0) + 1;
     done++;
     const nowMs = performance.now();
-    if (nowMs - saidMs < SAY_EVERY_MS && done < count) return;
-    saidMs = nowMs;
+    if (nowMs - printedMs < PROGRESS_INTERVAL_MS && done < count) return;
+    printedMs = nowMs;
     const leftMinutes = (((nowMs - startedMs) / done) * (count - done)) / 60_000;
     const shown = Object.entries(counts).map(([kind, number]) => `${number} ${kind}`);
-    say(`${name}: ${done} of ${count}: ${shown.join(', ')}; about ${leftMinutes.toFixed(1)} min left`);
+    print(`${name}: ${done} of ${count}: ${shown.join(', ')}; about ${leftMinutes.toFixed(1)} min left`);
   };
 }

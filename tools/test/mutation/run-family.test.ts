@@ -46,8 +46,8 @@ describe('sums', () => {
 function run(options: { isOver?: () => boolean; sample?: { count: number; seed: number } } = {}) {
   const repo = openRepo(root);
   const results = new Results(join(root, 'out.jsonl'), { isFresh: false });
-  const said: string[] = [];
-  const say = (text: string): void => void said.push(text);
+  const printed: string[] = [];
+  const print = (text: string): void => void printed.push(text);
   const recordingsFile = join(root, 'recorded.json');
   const settings = {
     results,
@@ -56,10 +56,10 @@ function run(options: { isOver?: () => boolean; sample?: { count: number; seed: 
     isWanted: () => true,
     isOver: () => false,
     sample: undefined,
-    say,
+    print,
     ...options,
   };
-  return runFamily(repo, familiesOf(repo)[0]!, settings).then((outcome) => ({ ...outcome, said }));
+  return runFamily(repo, familiesOf(repo)[0]!, settings).then((outcome) => ({ ...outcome, printed }));
 }
 const outcomes = ({ tried }: Awaited<ReturnType<typeof run>>) =>
   Object.fromEntries(tried.map(({ mutant, result }) => [mutant.mutated, result.outcome]));
@@ -70,58 +70,58 @@ describe('a family', () => {
       { name: 'toy', sources: ['packages/patterns/src/toy/toy.ts'], tests: ['packages/patterns/src/toy/toy.test.ts'] },
     ]);
   });
-  test('says what became of each mutant, also of those that never end, and of tests that need each other', async () => {
-    const { said, ...first } = await run();
-    expect(outcomes({ said, ...first })).toEqual({
+  test('reports the outcome of each mutant, including endless loops and with order-dependent tests', async () => {
+    const { printed, ...first } = await run();
+    expect(outcomes({ printed, ...first })).toEqual({
       'let sum = 1;': 'killed',
       'for (let i = 1; false; i++) sum += i;': 'killed',
       'for (let i = 1; i < n; i++) sum += i;': 'killed',
       'for (let i = 1; i <= n; i--) sum += i;': 'ran-on',
       'for (let i = 2; i <= n; i++) sum += i;': 'killed',
-      // Nothing is added by it.
+      // Equivalent mutant: the extra iteration adds zero.
       'for (let i = 0; i <= n; i++) sum += i;': 'survived',
       'for (let i = 1; i <= n; i++) sum -= i;': 'killed',
       'return undefined;': 'killed',
       'export const atMost = (a: number, b: number): number => (true ? a : b);': 'killed',
       'export const atMost = (a: number, b: number): number => (false ? a : b);': 'killed',
-      // The same for equal numbers.
+      // Equivalent mutant: either operand is correct when they are equal.
       'export const atMost = (a: number, b: number): number => (a <= b ? a : b);': 'survived',
       'export const unused = (a: number): boolean => a >= 7;': 'not-covered',
       'export const unused = (a: number): boolean => a <= 7;': 'not-covered',
       'export const unused = (a: number): boolean => a > 8;': 'not-covered',
       'export const unused = (a: number): boolean => a > 6;': 'not-covered',
     });
-    expect(said.at(-1)).toMatch(/^toy: 15 of 15: /);
+    expect(printed.at(-1)).toMatch(/^toy: 15 of 15: /);
   });
-  test('goes on where a run ended, and asks again only what may have changed', async () => {
+  test('resumes from cached results, and retests only mutants whose outcome may have changed', async () => {
     const again = await run();
-    expect([again.tried.length, again.said]).toEqual([15, []]);
+    expect([again.tried.length, again.printed]).toEqual([15, []]);
     const file = join(root, 'out.jsonl');
     const lines = readFileSync(file, 'utf8').trim().split('\n');
     writeFileSync(file, `${lines.slice(0, 10).join('\n')}\n${lines[10]!.slice(0, 40)}`);
     const rest = await run();
     expect(rest.tried.length).toBe(15);
-    expect(rest.said.at(-1)).toMatch(/^toy: 5 of 5: /);
+    expect(rest.printed.at(-1)).toMatch(/^toy: 5 of 5: /);
     write(
       'packages/patterns/src/toy/more.test.ts',
       "import { expect, test } from 'vitest';\nimport { unused } from './toy.ts';\ntest('is used', () => expect(unused(7)).toBe(false));\n",
     );
     const more = await run();
-    expect(more.said.at(-1)).toMatch(/^toy: 6 of 6: /);
+    expect(more.printed.at(-1)).toMatch(/^toy: 6 of 6: /);
     expect(outcomes(more)).toMatchObject({ 'export const unused = (a: number): boolean => a >= 7;': 'killed' });
   });
-  test('is left where it is when time is over, and can be sampled', async () => {
+  test('stops when time is up, and can be sampled', async () => {
     rmSync(join(root, 'out.jsonl'));
     expect(await run({ isOver: () => true })).toMatchObject({ tried: [], left: 15 });
     expect((await run({ sample: { count: 4, seed: 3 } })).tried.length).toBe(4);
   });
-  test('is not tried while one of its files asks for what the worker does not have', async () => {
+  test('is not tested if a file uses a Vitest feature that the worker lacks', async () => {
     const path = 'packages/patterns/src/toy/asking.test.ts';
     write(path, "import { afterAll, test } from 'vitest';\nafterAll(() => {});\ntest('asks', () => {});\n");
-    await expect(run()).rejects.toThrow(/asking\.test\.cjs cannot be run here: .*afterAll/);
+    await expect(run()).rejects.toThrow(/asking\.test\.cjs cannot run in the mutation worker: .*afterAll/);
     rmSync(join(root, path));
   });
-  test('is not tried while one of its tests fails by itself', async () => {
+  test('is not tested if a test fails without any mutant', async () => {
     rmSync(join(root, 'out.jsonl'));
     write(
       'packages/patterns/src/toy/wrong.test.ts',

@@ -1,5 +1,5 @@
 /**
- * Some of a list, the same for the same seed, in the order of the list (Vitter's algorithm S with a 32-bit generator).
+ * Returns a seeded random sample of a list, in its original order (Algorithm S, with a 32-bit generator).
  *
  * @template T
  * @param {readonly T[]} items

@@ -1,21 +1,34 @@
 /** @import { Outcome } from './types.ts' */
 
-/** @typedef {{ readonly family: string, readonly mutants: number, readonly killed: number, readonly ranOn: number, readonly accepted: number, readonly survived: number, readonly notCovered: number }} Score */
+/**
+ * @typedef {object} Score
+ * @property {string} family
+ * @property {number} mutants
+ * @property {number} killed
+ * @property {number} timedOut
+ * @property {number} accepted
+ * @property {number} survived
+ * @property {number} notCovered
+ */
 
-const HEAD = `# What the tests notice
+const HEAD = `# Mutation test results
 
-Every small change of a kernel's program that \`npm run mutation\` can think of, one at a time: an operator or a bound another, a condition
-true or false, half of it left out, a statement left out, a constant one more or less. Does a test of its family fail?
+Mutation testing makes one small change to a pattern at a time, and checks that a test of its family fails. A change (a mutant) swaps an operator, forces or shortens a condition, removes a statement, or shifts a constant by one.
 
-- **killed**: a test fails. **ran on**: the program did not end, which is as good.
-- **accepted**: no test can or need notice; the reason of each stands in \`tools/test/mutation/accepted/\`.
-- **survived**: nothing notices. **not covered**: no test comes by. Where families have a file of reasons, both must be 0.
-- **score**: killed and ran on, of all that are not accepted.
+| Column | Meaning |
+|---|---|
+| Killed | A test failed. |
+| Timed out | The mutant hung or crashed the test process, which also counts as detected. |
+| Accepted | No test can or needs to detect the mutant. \`tools/test/mutation/accepted/\` gives the reason. |
+| Survived | All covering tests passed. |
+| Not covered | No test reaches the mutated code. |
+| Score | Killed and timed-out mutants, as a share of the tested mutants that are not accepted |
 
-Made by \`npm run mutation\` and then \`npm run mutation -- --table\`. Where fewer were tried than there are, it was a sample that chance chose: of
-sixty, the score is right to within some twelve in a hundred.
+A family with a file in \`accepted/\` must have no surviving or uncovered mutants. Where fewer mutants were tested than exist, they are a random sample. With 80 mutants, the score is accurate to about 11 percentage points.
 
-| family | mutants | tried | killed | ran on | accepted | survived | not covered | score |
+To regenerate this page, run \`npm run mutation\` and then \`npm run mutation -- --table\`.
+
+| Family | Mutants | Tested | Killed | Timed out | Accepted | Survived | Not covered | Score |
 |---|--:|--:|--:|--:|--:|--:|--:|--:|
 `;
 
@@ -30,29 +43,29 @@ export function tableOf(scores) {
 
 /** @param {Score} score */
 function rowOf(score) {
-  const { family, mutants, killed, ranOn, accepted, survived, notCovered } = score;
-  const noticed = killed + ranOn;
+  const { family, mutants, killed, timedOut, accepted, survived, notCovered } = score;
+  const detected = killed + timedOut;
   const counts = [
     mutants,
-    noticed + accepted + survived + notCovered,
+    detected + accepted + survived + notCovered,
     killed,
-    ranOn,
+    timedOut,
     accepted,
     survived,
     notCovered,
   ].map(grouped);
-  return `| ${family} | ${counts.join(' | ')} | ${percent(noticed, noticed + survived + notCovered)} |\n`;
+  return `| ${family} | ${counts.join(' | ')} | ${percent(detected, detected + survived + notCovered)} |\n`;
 }
 
 /** @param {number} count */
 const grouped = (count) => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 
-/** Rounded down: 100 % is only for all. @param {number} part @param {number} whole */
+/** Rounds down, so that 100% means every mutant. @param {number} part @param {number} whole */
 const percent = (part, whole) => (whole === 0 ? '–' : `${(Math.floor((part / whole) * 1000) / 10).toFixed(1)} %`);
 
 /**
  * @param {string} family
- * @param {number} mutants How many there are, tried or not.
+ * @param {number} mutants The total number of mutants, including untested ones.
  * @param {readonly { readonly outcome: Outcome, readonly isAccepted: boolean }[]} results
  * @returns {Score}
  */
@@ -64,7 +77,7 @@ export function scoreOf(family, mutants, results) {
     family,
     mutants,
     killed: of('killed'),
-    ranOn: of('ran-on'),
+    timedOut: of('ran-on'),
     accepted,
     survived: of('survived'),
     notCovered: of('not-covered'),

@@ -1,6 +1,6 @@
 /**
- * As much of vitest as tests of kernels use, without its process and its reports: a file's tests can be run again and again, thousands of
- * times in one process. `expect` is vitest's own.
+ * The subset of Vitest's API that pattern tests use. Without Vitest's runner, a test file can run thousands of times in
+ * one process. `expect` is Vitest's own.
  */
 import { ASYMMETRIC_MATCHERS_OBJECT, chai, JestAsymmetricMatchers, JestChaiExpect, JestExtend } from '@vitest/expect';
 
@@ -15,7 +15,7 @@ const expect = (/** @type {unknown} */ value, /** @type {string | undefined} */ 
 Object.assign(expect, chai.expect, /** @type {any} */ (globalThis)[ASYMMETRIC_MATCHERS_OBJECT]);
 
 /**
- * The tests that `define` names when it is given this interface.
+ * Calls `define` with the test API and returns the tests that it registers.
  *
  * @param {(api: Record<string, unknown>) => void} define
  * @returns {Test[]}

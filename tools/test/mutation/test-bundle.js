@@ -3,14 +3,14 @@ import { rolldown } from 'rolldown';
 import { parseModule } from '../../check/module.js';
 import { walk } from '../../check/walk.js';
 
-/** Stands in for vitest: the worker hands in what tests import of it. */
+/** Replaces the `vitest` module with the API that the worker provides. */
 const TEST_API = 'module.exports = globalThis.__testApi;';
 
 /**
- * A test file with all that it imports of the repository, as one script for `new Function('require', 'module', 'exports', …)`.
+ * Bundles a test file and its repository imports into one CommonJS script.
  *
- * @param {string} file Absolute.
- * @param {(file: string) => string | undefined} sourceOf The text to use for a file in place of its own.
+ * @param {string} file An absolute path.
+ * @param {(file: string) => string | undefined} sourceOf Returns replacement source text for a file, if any.
  * @returns {Promise<string>}
  */
 export async function bundleTest(file, sourceOf) {
@@ -24,7 +24,7 @@ export async function bundleTest(file, sourceOf) {
         name: 'mutants',
         resolveId: (id) => (id === 'vitest' ? 'vitest-stand-in' : undefined),
         load: (id) => (id === 'vitest-stand-in' ? TEST_API : sourceOf(id)),
-        transform: (code, id) => (code.includes('import.meta.url') ? withPlace(code, id) : undefined),
+        transform: (code, id) => (code.includes('import.meta.url') ? withOriginalUrl(code, id) : undefined),
       },
     ],
   });
@@ -36,8 +36,13 @@ export async function bundleTest(file, sourceOf) {
   }
 }
 
-/** Files beside a module are found from where it stood, not from where the bundle runs. @param {string} code @param {string} file */
-function withPlace(code, file) {
+/**
+ * Replaces `import.meta.url` with the module's original URL, so that the bundle still finds its test data.
+ *
+ * @param {string} code
+ * @param {string} file
+ */
+function withOriginalUrl(code, file) {
   const { program } = parseModule(file, code);
   /** @type {number[]} */
   const places = [];

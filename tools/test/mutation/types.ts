@@ -1,52 +1,52 @@
-/** One small change of a program. */
+/** One small change to a source file. */
 export interface Mutant {
   readonly path: string;
-  /** `Class.method`; empty outside of functions. */
+  /** The enclosing function, such as `Class.method`. Empty at the top level. */
   readonly function: string;
   readonly line: number;
-  /** The line or lines that change, as one. */
+  /** The affected source lines, joined into one. */
   readonly original: string;
   readonly mutated: string;
-  /** From 1: of those that read the same in the same function. */
+  /** Distinguishes identical mutants in the same function, counting from 1. */
   readonly nth: number;
-  /** The text from here … */
+  /** The offset at which the replaced text starts. */
   readonly start: number;
-  /** … to here … */
+  /** The offset at which the replaced text ends. */
   readonly end: number;
-  /** … becomes this. Empty: the statement is left out. */
+  /** The new text. An empty string removes the statement. */
   readonly replacement: string;
 }
 
-/** What the pool asks of a worker; `at` comes back with the answer. */
+/** A request to a worker. `at` is a request ID, which the response repeats. */
 export type Request =
   | { readonly kind: 'record'; readonly at: number; readonly file: string; readonly mutants: number }
   | {
       readonly kind: 'try';
       readonly at: number;
       readonly id: number;
-      /** How often the mutant's place may be passed in one test. */
+      /** How often one test may execute the mutant before it counts as an endless loop. */
       readonly hitsMax: number;
-      /** Bundles, and which of their tests. */
+      /** The bundles to load, with the indexes of the tests to run in each. */
       readonly steps: readonly { readonly file: string; readonly tests: readonly number[] }[];
     };
 
-/** What a worker says before each test, so that one that runs on is known. */
+/** Sent by a worker before each test, so that the parent can apply that test's time limit. */
 export interface Started {
   readonly at: number;
   readonly file: string;
-  /** The test's place in its file. */
+  /** The test's index in its file. */
   readonly starts: number;
 }
 
-/** One test, run without a mutant. */
+/** The result and coverage of one test, run without a mutant. */
 export interface RecordedTest {
   readonly name: string;
   readonly cpuMs: number;
-  /** Numbers of the mutants whose places it passes, and how often. */
+  /** Hit counts by mutant ID. */
   readonly passed: ReadonlyMap<number, number>;
-  /** Empty if it passed. */
+  /** The failure message, or an empty string if the test passed. */
   readonly error: string;
-  /** It passes without the tests before it. */
+  /** Whether the test also passes without the tests before it. */
   readonly isAlone: boolean;
 }
 
@@ -56,7 +56,10 @@ export interface RecordedFile {
 }
 
 /**
- * `killed`: a test failed. `ran-on`: the program did not end in time. `survived`: nothing noticed. `not-covered`: no test comes by.
+ * - `killed`: a test failed.
+ * - `ran-on`: the mutant timed out or crashed the worker.
+ * - `survived`: all covering tests passed.
+ * - `not-covered`: no test reaches the mutant.
  */
 export type Outcome = 'killed' | 'ran-on' | 'survived' | 'not-covered';
 

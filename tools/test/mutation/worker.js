@@ -1,5 +1,6 @@
 /**
- * Runs tests with one mutant at a time. Started by `pool.js`, which sends it what to run and ends it when a mutant makes it run on and on.
+ * Runs tests with one mutant active at a time. `pool.js` starts this process, sends it requests, and kills it if it
+ * hangs.
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -10,7 +11,7 @@ import { collectTests } from './test-api.js';
 /** @import { Test } from './test-api.js' */
 /** @import { Request } from './types.ts' */
 
-/** A test that waits for what never comes has noticed the mutant. */
+/** An async test that is still pending after this time counts as failed. */
 const TEST_TIMEOUT_MS = 2000;
 
 const require = createRequire(import.meta.url);
@@ -19,20 +20,20 @@ const fastCheck = require('fast-check');
 // The same cases each time, and no search for smaller ones: that a test fails is all that matters here.
 fastCheck.configureGlobal({ seed: 1, endOnFailure: true });
 
-/** Thrown out of a loop that a mutant keeps going. */
-class RunsOn extends Error {}
+/** Thrown to break out of an endless loop caused by a mutant. */
+class HitLimitError extends Error {}
 
 let active = -1;
 let hits = 0;
 let hitsMax = Number.POSITIVE_INFINITY;
-/** While recording: how often each mutant's place is passed, in this test. @type {Float64Array | undefined} */
+/** Hit counts by mutant ID for the current test. Set only while recording. @type {Float64Array | undefined} */
 let passed;
 
 /** @param {number} id */
 function isMutant(id) {
   if (passed !== undefined) passed[id] = /** @type {number} */ (passed[id]) + 1;
   if (id !== active) return false;
-  if (++hits > hitsMax) throw new RunsOn('passed too often');
+  if (++hits > hitsMax) throw new HitLimitError('the mutant exceeded its hit limit');
   return true;
 }
 
@@ -56,7 +57,7 @@ function load(file) {
   });
 }
 
-/** @param {Test} test @returns {Promise<unknown>} What it failed with, undefined if it did not. */
+/** @param {Test} test @returns {Promise<unknown>} The test's error, or undefined if it passed. */
 async function failure(test) {
   try {
     for (const { before } of test.suites) for (const hook of before) await hook();
@@ -75,8 +76,8 @@ const timeout = () =>
   });
 
 /**
- * Runs every test without a mutant, and notes which mutants' places each passes. Then each alone, in a freshly loaded file: only tests that
- * pass so can be picked out of their file.
+ * Runs every test without a mutant and records its coverage. Each test is then rerun alone in a freshly loaded file, to
+ * find out whether it depends on earlier tests.
  *
  * @param {Request & { kind: 'record' }} request
  */
@@ -104,7 +105,7 @@ const taken = (counts) =>
   [...counts].map((times, id) => /** @type {[number, number]} */ ([id, times])).filter(([, times]) => times > 0);
 
 /**
- * Each file is loaded anew for each mutant, so that what is computed while loading has the mutant in it too.
+ * Tests one mutant. Files are reloaded each time, so that the mutant also affects module-level code.
  *
  * @param {Request & { kind: 'try' }} request
  */
@@ -135,15 +136,15 @@ async function tryStep(at, file, indices, loaded) {
   try {
     if (!loaded.has(file)) loaded.set(file, load(file));
   } catch (error) {
-    return { outcome: error instanceof RunsOn ? 'ran-on' : 'killed', by: 'loading', error: textOf(error) };
+    return { outcome: error instanceof HitLimitError ? 'ran-on' : 'killed', by: 'loading', error: textOf(error) };
   }
   for (const index of indices) {
     const test = loaded.get(file)?.[index];
-    if (test === undefined) return { outcome: 'killed', by: 'loading', error: 'a test is gone' };
+    if (test === undefined) return { outcome: 'killed', by: 'loading', error: 'the mutant changed the list of tests' };
     hits = 0;
     process.send?.({ at, file, starts: index });
     const error = await failure(test);
-    // A test may have caught the exception.
+    // Check the count here too, because the test may have caught the `HitLimitError`.
     if (hits > hitsMax) return { outcome: 'ran-on', by: test.name, error: '' };
     if (error !== undefined) return { outcome: 'killed', by: test.name, error: textOf(error) };
   }
@@ -156,7 +157,8 @@ const textOf = (error) =>
 
 process.on('unhandledRejection', () => {});
 process.on('message', async (/** @type {Request} */ request) => {
-  // A file that asks for more of vitest than there is here cannot even be loaded: whoever waits must hear of it.
+  // Report load failures, such as a file that imports an unsupported Vitest API, so that the parent does not wait
+  // forever.
   const answer =
     request.kind === 'record'
       ? await record(request).catch((error) => ({ failed: textOf(error) }))

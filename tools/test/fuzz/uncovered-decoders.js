@@ -1,14 +1,14 @@
 /**
- * Prints, as JSON, the decoders of the packages that none of the samples has gone through: they are missing in the lists. Runs as a process of its own, which
- * counts the calls of each function.
+ * Prints, as JSON, the exported decoders that no fuzz sample reaches, and which therefore need a fuzz target. It runs
+ * as a separate process because it uses V8's function coverage.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
-/** What reads what this very node has written, or looks something up, and decodes nothing. */
-const NOTHING_FOREIGN = [
+/** Files whose functions match the naming pattern but only read the node's own data or perform lookups. */
+const TRUSTED_INPUT = [
   /^cluster\/src\/(?:storage|store\/disk)\//,
   /^cluster\/src\/node\/(?:survivor|origin)\.ts/,
   /^cluster\/src\/core\/machine\/range\.ts/,
@@ -27,13 +27,13 @@ const called = await functionsCalled(async () => {
     for (const sample of samples) await decode(Buffer.from(sample));
   }
 });
-const unheard = ['cluster', 'gateways', 'lab', 'scenarios', 'sim']
+const uncovered = ['cluster', 'gateways', 'lab', 'scenarios', 'sim']
   .flatMap((name) => decodersOf(name))
   .filter(({ file, name }) => {
     const place = pathToFileURL(join(PACKAGES, file.replace('/src/', '/dist/').replace(/\.tsx?$/, '.js'))).href;
-    return !called.has(`${place} ${name}`) && !NOTHING_FOREIGN.some((path) => path.test(file));
+    return !called.has(`${place} ${name}`) && !TRUSTED_INPUT.some((path) => path.test(file));
   });
-process.stdout.write(`${JSON.stringify(unheard.map(({ file, name }) => `${file} ${name}`))}\n`);
+process.stdout.write(`${JSON.stringify(uncovered.map(({ file, name }) => `${file} ${name}`))}\n`);
 
 /** @param {() => Promise<void>} work */
 async function functionsCalled(work) {
@@ -49,7 +49,7 @@ async function functionsCalled(work) {
   return new Set(names);
 }
 
-/** By their names: that is how they are called here. @param {string} name */
+/** Finds a package's decoders by naming convention (`decode…`, `parse…`, `read…`). @param {string} name */
 function decodersOf(name) {
   const files = readdirSync(join(PACKAGES, name, 'src'), { recursive: true, encoding: 'utf8' });
   return files

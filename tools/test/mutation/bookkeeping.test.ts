@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { repoOf } from '../../check/repo.js';
-import { acceptedOf, wrongAccepted } from './accepted.js';
+import { acceptedOf, acceptedProblems } from './accepted.js';
 import { mutantsOf } from './mutants.js';
 import { planOf } from './plan.js';
 import { keyOf } from './results.js';
@@ -15,29 +15,29 @@ const entry = {
   function: 'f',
   original: line('a > 7'),
   mutated: line('a >= 7'),
-  reason: 'it is the same for all that are given',
+  reason: 'equivalent for all inputs that occur',
 };
 const repoWith = (entries: unknown) => repoOf({ 'tools/test/mutation/accepted/toy.json': JSON.stringify(entries) });
 
 describe('accepted mutants', () => {
-  test('are found by what they are', () => {
+  test('are matched by content', () => {
     const accepted = acceptedOf(repoWith([entry]), 'toy')!;
     expect(mutants.map((mutant) => accepted.has(keyOf(mutant)))).toEqual([true, false, false, false]);
-    expect(wrongAccepted(repoWith([entry]), 'toy', mutants)).toEqual([]);
+    expect(acceptedProblems(repoWith([entry]), 'toy', mutants)).toEqual([]);
   });
-  test('are none, and nothing is held to them, where there is no file', () => {
-    expect([acceptedOf(repoOf({}), 'toy'), wrongAccepted(repoOf({}), 'toy', mutants)]).toEqual([undefined, []]);
+  test('are not enforced for a family without a file', () => {
+    expect([acceptedOf(repoOf({}), 'toy'), acceptedProblems(repoOf({}), 'toy', mutants)]).toEqual([undefined, []]);
   });
   test.each([
-    ['there is no such mutant any more', { ...entry, original: line('a > 5') }],
-    ['there is no such mutant any more', { ...entry, nth: 2 }],
-    ['give a reason', { ...entry, reason: 'equivalent' }],
-    ['give a reason', { ...entry, reason: undefined }],
-  ])('are refused: %s', (message, wrong) => {
-    expect(wrongAccepted(repoWith([wrong]), 'toy', mutants)).toEqual([expect.stringContaining(message)]);
+    ['this mutant no longer exists', { ...entry, original: line('a > 5') }],
+    ['this mutant no longer exists', { ...entry, nth: 2 }],
+    ['add a reason', { ...entry, reason: 'equivalent' }],
+    ['add a reason', { ...entry, reason: undefined }],
+  ])('are rejected with: %s', (message, wrong) => {
+    expect(acceptedProblems(repoWith([wrong]), 'toy', mutants)).toEqual([expect.stringContaining(message)]);
   });
-  test('are refused when they stand there twice', () => {
-    expect(wrongAccepted(repoWith([entry, entry]), 'toy', mutants)).toEqual(['1 are there twice; remove them']);
+  test('are rejected when listed twice', () => {
+    expect(acceptedProblems(repoWith([entry, entry]), 'toy', mutants)).toEqual(['duplicate entries: 1; remove them']);
   });
 });
 
@@ -54,7 +54,7 @@ describe('the plan for a mutant', () => {
     file: `${test}.cjs`,
     recorded: { whileLoading: new Map(whileLoading), tests },
   });
-  test('takes the tests that come by, the quickest first, and those beside the file as if they were quicker', () => {
+  test('runs the covering tests fastest first, favouring those of the mutated file', () => {
     const bundles = [
       bundle('slow.test.ts', [recorded(300, [[0, 1]]), recorded(1, [])]),
       bundle('quick.test.ts', [recorded(5, []), recorded(10, [[0, 900]])]),
@@ -72,7 +72,7 @@ describe('the plan for a mutant', () => {
     expect(plan.cpuMsMax('toy.prop.test.ts.cjs', 0)).toBeGreaterThan(500 * 5);
     expect(planOf(2, mutants[2]!, bundles)).toBeUndefined();
   });
-  test('takes all tests of a file that passes the place while it is loaded, or whose tests need each other', () => {
+  test('runs all tests of a file that reaches the mutant while loading, or whose tests depend on each other', () => {
     const loading = bundle('a.test.ts', [recorded(1, []), recorded(2, [])], [[0, 1]]);
     const dependent = bundle('b.test.ts', [recorded(9, []), recorded(9, [[0, 1]], false)]);
     expect(planOf(0, mutants[0]!, [loading, dependent])!.steps).toEqual([
@@ -83,21 +83,21 @@ describe('the plan for a mutant', () => {
   });
 });
 
-test('a sample is as large as asked, in order, the same for a seed and another for another', () => {
+test('a sample has the requested size, keeps the order and is determined by its seed', () => {
   const items = Array.from({ length: 1000 }, (_, i) => i);
   const one = sampled(items, 50, 1);
   expect([one.length, new Set(one).size, [...one].sort((a, b) => a - b)]).toEqual([50, 50, one]);
   expect(sampled(items, 50, 1)).toEqual(one);
   expect(sampled(items, 50, 2)).not.toEqual(one);
   expect(sampled(items, 5000, 1)).toEqual(items);
-  // Every part of the list has its share.
+  // Each third of the list is sampled about equally.
   const thirds = [0, 0, 0];
   for (let seed = 0; seed < 60; seed++)
     for (const item of sampled(items, 50, seed)) thirds[Math.floor(item / 334)]! += 1;
   for (const count of thirds) expect(count).toBeGreaterThan(850);
 });
 
-test('the table counts what is accepted apart, and rounds a score down', () => {
+test('the table excludes accepted mutants from the score, and rounds the score down', () => {
   const results = (outcome: 'killed' | 'ran-on' | 'survived' | 'not-covered', count: number, isAccepted = false) =>
     Array.from({ length: count }, () => ({ outcome, isAccepted }));
   const held = scoreOf('b', 2003, [
