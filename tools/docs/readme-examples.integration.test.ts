@@ -72,9 +72,7 @@ a.push(2); // 3: not claimed, only told`);
   });
   test('is rejected unless it follows an expression statement', () => {
     const [example] = examplesIn('A.md', '```ts run\nconst a = 1; // => 1\n```');
-    expect(() => moduleOf(example!)).toThrow(
-      'A.md:2: "// =>" must follow an expression statement on the same line',
-    );
+    expect(() => moduleOf(example!)).toThrow('A.md:2: "// =>" must follow an expression statement on the same line');
   });
 });
 

@@ -27,14 +27,26 @@ const problems = (path: string, text: string): string[] =>
 
 describe('allows', () => {
   test.each([
-    ['a package permitted by the import table', 'packages/env/src/a.ts', "import { assert } from '@quorate/patterns/base';"],
-    ['the root entry point of a package that exports one', 'packages/cluster/src/a.ts', "import type { Env } from '@quorate/env';"],
+    [
+      'a package permitted by the import table',
+      'packages/env/src/a.ts',
+      "import { assert } from '@quorate/patterns/base';",
+    ],
+    [
+      'the root entry point of a package that exports one',
+      'packages/cluster/src/a.ts',
+      "import type { Env } from '@quorate/env';",
+    ],
     ['a file of the same package', 'packages/patterns/src/time/a.ts', "import { assert } from '../base/assert.ts';"],
     ['a declared dependency', 'packages/cluster/src/a.ts', "import BTree from 'sorted-btree';"],
     ['node: imports in Node.js-specific code', 'packages/env/src/node/a.ts', "import fs from 'node:fs';"],
     ['node: in tests of pure packages', 'packages/patterns/src/a.test.ts', "import fs from 'node:fs';"],
     ['sim in tests of drivers', 'packages/cluster/src/a.test.ts', "import { x } from '@quorate/sim/check';"],
-    ['development dependencies of the root in tests', 'packages/patterns/src/a.test.ts', "import { test } from 'vitest';"],
+    [
+      'development dependencies of the root in tests',
+      'packages/patterns/src/a.test.ts',
+      "import { test } from 'vitest';",
+    ],
     ['a dependency that is bundled into a page', 'packages/lab/src/page/a.tsx', "import { render } from 'preact';"],
     ['dependencies of the tests', 'tests/a.test.ts', "import { x } from '@quorate/sim/check';"],
     ['a dependency declared by an example', 'examples/toys/main.mjs', "import 'express';"],
@@ -66,8 +78,18 @@ describe('rejects', () => {
       "import type { Env } from '@quorate/env';",
       'may not import env',
     ],
-    ['a re-export from a forbidden package', 'packages/patterns/src/a.ts', "export { x } from '@quorate/env';", 'may not import env'],
-    ['a dynamic import of a forbidden package', 'packages/patterns/src/a.ts', "await import('@quorate/env');", 'may not import env'],
+    [
+      'a re-export from a forbidden package',
+      'packages/patterns/src/a.ts',
+      "export { x } from '@quorate/env';",
+      'may not import env',
+    ],
+    [
+      'a dynamic import of a forbidden package',
+      'packages/patterns/src/a.ts',
+      "await import('@quorate/env');",
+      'may not import env',
+    ],
     [
       'an import type expression for a forbidden package',
       'packages/patterns/src/a.ts',
@@ -104,7 +126,12 @@ describe('rejects', () => {
       "import '@quorate/patterns';",
       'imports the root of patterns, which that package does not export',
     ],
-    ['a package importing itself by name', 'packages/env/src/a.ts', "import '@quorate/env';", 'imports its own package by name'],
+    [
+      'a package importing itself by name',
+      'packages/env/src/a.ts',
+      "import '@quorate/env';",
+      'imports its own package by name',
+    ],
     [
       'an undeclared workspace dependency',
       'packages/cluster/src/a.ts',
@@ -149,7 +176,12 @@ describe('rejects', () => {
     ],
     ['a builtin without node:', 'tests/a.test.ts', "import 'fs';", 'write node:fs'],
     ['a missing file', 'packages/env/src/a.ts', "import './b';", 'imports ./b, which does not exist'],
-    ['a package missing from the import table', 'packages/fresh/src/a.ts', "import '@quorate/env';", 'not in the table'],
+    [
+      'a package missing from the import table',
+      'packages/fresh/src/a.ts',
+      "import '@quorate/env';",
+      'not in the table',
+    ],
   ])('%s', (_name, path, text, message) => {
     const found = problems(path, `\n${text}`);
     expect(found).toHaveLength(1);

@@ -117,7 +117,8 @@ describe('families', () => {
   const without = (path: string): string[] =>
     problems(families, Object.fromEntries(Object.entries(good).filter(([each]) => each !== path)));
 
-  test('accepts a family with a README, an example and a catalogue row', () => expect(problems(families, good)).toEqual([]));
+  test('accepts a family with a README, an example and a catalogue row', () =>
+    expect(problems(families, good)).toEqual([]));
   test.each([
     [readme, `${readme}:0 quorate/patterns/toys/top has no README that explains its patterns and when to use them`],
     [

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { openRepo } from '../../check/repo.js';
 import { measure } from './measure.js';
-import { tableOf, problemsWith } from './table.js';
+import { problemsWith, tableOf } from './table.js';
 
 const { values } = parseArgs({ options: { check: { type: 'boolean' } } });
 const root = fileURLToPath(new URL('../../..', import.meta.url));

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { measure } from './measure.js';
-import { readTable, tableOf, problemsWith } from './table.js';
+import { problemsWith, readTable, tableOf } from './table.js';
 
 const size = (minified: number) => ({ minified, gzip: minified / 2, brotli: minified / 4 });
 const measured = (exports: Record<string, number>, specifier = '@quorate/patterns/a') => [

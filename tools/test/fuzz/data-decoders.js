@@ -7,6 +7,7 @@ const { ByteReader, ByteWriter } = await built('patterns/dist/base/index.js');
 const { packetsOf, readPacket } = await built('cluster/dist/membership/packets.js');
 const codec = await built('cluster/dist/store/codec.js');
 const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/holdings.js');
+const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/store/partitions/refusals.js');
 const epochs = await built('cluster/dist/protocol/epoch-records.js');
 const { piecesOf, saidIn } = await built('cluster/dist/store/broadcast/said.js');
 const { RequestReader } = await built('gateways/dist/redis/request-reader.js');
@@ -84,6 +85,11 @@ export const DATA = {
     errors: ['BytesError'],
     samples: [codec.stockAnswer({ keys: 300, bytes: 70_000, isWhole: true })],
     decode: codec.readStock,
+  },
+  'store refusals': {
+    errors: [],
+    samples: [PROCESS_PAUSED],
+    decode: (input) => decodeRefusal(input.toString()),
   },
   'Redis commands': {
     errors: ['ProtocolError'],

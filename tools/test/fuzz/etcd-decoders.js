@@ -226,7 +226,8 @@ async function fromDatabase(input) {
   const source = {
     sizeBytes: input.length,
     read(/** @type {number} */ at, /** @type {number} */ length) {
-      if (at < 0 || at + length > input.length) throw new Error(`a read of ${length} bytes at offset ${at} is out of bounds`);
+      if (at < 0 || at + length > input.length)
+        throw new Error(`a read of ${length} bytes at offset ${at} is out of bounds`);
       return input.subarray(at, at + length);
     },
   };

@@ -10,7 +10,8 @@ const { formatScenario, readScenario } = await built('scenarios/dist/core/index.
 const { formatQuorumSetting, parseQuorumSetting } = await built('scenarios/dist/store/measure/setting.js');
 const { DEFAULT_LINK, formatLink, readLink } = await built('lab/dist/link/lab-link.js');
 const { DEFAULT_LINK: DEFAULT_DATA_LINK, formatDataLink, readDataLink } = await built('lab/dist/data/link.js');
-const { formatPlace, readPlace } = await built('lab/dist/live/place.js');
+const { formatRoute, parseRoute } = await built('lab/dist/live/route.js');
+const { parseTypedKey } = await built('lab/dist/live/calls/key.js');
 const addresses = await built('cluster/dist/protocol/addresses.js');
 const { MembersFile } = await built('cluster/dist/node/members-file.js');
 const { replaceText } = await built('cluster/dist/node/text-file.js');
@@ -84,9 +85,14 @@ export const TEXTS = {
   },
   'dashboard links': {
     errors: [],
-    samples: [formatPlace({ view: 'keys', under: 'a/', from: 'a/b', open: 'a/c%', revision: 3 })],
-    decode: (input) => readPlace(input.toString()),
-    encode: formatPlace,
+    samples: [formatRoute({ view: 'keys', under: 'a/', from: 'a/b', open: 'a/c%', revision: 3 })],
+    decode: (input) => parseRoute(input.toString()),
+    encode: formatRoute,
+  },
+  'typed keys': {
+    errors: [],
+    samples: ['a/b\\x00\\u{1f44b}\\\\'],
+    decode: (input) => parseTypedKey(input.toString()),
   },
   addresses: {
     errors: ['RangeError', 'CoreError'],

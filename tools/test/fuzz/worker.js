@@ -49,13 +49,15 @@ async function check(nth, input) {
     result.rejections += 1;
     return;
   } finally {
-    if (allocated > INPUT_BYTES_MAX) fail(nth, input, `${allocated} bytes were allocated for an input of ${input.length} bytes`);
+    if (allocated > INPUT_BYTES_MAX)
+      fail(nth, input, `${allocated} bytes were allocated for an input of ${input.length} bytes`);
   }
   result.values += 1;
   if (decoder.encode === undefined) return;
   try {
     const again = decoder.decode(Buffer.from(decoder.encode(value)));
-    if (!isDeepStrictEqual(plain(again), plain(value))) fail(nth, input, 'the value changed when it was encoded and decoded again');
+    if (!isDeepStrictEqual(plain(again), plain(value)))
+      fail(nth, input, 'the value changed when it was encoded and decoded again');
   } catch (error) {
     fail(nth, input, `the value cannot be encoded and decoded again: ${/** @type {Error} */ (error).stack}`);
   }

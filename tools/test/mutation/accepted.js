@@ -53,7 +53,9 @@ export function acceptedProblems(repo, family, mutants) {
   const wrong = [...accepted].flatMap(([key, { file, function: name, original, mutated, reason }]) => {
     const what = `${file}, ${name || 'top level'}: ${original} → ${mutated}`;
     if (!known.has(key)) return [`${what}: this mutant no longer exists; update or remove the entry`];
-    return typeof reason === 'string' && reason.length >= REASON_LENGTH_MIN ? [] : [`${what}: add a reason of at least ${REASON_LENGTH_MIN} characters`];
+    return typeof reason === 'string' && reason.length >= REASON_LENGTH_MIN
+      ? []
+      : [`${what}: add a reason of at least ${REASON_LENGTH_MIN} characters`];
   });
   const count = /** @type {any} */ (repo.json(acceptedFile(family))).length;
   return count === accepted.size ? wrong : [...wrong, `duplicate entries: ${count - accepted.size}; remove them`];

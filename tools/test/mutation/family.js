@@ -21,7 +21,8 @@ export function familiesOf(repo) {
   return names.map((name) => {
     const inner = names.filter((other) => other.startsWith(`${name}/`));
     const paths = repo.paths.filter(
-      (path) => path.startsWith(`${PATTERNS}${name}/`) && !inner.some((other) => path.startsWith(`${PATTERNS}${other}/`)),
+      (path) =>
+        path.startsWith(`${PATTERNS}${name}/`) && !inner.some((other) => path.startsWith(`${PATTERNS}${other}/`)),
     );
     const sources = paths.filter((path) => isPackageCode(path) && !path.endsWith('/index.ts'));
     return {

@@ -45,5 +45,8 @@ export function instrument(text, numbered) {
 function switched({ mutants }, original) {
   const [first] = mutants;
   if (first?.replacement === '') return `{ if (${SWITCH}(${first.id})) {} else ${original} }`;
-  return mutants.reduce((cached, { id, replacement }) => `(${SWITCH}(${id}) ? (${replacement}) : (${cached}))`, original);
+  return mutants.reduce(
+    (cached, { id, replacement }) => `(${SWITCH}(${id}) ? (${replacement}) : (${cached}))`,
+    original,
+  );
 }

@@ -74,7 +74,9 @@ const families = familiesOf(repo).filter(
 );
 if (names !== undefined && families.length < names.length) {
   print(
-    `unknown family; choose from ${familiesOf(repo).map(({ name }) => name).join(', ')}`,
+    `unknown family; choose from ${familiesOf(repo)
+      .map(({ name }) => name)
+      .join(', ')}`,
   );
   process.exit(2);
 }

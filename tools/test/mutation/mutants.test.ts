@@ -53,15 +53,9 @@ describe('mutation operators', () => {
   });
   test.each([
     ['types', 'type A = 1 | 2; interface B { readonly c: 3 } const d = e as 4;'],
-    [
-      'imports and error messages',
-      "import a from 'b'; export { c } from 'd'; throw new RangeError(text(1 + 2));",
-    ],
+    ['imports and error messages', "import a from 'b'; export { c } from 'd'; throw new RangeError(text(1 + 2));"],
     ['names of members', 'const a = { b: c }; const { d } = e;'],
-    [
-      'super and unreachable calls',
-      'class A extends B { constructor() { super(c); unreachable(d); } }',
-    ],
+    ['super and unreachable calls', 'class A extends B { constructor() { super(c); unreachable(d); } }'],
     ['nothing returned', 'function f() { return undefined; }'],
   ])('no mutants for %s', (_what, text) => {
     expect(mutated(text)).toEqual([]);
