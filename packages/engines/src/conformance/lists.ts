@@ -1,4 +1,4 @@
-/** What people see who look at an engine from outside. */
+/** Cases for the listings of locks, outboxes and sagas. */
 
 import type { OutboxEngine } from '../outbox/outbox-store.ts';
 import { pause } from '../world.ts';
@@ -9,21 +9,21 @@ const NAMES = ['lists/%*[a]', 'lists/a', 'lists/a/b', 'lists/\u00fc\u{1f388}'];
 
 export const listCases: readonly EngineCase[] = [
   {
-    name: 'an outbox is listed with how much waits in it',
+    name: 'an outbox is listed with its number of pending messages',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared, transaction } = client!;
         if ((shared.backend as OutboxEngine<unknown>).outboxes === undefined)
-          return expectCode(() => shared.outboxes(), 'unsupported', 'a list of outboxes');
+          return expectCode(() => shared.outboxes(), 'unsupported', 'outboxes() on a backend without outboxes');
         const send = (tx: unknown): Promise<void> =>
           shared.outbox('listed').send(tx, { key: 'a', body: 1 }, { key: 'b', body: 2 });
         await (transaction?.call(client, send) ?? send(undefined));
         const found = (await shared.outboxes()).find(({ name }) => name === 'listed');
-        expectEqual([found?.waiting, found?.parked], [2, 0], 'what waits, and what was parked');
+        expectEqual([found?.waiting, found?.parked], [2, 0], 'numbers of pending and dead-lettered messages');
       }),
   },
   {
-    name: 'what is held is listed by its name, and no longer once it is free',
+    name: 'a lock is listed while it is held, and not after its release',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { ttlMs, env } = subject;
@@ -31,25 +31,25 @@ export const listCases: readonly EngineCase[] = [
         for (const name of NAMES) held.push(await first!.shared.lock(name, { ttlMs }).acquire());
         const locks = await second!.shared.locks('lists/');
         const seen = locks.map(({ name, token }) => [name, token]).sort();
-        expectEqual(seen, held.map(({ name, token }) => [name, token]).sort(), 'what is held');
+        expectEqual(seen, held.map(({ name, token }) => [name, token]).sort(), 'listed names and tokens');
         for (const { since, leftMs = 0 } of locks) {
-          expectThat(leftMs <= ttlMs, 'no lease lasts longer than it was given for');
-          // Clocks of machines differ, and one case sets that of the server wrong.
-          expectThat(since === undefined || since.getTime() > 0, 'since when is a time');
+          expectThat(leftMs <= ttlMs, 'leftMs must not exceed the TTL');
+          // The exact time cannot be checked: clocks differ between machines, and one case skews the server's clock.
+          expectThat(since === undefined || since.getTime() > 0, 'since must be a valid date');
         }
-        expectEqual((await second!.shared.locks('lists/%*[')).length, 1, 'names that begin with signs of patterns');
+        expectEqual((await second!.shared.locks('lists/%*[')).length, 1, 'locks matching a prefix that contains wildcard characters');
         await held[1]!.release();
         await pause(env, 1);
         expectEqual(
           (await second!.shared.locks('lists/a')).map(({ name }) => name),
           ['lists/a/b'],
-          'what is left',
+          'locks listed after the release',
         );
         for (const each of held) await each.release();
       }),
   },
   {
-    name: 'a saga that is under way is listed with its step, and one that has ended is not',
+    name: 'a running saga is listed with its current step, and a finished saga is not listed',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         let reach = (): void => {};
@@ -71,18 +71,18 @@ export const listCases: readonly EngineCase[] = [
         const end = sagas.run('7', {});
         await reached;
         const shown = (await second!.shared.openSagas('lists')).map(({ id, state, step }) => [id, state, step]);
-        expectEqual(shown, [['7', 'running', 'pay']], 'what is under way');
+        expectEqual(shown, [['7', 'running', 'pay']], 'open sagas of one name');
         for (const name of ['list', 'lists-2'])
           await first!.shared.sagas(name, [{ name: 'end', run() {} }]).run('7', {});
         const names = (await second!.shared.openSagas()).map(({ name }) => name);
         expectEqual(
           names.filter((name) => name.startsWith('list')),
           ['lists'],
-          'what is under way, of any name',
+          'open sagas of all names',
         );
         go();
         await end;
-        expectEqual(await second!.shared.openSagas('lists'), [], 'what is under way at the end');
+        expectEqual(await second!.shared.openSagas('lists'), [], 'open sagas after completion');
       }),
   },
 ];

@@ -1,4 +1,4 @@
-/** Messages that are written in transactions, and what becomes of them. */
+/** Cases for the transactional outbox. */
 import type { Delivery, Outbox } from '../outbox/outbox.ts';
 import type { OutboxEngine } from '../outbox/outbox-store.ts';
 import { pause } from '../world.ts';
@@ -8,7 +8,10 @@ import { type EngineCase, type EngineClient, type EngineSubject, withClients } f
 type Sent = Outbox<unknown, number>;
 let count = 0;
 
-/** A case on engines that keep messages; others must refuse. `outbox`: one of its own, as its first client sees it. */
+/**
+ * Defines a case that gets its own outbox, opened through the first client. On a backend without outboxes, the case
+ * only checks that opening one fails with `unsupported`.
+ */
 const outboxCase = (
   name: string,
   clients: number,
@@ -22,14 +25,14 @@ const outboxCase = (
     withClients(subject, clients, async (...opened) => {
       const [first] = opened;
       if ((first!.shared.backend as OutboxEngine<unknown>).outboxes === undefined)
-        return expectCode(async () => first!.shared.outbox('x'), 'unsupported', 'an outbox');
+        return expectCode(async () => first!.shared.outbox('x'), 'unsupported', 'outbox() on a backend without outboxes');
       count += 1;
       const open = ({ shared }: EngineClient): Sent => shared.outbox<number>(`${name} ${count}`);
       await run({ subject, outbox: open(first!), open }, ...opened);
     }),
 });
 
-/** In a transaction of their own, where there are any. */
+/** Sends messages such as `a1` (key `a`, body 1), in a new transaction if the backend has transactions. */
 async function send(client: EngineClient, outbox: Sent, ...messages: string[]): Promise<void> {
   const written = messages.map((text) => ({ key: text[0]!, body: Number(text.slice(1)) }));
   const sent = async (tx: unknown): Promise<void> => outbox.send(tx, ...written);
@@ -40,7 +43,7 @@ const shown = ({ key, body }: Pick<Delivery<number>, 'key' | 'body'>): string =>
 
 async function until({ env, ttlMs }: EngineSubject, what: string, condition: () => boolean): Promise<void> {
   for (let waitedMs = 0; !condition(); waitedMs += 10) {
-    expectThat(waitedMs < 20 * ttlMs, `${what} in time`);
+    expectThat(waitedMs < 20 * ttlMs, `timed out waiting for ${what}`);
     await pause(env, 10);
   }
 }
@@ -48,7 +51,7 @@ async function until({ env, ttlMs }: EngineSubject, what: string, condition: () 
 const refusal = (retryable: boolean): Error => Object.assign(new Error('no'), { retryable });
 
 export const outboxCases: readonly EngineCase[] = [
-  outboxCase('a body is all that JSON can hold', 1, async ({ subject, outbox }, first) => {
+  outboxCase('a message body can be any JSON value', 1, async ({ subject, outbox }, first) => {
     const bodies = [{ text: 'a\0b', odd: '😀"\\u0000\ud800' }, '\0', '', null, [], { '': 1 }] as unknown as number[];
     const messages = bodies.map((body) => ({ key: 'a', body }));
     const sent = async (tx: unknown): Promise<void> => outbox.send(tx, ...messages);
@@ -57,12 +60,12 @@ export const outboxCases: readonly EngineCase[] = [
     const controller = new AbortController();
     const { signal } = controller;
     const relaying = outbox.relay(({ body }) => void seen.push(body), { signal, pollMs: 50 });
-    await until(subject, 'all of them', () => seen.length === bodies.length);
+    await until(subject, 'all messages', () => seen.length === bodies.length);
     controller.abort();
     await relaying;
-    expectEqual(seen, bodies, 'the bodies');
+    expectEqual(seen, bodies, 'delivered bodies');
   }),
-  outboxCase('many keys that have failed catch up, each in its order', 1, async ({ subject, outbox }, first) => {
+  outboxCase('many keys recover from failed deliveries, each in order', 1, async ({ subject, outbox }, first) => {
     const keys = ['"', "'", '\\', '?', 'é', 'É', ...'abcdefghijklmnopqrstuvwxyz'];
     const numbers = [0, 1, 2, 3];
     await send(first!, outbox, ...numbers.flatMap((number) => keys.map((key) => `${key}${number}`)));
@@ -74,46 +77,46 @@ export const outboxCases: readonly EngineCase[] = [
     const controller = new AbortController();
     const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50, delayMs: () => 20 });
     const of = (key: string): number[] => [...new Set(seen.filter((each) => each.key === key).map(({ body }) => body))];
-    await until(subject, 'all of them', () => keys.every((key) => of(key).length === numbers.length));
+    await until(subject, 'all messages', () => keys.every((key) => of(key).length === numbers.length));
     controller.abort();
     await relaying;
-    for (const key of keys) expectEqual(of(key), numbers, `the messages of ${key}`);
+    for (const key of keys) expectEqual(of(key), numbers, `messages with key ${key}`);
   }),
   outboxCase(
-    'messages are delivered when their transaction has committed, those of a key in order, and are gone then',
+    'committed messages are delivered in order per key and then removed',
     2,
     async ({ subject, outbox, open }, first, second) => {
       const seen: Delivery<number>[] = [];
       const controller = new AbortController();
       const relaying = open(second!).relay((each) => void seen.push(each), { signal: controller.signal, pollMs: 50 });
       for (let i = 0; i < 10; i++) await send(first!, outbox, `a${i}`, `b${i}`);
-      await until(subject, 'twenty deliveries', () => seen.length >= 20);
+      await until(subject, '20 deliveries', () => seen.length >= 20);
       const numbers = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
       for (const key of ['a', 'b']) {
         const own = seen.filter((each) => each.key === key);
         expectEqual(
           own.map(({ body }) => body),
           numbers,
-          `the messages of ${key}`,
+          `messages with key ${key}`,
         );
         expectThat(
           own.every(({ position }, i) => position > (own[i - 1]?.position ?? 0)),
-          'positions grow',
+          'positions must increase',
         );
       }
-      expectEqual(new Set(seen.map(({ id }) => id)).size, 20, 'different ids');
+      expectEqual(new Set(seen.map(({ id }) => id)).size, 20, 'number of distinct ids');
       controller.abort();
       await relaying;
       const rest = new AbortController();
-      const again = outbox.relay(() => expectThat(false, 'nothing is delivered twice'), { signal: rest.signal });
+      const again = outbox.relay(() => expectThat(false, 'a delivered message must not be delivered again'), { signal: rest.signal });
       await pause(subject.env, 200);
       rest.abort();
       await again;
-      expectEqual(await outbox.deadLetters(), [], 'what was not taken');
+      expectEqual(await outbox.deadLetters(), [], 'dead letters');
     },
   ),
   outboxCase(
-    'a transaction that commits late is not passed by, and one that rolls back sends nothing',
+    'a transaction that commits late is not skipped, and one that rolls back sends nothing',
     2,
     async ({ subject, outbox, open }, first, second) => {
       if (first!.transaction === undefined) return;
@@ -126,7 +129,7 @@ export const outboxCases: readonly EngineCase[] = [
       await first!.transaction(async (tx) => {
         await outbox.send(tx, { key: 'a', body: 1 });
         await send(first!, outbox, 'b2');
-        await until(subject, 'the later one', () => seen.length === 1);
+        await until(subject, 'the message of the later transaction', () => seen.length === 1);
       });
       const undone = first!.transaction(async (tx) => {
         await outbox.send(tx, { key: 'c', body: 3 });
@@ -134,15 +137,15 @@ export const outboxCases: readonly EngineCase[] = [
       });
       await undone.catch(() => {});
       await send(first!, outbox, 'd4');
-      await until(subject, 'the others', () => seen.length === 3);
+      await until(subject, 'the remaining messages', () => seen.length === 3);
       controller.abort();
       await relaying;
       expectEqual(seen.toSorted(), ['a1', 'b2', 'd4'], 'deliveries');
-      expectEqual(seen[0], 'b2', 'the first');
+      expectEqual(seen[0], 'b2', 'first delivery');
     },
   ),
   outboxCase(
-    'what nobody takes is set aside with its key until somebody decides, and others go on',
+    'a dead letter blocks only its own key, until it is retried or dropped',
     1,
     async ({ subject, outbox }, client) => {
       const seen: string[] = [];
@@ -155,10 +158,10 @@ export const outboxCases: readonly EngineCase[] = [
       const options = { signal: controller.signal, pollMs: 50, attemptsMax: 2, delayMs: () => 1 };
       const relaying = outbox.relay(deliver, options);
       await send(client!, outbox, 'a1', 'a2', 'b1', 'c1');
-      await until(subject, 'the third key', () => seen.length === 1);
+      await until(subject, 'the first message with key c', () => seen.length === 1);
       for (let parked = 0; parked < 2; parked = (await outbox.deadLetters()).length) await pause(subject.env, 10);
       await send(client!, outbox, 'a3', 'b2', 'c2');
-      await until(subject, 'the third key again', () => seen.length === 2);
+      await until(subject, 'the second message with key c', () => seen.length === 2);
       const parked = await outbox.deadLetters();
       expectEqual(
         parked.map((each) => [shown(each), each.why, each.holdsKey]).sort(),
@@ -166,20 +169,20 @@ export const outboxCases: readonly EngineCase[] = [
           ['a1', 'no', true],
           ['b1', 'no', true],
         ],
-        'what was not taken',
+        'dead letters',
       );
       refused.clear();
-      expectEqual([await outbox.retry('a'), await outbox.drop('b'), await outbox.retry('c')], [1, 1, 0], 'decisions');
-      await until(subject, 'the rest', () => seen.length === 6);
+      expectEqual([await outbox.retry('a'), await outbox.drop('b'), await outbox.retry('c')], [1, 1, 0], 'results of retry() and drop()');
+      await until(subject, 'the remaining messages', () => seen.length === 6);
       controller.abort();
       await relaying;
       const of = (key: string): string[] => seen.filter((each) => each[0] === key);
       expectEqual([of('a'), of('b'), of('c')], [['a1', 'a2', 'a3'], ['b2'], ['c1', 'c2']], 'deliveries');
-      expectEqual(await outbox.deadLetters(), [], 'what is left');
+      expectEqual(await outbox.deadLetters(), [], 'dead letters after retry() and drop()');
     },
   ),
   outboxCase(
-    'however many messages wait behind a parked one, those of other keys are read',
+    'messages blocked by a dead letter do not count towards the read limit',
     1,
     async ({ outbox }, client) => {
       const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
@@ -192,13 +195,13 @@ export const outboxCases: readonly EngineCase[] = [
         expectEqual(
           read.map(({ key, body }) => key + body),
           ['b1', 'b2'],
-          'what the next relay begins with',
+          'messages returned by read()',
         );
       });
     },
   ),
   outboxCase(
-    'one relay at a time delivers, and another goes on when it is cut off or has ended',
+    'one relay is active at a time, and another takes over when it is unreachable or stops',
     3,
     async ({ subject, outbox, open }, sender, ...relays) => {
       const seen: { by: number; what: string }[] = [];
@@ -216,23 +219,23 @@ export const outboxCases: readonly EngineCase[] = [
         return seen.find((each) => each.what === what)!.by;
       };
       const first = await next('a1');
-      expectEqual(await next('a2'), first, 'who delivers the second message');
+      expectEqual(await next('a2'), first, 'relay that delivers the second message');
       relays[first]!.link.set('hold');
       const second = await next('a3');
-      expectThat(second !== first, 'another one goes on');
+      expectThat(second !== first, 'another relay must take over');
       relays[first]!.link.set('pass');
-      expectEqual(await next('a4'), second, 'who delivers afterwards');
+      expectEqual(await next('a4'), second, 'active relay after the first one reconnects');
       controllers[second]!.abort();
       await running[second];
-      expectEqual(await next('a5'), first, 'who delivers when that has ended');
+      expectEqual(await next('a5'), first, 'active relay after the second one stops');
       controllers[first]!.abort();
       await running[first];
-      expectEqual([...new Set(seen.map(({ what }) => what))], ['a1', 'a2', 'a3', 'a4', 'a5'], 'the order');
+      expectEqual([...new Set(seen.map(({ what }) => what))], ['a1', 'a2', 'a3', 'a4', 'a5'], 'delivery order');
     },
   ),
   ...(['before', 'after'] as const).map((when) =>
     outboxCase(
-      `a former relay that removes a message ${when} it is set aside strands none behind it`,
+      `a former relay that removes a message ${when} it is dead-lettered does not block later ones`,
       1,
       async ({ subject, outbox }, client) => {
         const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
@@ -243,26 +246,26 @@ export const outboxCases: readonly EngineCase[] = [
           if (shown(each) !== 'a1') return void seen.push(shown(each));
           refused = each.position;
           if (when === 'before') await store.remove(outbox.name, [refused]);
-          throw Object.assign(new Error('has come already'), { retryable: false });
+          throw Object.assign(new Error('duplicate message'), { retryable: false });
         };
         const controller = new AbortController();
         const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50 });
         if (when === 'after') {
           for (let i = 0; i < 400 && (await outbox.deadLetters()).length === 0; i++) await pause(subject.env, 50);
           await store.remove(outbox.name, [refused!]);
-          expectEqual(await outbox.drop('a'), 1, 'what was set aside');
+          expectEqual(await outbox.drop('a'), 1, 'number of dropped dead letters');
         }
         await send(client!, outbox, 'a3');
         await until(subject, 'the last message', () => seen.includes('a3'));
         controller.abort();
         await relaying;
-        expectEqual(seen, ['a2', 'a3'], 'what was delivered');
+        expectEqual(seen, ['a2', 'a3'], 'delivered messages');
       },
     ),
   ),
   {
     ...outboxCase(
-      'no message is lost when the server is killed, and those of a key keep their order',
+      'a server crash loses no messages and preserves their order per key',
       2,
       async ({ subject, outbox, open }, first, second) => {
         if (subject.restart === undefined) return;
@@ -274,7 +277,7 @@ export const outboxCases: readonly EngineCase[] = [
         let restarting: Promise<void> | undefined;
         for (const message of wanted) {
           if (message === 'a7') restarting = subject.restart.now();
-          // Whether it has committed is not known when the answer is lost: then it is there twice.
+          // If the response is lost, the outcome of the commit is unknown, so the retry may store a duplicate.
           while (
             !(await send(first!, outbox, message).then(
               () => true,
@@ -287,7 +290,7 @@ export const outboxCases: readonly EngineCase[] = [
         await until(subject, 'the last message', () => seen.includes(wanted.at(-1)!));
         controller.abort();
         await relaying;
-        expectEqual([...new Set(seen)], wanted, 'the order of the first deliveries');
+        expectEqual([...new Set(seen)], wanted, 'order of first deliveries');
       },
     ),
     alone: true,

@@ -4,7 +4,7 @@ import { inTime } from '../in-time.ts';
 import { simulated } from '../simulated.fixture.ts';
 import { PortLink } from './port-link.ts';
 
-test('what a port knows without asking is no promise behind a link or a time limit', () =>
+test('synchronous backend methods stay synchronous behind a link or a timeout', () =>
   simulated(async (_shared, env, engine) => {
     const leases = Object.assign(engine.leases, { hadWaiters: () => true, renewalLagMs: () => 7 });
     const linked = new PortLink().before<never>(engine);

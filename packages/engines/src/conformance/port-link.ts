@@ -58,7 +58,7 @@ export class PortLink implements Link {
 
   async #ask<T>(call: () => Promise<T>): Promise<T> {
     await this.#open();
-    if (this.#mode === 'cut') throw new EngineError('unavailable', 'the link is cut', { outcome: 'not-applied' });
+    if (this.#mode === 'cut') throw new EngineError('unavailable', 'the link is disconnected', { outcome: 'not-applied' });
     const isLost = this.#mode === 'swallow';
     if (isLost) this.set('pass');
     const answer = await call();
@@ -67,18 +67,21 @@ export class PortLink implements Link {
     return answer;
   }
 
-  /** While it holds, nothing passes in either direction. */
-  async #open(isPatient = false): Promise<void> {
-    const isShut = (): boolean => this.#mode === 'hold' || (isPatient && this.#mode === 'cut');
+  /** Waits while the mode is `hold`. If `reconnects` is set, also waits while it is `cut`. */
+  async #open(reconnects = false): Promise<void> {
+    const isShut = (): boolean => this.#mode === 'hold' || (reconnects && this.#mode === 'cut');
     if (!isShut()) return;
     const controller = new AbortController();
     for await (const _ of this.#bells.listen('mode', controller.signal)) if (!isShut()) break;
   }
 
-  /** `isPatient`: who follows connects again, and goes on where it was. */
-  async *#follow<T>(source: AsyncIterable<T>, signal: AbortSignal, isPatient: boolean): AsyncGenerator<T, void> {
+  /**
+   * Forwards a stream of notifications. A `cut` ends the stream, unless `reconnects` is set: then it resumes where it
+   * left off.
+   */
+  async *#follow<T>(source: AsyncIterable<T>, signal: AbortSignal, reconnects: boolean): AsyncGenerator<T, void> {
     for await (const each of source) {
-      await this.#open(isPatient);
+      await this.#open(reconnects);
       if (signal.aborted || this.#mode === 'cut') return;
       yield each;
     }

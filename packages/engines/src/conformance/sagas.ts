@@ -1,4 +1,4 @@
-/** Work in several steps that survives its instance. */
+/** Cases for sagas. */
 import type { Step } from '../saga/steps.ts';
 import type { SagaResult } from '../saga/worker.ts';
 import { pause } from '../world.ts';
@@ -7,7 +7,7 @@ import { type EngineCase, type EngineClient, withClients } from './subject.ts';
 
 const shown = (end: SagaResult<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end.kind);
 
-/** A counter in the same store, and in the same transaction where there is one. */
+/** Adds to a counter in the backend, within the transaction if there is one. Returns the new value. */
 async function add({ shared }: EngineClient, tx: unknown, account: string, amount: number): Promise<number> {
   const { joined, records } = shared.backend;
   const within = joined === undefined ? records : joined.records(tx);
@@ -19,7 +19,7 @@ async function add({ shared }: EngineClient, tx: unknown, account: string, amoun
 
 export const sagaCases: readonly EngineCase[] = [
   {
-    name: 'a saga is carried out once, or undone in reverse, and all who ask get its end',
+    name: 'a saga completes once or compensates in reverse order, and all callers receive its result',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const log: string[] = [];
@@ -52,18 +52,18 @@ export const sagaCases: readonly EngineCase[] = [
         expectEqual(
           ends.map(shown).map((end) => JSON.stringify(end)),
           Array(3).fill(JSON.stringify(completed)),
-          'ends',
+          'results of the first saga',
         );
-        expectEqual(log.splice(0), ['note'], 'what was done');
-        expectEqual(shown(await there!.run('2', 'poor')), 'compensated', 'the second saga');
-        expectEqual(log, ['note', 'unnote', 'untake'], 'what was done and undone');
-        expectEqual((await first!.shared.backend.records.get('saga stock'))?.value[0], 1, 'what is taken');
-        expectEqual(await first!.shared.backend.records.list('saga/orders/open/'), [], 'what is open');
+        expectEqual(log.splice(0), ['note'], 'steps of the first saga');
+        expectEqual(shown(await there!.run('2', 'poor')), 'compensated', 'result of the second saga');
+        expectEqual(log, ['note', 'unnote', 'untake'], 'steps and compensations of the second saga');
+        expectEqual((await first!.shared.backend.records.get('saga stock'))?.value[0], 1, 'stock taken by both sagas');
+        expectEqual(await first!.shared.backend.records.list('saga/orders/open/'), [], 'open saga records');
         await Promise.all([first!, second!].map(({ shared }) => shared.close()));
       }),
   },
   {
-    name: 'a saga whose instance is cut off goes on elsewhere, and what it does late has no effect',
+    name: 'another process resumes the saga of an unreachable one, whose late writes have no effect',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         let isCut = false;
@@ -85,8 +85,8 @@ export const sagaCases: readonly EngineCase[] = [
         const [here, there] = [first!, second!].map((client) => client.shared.sagas('cut', stepsOf(client), options));
         const recovering = there!.recover({ pollMs: subject.ttlMs / 4 });
         const ends = await Promise.all([here!.run('1', 0), there!.run('1', 0)]);
-        expectEqual(ends.map(shown), Array(2).fill([['pay', 1]]), 'the ends');
-        expectEqual((await second!.shared.backend.records.get('saga account'))?.value[0], 1, 'how often it was paid');
+        expectEqual(ends.map(shown), Array(2).fill([['pay', 1]]), 'results');
+        expectEqual((await second!.shared.backend.records.get('saga account'))?.value[0], 1, 'number of payments');
         await Promise.all([first!, second!].map(({ shared }) => shared.close()));
         await recovering;
       }),

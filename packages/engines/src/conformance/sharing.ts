@@ -1,4 +1,6 @@
-/** What data, rooms and channels do that processes share, whether they hold them themselves or a server does. */
+/**
+ * Cases for shared data, presence and pub/sub. They apply both to embedded nodes and to server-backed implementations.
+ */
 import type { ConformanceCase } from '@quorate/env/conformance';
 import { decodeCrdt, encodeCrdt, text } from '@quorate/patterns/crdt';
 import type { SharedExpiring, Sharing } from '../sharing.ts';
@@ -24,28 +26,28 @@ export interface SharingSubject {
 /** One case of {@link sharingConformance}. */
 export type SharingCase = ConformanceCase<SharingSubject>;
 
-const PATIENCE_MS = 30_000;
-const LOOK_MS = 20;
+const TIMEOUT_MS = 30_000;
+const POLL_MS = 20;
 
-/** What one process did is seen by another at once, or a moment later. */
+/** Polls until `read` returns the expected value, because a write may take a moment to reach another process. */
 async function eventually(
   env: EngineEnv,
   what: string,
   expected: unknown,
-  look: () => Promise<unknown>,
+  read: () => Promise<unknown>,
 ): Promise<void> {
   const wanted = JSON.stringify(expected);
-  for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_MS) {
-    if (JSON.stringify(await look()) === wanted) return;
-    await pause(env, LOOK_MS);
+  for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += POLL_MS) {
+    if (JSON.stringify(await read()) === wanted) return;
+    await pause(env, POLL_MS);
   }
-  expectEqual(await look(), expected, what);
+  expectEqual(await read(), expected, what);
 }
 
 type Work = (env: EngineEnv, here: Sharing, there: Sharing) => Promise<void>;
 
-/** A case of two processes. */
-const between =
+/** Defines a case that runs with two processes. */
+const withTwoProcesses =
   (work: Work) =>
   async (subject: SharingSubject): Promise<void> => {
     const clients: SharingClient[] = [];
@@ -64,73 +66,73 @@ async function expectRefused(what: string, call: () => unknown): Promise<void> {
   } catch {
     isRefused = true;
   }
-  expectThat(isRefused, `${what} is refused`);
+  expectThat(isRefused, `${what} must be rejected`);
 }
 
-/** Whatever is heard, as it comes. */
-function heardBy<T>(source: AsyncIterable<T>): readonly T[] {
-  const heard: T[] = [];
+/** Returns an array that collects the items of `source` as they arrive. */
+function collect<T>(source: AsyncIterable<T>): readonly T[] {
+  const received: T[] = [];
   const listen = async (): Promise<void> => {
-    for await (const item of source) heard.push(item);
+    for await (const item of source) received.push(item);
   };
-  // It ends with its process.
+  // The iteration ends, possibly with an error, when the client closes.
   listen().catch(() => {});
-  return heard;
+  return received;
 }
 
 /** The test cases that every implementation of shared data, presence and pub/sub must pass. */
 export const sharingConformance: readonly SharingCase[] = [
   {
-    name: 'a value that one process sets is there for another, until it is replaced or deleted',
-    run: between(async (env, here, there) => {
+    name: 'a value set by one process is visible to another until it is replaced or deleted',
+    run: withTwoProcesses(async (env, here, there) => {
       const [names, seen] = [here.store<'register', unknown>('names'), there.store('names')];
       await names.set('ann', { name: 'Ann', of: [1, null, 'ü🎈'] });
-      expectEqual(await names.get('ann'), { name: 'Ann', of: [1, null, 'ü🎈'] }, 'the value where it was set');
-      await eventually(env, 'the value elsewhere', { name: 'Ann', of: [1, null, 'ü🎈'] }, () => seen.get('ann'));
+      expectEqual(await names.get('ann'), { name: 'Ann', of: [1, null, 'ü🎈'] }, 'value in the writing process');
+      await eventually(env, 'value in the other process', { name: 'Ann', of: [1, null, 'ü🎈'] }, () => seen.get('ann'));
       await seen.set('ann', false);
-      await eventually(env, 'the new value', [false], () => names.getAll('ann'));
+      await eventually(env, 'replaced value', [false], () => names.getAll('ann'));
       await names.delete('ann');
-      await eventually(env, 'nothing', [null, []], async () => [(await seen.get('ann')) ?? null, await seen.keys()]);
+      await eventually(env, 'value and keys after delete()', [null, []], async () => [(await seen.get('ann')) ?? null, await seen.keys()]);
     }),
   },
   {
-    name: 'keys are listed sorted, by how they begin, and each store has its own, whatever stands in the names',
-    run: between(async (env, here, there) => {
+    name: 'keys are listed in order, by prefix and per store, whatever characters the names contain',
+    run: withTwoProcesses(async (env, here, there) => {
       const names = ['', 'a', 'a:b', '}{', '{a}', 'ü🎈\n', '\0'];
       for (const name of names) for (const key of names) await here.store(`x${name}`).set(key, `${name} ${key}`);
       for (const name of names) {
         const store = there.store(`x${name}`);
         await eventually(env, 'all keys', [...names].sort(), () => store.keys());
-        expectEqual(await store.keys('a'), ['a', 'a:b'], 'those that begin so');
+        expectEqual(await store.keys('a'), ['a', 'a:b'], 'keys with the prefix');
         for (const key of names) expectEqual(await store.get(key), `${name} ${key}`, `"${key}" of "${name}"`);
       }
     }),
   },
   {
-    name: 'many keys are written, read, gone through and deleted in one call each',
-    run: between(async (env, here, there) => {
+    name: 'setMany(), getMany(), scan() and deleteMany() handle hundreds of keys',
+    run: withTwoProcesses(async (env, here, there) => {
       const entries = Array.from({ length: 300 }, (_, i): [string, number] => [`key ${1000 + i}`, i]);
       for (const type of ['register', 'expiring'] as const) {
         const [written, seen] = [here.store(type, { type }), there.store(type, { type })];
         await written.setMany([...entries, ['other', -1]]);
-        await eventually(env, 'how many keys there are', 301, async () => (await seen.keys()).length);
-        expectEqual(await seen.getMany(['other', 'none', 'key 1007']), [-1, undefined, 7], 'some of them');
+        await eventually(env, 'number of keys', 301, async () => (await seen.keys()).length);
+        expectEqual(await seen.getMany(['other', 'none', 'key 1007']), [-1, undefined, 7], 'result of getMany()');
         const scanned: unknown[] = [];
         for await (const entry of seen.scan('key ')) scanned.push(entry);
-        expectEqual(scanned, entries, 'those that begin so');
+        expectEqual(scanned, entries, 'result of scan()');
         await seen.deleteMany(entries.map(([key]) => key));
-        await eventually(env, 'what is left', ['other'], () => written.keys());
+        await eventually(env, 'keys after deleteMany()', ['other'], () => written.keys());
       }
     }),
   },
   {
-    name: 'who brings the token of his session to another process finds at once what he has written',
-    run: between(async (_env, here, there) => {
+    name: 'a session token gives read-your-writes consistency across processes',
+    run: withTwoProcesses(async (_env, here, there) => {
       let token = '';
       for (const [turn, shared] of [here, there, here, there].entries()) {
         const session = shared.session(token);
         const cart = shared.store('carts', { type: 'set' });
-        expectEqual(await cart.get('ann', { session }), turn === 0 ? [] : [`item ${turn - 1}`], 'the cart');
+        expectEqual(await cart.get('ann', { session }), turn === 0 ? [] : [`item ${turn - 1}`], 'items in the cart');
         await cart.add('ann', `item ${turn}`, { session });
         await cart.remove('ann', `item ${turn - 1}`, { session });
         ({ token } = session);
@@ -138,168 +140,168 @@ export const sharingConformance: readonly SharingCase[] = [
     }),
   },
   {
-    name: 'what many count at once adds up',
-    run: between(async (env, here, there) => {
+    name: 'concurrent counter updates add up',
+    run: withTwoProcesses(async (env, here, there) => {
       const counters = [here, there].map((shared) => shared.store('visits', { type: 'counter' }));
       await Promise.all(counters.flatMap((each) => [each.add('home'), each.add('home', 4), each.add('home', -2)]));
-      for (const each of counters) await eventually(env, 'the sum', 6, () => each.get('home'));
-      expectEqual(await counters[0]!.get('nowhere'), 0, 'what nobody counted');
-      await expectRefused('half a visit', () => counters[0]!.add('home', 0.5));
+      for (const each of counters) await eventually(env, 'counter value', 6, () => each.get('home'));
+      expectEqual(await counters[0]!.get('nowhere'), 0, 'value of an unused counter');
+      await expectRefused('a fractional increment', () => counters[0]!.add('home', 0.5));
     }),
   },
   {
-    name: 'what several add to a set or a map at once is all there',
-    run: between(async (env, here, there) => {
+    name: 'concurrent additions to a set or map are all kept',
+    run: withTwoProcesses(async (env, here, there) => {
       const carts = [here, there].map((shared) => shared.store('carts', { type: 'set' }));
       const notes = [here, there].map((shared) => shared.store<'map', number>('notes', { type: 'map' }));
       await Promise.all([carts[0]!.add('ann', 'tea'), carts[1]!.add('ann', 'milk')]);
       await Promise.all([notes[0]!.set('ann', 'b', 2), notes[1]!.set('ann', 'a', 1)]);
-      for (const each of carts) await eventually(env, 'the set', ['milk', 'tea'], () => each.get('ann'));
-      for (const each of notes) await eventually(env, 'the map', { a: 1, b: 2 }, () => each.get('ann'));
+      for (const each of carts) await eventually(env, 'set items', ['milk', 'tea'], () => each.get('ann'));
+      for (const each of notes) await eventually(env, 'map entries', { a: 1, b: 2 }, () => each.get('ann'));
       await carts[0]!.remove('ann', 'tea');
       await notes[0]!.remove('ann', 'a');
-      await eventually(env, 'what is left', [false, true], () =>
+      await eventually(env, 'set membership after the removal', [false, true], () =>
         Promise.all(['tea', 'milk'].map((item) => carts[1]!.has('ann', item))),
       );
-      await eventually(env, 'what is left', { b: 2 }, () => notes[1]!.get('ann'));
+      await eventually(env, 'map entries after the removal', { b: 2 }, () => notes[1]!.get('ann'));
       await carts[0]!.remove('ann', 'milk');
       await notes[0]!.remove('ann', 'b');
-      for (const each of [carts, notes]) await eventually(env, 'no key', [], () => each[1]!.keys());
+      for (const each of [carts, notes]) await eventually(env, 'keys after removing every item', [], () => each[1]!.keys());
     }),
   },
   {
-    name: 'a text that several edit at once has what each wrote, also with others who were offline',
-    run: between(async (env, here, there) => {
+    name: 'concurrent and offline edits of a text are all merged',
+    run: withTwoProcesses(async (env, here, there) => {
       const notes = [here, there].map((shared) => shared.store('texts', { type: 'text' }));
       await notes[0]!.insert('list', 0, 'milk');
-      await eventually(env, 'the text', 'milk', () => notes[1]!.get('list'));
+      await eventually(env, 'initial text', 'milk', () => notes[1]!.get('list'));
       await Promise.all([notes[0]!.insert('list', 0, 'buy '), notes[1]!.insert('list', 99, ', tea')]);
-      for (const each of notes) await eventually(env, 'the text', 'buy milk, tea', () => each.get('list'));
-      // Somebody takes it along, and changes it meanwhile.
+      for (const each of notes) await eventually(env, 'text after concurrent edits', 'buy milk, tea', () => each.get('list'));
+      // An offline client edits its own copy of the text.
       const away = decodeCrdt(text, await notes[0]!.save('list'));
       const added = text.merge(text.delete(away, 0, 4), text.insert(away, 13, '!', 'phone'));
       await notes[1]!.remove('list', 8, 5);
       await notes[1]!.merge('list', encodeCrdt(text, added));
       await notes[1]!.merge('list', encodeCrdt(text, added));
-      for (const each of notes) await eventually(env, 'the text', 'milk!', () => each.get('list'));
+      for (const each of notes) await eventually(env, 'text after merging the offline edits', 'milk!', () => each.get('list'));
       await notes[0]!.set('list', 'no milk!');
-      await eventually(env, 'the text', 'no milk!', () => notes[1]!.get('list'));
+      await eventually(env, 'text after set()', 'no milk!', () => notes[1]!.get('list'));
       await notes[0]!.merge('draft', await notes[0]!.save('list'));
       await notes[0]!.insert('draft', 8, '?');
       await notes[0]!.insert('list', 0, 'oh ');
       await notes[0]!.merge('list', await notes[0]!.save('draft'));
       await notes[0]!.delete('draft');
-      await eventually(env, 'the text with its draft', 'oh no milk!?', () => notes[1]!.get('list'));
-      await expectRefused('half a character', () => notes[0]!.insert('list', 0, '\ud83d'));
-      await expectRefused('an index before the text', () => notes[0]!.insert('list', -1, 'a'));
-      await expectRefused('other bytes', () => notes[0]!.merge('list', Uint8Array.of(1, 2, 3)));
+      await eventually(env, 'text after merging the draft', 'oh no milk!?', () => notes[1]!.get('list'));
+      await expectRefused('an unpaired surrogate', () => notes[0]!.insert('list', 0, '\ud83d'));
+      await expectRefused('a negative index', () => notes[0]!.insert('list', -1, 'a'));
+      await expectRefused('a merge of invalid bytes', () => notes[0]!.merge('list', Uint8Array.of(1, 2, 3)));
       await notes[1]!.delete('list');
       for (const each of notes) {
-        await eventually(env, 'the text', '', () => each.get('list'));
-        await eventually(env, 'no key', [], () => each.keys());
+        await eventually(env, 'text after delete()', '', () => each.get('list'));
+        await eventually(env, 'keys after delete()', [], () => each.keys());
       }
       for (const key of ['list', 'never'])
-        expectEqual((await notes[1]!.delete(key)) ?? false, false, 'whether there was a text');
+        expectEqual((await notes[1]!.delete(key)) ?? false, false, 'result of deleting a missing text');
     }),
   },
   {
-    name: 'a value ends when its time is over, which can be put off',
-    run: between(async (env, here, there) => {
+    name: 'a value expires after its TTL, and touch() extends it',
+    run: withTwoProcesses(async (env, here, there) => {
       const open = (shared: Sharing): SharedExpiring => shared.store('sessions', { type: 'expiring' });
       const [sessions, seen] = [open(here), open(there)];
       await sessions.set('short', 1, { ttlMs: 500 });
       await sessions.set('long', 2, { ttlMs: 500 });
       await sessions.set('ever', 3);
-      expectEqual(await sessions.touch('long', { ttlMs: 60_000 }), true, 'whether it was there');
-      await eventually(env, 'who is left', ['ever', 'long'], () => seen.keys());
-      expectEqual([(await seen.get('short')) ?? null, await seen.get('long')], [null, 2], 'the values');
-      expectEqual(await seen.touch('short', { ttlMs: 1000 }), false, 'whether what has ended was there');
-      expectEqual([await seen.delete('long'), await seen.delete('long')], [true, false], 'whether it was there');
-      await expectRefused('a time that is none', () => sessions.set('short', 1, { ttlMs: 0 }));
+      expectEqual(await sessions.touch('long', { ttlMs: 60_000 }), true, 'result of touch()');
+      await eventually(env, 'keys after expiry', ['ever', 'long'], () => seen.keys());
+      expectEqual([(await seen.get('short')) ?? null, await seen.get('long')], [null, 2], 'values after expiry');
+      expectEqual(await seen.touch('short', { ttlMs: 1000 }), false, 'result of touching an expired key');
+      expectEqual([await seen.delete('long'), await seen.delete('long')], [true, false], 'results of deleting a key twice');
+      await expectRefused('a TTL of 0', () => sessions.set('short', 1, { ttlMs: 0 }));
     }),
   },
   {
-    name: 'what JSON cannot hold is refused, and so is a type of store that there is not',
-    run: between(async (_env, here) => {
+    name: 'values that are not JSON and unknown store types are rejected',
+    run: withTwoProcesses(async (_env, here) => {
       const names = here.store<'register', unknown>('names');
       for (const value of [undefined, Number.NaN, new Date(0), () => {}, 1n])
         await expectRefused(String(value), () => names.set('ann', value));
-      await expectRefused('a message', () => here.channel<unknown>('prices').publish(undefined));
-      await expectRefused('a type', () => here.store('names', { type: 'list' as 'set' }));
+      await expectRefused('an undefined message', () => here.channel<unknown>('prices').publish(undefined));
+      await expectRefused('an unknown store type', () => here.store('names', { type: 'list' as 'set' }));
     }),
   },
   {
-    name: 'whoever follows a store hears which keys change',
-    run: between(async (env, here, there) => {
+    name: 'changes() reports the keys that change',
+    run: withTwoProcesses(async (env, here, there) => {
       const [names, seen] = [here.store<'register', number>('names'), there.store('names')];
-      const heard = heardBy(seen.changes());
+      const received = collect(seen.changes());
       let count = 0;
-      await eventually(env, 'that it is heard', true, async () => {
+      await eventually(env, 'whether the subscription is active', true, async () => {
         await names.set('ann', count++);
-        return heard.length > 0;
+        return received.length > 0;
       });
       await names.set('ben', 1);
-      // In a cluster, servers tell of their keys in no common order.
-      await eventually(env, 'that the other is heard', true, async () => heard.some(({ key }) => key === 'ben'));
-      const others = heard.filter(({ key }) => key !== 'ann');
-      expectEqual(others, [{ key: 'ben' }], 'what else is heard');
+      // In a cluster, changes to keys on different servers can arrive in any order.
+      await eventually(env, 'whether the change to the second key was reported', true, async () => received.some(({ key }) => key === 'ben'));
+      const others = received.filter(({ key }) => key !== 'ann');
+      expectEqual(others, [{ key: 'ben' }], 'changes to other keys');
     }),
   },
   {
-    name: 'what is published is heard once by all who listen, in order',
-    run: between(async (env, here, there) => {
-      const all = [here, there].map((shared) => heardBy(shared.channel<number>('prices')));
+    name: 'every subscriber receives each published message once, in order',
+    run: withTwoProcesses(async (env, here, there) => {
+      const all = [here, there].map((shared) => collect(shared.channel<number>('prices')));
       let count = 0;
-      await eventually(env, 'that all listen', true, async () => {
+      await eventually(env, 'whether all subscriptions are active', true, async () => {
         await here.channel('prices').publish(count++);
-        return all.every((heard) => heard.length > 0);
+        return all.every((received) => received.length > 0);
       });
       for (let i = 0; i < 100; i++) await here.channel('prices').publish(count++);
-      for (const heard of all) {
-        await eventually(env, 'the last message', count - 1, async () => heard.at(-1));
-        const first = heard[0]!;
+      for (const received of all) {
+        await eventually(env, 'last message', count - 1, async () => received.at(-1));
+        const first = received[0]!;
         expectEqual(
-          heard,
+          received,
           Array.from({ length: count - first }, (_, i) => first + i),
-          'the messages',
+          'received messages',
         );
       }
     }),
   },
   {
-    name: 'numbers as keys and ids mean their digits',
-    run: between(async (_env, here) => {
+    name: 'numeric keys and ids are treated as strings',
+    run: withTwoProcesses(async (_env, here) => {
       const seven = 7 as unknown as string;
       const [visits, room] = [here.store('visits', { type: 'counter' }), here.presence('room')];
       for (const key of [seven, seven, '7']) await visits.add(key);
-      expectEqual([await visits.get(seven), await visits.keys()], [3, ['7']], 'the count, and its key');
+      expectEqual([await visits.get(seven), await visits.keys()], [3, ['7']], 'counter value and keys');
       await room.join(seven);
-      expectEqual((await room.list())[0]?.id, '7', 'who is there');
+      expectEqual((await room.list())[0]?.id, '7', 'member id');
       await room.leave('7');
-      expectEqual(await room.list(), [], 'who is left');
+      expectEqual(await room.list(), [], 'members after leave()');
       const [carts, counts] = [here.store('carts', { type: 'set' }), here.store('counts', { type: 'map' })];
       await Promise.all([carts.add('ann', seven), counts.set('ann', seven, 1)]);
-      expectEqual(await carts.has('ann', seven), true, 'whether it is in the set');
+      expectEqual(await carts.has('ann', seven), true, 'set membership');
       await Promise.all([carts.remove('ann', seven), counts.remove('ann', seven)]);
-      expectEqual([await carts.get('ann'), await counts.get('ann')], [[], {}], 'what is left in set and map');
+      expectEqual([await carts.get('ann'), await counts.get('ann')], [[], {}], 'set and map after the removals');
     }),
   },
   {
-    name: 'whoever follows a room hears that it is empty, and of other data; nothing of a join that was refused',
-    run: between(async (env, here, there) => {
+    name: 'presence reports an empty room and changed data, but not a rejected join',
+    run: withTwoProcesses(async (env, here, there) => {
       const room = here.presence<unknown>('room');
-      const heard = heardBy(there.presence('room'));
-      await eventually(env, 'the beginning', [{ joined: [], left: [], changed: [] }], async () => heard);
-      await expectRefused('a date', () => room.join('ben', new Date(0)));
+      const received = collect(there.presence('room'));
+      await eventually(env, 'initial event', [{ joined: [], left: [], changed: [] }], async () => received);
+      await expectRefused('a Date as member data', () => room.join('ben', new Date(0)));
       await room.join('ann', 'here');
-      await eventually(env, 'who came', [{ id: 'ann', data: 'here' }], async () => heard[1]?.joined);
+      await eventually(env, 'joined members', [{ id: 'ann', data: 'here' }], async () => received[1]?.joined);
       await room.join('ann', 'away');
-      await eventually(env, 'the other data', [{ id: 'ann', data: 'away' }], async () => heard[2]?.changed);
+      await eventually(env, 'changed members', [{ id: 'ann', data: 'away' }], async () => received[2]?.changed);
     }),
   },
   {
-    name: 'calls about one key count in the order in which they were made, also when nobody waits between them',
-    run: between(async (_env, here) => {
+    name: 'calls on one key apply in call order, even if they are not awaited',
+    run: withTwoProcesses(async (_env, here) => {
       const [names, tickets] = [here.store('names'), here.store('tickets', { type: 'expiring' })];
       const cart = here.store('carts', { type: 'set' });
       const notes = () => here.store('notes', { type: 'text' });
@@ -313,13 +315,13 @@ export const sharingConformance: readonly SharingCase[] = [
       ];
       value.count = 4;
       const [note] = await Promise.all([notes().get('a'), ...calls]);
-      expectEqual(note, 'tea', 'the text');
+      expectEqual(note, 'tea', 'final text');
       const found = [await names.getAll('ann'), await tickets.keys(), await cart.get('ann')];
-      expectEqual(found, [[{ count: 3 }], ['b'], ['jam']], 'what is there');
+      expectEqual(found, [[{ count: 3 }], ['b'], ['jam']], 'final register value, expiring keys and set items');
     }),
   },
   {
-    name: 'who is present is seen by all, until it leaves or its process ends',
+    name: 'a member is visible to all processes until it leaves or its process closes',
     async run(subject) {
       const clients = await Promise.all([subject.open(), subject.open(), subject.open()]);
       const [a, b, c] = clients.map(({ shared }) => shared.presence<string>('room'));
@@ -331,21 +333,21 @@ export const sharingConformance: readonly SharingCase[] = [
         };
         follow().catch(() => {});
         await a!.join('ann', 'Ann');
-        await eventually(subject.env, 'ann', [{ id: 'ann', data: 'Ann' }], () => c!.list());
-        // Those who come between two looks are one change, in no order.
-        await eventually(subject.env, 'who came first', ['+ann'], async () => seen);
+        await eventually(subject.env, 'members after the first join', [{ id: 'ann', data: 'Ann' }], () => c!.list());
+        // Members that join between two polls are reported in one event, in any order, so wait for the first.
+        await eventually(subject.env, 'events after the first join', ['+ann'], async () => seen);
         await b!.join('ben');
-        await eventually(subject.env, 'both', ['ann', 'ben'], async () => (await c!.list()).map(({ id }) => id));
-        await eventually(subject.env, 'who came', ['+ann', '+ben'], async () => seen);
+        await eventually(subject.env, 'members after the second join', ['ann', 'ben'], async () => (await c!.list()).map(({ id }) => id));
+        await eventually(subject.env, 'events after the second join', ['+ann', '+ben'], async () => seen);
         await b!.join('ann', 'Anna');
-        await eventually(subject.env, 'what was said last', 'Anna', async () => (await c!.list())[0]?.data);
+        await eventually(subject.env, 'data of the latest join', 'Anna', async () => (await c!.list())[0]?.data);
         await b!.leave('ann');
-        await eventually(subject.env, 'what the other said', 'Ann', async () => (await c!.list())[0]?.data);
+        await eventually(subject.env, 'data of the remaining join', 'Ann', async () => (await c!.list())[0]?.data);
         await b!.leave('ben');
-        await eventually(subject.env, 'who left', ['+ann', '+ben', '-ben'], async () => seen);
+        await eventually(subject.env, 'events after leave()', ['+ann', '+ben', '-ben'], async () => seen);
         await clients[0]!.close();
-        await eventually(subject.env, 'who left with its process', ['+ann', '+ben', '-ben', '-ann'], async () => seen);
-        expectEqual(await c!.list(), [], 'who is left');
+        await eventually(subject.env, 'events after closing a process', ['+ann', '+ben', '-ben', '-ann'], async () => seen);
+        expectEqual(await c!.list(), [], 'remaining members');
       } finally {
         await Promise.all(clients.map((client) => client.close()));
       }

@@ -1,4 +1,4 @@
-/** What is kept besides leases: records, logs and meters. */
+/** Cases for records, logs, meters and the cache. */
 import { pause } from '../world.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
@@ -8,34 +8,34 @@ const text = (value: Uint8Array | undefined): string => new TextDecoder().decode
 
 export const storeCases: readonly EngineCase[] = [
   {
-    name: 'a record is written by who knows its revision, which never comes again',
+    name: 'a record write requires the current revision, and revisions are never reused',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { records } = first!.shared.backend;
-        expectEqual(await records.get('r'), undefined, 'before');
+        expectEqual(await records.get('r'), undefined, 'record before the first write');
         const races = Array.from({ length: 20 }, (_, i) =>
           (i % 2 === 0 ? first! : second!).shared.backend.records.put('r', bytes(`${i}`), 0n),
         );
         const won = (await Promise.all(races)).filter(({ stored }) => stored);
-        expectEqual(won.length, 1, 'of twenty that created it');
+        expectEqual(won.length, 1, 'successes among 20 concurrent creates');
         const { revision } = won[0]!;
-        expectThat(revision > 0n, 'a revision is above 0');
-        expectEqual(await records.put('r', bytes('late'), 0n), { stored: false, revision }, 'creating it again');
+        expectThat(revision > 0n, 'a revision must be greater than 0');
+        expectEqual(await records.put('r', bytes('late'), 0n), { stored: false, revision }, 'result of creating an existing record');
         const changed = await records.put('r', bytes('next'), revision);
-        expectThat(changed.stored && changed.revision > revision, 'revisions grow');
+        expectThat(changed.stored && changed.revision > revision, 'the revision must increase with each write');
         const next = await records.put('r', bytes('next'), changed.revision);
-        expectThat(next.stored && next.revision > changed.revision, 'also when the value is the same');
-        expectEqual(text((await second!.shared.backend.records.get('r'))?.value), 'next', 'the value');
-        expectEqual((await records.put('r', undefined, revision)).stored, false, 'removing it by an old revision');
-        expectEqual(await records.put('r', undefined, next.revision), { stored: true, revision: 0n }, 'removing it');
-        expectEqual(await records.get('r'), undefined, 'after the removal');
+        expectThat(next.stored && next.revision > changed.revision, 'the revision must increase even if the value is unchanged');
+        expectEqual(text((await second!.shared.backend.records.get('r'))?.value), 'next', 'value read by another client');
+        expectEqual((await records.put('r', undefined, revision)).stored, false, 'deletion with a stale revision');
+        expectEqual(await records.put('r', undefined, next.revision), { stored: true, revision: 0n }, 'deletion with the current revision');
+        expectEqual(await records.get('r'), undefined, 'record after the deletion');
         const again = await records.put('r', bytes('again'), 0n);
-        expectThat(again.revision > next.revision, 'revisions grow over a removal');
-        expectEqual((await records.put('r', bytes('stale'), revision)).stored, false, 'a write of before the removal');
+        expectThat(again.revision > next.revision, 'the revision must keep increasing after a deletion');
+        expectEqual((await records.put('r', bytes('stale'), revision)).stored, false, 'write with a revision from before the deletion');
       }),
   },
   {
-    name: 'records are listed by the beginning of their keys, whatever these contain',
+    name: 'records are listed by key prefix, whatever characters the keys contain',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { records } = client!.shared.backend;
@@ -47,11 +47,11 @@ export const storeCases: readonly EngineCase[] = [
           'keys',
         );
         const [only] = await records.list('l%🎈');
-        expectEqual(only?.revision, (await records.get('l%🎈'))?.revision, 'the revision');
+        expectEqual(only?.revision, (await records.get('l%🎈'))?.revision, 'revision in the listing');
       }),
   },
   {
-    name: 'who watches records is told what is there, and then what changes',
+    name: 'watch() reports existing records and then every change',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { records } = first!.shared.backend;
@@ -81,67 +81,67 @@ export const storeCases: readonly EngineCase[] = [
           { key: 'w/a', revision: a.revision },
           { key: 'w/b', revision: undefined },
         ];
-        expectEqual(told, [{ key: 'w/a', revision }, { key: 'w/b', revision: b.revision }, ...last], 'what is told');
+        expectEqual(told, [{ key: 'w/a', revision }, { key: 'w/b', revision: b.revision }, ...last], 'reported changes');
       }),
   },
   {
-    name: 'a log takes each position once, and no position before its time',
+    name: 'a log accepts each position once and allows no gaps',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { logs } = first!.shared.backend;
-        expectEqual(await logs.append('log', 1n, bytes('early')), false, 'position 1 of an empty log');
+        expectEqual(await logs.append('log', 1n, bytes('early')), false, 'append at position 1 of an empty log');
         for (let position = 0n; position < 5n; position += 1n) {
           const both = [first!, second!].map(({ shared }) =>
             shared.backend.logs.append('log', position, bytes(`${position}`)),
           );
-          expectEqual((await Promise.all(both)).filter(Boolean).length, 1, `who has position ${position}`);
+          expectEqual((await Promise.all(both)).filter(Boolean).length, 1, `successful appends at position ${position}`);
         }
-        expectEqual((await logs.read('log', 1n, 3)).map(text), ['1', '2', '3'], 'three from position 1');
-        expectEqual((await logs.read('log', 3n, Number.MAX_SAFE_INTEGER)).map(text), ['3', '4'], 'all from position 3');
-        expectEqual((await logs.read('log', 5n, 3)).length, 0, 'at the end');
-        expectEqual((await logs.read('another log', 0n, 3)).length, 0, 'another log');
+        expectEqual((await logs.read('log', 1n, 3)).map(text), ['1', '2', '3'], 'three entries from position 1');
+        expectEqual((await logs.read('log', 3n, Number.MAX_SAFE_INTEGER)).map(text), ['3', '4'], 'all entries from position 3');
+        expectEqual((await logs.read('log', 5n, 3)).length, 0, 'entries past the end');
+        expectEqual((await logs.read('another log', 0n, 3)).length, 0, 'entries of an unused log');
         if (logs.remove === undefined) return;
         await logs.append('log 2', 0n, bytes('stays'));
         const former = { name: 'log', token: 1n };
-        await expectCode(() => logs.remove!('log', former), 'lease-lost', 'who never had the lease removes it');
+        await expectCode(() => logs.remove!('log', former), 'lease-lost', 'removal under a lease that was never held');
         await first!.shared.lock('log').run(async () => {
-          await expectCode(() => logs.remove!('log', { name: 'log', token: 0n }), 'lease-lost', 'the token 0');
+          await expectCode(() => logs.remove!('log', { name: 'log', token: 0n }), 'lease-lost', 'removal with token 0');
         });
         await logs.remove('log');
         expectEqual((await logs.read('log', 0n, 9)).length, 0, 'entries after the removal');
-        expectEqual(await logs.append('log', 0n, bytes('anew')), true, 'position 0 after the removal');
+        expectEqual(await logs.append('log', 0n, bytes('anew')), true, 'append at position 0 after the removal');
         await logs.remove('never there');
         expectEqual((await logs.read('log 2', 0n, 9)).length, 1, 'entries of another log');
       }),
   },
   {
-    name: 'a meter lets through the burst and then the rate, to all clients together',
+    name: 'a meter admits the burst and then the rate, across all clients',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const limit = { perSecond: 10, burst: 5 };
         const before = subject.env.clock.monotonic();
         let spent = 0;
         let tookMs = 0;
-        // A busy machine may ask only a few times in that time.
+        // A busy machine may make only a few calls in 1.5 s, so also continue until the burst is used up.
         while (tookMs < 1500 || spent <= 5) {
           for (const { shared } of [first!, second!]) {
             const { meters } = shared.backend;
             if (meters === undefined) return;
             const { waitMs } = await meters.consume('meter', 1, limit);
             if (waitMs === 0) spent += 1;
-            else expectThat(waitMs > 0 && waitMs <= 101, `one unit comes within 100 ms, not ${waitMs}`);
+            else expectThat(waitMs > 0 && waitMs <= 101, `the wait for one unit must be at most 100 ms, got ${waitMs} ms`);
           }
           await pause(subject.env, 10);
           tookMs = subject.env.clock.monotonic() - before;
         }
-        // How many are asked for in that time depends on the machine; how many may pass does not.
-        expectThat(spent <= 6 + tookMs / 100, `${spent} spent in ${tookMs} ms`);
+        // The number of calls depends on the machine, so only the upper bound is checked.
+        expectThat(spent <= 6 + tookMs / 100, `${spent} units were admitted in ${tookMs} ms, which exceeds the limit`);
         const { waitMs } = await first!.shared.backend.meters!.consume('another meter', 5, limit);
-        expectEqual(waitMs, 0, 'another meter');
+        expectEqual(waitMs, 0, 'wait on an unused meter');
       }),
   },
   {
-    name: 'a cache is filled once for all, and again when it is not fresh any more',
+    name: 'a cached value is loaded once for all clients, and again when it is stale',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         let loads = 0;
@@ -154,22 +154,24 @@ export const storeCases: readonly EngineCase[] = [
         const options = { freshMs: subject.ttlMs };
         const caches = [first!, second!].map(({ shared }) => shared.cache('stores', load, options));
         const all = (): Promise<string[]> => Promise.all([...caches, ...caches].map((cache) => cache.get('a')));
-        expectEqual(await all(), Array(4).fill('a1'), 'the values');
+        expectEqual(await all(), Array(4).fill('a1'), 'values after the first load');
         for (let attempt = 1; ; attempt++) {
           await pause(subject.env, 1.5 * subject.ttlMs);
           const [next, askedAt] = [loads + 1, subject.env.clock.monotonic()];
           const values = await all();
-          // On a machine so slow that the new value is old before all have it, it is rightly filled once more. Not always: nobody waits for a lease that outlasts its value.
+          // On a very slow machine, the new value can be stale before all callers have it, and another load is correct.
+          // Retry in that case. Five slow rounds suggest that callers are waiting for a load lease that outlives its
+          // value.
           const isSlow = subject.env.clock.monotonic() - askedAt >= subject.ttlMs;
           if (isSlow && attempt < 5) continue;
-          expectEqual(isSlow, false, 'whether each of five times the old value kept all waiting');
+          expectEqual(isSlow, false, 'whether all five reloads took longer than freshMs');
           const expected = [Array(4).fill(`a${next}`), next];
-          return expectEqual([values, loads], expected, 'the values afterwards, and how often it was filled');
+          return expectEqual([values, loads], expected, 'values and number of loads after going stale');
         }
       }),
   },
   {
-    name: 'a cached value that is forgotten just as it is stored can be fetched again',
+    name: 'a cached value that is invalidated while being stored can be loaded again',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { freshMs: 100 * subject.ttlMs };
@@ -178,12 +180,12 @@ export const storeCases: readonly EngineCase[] = [
         for (let afterMs = 20; afterMs < 44; afterMs += 3) {
           const key = String(afterMs);
           await Promise.all([one!.get(key), pause(subject.env, afterMs).then(() => other!.invalidate(key))]);
-          expectEqual(await other!.get(key), 'value', 'the value afterwards');
+          expectEqual(await other!.get(key), 'value', 'value after the invalidation');
         }
       }),
   },
   {
-    name: 'a cached value is fresh for longer than it may take to fetch it',
+    name: 'a cached value stays fresh for freshMs, even if loadMs is shorter',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const errors: unknown[] = [];
@@ -196,9 +198,9 @@ export const storeCases: readonly EngineCase[] = [
         const [one, other] = [first!, second!].map(({ shared }) => shared.cache('long', () => ++loads, options));
         await one!.get('a');
         await pause(subject.env, 1.5 * subject.ttlMs);
-        expectEqual([await other!.get('a'), errors], [1, []], 'the value and the errors');
+        expectEqual([await other!.get('a'), errors], [1, []], 'value and errors after loadMs');
         await pause(subject.env, 0.5 * subject.ttlMs);
-        expectEqual([await other!.get('a'), errors], [1, []], 'the value and the errors a while later');
+        expectEqual([await other!.get('a'), errors], [1, []], 'value and errors after twice loadMs');
       }),
   },
 ];

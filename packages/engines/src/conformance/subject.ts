@@ -54,7 +54,7 @@ export interface EngineSubject<Tx = unknown> {
 /** One conformance case. If `alone` is set, it disturbs other cases on the same server and must run by itself. */
 export type EngineCase = ConformanceCase<EngineSubject> & { readonly alone?: true };
 
-/** Opens so many clients, and closes them whatever happens. */
+/** Opens `count` clients for `work`, and closes them afterwards even if it fails. */
 export async function withClients<Tx>(
   subject: EngineSubject<Tx>,
   count: number,

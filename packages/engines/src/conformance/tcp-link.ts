@@ -7,7 +7,10 @@ export class TcpLink implements Link {
   readonly #server: Server;
   readonly #pairs = new Set<readonly [client: Socket, server: Socket]>();
   #mode: LinkMode = 'pass';
-  /** Those that were there when an answer was to be swallowed: a new one must be able to say hello. */
+  /**
+   * The server connections that were open when `swallow` was set. Later ones are exempt so that they can complete their
+   * handshake.
+   */
   #swallowing = new Set<Socket>();
 
   private constructor(to: { readonly host: string; readonly port: number }) {

@@ -1,11 +1,11 @@
-/** What several may have at a time: permits, and calls per second. */
+/** Cases for semaphores, read-write locks and rate limits. */
 import { drawId, pause } from '../world.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
-export const shareCases: readonly EngineCase[] = [
+export const limitCases: readonly EngineCase[] = [
   {
-    name: 'a semaphore lets in as many as it has permits, and all get their turn',
+    name: 'a semaphore admits at most its size, and every waiter is eventually served',
     run: (subject) =>
       withClients(subject, 3, async (...clients) => {
         let present = 0;
@@ -18,31 +18,31 @@ export const shareCases: readonly EngineCase[] = [
         };
         const semaphores = clients.map(({ shared }) => shared.semaphore('three', { size: 3, timeoutMs: 20_000 }));
         await Promise.all(Array.from({ length: 18 }, (_, i) => semaphores[i % 3]!.run(work)));
-        expectThat(most <= 3, `${most} at a time`);
+        expectThat(most <= 3, `at most 3 holders are allowed, got ${most}`);
         const held = await Promise.all(semaphores.map((semaphore) => semaphore.acquire()));
-        expectEqual(await semaphores[0]!.tryAcquire(), undefined, 'a fourth permit');
+        expectEqual(await semaphores[0]!.tryAcquire(), undefined, 'tryAcquire() of a fourth permit');
         await Promise.all(held.map((each) => each.release()));
       }),
   },
   {
-    name: 'the permit of a holder that is gone is free when its time is up, and its writes are refused',
+    name: "an unreachable holder's permit expires, and its writes are rejected",
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { size: 2, ttlMs: subject.ttlMs };
         const held = [1, 2].map(() => first!.shared.semaphore('gone', options).acquire());
         const [former, other] = await Promise.all(held);
-        expectEqual(await second!.shared.semaphore('gone', options).tryAcquire(), undefined, 'a third permit');
+        expectEqual(await second!.shared.semaphore('gone', options).tryAcquire(), undefined, 'tryAcquire() of a third permit');
         first!.link.set('hold');
         const next = await second!.shared.semaphore('gone', options).acquire();
         const last = await second!.shared.semaphore('gone', options).acquire();
         first!.link.set('pass');
         const put = (): Promise<unknown> => first!.shared.backend.records.put('gone', Uint8Array.of(1), 0n, former);
-        await expectCode(put, 'lease-lost', 'the former holder writes');
+        await expectCode(put, 'lease-lost', 'write by the former holder');
         await Promise.all([former!, other!, next, last].map((each) => each.release()));
       }),
   },
   {
-    name: 'who gives up waiting for a permit leaves none taken',
+    name: 'a cancelled acquire does not leak a permit',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const held = await first!.shared.semaphore('given up permit', { size: 1 }).acquire();
@@ -50,13 +50,13 @@ export const shareCases: readonly EngineCase[] = [
         const waiting = second!.shared.semaphore('given up permit', { size: 1 }).acquire({ signal: controller.signal });
         await pause(subject.env, 100);
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
-        await expectCode(() => waiting, 'enough', 'the rejection');
+        await expectCode(() => waiting, 'enough', 'error of the cancelled acquire');
         await held.release();
         await (await first!.shared.semaphore('given up permit', { size: 1 }).acquire()).release();
       }),
   },
   {
-    name: 'many read at a time, and who writes is alone',
+    name: 'a read-write lock admits many readers or one writer',
     run: (subject) =>
       withClients(subject, 3, async (...clients) => {
         const options = { readersMax: 3, timeoutMs: 20_000 };
@@ -80,33 +80,33 @@ export const shareCases: readonly EngineCase[] = [
           });
         const read = (i: number): Promise<void> => locks[i % 3]!.read.run(visit('read'));
         await Promise.all(Array.from({ length: 12 }, (_, i) => (i % 4 === 3 ? write(i) : read(i))));
-        expectEqual([most.write, most.both], [1, 0], 'writers at a time, and readers beside them');
+        expectEqual([most.write, most.both], [1, 0], 'maximum concurrent writers, and readers during a write');
         expectThat(
           tokens.every((token, i) => i === 0 || token > tokens[i - 1]!),
-          `tokens of writers grow: ${tokens}`,
+          `the writers' tokens must increase, got ${tokens}`,
         );
         const held = await Promise.all(locks.map((lock) => lock.read.acquire()));
         const controller = new AbortController();
         const waiting = locks[1]!.write.acquire({ signal: controller.signal });
         await pause(subject.env, 100);
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
-        await expectCode(() => waiting, 'enough', 'who gives up writing');
+        await expectCode(() => waiting, 'enough', 'error of the cancelled writer');
         await held[0]!.release();
         await locks[0]!.read.run(() => {});
         await Promise.all(held.map((each) => each.release()));
       }),
   },
   {
-    name: 'a limit holds for all clients together, and those who wait get through',
+    name: 'a rate limit is shared by all clients, and waiting callers are eventually admitted',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         if (first!.shared.backend.meters === undefined)
-          return expectCode(async () => first!.shared.limit('calls', { perSecond: 20 }), 'unsupported', 'a limit');
+          return expectCode(async () => first!.shared.limit('calls', { perSecond: 20 }), 'unsupported', 'limit() on a backend without meters');
         const limits = [first!, second!].map(({ shared }) => shared.limit('calls', { perSecond: 20, burst: 5 }));
         const before = subject.env.clock.monotonic();
         await Promise.all(Array.from({ length: 20 }, (_, i) => limits[i % 2]!.acquire()));
         const tookMs = subject.env.clock.monotonic() - before;
-        expectThat(tookMs >= 740, `15 beyond the burst take 750 ms at 20 a second, not ${tookMs}`);
+        expectThat(tookMs >= 740, `15 calls beyond the burst must take 750 ms at 20 per second, got ${tookMs} ms`);
         for (const [i, options] of [
           { perSecond: 0.01, burst: 8 },
           { max: 8, windowMs: 600_000 },
@@ -115,46 +115,47 @@ export const shareCases: readonly EngineCase[] = [
           const verdicts = await Promise.all([0, 1, 2, 3, 4, 5].map(ask));
           expectThat(
             verdicts.every(({ taken }) => taken),
-            'a new limit of 8 refuses none of 6 who come at once',
+            'a new limit of 8 must admit 6 concurrent calls',
           );
         }
-        // However slow the machine is, nothing comes back meanwhile.
+        // The rate is so low that no capacity is refilled during the test, even on a slow machine.
         const slow = limits.map((_, i) => [first!, second!][i]!.shared.limit('slow', { perSecond: 0.01, burst: 5 }));
         await slow[0]!.acquire({ amount: 5 });
         const { taken, retryAfterMs } = await slow[1]!.tryAcquire();
-        expectThat(!taken && retryAfterMs > 0 && retryAfterMs <= 100_000, `refused for 100 s, not ${retryAfterMs} ms`);
-        await expectCode(() => slow[1]!.acquire({ waitMaxMs: 1000 }), 'rate-limited', 'who may not wait as long');
+        expectThat(!taken && retryAfterMs > 0 && retryAfterMs <= 100_000, `the call must be denied with a retryAfterMs of at most 100 s, got ${retryAfterMs} ms`);
+        await expectCode(() => slow[1]!.acquire({ waitMaxMs: 1000 }), 'rate-limited', 'acquire() with a waitMaxMs that is too short');
         const controller = new AbortController();
         const waiting = slow[1]!.acquire({ signal: controller.signal });
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
-        await expectCode(() => waiting, 'enough', 'who gives up');
-        await expectCode(() => limits[0]!.acquire({ amount: 6 }), 'invalid-argument', 'more than the burst');
+        await expectCode(() => waiting, 'enough', 'error of the cancelled acquire');
+        await expectCode(() => limits[0]!.acquire({ amount: 6 }), 'invalid-argument', 'acquire() of more than the burst');
       }),
   },
   {
-    name: 'the whole burst of a new limit can be taken, whatever its rate',
+    name: 'a new rate limit allows its full burst at any rate',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         if (client!.shared.backend.meters === undefined) return;
-        // Of these, one call costs no whole number of microseconds.
+        // At these rates the interval between calls is not a whole number of microseconds, which exposes rounding
+        // errors.
         for (const perSecond of [6, 7, 15, 17, 19, 22, 24, 26, 34, 36, 60, 1500]) {
           const limit = client!.shared.limit(`whole ${perSecond}`, { perSecond, burst: 1 });
-          expectEqual(await limit.tryAcquire(), { taken: true, retryAfterMs: 0 }, `the first of ${perSecond} a second`);
+          expectEqual(await limit.tryAcquire(), { taken: true, retryAfterMs: 0 }, `first call at ${perSecond} per second`);
         }
       }),
   },
   {
-    name: 'a rate that was raised is not held up by what was spent under the one before',
+    name: 'a raised rate takes effect despite usage at the earlier rate',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         if (client!.shared.backend.meters === undefined) return;
         await client!.shared.limit('raised', { perSecond: 0.0001, burst: 1 }).acquire();
         const { retryAfterMs } = await client!.shared.limit('raised', { perSecond: 1, burst: 1 }).tryAcquire();
-        expectThat(retryAfterMs <= 1001, `one a second is there within a second, not in ${retryAfterMs} ms`);
+        expectThat(retryAfterMs <= 1001, `the wait at 1 per second must be at most a second, got ${retryAfterMs} ms`);
       }),
   },
   {
-    name: 'a quota whose window was shortened is not held up by what was spent in the one before',
+    name: 'a shortened quota window takes effect despite usage in the earlier window',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { meters } = client!.shared.backend;
@@ -163,17 +164,17 @@ export const shareCases: readonly EngineCase[] = [
         const quota = { max: 10, windowMs: 500 };
         for (let i = 0; i < 20; i++) if ((await meters.consumeWithin('shortened', 1, quota)).waitMs > 0) break;
         await pause(subject.env, 700);
-        expectEqual((await meters.consumeWithin('shortened', 10, quota)).waitMs, 0, 'the wait for all of it');
+        expectEqual((await meters.consumeWithin('shortened', 10, quota)).waitMs, 0, 'wait for the full quota');
       }),
   },
   {
-    name: 'who needs the whole burst gets it while others take one at a time',
+    name: 'a request for the full burst is not starved by small requests',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { meters } = first!.shared.backend;
         const once = { perSecond: 0.001, burst: 1 };
         await meters?.consume('ahead', 1, once);
-        // Who cannot spend ahead is served by chance.
+        // A backend that cannot reserve future capacity does not promise this.
         if ((await meters?.consume('ahead', 1, once, true))?.isAhead !== true) return;
         const [greedy, small] = [first!, second!].map(({ shared }) =>
           shared.limit('large', { perSecond: 50, burst: 10 }),
@@ -188,12 +189,12 @@ export const shareCases: readonly EngineCase[] = [
         const tookMs = subject.env.clock.monotonic() - before;
         isServed = true;
         await Promise.all(others);
-        // What it needs comes within 200 ms, if nobody else takes any.
-        expectThat(tookMs < 3000, `it took ${tookMs} ms`);
+        // Without competing requests, the 10 units are available within 200 ms.
+        expectThat(tookMs < 3000, `the request must be admitted within 3 s, took ${tookMs} ms`);
       }),
   },
   {
-    name: 'what is left of a limit can be seen, and is all of it once it was reset',
+    name: 'remaining() reports the unused capacity of a limit, and reset() restores all of it',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { meters } = first!.shared.backend;
@@ -201,34 +202,34 @@ export const shareCases: readonly EngineCase[] = [
         const quota = { max: 10, windowMs: 600_000 };
         for (const rule of [{ perSecond: 0.001, burst: 10 }, ...(meters.consumeWithin === undefined ? [] : [quota])]) {
           const [here, there] = [first!, second!].map(({ shared }) => shared.limit(`left ${'max' in rule}`, rule));
-          expectEqual(await here!.remaining(), 10, 'what is left before anybody came');
+          expectEqual(await here!.remaining(), 10, 'remaining capacity of an unused limit');
           await here!.acquire({ amount: 7 });
-          expectEqual(await there!.remaining(), 3, 'what is left of 10 after 7');
+          expectEqual(await there!.remaining(), 3, 'remaining capacity after using 7 of 10');
           await here!.acquire({ amount: 3 });
           expectEqual(
             [(await there!.tryAcquire()).taken, await there!.remaining()],
             [false, 0],
-            'one more, and what is left',
+            'admission and remaining capacity of an exhausted limit',
           );
           await here!.reset();
           expectEqual(
             [await here!.remaining(), (await here!.tryAcquire()).taken],
             [10, true],
-            'what is left after a reset',
+            'remaining capacity and admission after reset()',
           );
           await pause(subject.env, 1000);
-          expectEqual((await there!.tryAcquire({ amount: 9 })).taken, true, 'the rest, for who was refused before');
+          expectEqual((await there!.tryAcquire({ amount: 9 })).taken, true, 'admission of the client that was denied before reset()');
         }
       }),
   },
   {
-    name: 'a quota is kept in every window, wherever that begins',
+    name: 'a quota holds in every sliding window',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { meters } = first!.shared.backend;
         const quota = { max: 10, windowMs: 500 };
         if (meters?.consumeWithin === undefined)
-          return expectCode(async () => first!.shared.limit('quota', quota), 'unsupported', 'a quota');
+          return expectCode(async () => first!.shared.limit('quota', quota), 'unsupported', 'a quota on a backend without consumeWithin()');
         const limits = [first!, second!].map(({ shared }) => shared.limit('quota', quota));
         const asked: number[] = [];
         const answered: number[] = [];
@@ -242,41 +243,41 @@ export const shareCases: readonly EngineCase[] = [
               answered.push(subject.env.clock.monotonic());
               return;
             }
-            expectThat(retryAfterMs > 0 && retryAfterMs <= 500, `asked to wait for ${retryAfterMs} ms`);
+            expectThat(retryAfterMs > 0 && retryAfterMs <= 500, `retryAfterMs must be within the 500 ms window, got ${retryAfterMs} ms`);
             await pause(subject.env, retryAfterMs);
           }
         };
         await Promise.all(Array.from({ length: 35 }, (_, i) => call(i)));
-        // The engine counted each somewhere between the question and the answer.
+        // The backend counted each call at some time between its request and its response.
         for (const times of [asked, answered]) times.sort((a, b) => a - b);
         for (const [i, from] of asked.slice(0, -10).entries()) {
           const lengthMs = answered[i + 10]! - from;
-          expectThat(lengthMs >= 499, `11 passed within ${lengthMs} ms`);
+          expectThat(lengthMs >= 499, `at most 10 calls are allowed in 500 ms, but 11 were admitted in ${lengthMs} ms`);
         }
         const inTenMinutes = (max: number) => ({ max, windowMs: 600_000 });
         const [ten, twenty] = [10, 20].map((max) => second!.shared.limit('long quota', inTenMinutes(max)));
-        expectEqual((await ten!.tryAcquire({ amount: 10 })).taken, true, 'all at once');
-        expectEqual((await ten!.tryAcquire()).taken, false, 'one more');
+        expectEqual((await ten!.tryAcquire({ amount: 10 })).taken, true, 'admission of the full quota in one call');
+        expectEqual((await ten!.tryAcquire()).taken, false, 'admission beyond the quota');
         expectEqual(
           (await twenty!.tryAcquire({ amount: 10 })).taken,
           true,
-          'as many again under a quota that has grown',
+          'admission of 10 more after raising the quota to 20',
         );
       }),
   },
   {
-    name: 'a value can be fresh, and a window can last, for longer than the engine counts',
+    name: "freshMs and windowMs may exceed the backend's maximum TTL",
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
         const [name, errors] = [`endless ${drawId(subject.env)}`, [] as string[]];
         const onError = (_key: string, error: unknown): void => void errors.push(String(error));
         await shared.cache(name, () => 1, { freshMs: Number.MAX_VALUE, onError }).get('k');
-        expectEqual(errors, [], 'errors of the cache');
+        expectEqual(errors, [], 'cache errors');
         if (shared.backend.meters?.consumeWithin === undefined) return;
         const limit = shared.limit(name, { max: 1, windowMs: Number.MAX_VALUE });
         for (const taken of [true, false])
-          expectEqual((await limit.tryAcquire()).taken, taken, 'whether a call passes');
+          expectEqual((await limit.tryAcquire()).taken, taken, 'whether the call was admitted');
       }),
   },
 ];

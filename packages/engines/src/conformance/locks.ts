@@ -1,4 +1,4 @@
-/** Who has a name, who does not any more, and what the engine lets them do. */
+/** Cases for lock ownership: mutual exclusion, fencing tokens and guarded transactions. */
 import type { LockHandle } from '../lock/held.ts';
 import { pause } from '../world.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
@@ -7,15 +7,15 @@ import { type EngineCase, type EngineClient, type EngineSubject, withClients } f
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const ID = (n: number): string => n.toString(16).padStart(24, '0');
 
-/** What a holder writes, refused by the engine once it is none. */
+/** Makes a fenced write, which the backend rejects if the lock is no longer held. */
 async function write<Tx>(client: EngineClient<Tx>, held: LockHandle<Tx>, key: string): Promise<void> {
   const { records } = client.shared.backend;
   const { stored } = await records.put(key, bytes('written'), (await records.get(key))?.revision ?? 0n, held);
-  expectThat(stored, 'nobody else wrote');
+  expectThat(stored, 'the write must succeed, because there is no concurrent writer');
 }
 
-/** The first holder's process is paused until the second has the name. */
-async function overtaken<Tx>(
+/** Stalls the first holder's connection until a second client has acquired the lock, then calls `work`. */
+async function afterTakeover<Tx>(
   subject: EngineSubject<Tx>,
   name: string,
   work: (
@@ -31,16 +31,16 @@ async function overtaken<Tx>(
     await write(first!, former, name);
     first!.link.set('hold');
     const present = await second!.shared.lock(name, options).acquire();
-    expectThat(former.signal.aborted, 'the former holder must have been told before another has the name');
+    expectThat(former.signal.aborted, "the former holder's signal must abort before another client acquires the lock");
     first!.link.set('pass');
     await work(first!, former, second!, present);
     await present.release();
   });
 }
 
-export const holderCases: readonly EngineCase[] = [
+export const lockCases: readonly EngineCase[] = [
   {
-    name: 'thirty at once: one wins',
+    name: 'exactly one of 30 concurrent acquires succeeds',
     run: (subject) =>
       withClients(subject, 3, async (...clients) => {
         for (const round of [1, 2, 3]) {
@@ -53,42 +53,42 @@ export const holderCases: readonly EngineCase[] = [
             }),
           );
           const won = (await Promise.all(asked)).filter(({ kind }) => kind === 'taken');
-          expectEqual(won.length, 1, 'winners');
+          expectEqual(won.length, 1, 'successful acquires');
         }
       }),
   },
   {
-    name: "the holder's token enters again, in its process and in another, and leaving releases nothing",
+    name: "the holder's token re-enters the lock from any process, and the inner release keeps it held",
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const [own, other] = [first!.shared.lock('again'), second!.shared.lock('again')];
         const former = await own.run(async ({ token, signal }) => {
           await own.run((inner) => write(first!, inner, 'again'), { token });
           await other.run((inner) => write(second!, inner, 'again'), { token });
-          expectThat(!signal.aborted, 'the outer hold must go on');
+          expectThat(!signal.aborted, 'the outer lock handle must stay valid');
           expectThat((await other.tryAcquire()) === undefined, 'the lock must still be held');
-          await expectCode(() => other.acquire({ token: token + 1n }), 'lease-lost', 'a token that nobody has');
+          await expectCode(() => other.acquire({ token: token + 1n }), 'lease-lost', 're-entry with a token that was never issued');
           return token;
         });
-        await expectCode(() => other.acquire({ token: former }), 'lease-lost', 'a token that was given back');
-        await other.run(() => expectCode(() => own.acquire({ token: former }), 'lease-lost', 'a former token'));
+        await expectCode(() => other.acquire({ token: former }), 'lease-lost', 're-entry with a released token');
+        await other.run(() => expectCode(() => own.acquire({ token: former }), 'lease-lost', "re-entry with a former holder's token"));
       }),
   },
   {
-    name: 'what a paused holder writes is refused once another has the name',
+    name: "a paused holder's writes are rejected after another client acquires the lock",
     run: (subject) =>
-      overtaken(subject, 'paused', async (first, former, second, present) => {
-        await expectCode(() => write(first, former, 'paused'), 'lease-lost', 'the former holder writes');
+      afterTakeover(subject, 'paused', async (first, former, second, present) => {
+        await expectCode(() => write(first, former, 'paused'), 'lease-lost', 'write by the former holder');
         await expectCode(
           () => first.shared.backend.logs.append('paused', 0n, bytes('x'), former),
           'lease-lost',
-          'the former holder appends',
+          'log append by the former holder',
         );
         await write(second, present, 'paused');
       }),
   },
   {
-    name: 'the tokens of a name that the engine has forgotten go on growing, and its former holders stay out',
+    name: 'tokens keep increasing and former holders stay fenced after an unused lock is cleaned up',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const lock = client!.shared.lock('!seldom', { ttlMs: subject.ttlMs });
@@ -96,118 +96,118 @@ export const holderCases: readonly EngineCase[] = [
         await former.release();
         await subject.outdate?.('!seldom');
         const present = await lock.acquire();
-        expectThat(present.token > former.token, `${present.token} came after ${former.token}`);
-        await expectCode(() => write(client!, former, 'seldom'), 'lease-lost', 'the former holder writes');
+        expectThat(present.token > former.token, `token ${present.token} must be greater than ${former.token}`);
+        await expectCode(() => write(client!, former, 'seldom'), 'lease-lost', 'write by the former holder');
         await write(client!, present, 'seldom');
         await present.release();
       }),
   },
   {
-    name: 'tokens grow from one holder to the next, after a loss and after a release',
+    name: 'fencing tokens increase with each holder, after both expiry and release',
     run: (subject) =>
-      overtaken(subject, 'growing', async (first, former, _second, present) => {
-        expectThat(present.token > former.token, `${present.token} came after ${former.token}`);
+      afterTakeover(subject, 'growing', async (first, former, _second, present) => {
+        expectThat(present.token > former.token, `token ${present.token} must be greater than ${former.token}`);
         await present.release();
         const next = await first.shared.lock('growing', { ttlMs: subject.ttlMs }).acquire();
-        expectThat(next.token > present.token, `${next.token} came after ${present.token}`);
+        expectThat(next.token > present.token, `token ${next.token} must be greater than ${present.token}`);
         await next.release();
       }),
   },
   {
     name: 'a former holder can neither renew nor release',
     run: (subject) =>
-      overtaken(subject, 'former', async (first, former, second, present) => {
+      afterTakeover(subject, 'former', async (first, former, second, present) => {
         const { leases } = first.shared.backend;
-        expectEqual(await leases.renew('former', former.token, 60_000), false, 'renewed');
-        expectEqual(await leases.release('former', ID(1)), false, 'released');
-        expectEqual(await first.shared.lock('former').tryAcquire(), undefined, 'what another can take');
+        expectEqual(await leases.renew('former', former.token, 60_000), false, 'result of renew()');
+        expectEqual(await leases.release('former', ID(1)), false, 'result of release()');
+        expectEqual(await first.shared.lock('former').tryAcquire(), undefined, 'tryAcquire() while the new holder has the lock');
         await write(second, present, 'former');
       }),
   },
   {
-    name: 'the token that a waiter will have does not count yet',
+    name: "a waiter's future token is not valid for writes",
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { leases, records } = client!.shared.backend;
         const request = { name: 'not yet', ttlMs: subject.ttlMs };
         const taken = await leases.acquire({ ...request, attempt: ID(1), waits: false });
-        expectThat(taken.kind === 'taken', 'the name is free');
-        // It has its place also when the answer is lost.
+        expectThat(taken.kind === 'taken', 'a free lock must be acquired');
+        // The waiter is queued even if the response is lost.
         const next = await leases.acquire({ ...request, attempt: ID(2), waits: true }).catch(() => undefined);
-        // Where tokens are the server's count of its writes, it is one of the next.
+        // If tokens are the server's revision numbers, the waiter's token is one of the next few.
         for (let token = taken.token + 1n; next?.kind !== 'taken' && token <= taken.token + 5n; token += 1n) {
           const put = (): Promise<unknown> => records.put('not yet', bytes('x'), 0n, { name: 'not yet', token });
-          await expectCode(put, 'lease-lost', 'a write under a later token');
+          await expectCode(put, 'lease-lost', 'write with a future token');
         }
         for (const attempt of [ID(2), ID(1)]) await leases.release('not yet', attempt);
       }),
   },
   {
-    name: 'after its own release a holder cannot write, and has nothing more to release',
+    name: 'a holder cannot write, renew or release again after releasing',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { leases } = client!.shared.backend;
         const request = { name: 'given back', attempt: ID(7), ttlMs: 60_000, waits: false };
         const taken = await leases.acquire(request);
-        expectThat(taken.kind === 'taken', 'the name is free');
+        expectThat(taken.kind === 'taken', 'a free lock must be acquired');
         expectEqual(await leases.release('given back', ID(7)), true, 'first release');
         expectEqual(await leases.release('given back', ID(7)), false, 'second release');
-        expectEqual(await leases.renew('given back', taken.token, 60_000), false, 'renewed');
+        expectEqual(await leases.renew('given back', taken.token, 60_000), false, 'result of renew()');
         const under = { name: 'given back', token: taken.token };
         const put = (): Promise<unknown> => client!.shared.backend.records.put('given back', bytes('x'), 0n, under);
-        await expectCode(put, 'lease-lost', 'a write after the release');
+        await expectCode(put, 'lease-lost', 'write after the release');
         const remove = (): Promise<unknown> => client!.shared.backend.records.put('given back', undefined, 0n, under);
-        await expectCode(remove, 'lease-lost', 'a removal of nothing after the release');
+        await expectCode(remove, 'lease-lost', 'deletion of a missing record after the release');
       }),
   },
   {
-    name: 'an attempt that asks again has the same token, and the full time',
+    name: 'a retried acquire returns the same token and restarts the TTL',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { leases } = client!.shared.backend;
         const request = { name: 'asked again', attempt: ID(1), ttlMs: subject.ttlMs, waits: false };
         const first = await leases.acquire(request);
         await pause(subject.env, subject.ttlMs * 0.55);
-        expectEqual(await leases.acquire(request), first, 'the second answer');
+        expectEqual(await leases.acquire(request), first, 'result of the retry');
         await pause(subject.env, subject.ttlMs * 0.55);
         const other = await leases.acquire({ ...request, attempt: ID(2) });
-        expectEqual(other.kind, 'busy', 'what another is told');
+        expectEqual(other.kind, 'busy', 'result for another attempt');
         const { token, holder = token } = { ...first, ...other } as { token: bigint; holder?: bigint };
-        expectEqual(holder, token, 'whose it is');
+        expectEqual(holder, token, 'token of the reported holder');
       }),
   },
   {
-    name: 'odd names stay apart, and what not every engine can store is refused',
+    name: 'unusual lock names stay distinct, and names that some backends cannot store are rejected',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
         const names = ['a', 'a/b', 'A', '}x', '', '.', '..', "'", ' a', 'ü🎈\n', 'u\u0308', '%2F', 'x'.repeat(512)];
         const held = await Promise.all(names.map((name) => shared.lock(name, { timeoutMs: 20_000 }).acquire()));
         for (const name of names)
-          expectEqual(await shared.lock(name).tryAcquire(), undefined, `what else has '${name}'`);
+          expectEqual(await shared.lock(name).tryAcquire(), undefined, `tryAcquire() of the held lock '${name}'`);
         await Promise.all(held.map((each) => each.release()));
         for (const name of ['\0', 'a\0b', '\ud800', 'x'.repeat(513)])
           await expectCode(
             async () => shared.lock(name).acquire(),
             'invalid-argument',
-            `the name ${JSON.stringify(name)}`,
+            `lock name ${JSON.stringify(name)}`,
           );
       }),
   },
   {
     alone: true,
-    name: 'a thousand names at once',
+    name: 'one client can hold 1,000 locks concurrently',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const names = Array.from({ length: 1000 }, (_, i) => `many ${i}`);
         const options = { ttlMs: 60_000, timeoutMs: 60_000 };
         const held = await Promise.all(names.map((name) => client!.shared.lock(name, options).acquire()));
-        expectEqual(held.filter(({ signal }) => signal.aborted).length, 0, 'lost');
+        expectEqual(held.filter(({ signal }) => signal.aborted).length, 0, 'number of lost locks');
         await Promise.all(held.map((each) => each.release()));
       }),
   },
   {
-    name: 'the wall clock of a process plays no part',
+    name: 'locks do not depend on the wall clock of a client',
     async run(subject) {
       const clients: EngineClient[] = [];
       try {
@@ -218,13 +218,13 @@ export const holderCases: readonly EngineCase[] = [
           const others = clients.filter((client) => client !== holder);
           const held = await holder.shared.lock(name, options).acquire();
           for (const other of others)
-            expectEqual(await other.shared.lock(name, options).tryAcquire(), undefined, 'what another has meanwhile');
+            expectEqual(await other.shared.lock(name, options).tryAcquire(), undefined, 'tryAcquire() by another client');
           await pause(subject.env, subject.ttlMs * 1.5);
-          expectEqual(held.signal.aborted, false, 'lost although it is renewed');
+          expectEqual(held.signal.aborted, false, 'lock lost despite renewal');
           await held.release();
           for (const other of others) await (await other.shared.lock(name, options).acquire()).release();
         };
-        // Nobody releases it: its time must be up for all of them when it is.
+        // A lease that is never released must expire on time for every client, whatever its clock says.
         const abandon = async (): Promise<void> => {
           await ahead.shared.backend.leases.acquire({
             name: 'clocks',
@@ -241,19 +241,19 @@ export const holderCases: readonly EngineCase[] = [
     },
   },
   {
-    name: 'a token ahead of the server’s clock is followed by a larger one',
+    name: "tokens keep increasing when the last one is ahead of the server's clock",
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         if (subject.plant === undefined) return;
         const planted = 4_000_000_000_000_000n;
         await subject.plant('planted', planted);
         const held = await client!.shared.lock('planted').acquire();
-        expectEqual(held.token, planted + 1n, 'the next token');
+        expectEqual(held.token, planted + 1n, 'next token');
         await held.release();
       }),
   },
   {
-    name: 'what is written in a transaction of the application is there when that commits, and only then',
+    name: 'writes in an application transaction are stored only if it commits',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { transaction, shared } = client!;
@@ -262,37 +262,37 @@ export const holderCases: readonly EngineCase[] = [
         const writing = (end: () => void) => async (tx: unknown) => {
           const stored = await joined!.records(tx as never).put('joined', bytes('x'), 0n);
           const appended = await joined!.logs(tx as never).append('joined', 0n, bytes('x'));
-          expectEqual([stored.stored, appended], [true, true], 'written');
+          expectEqual([stored.stored, appended], [true, true], 'results of put() and append()');
           end();
         };
         const rollBack = (): never => {
           throw Object.assign(new Error('enough'), { code: 'enough' });
         };
-        await expectCode(() => transaction(writing(rollBack)), 'enough', 'the transaction');
-        expectEqual([await records.get('joined'), (await logs.read('joined', 0n, 9)).length], [undefined, 0], 'then');
+        await expectCode(() => transaction(writing(rollBack)), 'enough', 'error of the rolled-back transaction');
+        expectEqual([await records.get('joined'), (await logs.read('joined', 0n, 9)).length], [undefined, 0], 'data after the rollback');
         await transaction(writing(() => {}));
-        expectEqual((await logs.read('joined', 0n, 9)).length, 1, 'entries after the commit');
-        expectThat((await records.get('joined')) !== undefined, 'the record is there after the commit');
+        expectEqual((await logs.read('joined', 0n, 9)).length, 1, 'log entries after the commit');
+        expectThat((await records.get('joined')) !== undefined, 'the record must exist after the commit');
       }),
   },
   {
-    name: 'a guarded transaction delays the takeover until it has ended',
+    name: 'a guarded transaction blocks takeover of the lock until it ends',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         if (first!.transaction === undefined) return;
         const { leases } = first!.shared.backend;
         const taken = await leases.acquire({ name: 'guarded', attempt: ID(1), ttlMs: subject.ttlMs, waits: false });
-        expectThat(taken.kind === 'taken', 'the name is free');
+        expectThat(taken.kind === 'taken', 'a free lock must be acquired');
         const guard = (tx: unknown): Promise<void> =>
           first!.shared.backend.joined!.guard(tx as never, 'guarded', taken.token);
         const other = { name: 'guarded', attempt: ID(2), ttlMs: 60_000, waits: false };
         await first!.transaction(async (tx) => {
           await guard(tx);
           await pause(subject.env, subject.ttlMs * 1.5);
-          expectEqual((await second!.shared.backend.leases.acquire(other)).kind, 'busy', 'during the transaction');
+          expectEqual((await second!.shared.backend.leases.acquire(other)).kind, 'busy', 'acquire during the transaction');
         });
-        expectEqual((await second!.shared.backend.leases.acquire(other)).kind, 'taken', 'after the transaction');
-        await expectCode(() => first!.transaction!(guard), 'lease-lost', 'the former holder’s next transaction');
+        expectEqual((await second!.shared.backend.leases.acquire(other)).kind, 'taken', 'acquire after the transaction');
+        await expectCode(() => first!.transaction!(guard), 'lease-lost', "guard() in the former holder's next transaction");
       }),
   },
 ];

@@ -1,4 +1,4 @@
-/** Engines with the mistakes that people make. The suite must find each of them. */
+/** Backends with typical bugs, each of which the conformance suite must detect. */
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
@@ -8,13 +8,13 @@ import type { AcquireRequest, AcquireResult, Backend, Fence, LeaseStore, RecordS
 import type { EngineEnv } from '../world.ts';
 import { engineConformance } from './index.ts';
 
-type Spoil = (engine: MemoryBackend, env: EngineEnv) => Backend;
+type InjectBug = (engine: MemoryBackend, env: EngineEnv) => Backend;
 
-/** Writes as if no lease had been named. */
-const guardSaysYes: Spoil = (engine) => fencedBy(engine, engine.leases, () => undefined);
+/** Ignores the fencing token of a write. */
+const noFencing: InjectBug = (engine) => fencedBy(engine, engine.leases, () => undefined);
 
-/** Every holder of a name gets the same token. */
-const reusedTokens = (): Spoil => {
+/** Gives every holder of a lock the same token. */
+const reusedTokens = (): InjectBug => {
   const present = new Map<string, bigint>();
   const real = (name: string): bigint => present.get(name) ?? 0n;
   return (engine) => {
@@ -33,8 +33,8 @@ const reusedTokens = (): Spoil => {
   };
 };
 
-/** A lease ends when the clock of whoever asks says so. */
-const callersClock = (): Spoil => {
+/** Expires leases by the caller's clock instead of the server's. */
+const callersClock = (): InjectBug => {
   const held = new Map<string, { attempt: string; until: number }>();
   return (engine, { clock }) => {
     const { leases } = engine;
@@ -67,26 +67,26 @@ function fencedBy(
   return { name, guarantees, leases, records, logs };
 }
 
-async function failing(spoil: Spoil): Promise<string[]> {
+async function failing(injectBug: InjectBug): Promise<string[]> {
   const failed: string[] = [];
   for (const each of engineConformance) {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
-    const run = (env: Env): Promise<void> => each.run(new MemorySubject(env, spoil));
+    const run = (env: Env): Promise<void> => each.run(new MemorySubject(env, injectBug));
     await world.settle(node.call(run), 600_000).catch(() => failed.push(each.name));
   }
   return failed;
 }
 
 test.each([
-  ['a guard that always says yes', guardSaysYes, 'what a paused holder writes is refused once another has the name'],
+  ['a missing fencing check', noFencing, "a paused holder's writes are rejected after another client acquires the lock"],
   [
-    'tokens that are used again',
+    'reused tokens',
     reusedTokens(),
-    'tokens grow from one holder to the next, after a loss and after a release',
+    'fencing tokens increase with each holder, after both expiry and release',
   ],
-  ['the clock of the caller', callersClock(), 'the wall clock of a process plays no part'],
-])('%s is found', async (_mistake, spoil, name) => {
-  expect(await failing(spoil)).toContain(name);
+  ["expiry by the caller's clock", callersClock(), 'locks do not depend on the wall clock of a client'],
+])('the suite detects %s', async (_mistake, injectBug, name) => {
+  expect(await failing(injectBug)).toContain(name);
 });

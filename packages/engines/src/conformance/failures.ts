@@ -1,25 +1,25 @@
-/** Lost answers, silent engines, restarts, and callers who give up. */
+/** Cases for failures: lost responses, unresponsive backends, restarts and cancellation. */
 import { pause } from '../world.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
-export const troubleCases: readonly EngineCase[] = [
+export const failureCases: readonly EngineCase[] = [
   {
-    name: 'a lost answer to taking costs no lease: the same attempt finds it',
+    name: 'an acquire whose response is lost recovers its lease on retry',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const options = { ttlMs: 60_000 };
-        // The name is known, and a connection is there.
+        // Create the lock and open a connection first, so that the lost response is that of the acquire.
         await (await client!.shared.lock('swallowed', options).acquire()).release();
         client!.link.set('swallow');
         const before = subject.env.clock.monotonic();
         const held = await client!.shared.lock('swallowed', options).acquire();
-        expectThat(subject.env.clock.monotonic() - before < 10_000, 'nobody waits for the end of the own lease');
+        expectThat(subject.env.clock.monotonic() - before < 10_000, 'the retry must not wait for its own lease to expire');
         await held.release();
       }),
   },
   {
-    name: 'a lost answer to writing is not reported as the write of another',
+    name: 'a write whose response is lost is not reported as a conflict',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { records, logs } = client!.shared.backend;
@@ -33,18 +33,18 @@ export const troubleCases: readonly EngineCase[] = [
         for (const [what, write] of Object.entries(writes)) {
           client!.link.set('swallow');
           const end = await write().then(
-            (isStored) => (isStored ? 'stored' : 'not stored'),
+            (isStored) => (isStored ? 'stored' : 'a conflict'),
             (error: { code?: string }) => error.code,
           );
-          expectThat(end === 'stored' || end === 'unavailable', `${what}: nobody else writes, but it was ${end}`);
+          expectThat(end === 'stored' || end === 'unavailable', `${what} must be stored or fail with unavailable, got ${end}`);
           client!.link.set('pass');
-          // The next question may meet the connection of before.
+          // The next request may still use the broken connection.
           await records.get('lost put').catch(() => {});
         }
       }),
   },
   {
-    name: 'renewals that fail twice and then succeed lose nothing',
+    name: 'a lock survives a brief outage in which renewals fail',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const held = await client!.shared.lock('cut', { ttlMs: subject.ttlMs }).acquire();
@@ -53,12 +53,12 @@ export const troubleCases: readonly EngineCase[] = [
         await pause(subject.env, subject.ttlMs * 0.3);
         client!.link.set('pass');
         await pause(subject.env, subject.ttlMs * 1.5);
-        expectEqual(held.signal.aborted, false, 'lost');
+        expectEqual(held.signal.aborted, false, 'lock lost');
         await held.release();
       }),
   },
   {
-    name: 'an engine that stays silent ends the lease for its holder first',
+    name: 'a holder whose backend is unresponsive is notified before its lease expires',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { ttlMs: subject.ttlMs };
@@ -69,13 +69,13 @@ export const troubleCases: readonly EngineCase[] = [
         });
         first!.link.set('hold');
         const next = await second!.shared.lock('silent', options).acquire();
-        expectThat(lostAt <= subject.env.clock.monotonic(), 'the first holder must have been told before');
-        expectEqual((held.signal.reason as { code?: string }).code, 'lease-lost', 'the reason');
+        expectThat(lostAt <= subject.env.clock.monotonic(), "the former holder's signal must abort before another client acquires the lock");
+        expectEqual((held.signal.reason as { code?: string }).code, 'lease-lost', 'abort reason');
         await next.release();
       }),
   },
   {
-    name: 'a leader that cannot be reached is replaced, and stands again',
+    name: 'an unreachable leader is replaced and then campaigns again',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { ttlMs: subject.ttlMs };
@@ -92,12 +92,12 @@ export const troubleCases: readonly EngineCase[] = [
           terms.push(token);
           first!.link.set('pass');
         });
-        expectEqual(await leading, 'again', 'what the first gives in the end');
-        expectThat(terms[0]! < terms[1]! && terms[1]! < terms[2]!, `the terms grow: ${terms}`);
+        expectEqual(await leading, 'again', "result of the first leader's run()");
+        expectThat(terms[0]! < terms[1]! && terms[1]! < terms[2]!, `the leaders' tokens must increase, got ${terms}`);
       }),
   },
   {
-    name: 'who gives up waiting is told so by its own reason, and leaves no place behind',
+    name: "a cancelled acquire rejects with the signal's reason and leaves the wait queue",
     run: (subject) =>
       withClients(subject, 3, async (first, second, third) => {
         const options = { ttlMs: subject.ttlMs };
@@ -112,7 +112,7 @@ export const troubleCases: readonly EngineCase[] = [
         await pause(subject.env, subject.ttlMs / 3);
         for (const { taken, abort, code } of waiting) {
           abort();
-          await expectCode(() => taken, code, 'the rejection');
+          await expectCode(() => taken, code, 'error of the cancelled acquire');
         }
         await held.release();
         const last = await next;
@@ -121,7 +121,7 @@ export const troubleCases: readonly EngineCase[] = [
       }),
   },
   {
-    name: 'a waiter that dies holds nobody up',
+    name: 'a crashed waiter does not block other waiters',
     run: (subject) =>
       withClients(subject, 3, async (first, second, third) => {
         const options = { ttlMs: subject.ttlMs };
@@ -140,14 +140,14 @@ export const troubleCases: readonly EngineCase[] = [
           });
         second!.link.set('cut');
         await pause(subject.env, subject.ttlMs * 1.5);
-        expectEqual(isTaken, false, 'taken while the first has it');
+        expectEqual(isTaken, false, 'lock acquired while the first client holds it');
         await held.release();
         await (await next).release();
         controller.abort(new Error('dead'));
       }),
   },
   {
-    name: 'where waiters are served in order, nobody overtakes',
+    name: 'a backend with fair waiters grants the lock in arrival order',
     run: (subject) =>
       withClients(subject, 4, async (holder, ...waiting) => {
         if (holder!.shared.guarantees.waiters !== 'fair') return;
@@ -160,11 +160,11 @@ export const troubleCases: readonly EngineCase[] = [
         }
         await held.release();
         await Promise.all(served);
-        expectEqual(order, [0, 1, 2], 'the order');
+        expectEqual(order, [0, 1, 2], 'order of acquisition');
       }),
   },
   {
-    name: 'fifty waiters cost the application no connection',
+    name: "50 waiters do not exhaust the application's connection pool",
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const held = await first!.shared.lock('crowd', { ttlMs: 60_000 }).acquire();
@@ -175,12 +175,12 @@ export const troubleCases: readonly EngineCase[] = [
         await pause(subject.env, 100);
         for (let i = 0; i < 5; i++) await (second!.ask?.() ?? second!.shared.backend.records.get('crowd'));
         controller.abort(new Error('enough'));
-        expectEqual((await ended).filter(({ status }) => status === 'fulfilled').length, 0, 'taken');
+        expectEqual((await ended).filter(({ status }) => status === 'fulfilled').length, 0, 'waiters that acquired the lock');
         await held.release();
       }),
   },
   {
-    name: 'a waiter gets the lock although nobody could tell it that it is free',
+    name: 'a waiter acquires the lock even if the release notification is lost',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const held = await first!.shared.lock('lost hint', { ttlMs: subject.ttlMs }).acquire();
@@ -194,10 +194,10 @@ export const troubleCases: readonly EngineCase[] = [
       }),
   },
   {
-    name: 'an engine that cannot be reached is reported within the time limit, and nothing happens later',
+    name: 'an acquire on an unreachable backend fails within its timeout and does not leak the lock',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        // The name is known.
+        // Create the lock first.
         await (await second!.shared.lock('down').acquire()).release();
         for (const mode of ['cut', 'hold'] as const) {
           first!.link.set(mode);
@@ -207,20 +207,20 @@ export const troubleCases: readonly EngineCase[] = [
             () => 'taken',
             (error: { code?: string }) => error.code,
           );
-          expectThat(code === 'unavailable' || code === 'timed-out', `${mode}: rejected with ${code}`);
+          expectThat(code === 'unavailable' || code === 'timed-out', `${mode}: expected unavailable or timed-out, got ${code}`);
           const tookMs = subject.env.clock.monotonic() - before;
-          expectThat(tookMs < 5000, `${mode}: it took ${tookMs} ms`);
+          expectThat(tookMs < 5000, `${mode}: the acquire must fail within 5 s, took ${tookMs} ms`);
         }
         first!.link.set('pass');
         await pause(subject.env, subject.ttlMs);
         const before = subject.env.clock.monotonic();
         await (await second!.shared.lock('down').acquire()).release();
         const tookMs = subject.env.clock.monotonic() - before;
-        expectThat(tookMs < 5000, `what arrived late was not given back: another waited for ${tookMs} ms`);
+        expectThat(tookMs < 5000, `the delayed acquire was not released: another client waited ${tookMs} ms`);
       }),
   },
   {
-    name: 'who has given up before the engine could answer leaves no place behind',
+    name: 'an acquire that times out before the backend responds does not stay in the wait queue',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const held = await second!.shared.lock('late place').acquire();
@@ -228,7 +228,7 @@ export const troubleCases: readonly EngineCase[] = [
         await expectCode(
           () => first!.shared.lock('late place', { timeoutMs: 400 }).acquire(),
           'timed-out',
-          'the first',
+          'error of the stalled acquire',
         );
         first!.link.set('pass');
         await pause(subject.env, subject.ttlMs / 3);
@@ -236,12 +236,12 @@ export const troubleCases: readonly EngineCase[] = [
         const before = subject.env.clock.monotonic();
         await (await second!.shared.lock('late place').acquire()).release();
         const tookMs = subject.env.clock.monotonic() - before;
-        expectThat(tookMs < 5000, `another waited for ${tookMs} ms`);
+        expectThat(tookMs < 5000, `the abandoned waiter blocked another client for ${tookMs} ms`);
       }),
   },
   {
     alone: true,
-    name: 'a server that restarts keeps the leases, or refuses the holders that it has forgotten',
+    name: 'a restarted server either keeps its leases or fences their former holders',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         if (subject.restart === undefined) return;
@@ -250,16 +250,16 @@ export const troubleCases: readonly EngineCase[] = [
         const { records, leases } = first!.shared.backend;
         const put = (): Promise<unknown> => records.put('restart', new Uint8Array(1), 0n, held);
         if (subject.restart.leases === 'kept') {
-          // The first call may meet a connection of before.
+          // The first request may still use a connection from before the restart.
           await records.get('restart').catch(() => {});
           await put();
-          expectEqual(await second!.shared.lock('restart').tryAcquire(), undefined, 'what another has');
+          expectEqual(await second!.shared.lock('restart').tryAcquire(), undefined, 'tryAcquire() by another client');
         } else {
           await records.get('restart').catch(() => {});
-          await expectCode(put, 'lease-lost', 'the former holder writes');
+          await expectCode(put, 'lease-lost', 'write by the former holder');
           const next = await second!.shared.lock('restart').acquire();
-          expectThat(next.token > held.token, `${next.token} came after ${held.token}`);
-          expectEqual(await leases.renew('restart', held.token, 1000), false, 'renewed');
+          expectThat(next.token > held.token, `token ${next.token} must be greater than ${held.token}`);
+          expectEqual(await leases.renew('restart', held.token, 1000), false, 'result of renew()');
           await next.release();
         }
         await held.release();
