@@ -160,7 +160,8 @@ export interface RecordStore {
     under?: Fence,
     /**
      * `kept` preserves an expiry set by `expire`, which a write may otherwise clear. A number sets the expiry in
-     * milliseconds, atomically with the write. A backend that supports this returns `ttlApplied`, even if it did not store.
+     * milliseconds, atomically with the write. A backend that supports this returns `ttlApplied`, even if
+     * nothing was stored.
      */
     expiry?: 'kept' | number,
   ): Promise<{ readonly stored: boolean; readonly revision: bigint; readonly ttlApplied?: true }>;

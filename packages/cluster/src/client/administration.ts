@@ -25,6 +25,7 @@ import type { ServerLink } from './server-link.ts';
 export class ClusterAdministration {
   readonly #requester: Requester;
 
+  /** @internal */
   constructor(requester: Requester) {
     this.#requester = requester;
   }

@@ -41,6 +41,7 @@ export interface LeaseChannel {
  * await work({ signal: lease.signal });
  */
 export class Lease implements AsyncDisposable {
+  /** The lease's id in the cluster. */
   readonly id: number;
   #ttlSeconds: number;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -53,6 +54,7 @@ export class Lease implements AsyncDisposable {
   #revocable = false;
   #timer: Disposable | undefined;
 
+  /** @internal */
   constructor(env: Pick<Env, 'clock' | 'timers'>, grant: LeaseGrant, channel: LeaseChannel) {
     this.#env = env;
     this.#channel = channel;

@@ -11,6 +11,7 @@ import type {
 import { leaseId as checkedLeaseId, describeValue, invalidArgument, list, oneOf, wholeNumber } from './arguments.ts';
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
 
+/** Options for writing a key. */
 export interface PutOptions {
   /**
    * Attaches the key to this lease, so that it is deleted when the lease ends. Without it, any earlier lease is

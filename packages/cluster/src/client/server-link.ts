@@ -20,6 +20,7 @@ import {
   WireError,
 } from '../wire/index.ts';
 
+/** Opens a connection to a server. */
 export type Dial = (to: Address, handler: ConnectionHandler) => Connection;
 
 /** A user's credentials. */

@@ -8,7 +8,11 @@ export const STREAMS_MAX = 65_536;
 /** Distinguishes stream ids from call ids. */
 const STREAM_BIT = 0x8000_0000;
 
-/** A subscription that receives messages until it is closed, and resumes on another connection if its own closes. */
+/**
+ * A subscription that receives messages until it is closed, and resumes on another connection if its own closes.
+ *
+ * @internal
+ */
 export interface Stream {
   readonly operation: Operation;
   /** Whether a server has confirmed its start position. Until then it moves with the client's other requests. */

@@ -69,7 +69,7 @@ interface Reader {
  * }
  */
 export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposable, Stream {
-  /** The protocol operation that starts a watch. Used by the client. */
+  /** The protocol operation that starts a watch. @internal */
   readonly operation: typeof Operation.watch = Operation.watch;
   /**
    * Resolves with the first revision that the watch covers, once a server has accepted it. Rejects if it fails before
@@ -96,6 +96,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
   #failure: CoreError | undefined;
   #done = false;
 
+  /** @internal */
   constructor(keys: Keys, options: WatchOptions, open: (watcher: Watcher) => WatchChannel) {
     this.#options = options;
     this.#range = toRange(keys);
@@ -145,7 +146,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     return this.#seenRevision;
   }
 
-  /** Encodes the request that starts or resumes the watch. Used by the client. */
+  /** Encodes the request that starts or resumes the watch. @internal */
   request(writer: ByteWriter): void {
     this.#paused = false;
     // The server resends a partly received revision from its start.
@@ -160,7 +161,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     writeWatchRequest(writer, request);
   }
 
-  /** Handles a message from the server. Used by the client. */
+  /** Handles a message from the server. @internal */
   item(status: number, reader: ByteReader): void {
     if (this.#done) return;
     if (status === Status.watch) return this.#message(readWatchMessage(reader));
@@ -259,7 +260,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     return this;
   }
 
-  /** Handles the abort of `signal`. Used by the client. */
+  /** Handles the abort of `signal`. @internal */
   handleEvent(): void {
     this.#fail(abortError('watch', this.#options.signal, 'not-applied'));
   }
@@ -294,7 +295,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     this.#channel.close();
   }
 
-  /** Ends the watch with an error. Used by the client when it closes or no server accepts the watch. */
+  /** Ends the watch with an error when the client closes or no server accepts the watch. @internal */
   stop(error: CoreError): void {
     this.#fail(error);
   }

@@ -66,6 +66,7 @@ export type CoreErrorCode =
  * }
  */
 export class CoreError extends Error {
+  /** Always `CoreError`, also in subclasses. */
   override readonly name = 'CoreError';
   /** What went wrong. */
   readonly code: CoreErrorCode;
@@ -73,6 +74,7 @@ export class CoreError extends Error {
   readonly retryable: boolean;
   /** Whether the request took effect. */
   readonly outcome: Outcome;
+  /** Creates an error. By default, `retryable` is false and `outcome` is `not-applied`. */
   constructor(
     code: CoreErrorCode,
     message: string,
@@ -91,6 +93,7 @@ export class CompactedError extends CoreError {
   readonly requestedRevision: number;
   /** The oldest revision that is still available. */
   readonly compactRevision: number;
+  /** Creates an error with the code `compacted`. */
   constructor(requestedRevision: number, compactRevision: number) {
     // The revisions are equal when a compaction is repeated.
     const already = requestedRevision === compactRevision ? ' already' : '';

@@ -2,6 +2,7 @@
 import type { GroupStatus } from '../raft/types.ts';
 import type { Alarm, MemberRecord } from './requests.ts';
 
+/** Options that every call to the cluster accepts. */
 export interface CallOptions {
   /** Aborts the call with an `aborted` error. A write may still be applied. */
   readonly signal?: AbortSignal | undefined;
@@ -28,21 +29,31 @@ export interface MemberStatus extends MemberRecord {
 
 /** The status of one member. */
 export interface CoreStatus {
+  /** The id of the cluster. */
   readonly clusterId: number;
+  /** The id of this member. */
   readonly memberId: number;
+  /** The name of this member. */
   readonly name: string;
+  /** The version of Quorate that this member runs. */
   readonly version: string;
   /** The URL of this node's dashboard. Absent if it has none, or does not know its external address. */
   readonly pagesUrl?: string;
+  /** This member's view of the Raft group. */
   readonly raft: GroupStatus;
+  /** The latest revision that this member has applied. */
   readonly revision: number;
+  /** The oldest revision that can still be read. */
   readonly compactRevision: number;
   /** The size of keys, values and their overhead in bytes, which counts against `quotaBytes`. */
   readonly sizeBytes: number;
+  /** The storage quota in bytes. */
   readonly quotaBytes: number;
+  /** The active alarms. */
   readonly alarms: readonly Alarm[];
-  /** Counts since the node started: leader changes, and failed writes, including those that found no leader. */
+  /** The number of leader changes since the node started. */
   readonly leaderChanges?: number;
+  /** The number of failed writes since the node started, including those that found no leader. */
   readonly writesFailed?: number;
   /** The number of writes in flight. */
   readonly writesPending?: number;

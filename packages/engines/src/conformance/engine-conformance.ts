@@ -13,6 +13,9 @@ import { failureCases } from './failures.ts';
 /**
  * The test cases that every backend must pass. They depend on no test runner and no real clock, so they run against
  * real servers and in simulation.
+ *
+ * @example
+ * for (const each of engineConformance) test(each.name, () => each.run(createSubject()));
  */
 export const engineConformance: readonly EngineCase[] = [
   ...lockCases,

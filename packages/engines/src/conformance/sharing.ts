@@ -80,7 +80,12 @@ function collect<T>(source: AsyncIterable<T>): readonly T[] {
   return received;
 }
 
-/** The test cases that every implementation of shared data, presence and pub/sub must pass. */
+/**
+ * The test cases that every implementation of shared data, presence and pub/sub must pass.
+ *
+ * @example
+ * for (const each of sharingConformance) test(each.name, () => each.run(createSubject()));
+ */
 export const sharingConformance: readonly SharingCase[] = [
   {
     name: 'a value set by one process is visible to another until it is replaced or deleted',

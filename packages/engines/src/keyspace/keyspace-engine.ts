@@ -7,7 +7,7 @@ import type { Keyspace } from './keyspace.ts';
 import { KeyspaceLeases } from './keyspace-leases.ts';
 import { KeyspaceLogs, KeyspaceRecords } from './keyspace-store.ts';
 
-/** After a watch has ended, before the next one. */
+/** Delay before a watch that has ended is restarted. */
 const WATCH_AGAIN_MS = 250;
 
 /** Options shared by the etcd and Quorate backends. */
@@ -18,7 +18,10 @@ export interface KeyspaceOptions {
   readonly env?: EngineEnv;
 }
 
-/** All that etcd and Quorate's own cluster have in common as engines. No meters: each call would be a write that a majority has to keep. */
+/**
+ * The backend logic shared by etcd and Quorate clusters. It has no rate limits, because every call would need a quorum
+ * write.
+ */
 export class KeyspaceEngine implements Backend {
   readonly name: string;
   readonly guarantees: Guarantees;

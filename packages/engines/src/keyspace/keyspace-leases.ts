@@ -1,5 +1,6 @@
 /**
- * A name is a line of keys, one for each attempt, which live by leases. Who has the oldest one has the name, and its create revision is the token. So places are
+ * A name is a line of keys, one for each attempt, which live by leases. Who has the oldest one has the name, and its
+ * create revision is the token. So places are
  * kept in order, and a key that is gone never comes back under the same token.
  */
 import { createHash } from 'node:crypto';
@@ -18,15 +19,22 @@ interface Line {
   readonly first?: KeyValue;
 }
 
+/** Leases with a fair wait queue, on etcd or a Quorate cluster. */
 export class KeyspaceLeases implements LeaseStore {
   readonly isTimeFixed = true;
   readonly maxConcurrentAcquires = 64;
   readonly #keyspace: Keyspace;
   readonly #prefix: string;
-  /** The last lease of each key, also after its release: an attempt may come again. One that is forgotten here begins with its first id again. */
+  /**
+   * The last lease of each key, also after its release: an attempt may come again. One that is forgotten here begins
+   * with its first id again.
+   */
   readonly #granted = new LruMap<bigint>(ASKED_MAX);
   #replaced = 0;
-  /** Those who have lost a race and asked for the end of their lease, without an answer. It may still come, so they must not win any more. */
+  /**
+   * Those who have lost a race and asked for the end of their lease, without an answer. It may still come, so they must
+   * not win any more.
+   */
   readonly #withdrawn = new LruMap<true>(ASKED_MAX);
 
   constructor(keyspace: Keyspace, prefix: string) {
@@ -56,7 +64,10 @@ export class KeyspaceLeases implements LeaseStore {
     return busy;
   }
 
-  /** One that has its whole time from now. An id that has ended is not granted again: a server that lags repeats its revocation, which would end the new one unseen. */
+  /**
+   * One that has its whole time from now. An id that has ended is not granted again: a server that lags repeats its
+   * revocation, which would end the new one unseen.
+   */
   async #freshLease(own: string, ttlMs: number): Promise<bigint | undefined> {
     const before = this.#granted.get(own);
     if (before !== undefined && (await this.#keepAlive(before, ttlMs))) return before;
@@ -101,7 +112,7 @@ export class KeyspaceLeases implements LeaseStore {
     return (left !== undefined && (await this.#keyspace.revoke(left.lease))) || wasThere;
   }
 
-  /** Follows the line, so that only who has become its first asks, or who has lost his place. */
+  /** Watches the wait queue, and yields only when `attempt` has reached its front or has lost its position. */
   async *released(name: string, signal: AbortSignal, attempt: string = ''): AsyncGenerator<void, void> {
     const line = this.#line(name);
     const own = line + attempt;
@@ -134,7 +145,7 @@ export class KeyspaceLeases implements LeaseStore {
     return [...held.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** The key that must exist for as long as the lease is held. */
+  /** Returns the key that exists for as long as the lease is held. */
   async find({ name, token }: Fence): Promise<KeyValue | undefined> {
     const first = await this.#first(name);
     return first?.createRevision === token ? first : undefined;

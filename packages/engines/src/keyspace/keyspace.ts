@@ -1,16 +1,16 @@
-/** The data model of etcd, which Quorate's own cluster has as well: keys with revisions, leases that keys live by, and transactions over both. */
+/** A key and its metadata in etcd's data model, which Quorate clusters share. */
 
 export interface KeyValue {
   readonly key: string;
   readonly value: Uint8Array;
-  /** One count for the whole store, so that it only ever grows. */
+  /** The revision at which the key was created. Revisions are global to the store and only increase. */
   readonly createRevision: bigint;
   readonly modRevision: bigint;
-  /** 0n for none. */
+  /** The id of the lease that the key is attached to, or `0n`. */
   readonly lease: bigint;
 }
 
-/** Of a key that does not exist, both revisions are 0n. */
+/** A condition of a transaction. Both revisions of a missing key are `0n`. */
 export interface Condition {
   readonly key: string;
   readonly target: 'create' | 'mod';
@@ -20,10 +20,10 @@ export interface Condition {
 
 export interface Range {
   readonly kind: 'range';
-  /** This key, and all after it that begin with `within`, if that is given. */
+  /** The key to read. With `within`, also reads all later keys that have that prefix. */
   readonly from: string;
   readonly within?: string;
-  /** Only those. */
+  /** Returns only keys created at this revision. */
   readonly createRevision?: bigint;
   readonly sortBy?: 'create';
   readonly limit?: number;
@@ -32,7 +32,7 @@ export interface Range {
 
 export type Step =
   | Range
-  /** `keepsLease`: the one that it has, if any; only for a key that is there. */
+  /** `keepsLease` keeps the key attached to its current lease, if any. The key must exist. */
   | {
       readonly kind: 'put';
       readonly key: string;
@@ -40,38 +40,47 @@ export type Step =
       readonly lease?: bigint;
       readonly keepsLease?: boolean;
     }
-  /** `within`: this key, and all after it that begin so. */
+  /** With `within`, also deletes all later keys that have that prefix. */
   | { readonly kind: 'delete'; readonly key: string; readonly within?: string };
 
 export interface TxnAnswer {
   readonly succeeded: boolean;
-  /** Of the store, with what the transaction wrote. */
+  /** The revision of the store after the transaction. */
   readonly revision: bigint;
-  /** What each range found, in their order. */
+  /** The result of each range step, in order. */
   readonly found: readonly (readonly KeyValue[])[];
 }
 
 export interface Change {
   readonly key: string;
-  /** Undefined: the key is gone. */
+  /** Undefined if the key was deleted. */
   readonly revision: bigint | undefined;
 }
 
 export interface Keyspace {
-  /** `then` if all conditions hold, otherwise `otherwise`, in one step. Rejects with `unavailable` when the lease of a put has ended. */
+  /**
+   * Atomically runs `then` if all conditions hold, or else `otherwise`. Rejects with `unavailable` if the lease of a
+   * put has ended.
+   */
   txn(
     conditions: readonly Condition[],
     then: readonly Step[],
     otherwise?: readonly Step[],
     patienceMs?: number,
   ): Promise<TxnAnswer>;
-  /** `id`: below 2^53. False, and nothing is done, when there is one of that id. */
+  /** Grants a lease with an `id` below 2^53. Returns false, and does nothing, if that id exists. */
   grant(id: bigint, ttlSeconds: number): Promise<boolean>;
-  /** Gives the time for which the lease was granted, and now is again; 0 when there is none. `patienceMs`: what comes later is of no use. */
+  /**
+   * Renews a lease and returns its granted TTL, or 0 if it does not exist. A response after `patienceMs` is useless to
+   * the caller.
+   */
   keepAlive(id: bigint, patienceMs: number): Promise<number>;
-  /** With all its keys. False when there was none. */
+  /** Revokes a lease and deletes its keys. Returns false if it does not exist. */
   revoke(id: bigint): Promise<boolean>;
-  /** All changes under a prefix from that revision on, in their order. Ends when the connection does; `undefined`: the history is gone. */
+  /**
+   * Yields the changes under a prefix in order, starting at revision `from`. Yields undefined if the history has been
+   * compacted. Ends when the connection closes.
+   */
   changes(within: string, from: bigint, signal: AbortSignal): AsyncIterable<ChangeBatch | undefined>;
 }
 
@@ -84,7 +93,7 @@ export const one = (from: string): Range => ({ kind: 'range', from });
 
 export const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** The first key after all that begin so. No UTF-8 ends in a byte that has no next one. */
+/** Returns the exclusive end of a prefix range. UTF-8 never contains 0xff, so the last byte can be incremented. */
 export function endOf(prefix: string): Buffer {
   const end = Buffer.from(prefix);
   end[end.length - 1]! += 1;

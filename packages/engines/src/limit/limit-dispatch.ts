@@ -10,6 +10,7 @@ interface ErrorHandler {
   onError?(error: Error): unknown;
 }
 
+/** The signature of undici's `dispatch` function. */
 type Dispatch<Options, Handler> = (options: Options, handler: Handler) => boolean;
 
 /**

@@ -74,12 +74,12 @@ export class MemoryLeases implements LeaseStore {
     return this.#bells.listen(name, signal);
   }
 
-  /** Throws `lease-lost` unless that lease is held. In one step with whatever follows in this turn. */
+  /** Throws `lease-lost` unless the lease is held. It is synchronous, and so atomic with a write that follows. */
   check(fence: Fence | undefined): void {
     if (fence !== undefined && this.#held(fence) === undefined) throw leaseLost(fence);
   }
 
-  /** As a server that kept nothing on disk: the leases are gone, the tokens still grow. */
+  /** Simulates the restart of a server without persistence: all leases are lost, but tokens keep increasing. */
   forget(): void {
     const { lastToken } = this.#locks.freeze();
     this.#locks = new LockTable();

@@ -3,56 +3,76 @@ import type { Backend, StoredRecord } from '../ports.ts';
 import { endOf } from '../settled.ts';
 import { type EngineEnv, limited } from '../world.ts';
 
-/** One object for a call. */
+/** The state of one `once()` call after its claim. Each call has its own object. */
 export interface Claimed {
-  /** What `claim` has said. */
+  /** The result of `claim`. */
   readonly isMine: boolean;
-  /** The transaction is one of `run`, in which nothing else was done. */
+  /** Whether `run` began the transaction, and nothing else has run in it. */
   readonly isNew: boolean;
 }
 
-/** A claimed name in one transaction of a connection. */
+/** A claimed name, bound to the transaction that is currently open on a connection. */
 export interface Pinned {
-  /** Stores its record, unless there is one. Rejects with `anotherTransaction` when that has ended. */
+  /** Stores the name's record unless it exists. Rejects with `invalid-argument` if that transaction has ended. */
   add(value: Uint8Array): Promise<boolean>;
-  /** There will be no record. */
+  /** Cleans up when no record will be stored. */
   drop?(): Promise<unknown>;
 }
 
 export const anotherTransaction = (): EngineError =>
   invalid('tx is not an open transaction: await once() before you commit or roll back');
 
-/** What an engine with `joined` has besides, so that work and the record of its answer are one transaction. */
+/** Lets `once()` run the work and store its result in one transaction. For backends with `joined`. */
 export interface Transactions<Tx> {
-  /** The application's client, over which locks are renewed, too. */
+  /** The application's database client, which is also used to renew locks. */
   readonly client?: object;
-  /** Begins one on the application's client. Commits when `work` resolves, rolls back and rejects with the same error when it rejects. */
+  /**
+   * Runs `work` in a new transaction on the application's client. Commits if it resolves. If it rejects, rolls back and
+   * rejects with the same error.
+   */
   run<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
-  /** Nobody else gets that name until the transaction has ended. Never waits: false when somebody has it. */
+  /** Locks `name` until the transaction ends. Never waits: returns false if another transaction has it. */
   claim(tx: Tx, name: string): Promise<boolean>;
-  /** The committed record of a name, after `claim`: where reading it in the usual way would change what the work sees. */
+  /**
+   * Reads the committed record after `claim`. For databases in which an ordinary read would change what the work sees.
+   */
   find?(tx: Tx, name: string, claimed: Claimed): Promise<StoredRecord | undefined>;
   /**
-   * The record of a name that was claimed, as it was committed last. Servers show a transaction what there was when it began to look, and hide what has come since. `isNew`:
-   * nothing was looked at before the claim. Rejects when all that can be known is that there is another: then the transaction must begin anew.
+   * Reads the latest committed record of a claimed name, which the transaction's snapshot may hide. `isNew` means that
+   * nothing was read before the claim. Rejects if a newer record exists but cannot be read; the transaction must then
+   * be retried.
    */
   latest?(tx: Tx, name: string, isNew: boolean): Promise<StoredRecord | undefined>;
-  /** The record of that name was found, and is given as an answer: the commit is to wait for standbys as that of its writer had to, whom a restart may have cut short. */
+  /**
+   * Called when a stored result is returned. Makes the commit wait for standbys, because a restart may have interrupted
+   * that wait in the transaction that wrote the record.
+   */
   confirm?(tx: Tx, name: string): Promise<void>;
-  /** For one of `run`: stores the record of a claimed name, unless there is one. Rejects with `invalid-argument` when the work has ended it and begun another. Without it, `run` notices that. */
+  /**
+   * Stores the record of a claimed name unless it exists, in a transaction begun by `run`. Rejects with
+   * `invalid-argument` if the work has ended that transaction and begun another. Without this method, `run` detects
+   * that.
+   */
   add?(tx: Tx, name: string, value: Uint8Array): Promise<boolean>;
-  /** For one of the caller, right before the work. He may roll it back meanwhile, and the answer would be committed by the next user of its connection. */
+  /**
+   * Binds the claim to the caller's own transaction, just before the work. If the caller rolls back meanwhile, this
+   * prevents the next user of the connection from committing the result.
+   */
   pin?(tx: Tx, name: string, claimed: Claimed): Promise<Pinned>;
 }
 
+/** A backend that may run the work of `once()` in a transaction. */
 export interface TransactionalEngine<Tx> extends Backend<Tx> {
   readonly transactions?: Transactions<Tx>;
 }
 
-/** It waits behind whatever the work has left open, as a cursor. */
+/** Timeout of a rollback, which queues behind anything that the work has left open, such as a cursor. */
 export const ROLLBACK_MS = 5000;
 
-/** Waits that long at most, while `undo` goes on; says whether it has ended. No error of it hides that of the work. */
+/**
+ * Waits up to `ROLLBACK_MS` for `undo`, which keeps running afterwards, and returns whether it has ended. Its errors
+ * are ignored so that they cannot hide the error of the work.
+ */
 export function undoing(env: EngineEnv, undo: () => Promise<unknown>): Promise<boolean> {
   return limited(env, ROLLBACK_MS, 'undoing', () => endOf(undo())).then(
     () => true,

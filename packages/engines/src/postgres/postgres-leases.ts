@@ -1,7 +1,9 @@
 /**
  * Leases in a table. What looks needless is not:
- * - a name is inserted once and then only updated: an upsert of a refused waiter would lock the row and stop the holder's renewal;
- * - `skip locked`: a take never waits behind a transaction that is guarded, with a connection of the pool and a time that goes stale;
+ * - a name is inserted once and then only updated: an upsert of a refused waiter would lock the row and stop the
+ *   holder's renewal;
+ * - `skip locked`: a take never waits behind a transaction that is guarded, with a connection of the pool and a time
+ *   that goes stale;
  * - `for update`, which the guard's `for key share` keeps out, while renewals and releases, which change no key, pass;
  * - `clock_timestamp()`, since `now()` stands still within a transaction.
  */
@@ -21,6 +23,7 @@ const FLOOR = `repeat('floor ', 101)`;
 /** More names than that are forgotten. */
 const KNOWN_MAX = 10_000;
 
+/** Leases stored as rows of a PostgreSQL table. */
 export class PostgresLeases implements LeaseStore {
   readonly maxConcurrentAcquires: number;
   readonly #query: Query;
@@ -75,7 +78,8 @@ from ${table} where name = $1 and not exists (select from taken)`;
 where name = (select name from ${table} where name = $1 and until < clock_timestamp() for update skip locked) returning token::text as token`;
     this.#renew = `update ${table} set until = ${END('$3')}
 where name = $1 and token = $2::bigint and owner is not null and until > clock_timestamp() returning 1 as done`;
-    // Nobody has to wait for the disk: whoever takes it next does, and should the server forget this before, the lease ends by itself.
+    // Nobody has to wait for the disk: whoever takes it next does, and should the server forget this before, the lease
+    // ends by itself.
     this.#release = `update ${table} set until = '-infinity', owner = null where name = $1 and owner = $2
 returning ${forgetful} as done`;
     // A token is the time at which it was given.
@@ -165,7 +169,10 @@ select max(name) as last from looked having count(*) = $2::int`;
     }));
   }
 
-  /** `owner is not null`: who has released the lease cannot write any more. Whether its time is up plays no part as long as nobody else has taken it. */
+  /**
+   * Fences a transaction. Rejects if the lease has been released (its `owner` is null) or has a new holder. An expired
+   * lease passes as long as no other process has acquired it.
+   */
   async guard(tx: PostgresClient, fence: Fence): Promise<void> {
     const lost = (cause?: unknown): EngineError =>
       leaseLost(
@@ -179,7 +186,8 @@ select max(name) as last from looked having count(*) = $2::int`;
     } catch (error) {
       const { cause } = error as Error;
       const isOfOthers = Object(cause).file === 'predicate.c' || messageOf(cause).includes('read/write dependencies');
-      // Under `repeatable read` and above: somebody has taken it since the transaction's snapshot. Not so when `serializable` finds a conflict among other rows.
+      // Under `repeatable read` and above: somebody has taken it since the transaction's snapshot. Not so when
+      // `serializable` finds a conflict among other rows.
       throw codeOf(cause) === '40001' && !isOfOthers ? lost(error) : error;
     }
     if (rows.length === 0) throw lost();

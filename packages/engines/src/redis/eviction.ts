@@ -1,11 +1,17 @@
-/** A server that is short of memory may throw away what it promised to keep. It says so itself; `CONFIG` is often barred, `INFO` seldom. */
+/**
+ * A server that is short of memory may throw away what it promised to keep. It says so itself; `CONFIG` is often
+ * barred, `INFO` seldom.
+ */
 import { EngineError } from '../engine-error.ts';
 import { codeOf, type Run, scriptOf } from './client.ts';
 
 /** KEYS any: in a cluster, the node that has it. */
 const MEMORY = scriptOf(`return redis.call('info', 'memory')`);
 
-/** What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. Undefined when this user may not ask, or is not told. */
+/**
+ * What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. Undefined when this
+ * user may not ask, or is not told.
+ */
 async function askEviction(
   run: Run,
   keys: readonly string[],
@@ -33,6 +39,7 @@ async function askEviction(
 const UNCHECKED =
   "Redis: cannot check the eviction policy, because INFO is denied or incomplete, or this user cannot access Quorate's keys: make sure that maxmemory-policy is noeviction, and set { eviction: 'accept' }";
 
+/** What to do if the server's `maxmemory-policy` can evict keys. */
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 
 /** Resolves when the server may be used. It is asked by the first of `keys` that this user may name. */

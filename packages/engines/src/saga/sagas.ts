@@ -67,6 +67,7 @@ export interface StuckSaga {
   readonly why: string;
 }
 
+/** The step and direction at which a saga is expected to be stuck. */
 type StuckAt = Partial<Pick<StuckSaga, 'step' | 'direction'>>;
 
 /**
@@ -97,7 +98,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   readonly #parts: SagaParts<Tx, I, R>;
   readonly #lockOptions: LockOptions;
   readonly #places: SagaPlaces<Tx, I, R>;
-  /** One instance looks for what was left, of those that have the same steps: another may not be able to go on with it. */
+  /**
+   * One instance looks for what was left, of those that have the same steps: another may not be able to go on with it.
+   */
   readonly #election: string;
   /** Of all versions. */
   readonly #stepNames: ReadonlySet<string>;
@@ -316,7 +319,10 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     return { ...end, results: new Map(results.map(([step, result]) => [step, result as R])) };
   }
 
-  /** By its journal. The note of it may be old: who let it go on has died, or a write that was given up has arrived after all. */
+  /**
+   * By its journal. The note of it may be old: who let it go on has died, or a write that was given up has arrived
+   * after all.
+   */
   async #stuckAt(id: string): Promise<Omit<StuckSaga, 'id'> | undefined> {
     const last = (await this.#journalOf(id)).at(-1);
     return last?.kind === 'stuck' ? { step: last.step, direction: last.direction, why: last.why } : undefined;
@@ -363,7 +369,10 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 }
 
-/** `not-applied` speaks of the last thing that was asked of the engine. Who believed it of the saga would order a second time. */
+/**
+ * `not-applied` speaks of the last thing that was asked of the engine. Who believed it of the saga would order a second
+ * time.
+ */
 function mayGoOn(id: string, error: unknown, inputBytes: number = 0): unknown {
   if (!(error instanceof EngineError) || error.outcome !== 'not-applied') return error;
   const { code, reason, message, retryable } = error;

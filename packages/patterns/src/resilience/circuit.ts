@@ -17,6 +17,7 @@ import { assert, type Instant } from '../base/index.ts';
 import { expectAbove, expectAtLeast, expectTime } from '../base/numbers.ts';
 import { type CallWindow, CountWindow, TimeWindow } from './call-window.ts';
 
+/** The state of a circuit breaker: `closed` allows calls, `open` rejects them, and `half-open` allows trial calls. */
 export type CircuitState = 'closed' | 'open' | 'half-open';
 
 export interface CircuitOptions {

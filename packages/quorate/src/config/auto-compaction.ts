@@ -2,6 +2,7 @@
 import type { HistoryLimits } from '@quorate/cluster/node';
 
 export const COMPACTION_MODES = ['periodic', 'revision'] as const;
+/** Whether history is compacted by age or by number of revisions. */
 export type CompactionMode = (typeof COMPACTION_MODES)[number];
 
 /** The default retention for each mode. */

@@ -43,6 +43,7 @@ export type StartNodeSettings = Partial<Omit<NodeSettings, 'httpPort' | 'etcdPor
     readonly signal?: AbortSignal | undefined;
   };
 
+/** The `host:port` of each of a node's listeners, or undefined if it is disabled. */
 interface Addresses {
   http: string | undefined;
   etcd: string | undefined;

@@ -19,6 +19,7 @@ export class Barrier {
   readonly key: string;
   readonly #client: KeyCalls;
 
+  /** Equivalent to `client.barrier(name)`. */
   constructor(client: KeyCalls, name: string) {
     this.#client = client;
     this.key = nameText(name);

@@ -8,6 +8,7 @@ import { enqueue, entryKey, firstDeletion, type QueueEntry, whileAlive } from '.
 import { isCompacted, retryTransient } from './retry.ts';
 import { WaitQueue } from './wait-queue.ts';
 
+/** Options for entering a double barrier. */
 export interface EnterOptions {
   /** Seconds after which a crashed participant counts as having left. Default 10. */
   readonly ttlSeconds?: number;
@@ -31,6 +32,7 @@ export class DoubleBarrier {
   readonly count: number;
   readonly #client: KeyCalls;
 
+  /** Equivalent to `client.doubleBarrier(name, count)`. */
   constructor(client: KeyCalls, name: string, count: number) {
     this.#client = client;
     this.name = nameText(name);
@@ -84,6 +86,7 @@ export class Participation {
   /** A revision at which this participant had left. */
   #left: number | undefined;
 
+  /** @internal */
   constructor(client: KeyCalls, line: WaitQueue, place: QueueEntry) {
     this.#client = client;
     this.#line = line;

@@ -46,6 +46,7 @@ export class Election {
   readonly #client: KeyCalls;
   readonly #line: WaitQueue;
 
+  /** Equivalent to `client.election(name)`. */
   constructor(client: KeyCalls, name: string) {
     this.#client = client;
     this.name = nameText(name);

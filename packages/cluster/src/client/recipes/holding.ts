@@ -37,6 +37,7 @@ export class Holding implements AsyncDisposable {
   readonly #signal: AbortSignal;
   #watched = false;
 
+  /** @internal */
   constructor(place: QueueEntry, ownsLease: boolean) {
     const { signal } = place.lease;
     this.#place = place;
@@ -92,6 +93,7 @@ export class Holding implements AsyncDisposable {
     if (this.#signal.aborted) throw this.#signal.reason;
   }
 
+  /** @internal */
   protected get place(): QueueEntry {
     return this.#place;
   }

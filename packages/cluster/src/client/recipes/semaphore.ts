@@ -21,6 +21,7 @@ export class Semaphore {
   readonly permits: number;
   readonly #client: KeyCalls;
 
+  /** Equivalent to `client.semaphore(name, permits)`. */
   constructor(client: KeyCalls, name: string, permits: number) {
     this.#client = client;
     this.name = nameText(name);

@@ -21,6 +21,7 @@ export class Sequence {
   readonly name: string;
   readonly #client: KeyCalls;
 
+  /** Equivalent to `client.sequence(name)`. */
   constructor(client: KeyCalls, name: string) {
     this.#client = client;
     this.name = nameText(name);

@@ -8,6 +8,7 @@ import { nameText, toBytes, toText } from '../keys.ts';
 import { put, remove } from '../operations.ts';
 import { isCompacted, retryTransient } from './retry.ts';
 
+/** Options for `client.settings()`. */
 export interface SettingsOptions<T> extends CallOptions {
   /**
    * Called with all values after each change by any client. Also called before `settings()` resolves if the stored

@@ -28,7 +28,7 @@ const STORES = {
 /** Nothing is lost when that is not heard. */
 const UNSUBSCRIBE_MS = 1000;
 
-/** The calls of `startNode({ core: false })`, with the data on the server. */
+/** Shared data, presence and pub/sub with the API of `startNode({ core: false })`, stored in Redis. */
 export class RedisSharing implements Sharing {
   readonly #prefix: string;
   readonly #ears: Ears;
