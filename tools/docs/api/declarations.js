@@ -66,9 +66,10 @@ function namesDeclared(declaration) {
  * Returns the types and values that a declaration refers to. Names in a namespace are qualified, as in `a.B`.
  *
  * @param {Node} declaration
+ * @param {(node: Node) => boolean} isHidden Selects the members to leave out.
  * @returns {Set<string>}
  */
-export function namesUsed(declaration) {
+export function namesUsed(declaration, isHidden = isPrivate) {
   /** @type {Set<string>} */
   const names = new Set();
   walk(declaration, (node) => {
@@ -76,7 +77,7 @@ export function namesUsed(declaration) {
       node['typeName'] ?? node['exprName'] ?? heritage(node) ?? (node['computed'] ? node['key'] : undefined);
     const name = dotted(named);
     if (name !== undefined) names.add(name);
-    return !isPrivate(node);
+    return !isHidden(node);
   });
   return names;
 }

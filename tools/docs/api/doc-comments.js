@@ -3,7 +3,14 @@
 /** @import { Node } from '../../check/types.ts' */
 /** @import { Declarations } from './declarations.js' */
 
-/** @typedef {{ readonly markdown: string, readonly isInternal: boolean, readonly isDeprecated: boolean }} Doc */
+/**
+ * @typedef {{
+ *   readonly markdown: string,
+ *   readonly isInternal: boolean,
+ *   readonly isDeprecated: boolean,
+ *   readonly hasExample: boolean,
+ * }} Doc
+ */
 
 /** @type {Readonly<Record<string, string>>} */
 const LABELS = { default: 'Default', defaultValue: 'Default', see: 'See also' };
@@ -27,6 +34,7 @@ export function docOf({ text, comments }, node) {
     markdown: sections.map(sectionMarkdown).filter(Boolean).join('\n\n'),
     isInternal: /(^|\s)@internal\b/.test(body),
     isDeprecated: /(^|\s)@deprecated\b/.test(body),
+    hasExample: /^@example\b/m.test(body),
   };
 }
 

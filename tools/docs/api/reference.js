@@ -2,18 +2,18 @@
  * Generates the site's API reference. It has the same pages as the snapshots in docs/api, but includes doc comments
  * and follows re-exports into the other packages.
  */
-import { MAY_IMPORT } from '../../check/layout.js';
+import { posix } from 'node:path';
 import { slugOf } from '../../check/markdown.js';
-import { isPrivate, namesUsed, textOf } from './declarations.js';
+import { walk } from '../../check/walk.js';
+import { textOf } from './declarations.js';
 import { docOf } from './doc-comments.js';
-import { entriesOf } from './pages.js';
-import { declarationFiles, keyOf, resolve, usedBy } from './surface.js';
+import { membersOf, publicApi } from './public-api.js';
 
 /** @import { Node, Repo } from '../../check/types.ts' */
 /** @import { Declarations } from './declarations.js' */
-/** @import { Location } from './surface.js' */
+/** @import { Item, Subpath } from './public-api.js' */
 
-/** @typedef {{ readonly name: string, readonly file: Declarations, readonly nodes: readonly Node[] }} Item */
+/** @typedef {[heading: string, items: Item[]]} Group */
 
 /** The other pages describe building blocks, whose thousands of names would crowd the search results. */
 const SEARCHABLE = ['quorate', 'quorate/engines', 'quorate/cluster/client'];
@@ -26,75 +26,76 @@ const SEARCHABLE = ['quorate', 'quorate/engines', 'quorate/cluster/client'];
  * @returns {Map<string, string>}
  */
 export function referencePages(repo, read) {
-  const file = declarationFiles(read);
-  const entries = Object.keys(MAY_IMPORT).flatMap((name) => entriesOf(repo, name));
-  const typesOf = new Map(entries.map(({ specifier, types }) => [specifier, types]));
-
-  /** @param {string} path @param {string} name @returns {Location} */
-  const locate = (path, name) => {
-    const found = resolve(file, path, name);
-    if (!('specifier' in found)) return found;
-    const next = typesOf.get(found.specifier);
-    if (next === undefined) throw new Error(`${path} re-exports ${name} from the unknown module ${found.specifier}`);
-    return locate(next, found.name);
-  };
-  /** @param {string} name @param {Location} place @returns {Item} */
-  const item = (name, place) => ({
-    name,
-    file: file(place.path),
-    nodes: file(place.path).declared.get(place.name) ?? [],
+  const pages = publicApi(repo, read).map((subpath) => {
+    const groups = groupsOf(subpath.exported.filter(isShown));
+    return { ...subpath, groups, anchors: anchorsOf(groups.flatMap(([, items]) => items)) };
   });
 
   return new Map(
-    entries.map(({ specifier, types, page }) => {
-      const exported = [...file(types).exported.keys()].map((name) => ({ name, place: locate(types, name) }));
-      const places = exported.map(({ place }) => place);
-      const referenced = usedBy(file, places, new Set(places.map(keyOf)));
-      const text = pageOf(
-        specifier.replace(/^@/, ''),
-        exported.map(({ name, place }) => item(name, place)),
-        referenced.map((place) => item(place.name, place)),
-      );
-      return [page, text];
+    pages.map((current) => {
+      /** @param {Item} item Links to its section on this page, or else on a page that exports it. */
+      const linkTo = ({ name, key }) => {
+        const home = [current, ...pages].find(({ anchors }) => anchors.has(key));
+        if (home === undefined) return [];
+        const path = home === current ? '' : posix.relative(posix.dirname(current.page), home.page);
+        return [`[\`${name}\`](${path}#${home.anchors.get(key)})`];
+      };
+      return [current.page, pageOf(current, current.groups, linkTo)];
     }),
   );
 }
 
+const docsOf = (/** @type {Item} */ { file, nodes }) => nodes.map((node) => docOf(file, node));
+const isDeprecated = (/** @type {Item} */ item) => docsOf(item).every((doc) => doc.isDeprecated);
+const isShown = (/** @type {Item} */ item) => !isDeprecated(item) && !docsOf(item).every((doc) => doc.isInternal);
+const isType = (/** @type {Item} */ { nodes }) => nodes.every(({ type }) => /^TS(Interface|TypeAlias)/.test(type));
+const isClass = (/** @type {Item} */ { nodes }) => nodes.some(({ type }) => type === 'ClassDeclaration');
+
 /**
- * @param {string} specifier
- * @param {readonly Item[]} exported
- * @param {readonly Item[]} referenced Types that the exports mention.
+ * Sorts a page's exports into groups, and adds the types that they mention but that no subpath exports.
+ *
+ * @param {readonly Item[]} shown
+ * @returns {Group[]}
  */
-function pageOf(specifier, exported, referenced) {
-  const docs = (/** @type {Item} */ { file, nodes }) => nodes.map((node) => docOf(file, node));
-  const isDeprecated = (/** @type {Item} */ item) => docs(item).every((doc) => doc.isDeprecated);
-  const isShown = (/** @type {Item} */ item) => !isDeprecated(item) && !docs(item).every((doc) => doc.isInternal);
-  const isType = (/** @type {Item} */ { nodes }) => nodes.every(({ type }) => /^TS(Interface|TypeAlias)/.test(type));
-  const isClass = (/** @type {Item} */ { nodes }) => nodes.some(({ type }) => type === 'ClassDeclaration');
-  const shown = exported.filter(isShown);
-  /** @type {[heading: string, items: Item[]][]} */
+function groupsOf(shown) {
+  /** @type {Map<string, Item>} */
+  const referenced = new Map();
+  const open = [...shown];
+  for (let item = open.pop(); item !== undefined; item = open.pop()) {
+    for (const other of item.mentions()) {
+      if (other.isExported || referenced.has(other.key) || !isShown(other)) continue;
+      referenced.set(other.key, other);
+      open.push(other);
+    }
+  }
+  /** @type {Group[]} */
   const groups = [
     ['Functions and constants', shown.filter((item) => !isType(item) && !isClass(item))],
     ['Classes', shown.filter(isClass)],
     ['Types', shown.filter(isType)],
-    ['Referenced types', referenced.filter(isShown)],
+    ['Referenced types', [...referenced.values()]],
   ];
   for (const [, items] of groups) items.sort((a, b) => a.name.localeCompare(b.name, 'en'));
-  const anchors = anchorsOf(groups.flatMap(([, items]) => items));
-  const deprecated = exported.filter(isDeprecated).map((item) => listItem(item.name, docs(item)[0]?.markdown ?? ''));
+  return groups.filter(([, items]) => items.length > 0);
+}
 
+/**
+ * @param {Subpath} subpath
+ * @param {readonly Group[]} groups
+ * @param {(item: Item) => string[]} linkTo
+ */
+function pageOf({ specifier, exported }, groups, linkTo) {
+  const deprecated = exported.filter(isDeprecated).map((item) => listItem(item.name, docsOf(item)[0]?.markdown ?? ''));
   return `${[
     `---\nsearch: ${SEARCHABLE.includes(specifier)}\n---\n# ${specifier}`,
     `Import these names from \`'${specifier}'\`.`,
-    ...groups.flatMap(([heading, items]) =>
-      items.length === 0 ? [] : [`## ${heading}`, ...items.flatMap((item) => sectionOf(item, anchors))],
-    ),
+    ...groups.flatMap(([heading, items]) => [`## ${heading}`, ...items.flatMap((item) => sectionOf(item, linkTo))]),
     ...(deprecated.length === 0 ? [] : ['## Deprecated names', ...deprecated]),
   ].join('\n\n')}\n`;
 }
 
 /**
- * Anchors ignore case, so `lock` and `Lock` become `lock` and `lock-1`.
+ * Returns each item's anchor by its key. Anchors ignore case, so `lock` and `Lock` become `lock` and `lock-1`.
  *
  * @param {readonly Item[]} items In page order.
  * @returns {Map<string, string>}
@@ -102,56 +103,69 @@ function pageOf(specifier, exported, referenced) {
 function anchorsOf(items) {
   const slugs = items.map(({ name }) => slugOf(name));
   return new Map(
-    items
-      .map(({ name }, index) => {
-        const earlier = slugs.slice(0, index).filter((slug) => slug === slugs[index]).length;
-        return /** @type {const} */ ([name, `${slugs[index]}${earlier === 0 ? '' : `-${earlier}`}`]);
-      })
-      .reverse(),
+    items.map(({ key }, index) => {
+      const earlier = slugs.slice(0, index).filter((slug) => slug === slugs[index]).length;
+      return [key, `${slugs[index]}${earlier === 0 ? '' : `-${earlier}`}`];
+    }),
   );
 }
 
 /**
  * @param {Item} item
- * @param {ReadonlyMap<string, string>} anchors
+ * @param {(item: Item) => string[]} linkTo
  * @returns {string[]}
  */
-function sectionOf({ name, file, nodes }, anchors) {
-  const related = [...new Set(nodes.flatMap((node) => [...namesUsed(node)]))]
-    .filter((other) => other !== name && anchors.has(other))
-    .map((other) => `[\`${other}\`](#${anchors.get(other)})`);
+function sectionOf(item, linkTo) {
+  const { name, key, nodes, mentions } = item;
+  const related = new Set(mentions().flatMap((other) => (other.key === key ? [] : linkTo(other))));
   return [
     `### ${name}`,
-    ...nodes.flatMap((node) => declarationMarkdown(file, node)),
-    related.length === 0 ? '' : `See ${related.join(', ')}.`,
+    ...nodes.flatMap((node) => declarationMarkdown(item, node)),
+    related.size === 0 ? '' : `See ${[...related].join(', ')}.`,
   ].filter(Boolean);
 }
 
 /**
  * A class, interface or object type gets a list of its members. Any other declaration is shown whole.
  *
- * @param {Declarations} file
+ * @param {Item} item
  * @param {Node} node
  * @returns {string[]}
  */
-function declarationMarkdown(file, node) {
-  const body = node['body'] ?? node['typeAnnotation'] ?? node['declarations']?.[0].id.typeAnnotation?.typeAnnotation;
-  /** @type {readonly Node[] | undefined} */
-  const members = /^(ClassBody|TSInterfaceBody|TSTypeLiteral)$/.test(body?.type)
-    ? (body.body ?? body.members)
-    : undefined;
-  const head = members === undefined ? textOf(file, node) : `${file.text.slice(node.start, body.start)}{ … }`;
-  const listed = (members ?? []).flatMap((member) => {
-    const { markdown, isInternal } = docOf(file, member);
-    if (isInternal || isPrivate(member)) return [];
+function declarationMarkdown(item, node) {
+  const { file } = item;
+  const { body, members = [] } = membersOf(item, node) ?? {};
+  const head = body === undefined ? textOf(file, node) : `${file.text.slice(node.start, body.start)}{ … }`;
+  const listed = members.map((member) => {
     const signature = textOf(file, member)
       .replace(/\s+/g, ' ')
       .replace(/^readonly |( \| undefined)?;$/g, (match) =>
         match.includes('|') && !member['optional'] ? ' | undefined' : '',
       );
-    return listItem(signature, markdown);
+    return listItem(signature, withNestedDocs(file, member));
   });
-  return [`\`\`\`ts\n${head.replace(/^declare /, '')}\n\`\`\``, docOf(file, node).markdown, ...listed];
+  const description = body === undefined ? withNestedDocs(file, node) : docOf(file, node).markdown;
+  return [`\`\`\`ts\n${head.replace(/^declare /, '')}\n\`\`\``, description, ...listed];
+}
+
+/**
+ * Returns a node's doc comment, followed by those of the parameters and properties inside it, which its signature is
+ * shown without.
+ *
+ * @param {Declarations} file
+ * @param {Node} node
+ */
+function withNestedDocs(file, node) {
+  const paragraphs = [docOf(file, node).markdown];
+  walk(node, (parent) => {
+    for (const child of [...(parent['params'] ?? []), ...(parent['members'] ?? [])]) {
+      const name = (child.key ?? child).name;
+      const { markdown, isInternal } = docOf(file, child);
+      if (typeof name === 'string' && markdown !== '' && !isInternal) paragraphs.push(`\`${name}\`: ${markdown}`);
+    }
+    return true;
+  });
+  return paragraphs.filter(Boolean).join('\n\n');
 }
 
 /** @param {string} code @param {string} markdown */

@@ -121,7 +121,7 @@ function follow(file, path, from, name) {
  * @param {ReadonlySet<string>} visible
  * @returns {Location[]}
  */
-export function usedBy(file, places, visible) {
+function usedBy(file, places, visible) {
   /** @type {Map<string, Location>} */
   const used = new Map();
   const open = [...places];
@@ -145,11 +145,24 @@ export function usedBy(file, places, visible) {
  * @returns {Location | undefined}
  */
 function placeOf(file, path, name) {
+  const found = originOf(file, path, name);
+  return found === undefined || 'specifier' in found ? undefined : found;
+}
+
+/**
+ * Follows a name that a file uses to its declaration, or out of the package. Returns undefined for globals and type
+ * parameters.
+ *
+ * @param {(path: string) => Declarations} file
+ * @param {string} path
+ * @param {string} name
+ * @returns {ReturnType<typeof resolve> | undefined}
+ */
+export function originOf(file, path, name) {
   const [first = '', member = ''] = name.split('.');
   const { declared, imported } = file(path);
   if (declared.has(first)) return { path, name: first };
   const origin = imported.get(first);
   if (origin === undefined) return undefined;
-  const found = follow(file, path, origin.from, origin.name === '*' ? member : origin.name);
-  return 'specifier' in found ? undefined : found;
+  return follow(file, path, origin.from, origin.name === '*' ? member : origin.name);
 }

@@ -1,14 +1,14 @@
-import { lockCases } from './locks.ts';
+import { failureCases } from './failures.ts';
 import { jobCases } from './jobs.ts';
+import { limitCases } from './limits.ts';
 import { listCases } from './lists.ts';
+import { lockCases } from './locks.ts';
 import { onceCases } from './once.ts';
 import { outboxCases } from './outboxes.ts';
 import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
-import { limitCases } from './limits.ts';
 import { storeCases } from './stores.ts';
 import type { EngineCase } from './subject.ts';
-import { failureCases } from './failures.ts';
 
 /**
  * The test cases that every backend must pass. They depend on no test runner and no real clock, so they run against

@@ -14,7 +14,10 @@ export const failureCases: readonly EngineCase[] = [
         client!.link.set('swallow');
         const before = subject.env.clock.monotonic();
         const held = await client!.shared.lock('swallowed', options).acquire();
-        expectThat(subject.env.clock.monotonic() - before < 10_000, 'the retry must not wait for its own lease to expire');
+        expectThat(
+          subject.env.clock.monotonic() - before < 10_000,
+          'the retry must not wait for its own lease to expire',
+        );
         await held.release();
       }),
   },
@@ -36,7 +39,10 @@ export const failureCases: readonly EngineCase[] = [
             (isStored) => (isStored ? 'stored' : 'a conflict'),
             (error: { code?: string }) => error.code,
           );
-          expectThat(end === 'stored' || end === 'unavailable', `${what} must be stored or fail with unavailable, got ${end}`);
+          expectThat(
+            end === 'stored' || end === 'unavailable',
+            `${what} must be stored or fail with unavailable, got ${end}`,
+          );
           client!.link.set('pass');
           // The next request may still use the broken connection.
           await records.get('lost put').catch(() => {});
@@ -69,7 +75,10 @@ export const failureCases: readonly EngineCase[] = [
         });
         first!.link.set('hold');
         const next = await second!.shared.lock('silent', options).acquire();
-        expectThat(lostAt <= subject.env.clock.monotonic(), "the former holder's signal must abort before another client acquires the lock");
+        expectThat(
+          lostAt <= subject.env.clock.monotonic(),
+          "the former holder's signal must abort before another client acquires the lock",
+        );
         expectEqual((held.signal.reason as { code?: string }).code, 'lease-lost', 'abort reason');
         await next.release();
       }),
@@ -175,7 +184,11 @@ export const failureCases: readonly EngineCase[] = [
         await pause(subject.env, 100);
         for (let i = 0; i < 5; i++) await (second!.ask?.() ?? second!.shared.backend.records.get('crowd'));
         controller.abort(new Error('enough'));
-        expectEqual((await ended).filter(({ status }) => status === 'fulfilled').length, 0, 'waiters that acquired the lock');
+        expectEqual(
+          (await ended).filter(({ status }) => status === 'fulfilled').length,
+          0,
+          'waiters that acquired the lock',
+        );
         await held.release();
       }),
   },
@@ -207,7 +220,10 @@ export const failureCases: readonly EngineCase[] = [
             () => 'taken',
             (error: { code?: string }) => error.code,
           );
-          expectThat(code === 'unavailable' || code === 'timed-out', `${mode}: expected unavailable or timed-out, got ${code}`);
+          expectThat(
+            code === 'unavailable' || code === 'timed-out',
+            `${mode}: expected unavailable or timed-out, got ${code}`,
+          );
           const tookMs = subject.env.clock.monotonic() - before;
           expectThat(tookMs < 5000, `${mode}: the acquire must fail within 5 s, took ${tookMs} ms`);
         }

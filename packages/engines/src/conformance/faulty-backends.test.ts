@@ -80,12 +80,12 @@ async function failing(injectBug: InjectBug): Promise<string[]> {
 }
 
 test.each([
-  ['a missing fencing check', noFencing, "a paused holder's writes are rejected after another client acquires the lock"],
   [
-    'reused tokens',
-    reusedTokens(),
-    'fencing tokens increase with each holder, after both expiry and release',
+    'a missing fencing check',
+    noFencing,
+    "a paused holder's writes are rejected after another client acquires the lock",
   ],
+  ['reused tokens', reusedTokens(), 'fencing tokens increase with each holder, after both expiry and release'],
   ["expiry by the caller's clock", callersClock(), 'locks do not depend on the wall clock of a client'],
 ])('the suite detects %s', async (_mistake, injectBug, name) => {
   expect(await failing(injectBug)).toContain(name);

@@ -31,7 +31,11 @@ export const limitCases: readonly EngineCase[] = [
         const options = { size: 2, ttlMs: subject.ttlMs };
         const held = [1, 2].map(() => first!.shared.semaphore('gone', options).acquire());
         const [former, other] = await Promise.all(held);
-        expectEqual(await second!.shared.semaphore('gone', options).tryAcquire(), undefined, 'tryAcquire() of a third permit');
+        expectEqual(
+          await second!.shared.semaphore('gone', options).tryAcquire(),
+          undefined,
+          'tryAcquire() of a third permit',
+        );
         first!.link.set('hold');
         const next = await second!.shared.semaphore('gone', options).acquire();
         const last = await second!.shared.semaphore('gone', options).acquire();
@@ -101,7 +105,11 @@ export const limitCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         if (first!.shared.backend.meters === undefined)
-          return expectCode(async () => first!.shared.limit('calls', { perSecond: 20 }), 'unsupported', 'limit() on a backend without meters');
+          return expectCode(
+            async () => first!.shared.limit('calls', { perSecond: 20 }),
+            'unsupported',
+            'limit() on a backend without meters',
+          );
         const limits = [first!, second!].map(({ shared }) => shared.limit('calls', { perSecond: 20, burst: 5 }));
         const before = subject.env.clock.monotonic();
         await Promise.all(Array.from({ length: 20 }, (_, i) => limits[i % 2]!.acquire()));
@@ -122,13 +130,24 @@ export const limitCases: readonly EngineCase[] = [
         const slow = limits.map((_, i) => [first!, second!][i]!.shared.limit('slow', { perSecond: 0.01, burst: 5 }));
         await slow[0]!.acquire({ amount: 5 });
         const { taken, retryAfterMs } = await slow[1]!.tryAcquire();
-        expectThat(!taken && retryAfterMs > 0 && retryAfterMs <= 100_000, `the call must be denied with a retryAfterMs of at most 100 s, got ${retryAfterMs} ms`);
-        await expectCode(() => slow[1]!.acquire({ waitMaxMs: 1000 }), 'rate-limited', 'acquire() with a waitMaxMs that is too short');
+        expectThat(
+          !taken && retryAfterMs > 0 && retryAfterMs <= 100_000,
+          `the call must be denied with a retryAfterMs of at most 100 s, got ${retryAfterMs} ms`,
+        );
+        await expectCode(
+          () => slow[1]!.acquire({ waitMaxMs: 1000 }),
+          'rate-limited',
+          'acquire() with a waitMaxMs that is too short',
+        );
         const controller = new AbortController();
         const waiting = slow[1]!.acquire({ signal: controller.signal });
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
         await expectCode(() => waiting, 'enough', 'error of the cancelled acquire');
-        await expectCode(() => limits[0]!.acquire({ amount: 6 }), 'invalid-argument', 'acquire() of more than the burst');
+        await expectCode(
+          () => limits[0]!.acquire({ amount: 6 }),
+          'invalid-argument',
+          'acquire() of more than the burst',
+        );
       }),
   },
   {
@@ -140,7 +159,11 @@ export const limitCases: readonly EngineCase[] = [
         // errors.
         for (const perSecond of [6, 7, 15, 17, 19, 22, 24, 26, 34, 36, 60, 1500]) {
           const limit = client!.shared.limit(`whole ${perSecond}`, { perSecond, burst: 1 });
-          expectEqual(await limit.tryAcquire(), { taken: true, retryAfterMs: 0 }, `first call at ${perSecond} per second`);
+          expectEqual(
+            await limit.tryAcquire(),
+            { taken: true, retryAfterMs: 0 },
+            `first call at ${perSecond} per second`,
+          );
         }
       }),
   },
@@ -218,7 +241,11 @@ export const limitCases: readonly EngineCase[] = [
             'remaining capacity and admission after reset()',
           );
           await pause(subject.env, 1000);
-          expectEqual((await there!.tryAcquire({ amount: 9 })).taken, true, 'admission of the client that was denied before reset()');
+          expectEqual(
+            (await there!.tryAcquire({ amount: 9 })).taken,
+            true,
+            'admission of the client that was denied before reset()',
+          );
         }
       }),
   },
@@ -229,7 +256,11 @@ export const limitCases: readonly EngineCase[] = [
         const { meters } = first!.shared.backend;
         const quota = { max: 10, windowMs: 500 };
         if (meters?.consumeWithin === undefined)
-          return expectCode(async () => first!.shared.limit('quota', quota), 'unsupported', 'a quota on a backend without consumeWithin()');
+          return expectCode(
+            async () => first!.shared.limit('quota', quota),
+            'unsupported',
+            'a quota on a backend without consumeWithin()',
+          );
         const limits = [first!, second!].map(({ shared }) => shared.limit('quota', quota));
         const asked: number[] = [];
         const answered: number[] = [];
@@ -243,7 +274,10 @@ export const limitCases: readonly EngineCase[] = [
               answered.push(subject.env.clock.monotonic());
               return;
             }
-            expectThat(retryAfterMs > 0 && retryAfterMs <= 500, `retryAfterMs must be within the 500 ms window, got ${retryAfterMs} ms`);
+            expectThat(
+              retryAfterMs > 0 && retryAfterMs <= 500,
+              `retryAfterMs must be within the 500 ms window, got ${retryAfterMs} ms`,
+            );
             await pause(subject.env, retryAfterMs);
           }
         };

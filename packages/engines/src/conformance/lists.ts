@@ -37,7 +37,11 @@ export const listCases: readonly EngineCase[] = [
           // The exact time cannot be checked: clocks differ between machines, and one case skews the server's clock.
           expectThat(since === undefined || since.getTime() > 0, 'since must be a valid date');
         }
-        expectEqual((await second!.shared.locks('lists/%*[')).length, 1, 'locks matching a prefix that contains wildcard characters');
+        expectEqual(
+          (await second!.shared.locks('lists/%*[')).length,
+          1,
+          'locks matching a prefix that contains wildcard characters',
+        );
         await held[1]!.release();
         await pause(env, 1);
         expectEqual(

@@ -67,11 +67,17 @@ export const lockCases: readonly EngineCase[] = [
           await other.run((inner) => write(second!, inner, 'again'), { token });
           expectThat(!signal.aborted, 'the outer lock handle must stay valid');
           expectThat((await other.tryAcquire()) === undefined, 'the lock must still be held');
-          await expectCode(() => other.acquire({ token: token + 1n }), 'lease-lost', 're-entry with a token that was never issued');
+          await expectCode(
+            () => other.acquire({ token: token + 1n }),
+            'lease-lost',
+            're-entry with a token that was never issued',
+          );
           return token;
         });
         await expectCode(() => other.acquire({ token: former }), 'lease-lost', 're-entry with a released token');
-        await other.run(() => expectCode(() => own.acquire({ token: former }), 'lease-lost', "re-entry with a former holder's token"));
+        await other.run(() =>
+          expectCode(() => own.acquire({ token: former }), 'lease-lost', "re-entry with a former holder's token"),
+        );
       }),
   },
   {
@@ -120,7 +126,11 @@ export const lockCases: readonly EngineCase[] = [
         const { leases } = first.shared.backend;
         expectEqual(await leases.renew('former', former.token, 60_000), false, 'result of renew()');
         expectEqual(await leases.release('former', ID(1)), false, 'result of release()');
-        expectEqual(await first.shared.lock('former').tryAcquire(), undefined, 'tryAcquire() while the new holder has the lock');
+        expectEqual(
+          await first.shared.lock('former').tryAcquire(),
+          undefined,
+          'tryAcquire() while the new holder has the lock',
+        );
         await write(second, present, 'former');
       }),
   },
@@ -218,7 +228,11 @@ export const lockCases: readonly EngineCase[] = [
           const others = clients.filter((client) => client !== holder);
           const held = await holder.shared.lock(name, options).acquire();
           for (const other of others)
-            expectEqual(await other.shared.lock(name, options).tryAcquire(), undefined, 'tryAcquire() by another client');
+            expectEqual(
+              await other.shared.lock(name, options).tryAcquire(),
+              undefined,
+              'tryAcquire() by another client',
+            );
           await pause(subject.env, subject.ttlMs * 1.5);
           expectEqual(held.signal.aborted, false, 'lock lost despite renewal');
           await held.release();
@@ -269,7 +283,11 @@ export const lockCases: readonly EngineCase[] = [
           throw Object.assign(new Error('enough'), { code: 'enough' });
         };
         await expectCode(() => transaction(writing(rollBack)), 'enough', 'error of the rolled-back transaction');
-        expectEqual([await records.get('joined'), (await logs.read('joined', 0n, 9)).length], [undefined, 0], 'data after the rollback');
+        expectEqual(
+          [await records.get('joined'), (await logs.read('joined', 0n, 9)).length],
+          [undefined, 0],
+          'data after the rollback',
+        );
         await transaction(writing(() => {}));
         expectEqual((await logs.read('joined', 0n, 9)).length, 1, 'log entries after the commit');
         expectThat((await records.get('joined')) !== undefined, 'the record must exist after the commit');
@@ -289,10 +307,22 @@ export const lockCases: readonly EngineCase[] = [
         await first!.transaction(async (tx) => {
           await guard(tx);
           await pause(subject.env, subject.ttlMs * 1.5);
-          expectEqual((await second!.shared.backend.leases.acquire(other)).kind, 'busy', 'acquire during the transaction');
+          expectEqual(
+            (await second!.shared.backend.leases.acquire(other)).kind,
+            'busy',
+            'acquire during the transaction',
+          );
         });
-        expectEqual((await second!.shared.backend.leases.acquire(other)).kind, 'taken', 'acquire after the transaction');
-        await expectCode(() => first!.transaction!(guard), 'lease-lost', "guard() in the former holder's next transaction");
+        expectEqual(
+          (await second!.shared.backend.leases.acquire(other)).kind,
+          'taken',
+          'acquire after the transaction',
+        );
+        await expectCode(
+          () => first!.transaction!(guard),
+          'lease-lost',
+          "guard() in the former holder's next transaction",
+        );
       }),
   },
 ];

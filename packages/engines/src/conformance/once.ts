@@ -24,7 +24,11 @@ async function retryWhileInProgress({ env }: EngineSubject, ask: () => Promise<u
     try {
       return await ask();
     } catch (error) {
-      expectEqual((error as { code?: string }).code ?? String(error), 'in-progress', 'error code while the work is running');
+      expectEqual(
+        (error as { code?: string }).code ?? String(error),
+        'in-progress',
+        'error code while the work is running',
+      );
       await pause(env, 20);
     }
   }
@@ -52,14 +56,22 @@ export const onceCases: readonly EngineCase[] = [
         const answer = await first!.shared.once(
           'order 2',
           async () => {
-            await expectCode(() => second!.shared.once('order 2', never, { body: 'a' }), 'in-progress', 'concurrent call');
+            await expectCode(
+              () => second!.shared.once('order 2', never, { body: 'a' }),
+              'in-progress',
+              'concurrent call',
+            );
             return 'done';
           },
           { body: 'a' },
         );
         expectEqual(answer, 'done', 'result of the first call');
         expectEqual(await second!.shared.once('order 2', never, { body: 'a' }), 'done', 'result of the duplicate call');
-        await expectCode(() => second!.shared.once('order 2', never, { body: 'b' }), 'mismatch', 'call with a different body');
+        await expectCode(
+          () => second!.shared.once('order 2', never, { body: 'b' }),
+          'mismatch',
+          'call with a different body',
+        );
       }),
   },
   {
@@ -89,7 +101,10 @@ export const onceCases: readonly EngineCase[] = [
           });
         let isLost = false;
         const first = await ask().catch((error: { code?: string }) => error.code);
-        expectThat(first === 1 || first === 'unavailable', `the first call must return 1 or fail with unavailable, got ${first}`);
+        expectThat(
+          first === 1 || first === 'unavailable',
+          `the first call must return 1 or fail with unavailable, got ${first}`,
+        );
         // The server may take a while to notice that the client has disconnected.
         expectEqual(await retryWhileInProgress(subject, ask), 1, 'result of the retry');
         expectEqual(await charged(client!, 'account 4'), 1, 'side effects');
@@ -105,7 +120,11 @@ export const onceCases: readonly EngineCase[] = [
           return expectCode(call, 'unsupported', 'the tx option on a backend without transactions');
         }
         const within = (end: () => void) => async (tx: unknown) => {
-          expectEqual(await shared.once('order 5', () => charge(client!, tx, 'account 5'), { tx }), 1, 'result within the transaction');
+          expectEqual(
+            await shared.once('order 5', () => charge(client!, tx, 'account 5'), { tx }),
+            1,
+            'result within the transaction',
+          );
           end();
         };
         const rollBack = (): never => {
@@ -146,7 +165,11 @@ export const onceCases: readonly EngineCase[] = [
           const held = await shared.lock('new to it').acquire();
           await held.guard(tx);
           await held.release();
-          expectEqual(await other!.shared.lock('new to it').tryAcquire(), undefined, 'tryAcquire() by another client during the transaction');
+          expectEqual(
+            await other!.shared.lock('new to it').tryAcquire(),
+            undefined,
+            'tryAcquire() by another client during the transaction',
+          );
         });
         await (await other!.shared.lock('new to it').acquire()).release();
       }),
@@ -240,7 +263,11 @@ export const onceCases: readonly EngineCase[] = [
           (await records.removeIfOver?.(key)) !== true && (await records.get(key)) !== undefined;
         const until = subject.env.clock.monotonic() + 4 * subject.ttlMs;
         while (subject.env.clock.monotonic() < until && (await isThere(brief))) await pause(subject.env, 100);
-        expectEqual([await isThere(brief), await isThere(lasting)], [false, true], 'existence of the short-lived and the long-lived record');
+        expectEqual(
+          [await isThere(brief), await isThere(lasting)],
+          [false, true],
+          'existence of the short-lived and the long-lived record',
+        );
       }),
   },
   {

@@ -25,7 +25,11 @@ const outboxCase = (
     withClients(subject, clients, async (...opened) => {
       const [first] = opened;
       if ((first!.shared.backend as OutboxEngine<unknown>).outboxes === undefined)
-        return expectCode(async () => first!.shared.outbox('x'), 'unsupported', 'outbox() on a backend without outboxes');
+        return expectCode(
+          async () => first!.shared.outbox('x'),
+          'unsupported',
+          'outbox() on a backend without outboxes',
+        );
       count += 1;
       const open = ({ shared }: EngineClient): Sent => shared.outbox<number>(`${name} ${count}`);
       await run({ subject, outbox: open(first!), open }, ...opened);
@@ -108,7 +112,9 @@ export const outboxCases: readonly EngineCase[] = [
       controller.abort();
       await relaying;
       const rest = new AbortController();
-      const again = outbox.relay(() => expectThat(false, 'a delivered message must not be delivered again'), { signal: rest.signal });
+      const again = outbox.relay(() => expectThat(false, 'a delivered message must not be delivered again'), {
+        signal: rest.signal,
+      });
       await pause(subject.env, 200);
       rest.abort();
       await again;
@@ -172,7 +178,11 @@ export const outboxCases: readonly EngineCase[] = [
         'dead letters',
       );
       refused.clear();
-      expectEqual([await outbox.retry('a'), await outbox.drop('b'), await outbox.retry('c')], [1, 1, 0], 'results of retry() and drop()');
+      expectEqual(
+        [await outbox.retry('a'), await outbox.drop('b'), await outbox.retry('c')],
+        [1, 1, 0],
+        'results of retry() and drop()',
+      );
       await until(subject, 'the remaining messages', () => seen.length === 6);
       controller.abort();
       await relaying;
@@ -181,25 +191,21 @@ export const outboxCases: readonly EngineCase[] = [
       expectEqual(await outbox.deadLetters(), [], 'dead letters after retry() and drop()');
     },
   ),
-  outboxCase(
-    'messages blocked by a dead letter do not count towards the read limit',
-    1,
-    async ({ outbox }, client) => {
-      const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
-      await send(client!, outbox, 'a1', 'a2', 'a3', 'b1');
-      await client!.shared.lock(outbox.name).run(async (held) => {
-        const [first] = await store.read(outbox.name, 0, 4, held, undefined);
-        await store.park(outbox.name, first!.position, true, 'no', held);
-        await send(client!, outbox, 'b2');
-        const read = await store.read(outbox.name, 0, 2, held, undefined);
-        expectEqual(
-          read.map(({ key, body }) => key + body),
-          ['b1', 'b2'],
-          'messages returned by read()',
-        );
-      });
-    },
-  ),
+  outboxCase('messages blocked by a dead letter do not count towards the read limit', 1, async ({ outbox }, client) => {
+    const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
+    await send(client!, outbox, 'a1', 'a2', 'a3', 'b1');
+    await client!.shared.lock(outbox.name).run(async (held) => {
+      const [first] = await store.read(outbox.name, 0, 4, held, undefined);
+      await store.park(outbox.name, first!.position, true, 'no', held);
+      await send(client!, outbox, 'b2');
+      const read = await store.read(outbox.name, 0, 2, held, undefined);
+      expectEqual(
+        read.map(({ key, body }) => key + body),
+        ['b1', 'b2'],
+        'messages returned by read()',
+      );
+    });
+  }),
   outboxCase(
     'one relay is active at a time, and another takes over when it is unreachable or stops',
     3,

@@ -58,7 +58,8 @@ export class PortLink implements Link {
 
   async #ask<T>(call: () => Promise<T>): Promise<T> {
     await this.#open();
-    if (this.#mode === 'cut') throw new EngineError('unavailable', 'the link is disconnected', { outcome: 'not-applied' });
+    if (this.#mode === 'cut')
+      throw new EngineError('unavailable', 'the link is disconnected', { outcome: 'not-applied' });
     const isLost = this.#mode === 'swallow';
     if (isLost) this.set('pass');
     const answer = await call();

@@ -97,7 +97,10 @@ export const sharingConformance: readonly SharingCase[] = [
       await seen.set('ann', false);
       await eventually(env, 'replaced value', [false], () => names.getAll('ann'));
       await names.delete('ann');
-      await eventually(env, 'value and keys after delete()', [null, []], async () => [(await seen.get('ann')) ?? null, await seen.keys()]);
+      await eventually(env, 'value and keys after delete()', [null, []], async () => [
+        (await seen.get('ann')) ?? null,
+        await seen.keys(),
+      ]);
     }),
   },
   {
@@ -171,7 +174,8 @@ export const sharingConformance: readonly SharingCase[] = [
       await eventually(env, 'map entries after the removal', { b: 2 }, () => notes[1]!.get('ann'));
       await carts[0]!.remove('ann', 'milk');
       await notes[0]!.remove('ann', 'b');
-      for (const each of [carts, notes]) await eventually(env, 'keys after removing every item', [], () => each[1]!.keys());
+      for (const each of [carts, notes])
+        await eventually(env, 'keys after removing every item', [], () => each[1]!.keys());
     }),
   },
   {
@@ -181,14 +185,16 @@ export const sharingConformance: readonly SharingCase[] = [
       await notes[0]!.insert('list', 0, 'milk');
       await eventually(env, 'initial text', 'milk', () => notes[1]!.get('list'));
       await Promise.all([notes[0]!.insert('list', 0, 'buy '), notes[1]!.insert('list', 99, ', tea')]);
-      for (const each of notes) await eventually(env, 'text after concurrent edits', 'buy milk, tea', () => each.get('list'));
+      for (const each of notes)
+        await eventually(env, 'text after concurrent edits', 'buy milk, tea', () => each.get('list'));
       // An offline client edits its own copy of the text.
       const away = decodeCrdt(text, await notes[0]!.save('list'));
       const added = text.merge(text.delete(away, 0, 4), text.insert(away, 13, '!', 'phone'));
       await notes[1]!.remove('list', 8, 5);
       await notes[1]!.merge('list', encodeCrdt(text, added));
       await notes[1]!.merge('list', encodeCrdt(text, added));
-      for (const each of notes) await eventually(env, 'text after merging the offline edits', 'milk!', () => each.get('list'));
+      for (const each of notes)
+        await eventually(env, 'text after merging the offline edits', 'milk!', () => each.get('list'));
       await notes[0]!.set('list', 'no milk!');
       await eventually(env, 'text after set()', 'no milk!', () => notes[1]!.get('list'));
       await notes[0]!.merge('draft', await notes[0]!.save('list'));
@@ -221,7 +227,11 @@ export const sharingConformance: readonly SharingCase[] = [
       await eventually(env, 'keys after expiry', ['ever', 'long'], () => seen.keys());
       expectEqual([(await seen.get('short')) ?? null, await seen.get('long')], [null, 2], 'values after expiry');
       expectEqual(await seen.touch('short', { ttlMs: 1000 }), false, 'result of touching an expired key');
-      expectEqual([await seen.delete('long'), await seen.delete('long')], [true, false], 'results of deleting a key twice');
+      expectEqual(
+        [await seen.delete('long'), await seen.delete('long')],
+        [true, false],
+        'results of deleting a key twice',
+      );
       await expectRefused('a TTL of 0', () => sessions.set('short', 1, { ttlMs: 0 }));
     }),
   },
@@ -247,7 +257,9 @@ export const sharingConformance: readonly SharingCase[] = [
       });
       await names.set('ben', 1);
       // In a cluster, changes to keys on different servers can arrive in any order.
-      await eventually(env, 'whether the change to the second key was reported', true, async () => received.some(({ key }) => key === 'ben'));
+      await eventually(env, 'whether the change to the second key was reported', true, async () =>
+        received.some(({ key }) => key === 'ben'),
+      );
       const others = received.filter(({ key }) => key !== 'ann');
       expectEqual(others, [{ key: 'ben' }], 'changes to other keys');
     }),
@@ -342,7 +354,9 @@ export const sharingConformance: readonly SharingCase[] = [
         // Members that join between two polls are reported in one event, in any order, so wait for the first.
         await eventually(subject.env, 'events after the first join', ['+ann'], async () => seen);
         await b!.join('ben');
-        await eventually(subject.env, 'members after the second join', ['ann', 'ben'], async () => (await c!.list()).map(({ id }) => id));
+        await eventually(subject.env, 'members after the second join', ['ann', 'ben'], async () =>
+          (await c!.list()).map(({ id }) => id),
+        );
         await eventually(subject.env, 'events after the second join', ['+ann', '+ben'], async () => seen);
         await b!.join('ann', 'Anna');
         await eventually(subject.env, 'data of the latest join', 'Anna', async () => (await c!.list())[0]?.data);
@@ -351,7 +365,12 @@ export const sharingConformance: readonly SharingCase[] = [
         await b!.leave('ben');
         await eventually(subject.env, 'events after leave()', ['+ann', '+ben', '-ben'], async () => seen);
         await clients[0]!.close();
-        await eventually(subject.env, 'events after closing a process', ['+ann', '+ben', '-ben', '-ann'], async () => seen);
+        await eventually(
+          subject.env,
+          'events after closing a process',
+          ['+ann', '+ben', '-ben', '-ann'],
+          async () => seen,
+        );
         expectEqual(await c!.list(), [], 'remaining members');
       } finally {
         await Promise.all(clients.map((client) => client.close()));

@@ -20,18 +20,37 @@ export const storeCases: readonly EngineCase[] = [
         expectEqual(won.length, 1, 'successes among 20 concurrent creates');
         const { revision } = won[0]!;
         expectThat(revision > 0n, 'a revision must be greater than 0');
-        expectEqual(await records.put('r', bytes('late'), 0n), { stored: false, revision }, 'result of creating an existing record');
+        expectEqual(
+          await records.put('r', bytes('late'), 0n),
+          { stored: false, revision },
+          'result of creating an existing record',
+        );
         const changed = await records.put('r', bytes('next'), revision);
         expectThat(changed.stored && changed.revision > revision, 'the revision must increase with each write');
         const next = await records.put('r', bytes('next'), changed.revision);
-        expectThat(next.stored && next.revision > changed.revision, 'the revision must increase even if the value is unchanged');
-        expectEqual(text((await second!.shared.backend.records.get('r'))?.value), 'next', 'value read by another client');
+        expectThat(
+          next.stored && next.revision > changed.revision,
+          'the revision must increase even if the value is unchanged',
+        );
+        expectEqual(
+          text((await second!.shared.backend.records.get('r'))?.value),
+          'next',
+          'value read by another client',
+        );
         expectEqual((await records.put('r', undefined, revision)).stored, false, 'deletion with a stale revision');
-        expectEqual(await records.put('r', undefined, next.revision), { stored: true, revision: 0n }, 'deletion with the current revision');
+        expectEqual(
+          await records.put('r', undefined, next.revision),
+          { stored: true, revision: 0n },
+          'deletion with the current revision',
+        );
         expectEqual(await records.get('r'), undefined, 'record after the deletion');
         const again = await records.put('r', bytes('again'), 0n);
         expectThat(again.revision > next.revision, 'the revision must keep increasing after a deletion');
-        expectEqual((await records.put('r', bytes('stale'), revision)).stored, false, 'write with a revision from before the deletion');
+        expectEqual(
+          (await records.put('r', bytes('stale'), revision)).stored,
+          false,
+          'write with a revision from before the deletion',
+        );
       }),
   },
   {
@@ -81,7 +100,11 @@ export const storeCases: readonly EngineCase[] = [
           { key: 'w/a', revision: a.revision },
           { key: 'w/b', revision: undefined },
         ];
-        expectEqual(told, [{ key: 'w/a', revision }, { key: 'w/b', revision: b.revision }, ...last], 'reported changes');
+        expectEqual(
+          told,
+          [{ key: 'w/a', revision }, { key: 'w/b', revision: b.revision }, ...last],
+          'reported changes',
+        );
       }),
   },
   {
@@ -94,10 +117,18 @@ export const storeCases: readonly EngineCase[] = [
           const both = [first!, second!].map(({ shared }) =>
             shared.backend.logs.append('log', position, bytes(`${position}`)),
           );
-          expectEqual((await Promise.all(both)).filter(Boolean).length, 1, `successful appends at position ${position}`);
+          expectEqual(
+            (await Promise.all(both)).filter(Boolean).length,
+            1,
+            `successful appends at position ${position}`,
+          );
         }
         expectEqual((await logs.read('log', 1n, 3)).map(text), ['1', '2', '3'], 'three entries from position 1');
-        expectEqual((await logs.read('log', 3n, Number.MAX_SAFE_INTEGER)).map(text), ['3', '4'], 'all entries from position 3');
+        expectEqual(
+          (await logs.read('log', 3n, Number.MAX_SAFE_INTEGER)).map(text),
+          ['3', '4'],
+          'all entries from position 3',
+        );
         expectEqual((await logs.read('log', 5n, 3)).length, 0, 'entries past the end');
         expectEqual((await logs.read('another log', 0n, 3)).length, 0, 'entries of an unused log');
         if (logs.remove === undefined) return;
@@ -129,7 +160,8 @@ export const storeCases: readonly EngineCase[] = [
             if (meters === undefined) return;
             const { waitMs } = await meters.consume('meter', 1, limit);
             if (waitMs === 0) spent += 1;
-            else expectThat(waitMs > 0 && waitMs <= 101, `the wait for one unit must be at most 100 ms, got ${waitMs} ms`);
+            else
+              expectThat(waitMs > 0 && waitMs <= 101, `the wait for one unit must be at most 100 ms, got ${waitMs} ms`);
           }
           await pause(subject.env, 10);
           tookMs = subject.env.clock.monotonic() - before;

@@ -1,0 +1,95 @@
+/** Locates the declaration behind each export in the build output, following re-exports across packages. */
+import { MAY_IMPORT } from '../../check/layout.js';
+import { isPrivate, namesUsed } from './declarations.js';
+import { docOf } from './doc-comments.js';
+import { entriesOf } from './pages.js';
+import { declarationFiles, keyOf, originOf, resolve } from './surface.js';
+
+/** @import { Node, Repo } from '../../check/types.ts' */
+/** @import { Declarations } from './declarations.js' */
+/** @import { Location } from './surface.js' */
+
+/**
+ * A named declaration. It has several nodes if it is overloaded, or is both a type and a value. `key` identifies the
+ * declaration whatever name it is exported under. `hides()` selects the members that are not for users, and
+ * `mentions()` returns the declarations that the rest of its signature refers to.
+ *
+ * @typedef {{
+ *   readonly name: string,
+ *   readonly key: string,
+ *   readonly file: Declarations,
+ *   readonly nodes: readonly Node[],
+ *   readonly isExported: boolean,
+ *   hides(member: Node): boolean,
+ *   mentions(): Item[],
+ * }} Item
+ */
+
+/** @typedef {{ readonly specifier: string, readonly page: string, readonly exported: readonly Item[] }} Subpath */
+
+/**
+ * Returns the exports of every subpath. The specifiers are those that users import, such as `quorate/engines`.
+ *
+ * @param {Repo} repo
+ * @param {(path: string) => string} read Reads a declaration file from the build output.
+ * @returns {Subpath[]}
+ */
+export function publicApi(repo, read) {
+  const file = declarationFiles(read);
+  const entries = Object.keys(MAY_IMPORT).flatMap((name) => entriesOf(repo, name));
+  const typesOf = new Map(entries.map(({ specifier, types }) => [specifier, types]));
+
+  /** @param {ReturnType<typeof originOf>} origin @returns {Location | undefined} Undefined outside the repository. */
+  const locate = (origin) => {
+    if (origin === undefined || !('specifier' in origin)) return origin;
+    const types = typesOf.get(origin.specifier);
+    return types === undefined ? undefined : locate(resolve(file, types, origin.name));
+  };
+  const subpaths = entries.map(({ specifier, types, page }) => {
+    const places = [...file(types).exported.keys()].map((name) => {
+      const place = locate(resolve(file, types, name));
+      if (place === undefined) throw new Error(`${types} re-exports ${name} from a module outside the repository`);
+      return { name, place };
+    });
+    return { specifier: specifier.replace(/^@/, ''), page, places };
+  });
+  const exportedKeys = new Set(subpaths.flatMap(({ places }) => places.map(({ place }) => keyOf(place))));
+
+  /** @param {string} name @param {Location} place @returns {Item} */
+  const item = (name, place) => {
+    const declarations = file(place.path);
+    const nodes = declarations.declared.get(place.name) ?? [];
+    const isExported = exportedKeys.has(keyOf(place));
+    // A class that cannot be imported cannot be constructed either.
+    const hides = (/** @type {Node} */ node) =>
+      isPrivate(node) ||
+      (node['key'] !== undefined && docOf(declarations, node).isInternal) ||
+      (node['kind'] === 'constructor' && !isExported);
+    const mentions = () =>
+      nodes
+        .flatMap((node) => [...namesUsed(node, hides)])
+        .flatMap((used) => locate(originOf(file, place.path, used)) ?? [])
+        .map((found) => item(found.name, found));
+    return { name, key: keyOf(place), file: declarations, nodes, isExported, hides, mentions };
+  };
+
+  return subpaths.map(({ specifier, page, places }) => ({
+    specifier,
+    page,
+    exported: places.map(({ name, place }) => item(name, place)),
+  }));
+}
+
+/**
+ * Returns the body and the visible members of a class, interface or object type, or undefined for any other
+ * declaration.
+ *
+ * @param {Item} item
+ * @param {Node} node One of the item's nodes.
+ * @returns {{ body: Node, members: Node[] } | undefined}
+ */
+export function membersOf({ hides }, node) {
+  const body = node['body'] ?? node['typeAnnotation'] ?? node['declarations']?.[0].id.typeAnnotation?.typeAnnotation;
+  if (!/^(ClassBody|TSInterfaceBody|TSTypeLiteral)$/.test(body?.type)) return undefined;
+  return { body, members: (body.body ?? body.members).filter((/** @type {Node} */ member) => !hides(member)) };
+}
