@@ -4,7 +4,7 @@ import { compareEncoded } from './binary.ts';
 import { type Codec, decodeCrdt, enableWinsFlag, encodeCrdt, gCounter, mvRegister, orSet, pnCounter, text, twoPhaseSet } from './index.ts'; // biome-ignore format: one import
 import { randomFrom, subjects } from './laws.fixture.ts';
 
-test('a state is a version, a type, and a few bytes', () => {
+test('encodes a state as a version, a type code and a few bytes', () => {
   expect([...encodeCrdt(gCounter, gCounter.increment(gCounter.empty, 'a', 5))]).toEqual([3, 1, 1, 1, 97, 5]);
   let set = orSet.empty;
   for (let n = 0; n < 100; n++) set = orSet.merge(set, orSet.add(set, `${100 + n}`, 'some-node~7'));
@@ -12,14 +12,14 @@ test('a state is a version, a type, and a few bytes', () => {
   expect(encodeCrdt(orSet, set).length).toBeLessThanOrEqual(22 + 100 * 6);
 });
 
-test('another version or type, and bytes too many, are refused', () => {
+test('rejects another version, another type and trailing bytes', () => {
   const bytes = encodeCrdt(gCounter, gCounter.increment(gCounter.empty, 'a'));
   expect(() => decodeCrdt(gCounter, Uint8Array.from([1, ...bytes.subarray(1)]))).toThrow(/format 1/);
   expect(() => decodeCrdt(pnCounter, bytes)).toThrow(/type 1 is not a pn-counter/);
   expect(() => decodeCrdt(gCounter, Uint8Array.from([...bytes, 0]))).toThrow(/too many/);
 });
 
-test('states that nobody writes are refused', () => {
+test('rejects non-canonical encodings', () => {
   const read =
     (crdt: typeof orSet | typeof text | typeof twoPhaseSet | typeof enableWinsFlag, ...body: number[]) =>
     () =>
@@ -38,32 +38,33 @@ test('states that nobody writes are refused', () => {
   expect(read(enableWinsFlag, ...context, 1, 2, 0, 1, 0)).toThrow(/2 items claimed/);
   expect(read(twoPhaseSet, 1, 1, 120, 1, 1, 120)).toThrow(/both present and removed/);
   const a = [0, 1, 97]; // the first name: a
-  const block = [0, 0, 1, 1, 120]; // the next counter; on the root, one run; from its beginning, x
+  const block = [0, 0, 1, 1, 120]; // the next counter; child of the root, one run; from index 0, "x"
   expect(read(text, 2, ...a, 1, ...block)).not.toThrow();
   expect(read(text, 2, ...a, 0, 0, 0, 0, 0)).toThrow(/must have a block/);
   expect(read(text, 2, ...a, 1, 0, 0, 0, 0)).toThrow(/not be empty/);
   expect(read(text, 2, ...a, 1, 0, 0, 1, 0)).toThrow(/not be empty/);
-  expect(read(text, 2, ...a, 1, 0, 3, 1, 1, 120, 1, 1, 120)).toThrow(/could be one/);
-  expect(read(text, 2, ...a, 1, 0, 3, 0, 1, 0, 1)).toThrow(/could be one/);
+  expect(read(text, 2, ...a, 1, 0, 3, 1, 1, 120, 1, 1, 120)).toThrow(/same state must be merged/);
+  expect(read(text, 2, ...a, 1, 0, 3, 0, 1, 0, 1)).toThrow(/same state must be merged/);
   expect(read(text, 2, ...a, 1, 0, 6, 1, 1, 120)).toThrow(/3 items claimed/);
   expect(read(text, 2, ...a, 9, ...block)).toThrow(/9 items claimed/);
   expect(read(text, 4, ...a, 1, ...block, 0, 1, ...block)).toThrow(/ascending/);
   expect(read(text, 6, ...a, 1, ...block)).toThrow(/3 items claimed/);
-  expect(read(text, 2, ...a, 2, ...block, 0, 1, 1, 3, 1, 1, 120)).not.toThrow(); // a.2, on the right of the second of a.1
+  // a.2, a right child of the second character of a.1
+  expect(read(text, 2, ...a, 2, ...block, 0, 1, 1, 3, 1, 1, 120)).not.toThrow();
   expect(read(text, 2, ...a, 2, ...block, 0, 1, 2, 3, 1, 1, 120)).toThrow(/above 0/);
   expect(read(text, 2, ...a, 2, ...block, 0, 1, 0, 3, 1, 1, 120)).toThrow(/earlier/);
-  expect(read(text, 2, ...a, 1, 0, 2, 1, 1, 98, 1, 3, 1, 1, 120)).not.toThrow(); // a.1, on b.1
+  expect(read(text, 2, ...a, 1, 0, 2, 1, 1, 98, 1, 3, 1, 1, 120)).not.toThrow(); // a.1, a child of b.1
   expect(read(text, 2, ...a, 1, 0, 2, 1, 1, 98, 0, 3, 1, 1, 120)).toThrow(/above 0/);
-  expect(read(text, 2, ...a, 1, 0, 2, 0, 1, 3, 1, 1, 120)).toThrow(/must say so/);
+  expect(read(text, 2, ...a, 1, 0, 2, 0, 1, 3, 1, 1, 120)).toThrow(/same-actor encoding/);
   expect(read(text, 3, 1, ...a, 1, 0, 0, 0, 1, ...block)).toThrow(/both present and collected/);
   expect(read(text, 3, 1, ...a, 1, 0, 0, 0, 1, 1, ...block.slice(1))).not.toThrow(); // a.1 collected, a.2 present
-  expect(read(text, 3, 0, ...a, 1, ...block)).toThrow(/must not be nothing/);
+  expect(read(text, 3, 0, ...a, 1, ...block)).toThrow(/collected blocks must not be empty/);
   const last = [254, 255, 255, 255, 255, 255, 255, 15]; // a gap of 2^53 - 2
   expect(read(text, 2, ...a, 1, ...last, ...block.slice(1))).not.toThrow();
   expect(read(text, 2, ...a, 2, ...last, ...block.slice(1), ...block)).toThrow(/safe integer/);
 });
 
-test('damaged bytes give a state or one of two errors, never another', () => {
+test('corrupt input either decodes or throws one of the two documented errors', () => {
   const random = randomFrom(7);
   for (const { crdt, mutate } of subjects) {
     let state = crdt.empty;
@@ -82,7 +83,7 @@ test('damaged bytes give a state or one of two errors, never another', () => {
   }
 });
 
-test('a codec that throws leaves nothing of its state in the next one', () => {
+test('a codec that throws does not affect the next encoding', () => {
   const choosy: Codec<string> = {
     write: (value, writer) => {
       writer.name(value);
@@ -97,7 +98,7 @@ test('a codec that throws leaves nothing of its state in the next one', () => {
   expect([...encodeCrdt(register, good)]).toEqual(before);
 });
 
-test('a codec may encode states itself, within a state that is being written', () => {
+test('a codec can call encodeCrdt while a state is being encoded', () => {
   const sets: Codec<typeof orSet.empty> = {
     write: (set, writer) => writer.bytes(encodeCrdt(orSet, set)),
     read: (reader) => decodeCrdt(orSet, reader.bytes()),
@@ -111,7 +112,7 @@ test('a codec may encode states itself, within a state that is being written', (
   expect([...encodeCrdt(register, state)]).toEqual([...bytes]);
 });
 
-test('values are ordered byte by byte, and one before those that begin with it', () => {
+test('compares values bytewise, with a prefix ordered first', () => {
   const raw: Codec<readonly number[]> = {
     write: (value, writer) => writer.raw(Uint8Array.from(value)),
     read: (reader) => [...reader.rest()],

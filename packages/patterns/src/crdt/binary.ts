@@ -1,6 +1,8 @@
 /**
- * States as bytes: a version, the type's code, then the state as the type writes it. A release reads the version before its own; a type whose
- * form changes takes a new version here. (Versions 1 and 2 were in no release.)
+ * Version of the binary format: a version byte, the type code, then the state as its type writes it.
+ *
+ * Increment it when any type's encoding changes. A release must also read the previous release's version. (Versions 1
+ * and 2 were never released.)
  */
 import { assert } from '../base/index.ts';
 import type { Codec, Crdt } from './crdt.ts';
@@ -8,7 +10,10 @@ import { StateReader, StateWriter } from './state-bytes.ts';
 
 export const CRDT_FORMAT_VERSION: number = 3;
 
-/** The bytes of a state or delta. Equal states give equal bytes; a delta may give others than the state that it alone would make. */
+/**
+ * Encodes a state or delta. Equal states produce equal bytes, but a delta may encode differently from the state
+ * obtained by merging it into the empty state.
+ */
 export function encodeCrdt<S>(crdt: Crdt<S>, state: S): Uint8Array {
   const writer = spare ?? new StateWriter();
   spare = undefined;
@@ -18,7 +23,7 @@ export function encodeCrdt<S>(crdt: Crdt<S>, state: S): Uint8Array {
   return bytes;
 }
 
-/** The same bytes, behind what `writer` has: for who makes many, and does not keep them. */
+/** Like {@link encodeCrdt}, but appends to `writer`. This avoids an allocation per state. */
 export function writeCrdt<S>(crdt: Crdt<S>, state: S, writer: StateWriter): void {
   writer.forget();
   writer.u8(CRDT_FORMAT_VERSION);
@@ -26,11 +31,17 @@ export function writeCrdt<S>(crdt: Crdt<S>, state: S, writer: StateWriter): void
   crdt.write(state, writer);
 }
 
-/** Most deltas take a few bytes, for which a new writer would cost more than the writing. Not kept after a large state. */
+/**
+ * A reusable writer, because allocating one costs more than encoding a typical delta. Discarded after a large state.
+ */
 let spare: StateWriter | undefined;
 const SPARE_BYTES_MAX = 65_536;
 
-/** The state in the bytes. Throws `BytesError` or `InvariantError` when they are of another version or type, damaged, or too long. */
+/**
+ * Decodes a state or delta.
+ *
+ * @throws `BytesError` or `InvariantError` if the input has another version or type, is corrupt, or has trailing bytes.
+ */
 export function decodeCrdt<S>(crdt: Crdt<S>, bytes: Uint8Array): S {
   const reader = new StateReader(bytes);
   const version = reader.u8();
@@ -45,14 +56,14 @@ export function decodeCrdt<S>(crdt: Crdt<S>, bytes: Uint8Array): S {
   return state;
 }
 
-/** What a state keeps of a value that is set: see `keep` of `Codec`. */
+/** Validates a value and returns the value, or the copy, that a state should store. See {@link Codec.keep}. */
 export function keptValue<T>(codec: Codec<T>, value: T): T {
   if (codec.keep !== undefined) return codec.keep(value);
   bytesOf(codec, value);
   return value;
 }
 
-/** Orders values by their bytes: arbitrary, but the same everywhere. */
+/** Compares values by their encodings. The order is arbitrary but the same on every replica. */
 export function compareEncoded<T>(codec: Codec<T>, a: T, b: T): number {
   const [x, y] = [bytesOf(codec, a), bytesOf(codec, b)];
   for (let i = 0; i < x.length && i < y.length; i++) if (x[i] !== y[i]) return x[i]! - y[i]!;

@@ -1,11 +1,13 @@
 /**
- * Counter that never goes below 0, without asking anybody: an actor may take off only what it has the right to. Adding gives rights to
- * whoever adds; rights are handed over to those who run short.
+ * A counter that never goes below 0 and needs no coordination. An actor may decrement only by as many rights as it
+ * holds. An increment creates rights for the incrementing actor, and actors can transfer rights to each other.
  *
- * Balegas, Serra, Duarte, Ferreira, Rodrigues, Preguiça, Shapiro, Najafzadeh, "Extending Eventually Consistent Cloud Databases for Enforcing Numeric
- * Invariants", SRDS 2015, section 4: rights R[i][j] handed from i to j (R[i][i] is what i has added), U[i] what i has used up.
+ * Balegas, Serra, Duarte, Ferreira, Rodrigues, Preguiça, Shapiro, Najafzadeh, "Extending Eventually Consistent Cloud
+ * Databases for Enforcing Numeric Invariants", SRDS 2015, section 4: R[i][j] is the rights transferred from i to j,
+ * R[i][i] the increments of i, and U[i] the rights that i has consumed.
  *
- * For another bound, count the distance from it. A right that a lost actor held is lost with it: hand rights over before retiring.
+ * For a bound other than 0, count the distance from that bound. Rights are lost with the actor that holds them, so
+ * transfer them before retiring an actor.
  */
 import { assert, type ByteReader, type ByteWriter, textKey, wellFormedKey } from '../base/index.ts';
 import { VectorClock } from '../time/index.ts';
@@ -13,24 +15,26 @@ import type { Crdt } from './crdt.ts';
 import { total } from './g-counter.ts';
 
 export interface BoundedCounter {
-  /** What each actor has added. */
+  /** Total increments per actor. */
   readonly added: VectorClock;
-  /** What each actor has taken off. */
+  /** Total decrements per actor. */
   readonly used: VectorClock;
-  /** Rights handed over, per giver and then per receiver, who is another. */
+  /** Transferred rights, by sender and then by receiver. The two always differ. */
   readonly given: ReadonlyMap<string, VectorClock>;
 }
 
 export interface BoundedCounterType extends Crdt<BoundedCounter> {
-  /** Delta: `by` added by `actor`, who gets as many rights. */
+  /** Returns a delta that adds `by` (default 1) and gives `actor` that many rights. */
   increment(state: BoundedCounter, actor: string, by?: number): BoundedCounter;
-  /** Delta: `by` taken off by `actor`; undefined when it has fewer rights: ask another to hand some over. */
+  /**
+   * Returns a delta that subtracts `by` (default 1), or undefined if `actor` has too few rights and needs a transfer.
+   */
   decrement(state: BoundedCounter, actor: string, by?: number): BoundedCounter | undefined;
-  /** Delta: `count` rights handed over; undefined when `from` has fewer. Only `from` itself may do it. */
+  /** Returns a delta that transfers `count` rights, or undefined if `from` has too few. Only `from` may call this. */
   transfer(state: BoundedCounter, from: string, to: string, count: number): BoundedCounter | undefined;
-  /** How much `actor` may take off, never below 0. O(actors). */
+  /** Returns how much `actor` may decrement, at least 0. O(actors). */
   rights(state: BoundedCounter, actor: string): number;
-  /** Never below 0: also not while what was taken off has been heard of, and what had been added before has not. O(actors). */
+  /** Returns the value. It is clamped to 0 if a decrement arrives before the increment that allowed it. O(actors). */
   value(state: BoundedCounter): number;
 }
 
@@ -64,7 +68,7 @@ export const boundedCounter: BoundedCounterType = {
   transfer: (state, giver, receiver, count) => {
     const from = wellFormedKey(giver, 'an actor');
     const to = textKey(receiver, 'an actor');
-    assert(from !== to, 'rights are handed over to another actor');
+    assert(from !== to, 'rights must be transferred to a different actor');
     if (rights(state, from) < positive(count)) return undefined;
     const before = state.given.get(from)?.get(to) ?? 0;
     return { ...NOTHING, given: new Map([[from, VectorClock.empty.advance(to, before + count)]]) };
@@ -74,7 +78,7 @@ export const boundedCounter: BoundedCounterType = {
 };
 
 function positive(by: number): number {
-  assert(Number.isSafeInteger(by) && by > 0, 'a bounded counter moves by a safe integer above 0');
+  assert(Number.isSafeInteger(by) && by > 0, 'the amount for a bounded counter must be a safe integer above 0');
   return by;
 }
 
@@ -112,12 +116,12 @@ function read(reader: ByteReader): BoundedCounter {
   const used = VectorClock.read(reader);
   const given = new Map<string, VectorClock>();
   let previous: string | undefined;
-  // Two names, of which one may be empty, a count and a counter.
+  // An entry takes at least 5 bytes: two names (one may be empty), a count and a counter.
   for (let left = reader.count(5); left > 0; left--) {
     const from = reader.text();
     assert(previous === undefined || previous < from, 'the givers of a bounded counter must be in ascending order');
     const to = VectorClock.read(reader);
-    assert(to.size > 0 && to.get(from) === 0, 'rights must be handed over to another actor');
+    assert(to.size > 0 && to.get(from) === 0, 'each sender must have transferred rights to a different actor');
     given.set(from, to);
     previous = from;
   }

@@ -1,15 +1,15 @@
-/** Types that look right and are not, each with the mistake that one law is there to find. */
+/** Deliberately broken CRDTs, each with a defect that one particular law must detect. */
 import type { Crdt } from './crdt.ts';
 import type { LawSubject } from './index.ts';
 
-/** A growing set, with all that a broken one needs to go wrong. */
+/** A grow-only set with extra fields from which the defects are built. */
 export interface Letters {
   /** In order of arrival. */
   readonly all: readonly string[];
   /** The states that it was merged from. */
   readonly left?: Letters;
   readonly right?: Letters;
-  /** Of a delta: how many letters there were where it was made. */
+  /** For a delta: the number of letters in the state that produced it. */
   readonly after?: number;
 }
 
@@ -49,7 +49,7 @@ function broken({ show = sorted, ...part }: Change): LawSubject<Letters> {
   };
 }
 
-/** A set whose merge goes wrong where `wrong` gives something. */
+/** Returns a set whose merge is overridden whenever `wrong` returns a state. */
 const merging = (wrong: (a: Letters, b: Letters) => Letters | undefined): LawSubject<Letters> =>
   broken({ merge: (a, b) => wrong(a, b) ?? union(a, b) });
 
@@ -62,16 +62,16 @@ export const brokenTypes: readonly {
   readonly mistake: string;
   readonly law: string;
   readonly subject: LawSubject<Letters>;
-  /** Of a history, if other than usual. */
+  /** The length of the history, if not the default. */
   readonly steps?: number;
 }[] = [
   {
-    mistake: 'the state that came last replaces the other',
+    mistake: 'merge returns its second argument',
     law: 'inflation: a change must lead to a state at or above the one before',
     subject: merging((_a, b) => b),
   },
   {
-    mistake: 'what comes twice cancels out',
+    mistake: 'a duplicate delta undoes itself',
     law: 'idempotence: a delta that comes twice must change nothing',
     subject: merging((a, b) => (isDelta(b) && b === a.right ? a.left : undefined)),
   },
@@ -81,37 +81,37 @@ export const brokenTypes: readonly {
     subject: merging((a, b) => (a === b && areMany(a) ? EMPTY : undefined)),
   },
   {
-    mistake: 'an empty state clears',
+    mistake: 'merging the empty state clears the set',
     law: 'identity: merge(a, empty) must be a',
     subject: merging((a, b) => (b === EMPTY && areMany(a) ? EMPTY : undefined)),
   },
   {
-    mistake: 'an empty state takes nothing from a large one',
+    mistake: 'merging a large state into the empty state is ignored',
     law: 'identity: merge(empty, a) must be a',
     subject: merging((a, b) => (a === EMPTY && areMany(b) ? EMPTY : undefined)),
   },
   {
-    mistake: 'one of two large states wins, the first',
+    mistake: 'merging two large states returns the first',
     law: 'commutative: merge(a, b) must be merge(b, a)',
     subject: merging((a, b) => (areMany(a, b) ? a : undefined)),
   },
   {
-    mistake: 'one of two large states wins, the larger',
+    mistake: 'merging two large states returns the larger',
     law: 'associative: merge(merge(a, b), c) must be merge(a, merge(b, c))',
     subject: merging((a, b) => (areMany(a, b) ? larger(a, b) : undefined)),
   },
   {
-    mistake: 'what was there before makes a copy',
+    mistake: 'merging the left operand again returns a copy',
     law: 'upper bound: merging a or b into merge(a, b) must give that very state back',
     subject: merging((a, b) => (b === a.left ? { all: a.all } : undefined)),
   },
   {
-    mistake: 'what came last makes a copy',
+    mistake: 'merging the right operand again returns a copy',
     law: 'upper bound: merging a or b into merge(a, b) must give that very state back',
     subject: merging((a, b) => (b === a.right ? { all: a.all } : undefined)),
   },
   {
-    mistake: 'one of two large states wins, the larger',
+    mistake: 'merging two large states returns the larger',
     law: 'permutations: replicas that merge in another order must reach the same state',
     subject: merging((a, b) => (areMany(a, b) ? larger(a, b) : undefined)),
   },
@@ -121,7 +121,7 @@ export const brokenTypes: readonly {
     subject: broken({ show: ({ all }) => all }),
   },
   {
-    mistake: 'a delta is dropped when it comes before those it followed',
+    mistake: 'a delta is dropped if it overtakes its predecessors',
     law: 'delta = state: all deltas, shuffled and repeated, must give the state of all changes',
     subject: merging((a, b) => (b.after !== undefined && a.all.length < b.after ? a : undefined)),
   },
@@ -131,7 +131,7 @@ export const brokenTypes: readonly {
     subject: broken({ show: ({ all }) => all }),
   },
   {
-    mistake: 'of two deltas the second replaces the first',
+    mistake: 'merging two deltas returns the second',
     law: 'delta groups: deltas merged with each other first must give the same state',
     subject: merging((a, b) => (isDelta(a) && isDelta(b) ? b : undefined)),
   },
@@ -141,23 +141,23 @@ export const brokenTypes: readonly {
     subject: broken(inArrivalOrder),
   },
   {
-    mistake: 'small states, which no replica ends with, are shown in order of arrival',
+    mistake: 'small intermediate states are shown in order of arrival',
     law: 'equality: equal states must have equal values',
     subject: broken({ show: (state) => (state.all.length === 2 ? state.all : sorted(state)) }),
     steps: 40,
   },
   {
-    mistake: 'a letter is lost in reading',
+    mistake: 'decoding drops a letter',
     law: 'round trip: a state that is written and read must be the same',
     subject: broken({ read: (reader) => ({ all: [...reader.text()].slice(1) }) }),
   },
   {
-    mistake: 'what is shown is not written',
+    mistake: 'the value depends on fields that are not encoded',
     law: 'round trip: a state that is written and read must have the same value',
     subject: broken({ show: ({ all, left, after }) => all.length === 0 || left !== undefined || after !== undefined }),
   },
   {
-    mistake: 'letters are doubled in reading',
+    mistake: 'decoding duplicates letters',
     law: 'round trip: a state must have one form as bytes',
     subject: broken({
       read: (reader) => ({ all: [...reader.text()].flatMap((letter) => [letter, letter]) }),

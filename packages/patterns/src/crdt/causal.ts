@@ -1,12 +1,14 @@
 /**
- * CRDTs that remove without tombstones. A state is a store of values, each under the dot of the write that made it, and the context of all dots seen.
- * What the context has and the store has not was removed; so removing is forgetting, and costs nothing.
+ * The state of a causal CRDT, which supports removal without tombstones. The store holds each value under the dot of
+ * the write that created it. The causal context holds all dots seen. A dot that is in the context but not in the store
+ * was removed, so removals take no space.
  *
- * Almeida, Shoker, Baquero, "Delta State Replicated Data Types", JPDC 2018, section 7: figure 7 (causal context and dot stores) and the join
+ * Almeida, Shoker, Baquero, "Delta State Replicated Data Types", JPDC 2018, section 7: figure 7 (causal context and dot
+ * stores) and the join
  *
  *     (s, c) ⊔ (s', c') = ((s ∩ s') ∪ (s ∖ c') ∪ (s' ∖ c), c ∪ c')
  *
- * Contexts keep holes exactly (see `DotContext`), so a delta may come before those it follows; causal delivery is not needed.
+ * Contexts track gaps exactly (see `DotContext`), so deltas may arrive out of order. Causal delivery is not required.
  */
 import { assert } from '../base/index.ts';
 import { type Dot, DotContext } from '../time/index.ts';
@@ -18,21 +20,21 @@ export interface Causal<S> {
   readonly context: DotContext;
 }
 
-/** One kind of store, and what the join above means for it. */
+/** The operations on one kind of dot store, including its join (see {@link Causal}). */
 export interface DotStore<S> {
-  /** No dots. As a part of a delta: all that was seen of it is removed. */
+  /** The store without dots. In a delta, it removes every dot in the delta's context. */
   readonly empty: S;
   isEmpty(store: S): boolean;
-  /** `a`, seen with context `ca`, joined with `b`, seen with `cb`. Returns `a` itself when nothing changes. */
+  /** Joins `a` (with context `ca`) and `b` (with context `cb`). Returns `a` itself if nothing changes. */
   join(a: S, ca: DotContext, b: S, cb: DotContext): S;
   forEachDot(store: S, visit: (dot: Dot) => void): void;
   equals(a: S, b: S): boolean;
-  /** The context has been written before: with it, the names of all actors. */
+  /** Writes the store. The context precedes it, so all actor names are already in the writer's name table. */
   write(store: S, writer: StateWriter): void;
   read(reader: StateReader): S;
 }
 
-/** The CRDT of a dot store: `Crdt` for states that stand alone, `store` for those inside an OR-map. */
+/** A CRDT built on a dot store. The `Crdt` methods handle standalone states, and `store` handles OR-map values. */
 export interface CausalType<S> extends Crdt<Causal<S>> {
   readonly store: DotStore<S>;
 }
@@ -65,7 +67,7 @@ export function causalType<S>(name: string, code: number, store: DotStore<S>): C
   };
 }
 
-/** The context of all dots of a store, and of `more`: what a delta that overwrites them has seen. O(dots log dots). */
+/** Returns the context of all dots in a store plus `more`, for a delta that overwrites them. O(dots log dots). */
 export function contextOf<S>(store: DotStore<S>, of: S, ...more: Dot[]): DotContext {
   const dots = more;
   store.forEachDot(of, (dot) => dots.push(dot));

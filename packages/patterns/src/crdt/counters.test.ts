@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { boundedCounter, CRDT_FORMAT_VERSION, decodeCrdt, gCounter, pnCounter } from './index.ts';
 
-test('a counter counts what each actor added, whoever hears of it how often', () => {
+test('G-Counter: counts each increment once, however often it is merged', () => {
   const a = gCounter.increment(gCounter.empty, 'a', 3);
   const b = gCounter.increment(gCounter.empty, 'b');
   const both = gCounter.merge(gCounter.merge(a, b), a);
@@ -10,18 +10,18 @@ test('a counter counts what each actor added, whoever hears of it how often', ()
   expect(gCounter.value(gCounter.merge(both, gCounter.increment(both, 'a', 2)))).toBe(6);
 });
 
-test('a delta holds one actor only', () => {
+test('G-Counter: a delta contains only one actor', () => {
   const big = gCounter.merge(gCounter.increment(gCounter.empty, 'a'), gCounter.increment(gCounter.empty, 'b'));
   expect(gCounter.increment(big, 'b').toString()).toBe('{b:2}');
 });
 
-test('a counter grows only by whole numbers above 0', () => {
+test('G-Counter: accepts only positive integer increments', () => {
   const three = gCounter.increment(gCounter.empty, 'a', 3);
   for (const by of [0, -1, 0.5, Number.NaN, 2 ** 53])
     expect(() => gCounter.increment(three, 'a', by)).toThrow('a counter grows by a safe integer above 0');
 });
 
-test('up and down are counted apart, so that what was taken off is not added again', () => {
+test('PN-Counter: merging an old increment does not undo a decrement', () => {
   let state = pnCounter.merge(pnCounter.empty, pnCounter.increment(pnCounter.empty, 'a', 5));
   state = pnCounter.merge(state, pnCounter.decrement(state, 'b', 7));
   expect(pnCounter.value(state)).toBe(-2);
@@ -30,7 +30,7 @@ test('up and down are counted apart, so that what was taken off is not added aga
 
 const step = <S>(merge: (a: S, b: S) => S, state: S, delta: S | undefined): S => merge(state, delta!);
 
-test('bounded counter: who adds may take off, others only what was handed over to them', () => {
+test('bounded counter: an actor can decrement only by its own increments and transferred rights', () => {
   const { merge } = boundedCounter;
   let state = step(merge, boundedCounter.empty, boundedCounter.increment(boundedCounter.empty, 'a', 10));
   expect(boundedCounter.decrement(state, 'b')).toBeUndefined();
@@ -45,22 +45,22 @@ test('bounded counter: who adds may take off, others only what was handed over t
   expect(boundedCounter.rights(state, 'a')).toBe(0);
 });
 
-test('bounded counter: rights go back and forth, each transfer once', () => {
+test('bounded counter: transfers in both directions each count once', () => {
   const { merge } = boundedCounter;
   let state = step(merge, boundedCounter.empty, boundedCounter.increment(boundedCounter.empty, 'a', 2));
   for (const [from, to] of [['a', 'b'], ['b', 'a'], ['a', 'b']] as const) // biome-ignore format: three transfers
     state = step(merge, state, boundedCounter.transfer(state, from, to, 2));
   expect(['a', 'b'].map((actor) => boundedCounter.rights(state, actor))).toEqual([0, 2]);
-  expect(() => boundedCounter.transfer(state, 'a', 'a', 1)).toThrow(/another/);
+  expect(() => boundedCounter.transfer(state, 'a', 'a', 1)).toThrow(/a different actor/);
   for (const by of [0, -1, 0.5, Number.NaN]) {
-    const moves = 'a bounded counter moves by a safe integer above 0';
+    const moves = 'the amount for a bounded counter must be a safe integer above 0';
     expect(() => boundedCounter.increment(state, 'a', by)).toThrow(moves);
     expect(() => boundedCounter.decrement(state, 'b', by)).toThrow(moves);
     expect(() => boundedCounter.transfer(state, 'b', 'a', by)).toThrow(moves);
   }
 });
 
-test('bounded counter: replicas that never talk cannot take it below 0', () => {
+test('bounded counter: partitioned replicas cannot take it below 0', () => {
   const start = boundedCounter.increment(boundedCounter.empty, 'a', 3);
   const shared = boundedCounter.merge(start, boundedCounter.transfer(start, 'a', 'b', 1)!);
   const apart = (actor: string) => {
@@ -72,7 +72,7 @@ test('bounded counter: replicas that never talk cannot take it below 0', () => {
   expect(boundedCounter.value(boundedCounter.merge(apart('a'), apart('b')))).toBe(0);
 });
 
-test('counters move by one when nobody says by how much', () => {
+test('counters change by 1 by default', () => {
   const up = pnCounter.increment(pnCounter.empty, 'a');
   expect([pnCounter.value(up), pnCounter.value(pnCounter.decrement(pnCounter.empty, 'a'))]).toEqual([1, -1]);
   const one = boundedCounter.increment(boundedCounter.empty, 'a');
@@ -80,7 +80,7 @@ test('counters move by one when nobody says by how much', () => {
   expect(boundedCounter.value(boundedCounter.merge(one, boundedCounter.decrement(one, 'a')!))).toBe(0);
 });
 
-test('bounded counter: states that differ in who handed rights over are not equal', () => {
+test('bounded counter: states with different senders of rights are not equal', () => {
   const start = ['a', 'b'].reduce(
     (state, actor) => boundedCounter.merge(state, boundedCounter.increment(state, actor, 2)),
     boundedCounter.empty,
@@ -91,7 +91,7 @@ test('bounded counter: states that differ in who handed rights over are not equa
   for (const x of states) for (const y of states) expect(boundedCounter.equals(x, y)).toBe(x === y);
 });
 
-test('bounded counter: bytes of rights handed over to nobody, to the giver or in no order are refused, short ones read', () => {
+test('bounded counter: rejects empty, reflexive and unsorted transfers, and decodes minimal ones', () => {
   const read = (...given: number[]) =>
     decodeCrdt(boundedCounter, Uint8Array.from([CRDT_FORMAT_VERSION, boundedCounter.code, 0, 0, ...given]));
   const fromNobodyToA = [0, 1, 1, 97, 1];
@@ -101,11 +101,11 @@ test('bounded counter: bytes of rights handed over to nobody, to the giver or in
   expect(() => read(1, ...fromNobodyToA.slice(0, 4))).toThrow(/1 items claimed, 4 bytes left/);
   expect(() => read(2, ...fromAToB, ...fromNobodyToA)).toThrow(/givers .* ascending/);
   expect(() => read(2, ...fromAToB, ...fromAToB)).toThrow(/givers .* ascending/);
-  expect(() => read(1, 1, 97, 1, 1, 97, 1)).toThrow(/another actor/);
-  expect(() => read(1, 1, 97, 0, 0, 0, 0)).toThrow(/another actor/);
+  expect(() => read(1, 1, 97, 1, 1, 97, 1)).toThrow(/to a different actor/);
+  expect(() => read(1, 1, 97, 0, 0, 0, 0)).toThrow(/to a different actor/);
 });
 
-test('bounded counter: never below 0, also where the taking is heard of before the adding', () => {
+test('bounded counter: stays at 0 if a decrement arrives before its increment', () => {
   const { merge, value, rights } = boundedCounter;
   const added = boundedCounter.increment(boundedCounter.empty, 'a', 5);
   const taken = boundedCounter.decrement(added, 'a', 2)!;
@@ -116,7 +116,7 @@ test('bounded counter: never below 0, also where the taking is heard of before t
   expect(value(merge(elsewhere, added))).toBe(3);
 });
 
-test('a small value is exact where what was added and taken off is not', () => {
+test('PN-Counter: the value is exact even if the totals exceed the safe integers', () => {
   const most = Number.MAX_SAFE_INTEGER;
   const { empty, increment, decrement, merge } = pnCounter;
   const deltas = [increment(empty, 'a', most), decrement(empty, 'a', most), increment(empty, 'b', 2)];

@@ -1,41 +1,46 @@
 /**
- * What every CRDT here is: a join semilattice of immutable states. Shapiro, Preguiça, Baquero, Zawirski, "Conflict-Free Replicated Data Types", SSS 2011
- * (state-based); Almeida, Shoker, Baquero, "Delta State Replicated Data Types", JPDC 2018 (deltas).
+ * A delta-state CRDT: a join semilattice of immutable states.
  *
- * A mutator never returns a new whole state. It returns a *delta*: a small state that, merged into any state, adds this change:
+ * Shapiro, Preguiça, Baquero, Zawirski, "Conflict-Free Replicated Data Types", SSS 2011 (state-based CRDTs); Almeida,
+ * Shoker, Baquero, "Delta State Replicated Data Types", JPDC 2018 (deltas).
+ *
+ * A mutator returns a *delta*, not a new full state. A delta is a small state that applies the change when merged:
  *
  *     const delta = gCounter.increment(count, 'a');
- *     count = gCounter.merge(count, delta); // here
- *     send(delta);                          // or, now and then, the whole count: whoever receives merges it, in any order, as often as it comes
+ *     count = gCounter.merge(count, delta); // Apply it locally.
+ *     send(delta);                          // Receivers may merge it in any order, and more than once.
  *
- * Deltas merge into each other too, so what is to be sent can be gathered. `checkLaws` holds for every type here and for those you write.
+ * Deltas also merge with each other, so they can be batched. Send the full state occasionally to repair lost deltas.
+ * Use `checkLaws` to test your own types.
  */
 import { assert, wellFormedKey } from '../base/index.ts';
 import type { StateReader, StateWriter } from './state-bytes.ts';
 
 export interface Crdt<S> {
-  /** What it is called, in errors. */
+  /** The type's name in error messages. */
   readonly name: string;
-  /** Type code in the binary form: 1 to 63 are ours, 64 to 255 yours. */
+  /** Type code in the binary format. 1 to 63 are reserved for Quorate, and 64 to 255 are for applications. */
   readonly code: number;
-  /** The least state: nothing has happened. */
+  /** The initial state (the bottom of the lattice). */
   readonly empty: S;
-  /** The least state that is at or above both. Returns `a` itself when `b` adds nothing. */
+  /** Returns the least upper bound of both states, or `a` itself if `b` adds nothing. */
   merge(a: S, b: S): S;
   equals(a: S, b: S): boolean;
-  /** Appends the state; equal states write equal bytes. */
+  /** Appends the state's encoding. Equal states must produce equal bytes. */
   write(state: S, writer: StateWriter): void;
-  /** Reads what `write` wrote. Throws `BytesError`, or `InvariantError` when it is not in that form. */
+  /** Reads a state written by `write`. Throws `BytesError` or `InvariantError` if the input is malformed. */
   read(reader: StateReader): S;
 }
 
-/** How the values inside a register, a set or a map are written. Equal values must write equal bytes. */
+/** Encodes the values in a register, set or map. Equal values must produce equal bytes. */
 export interface Codec<T> {
   write(value: T, writer: StateWriter): void;
   read(reader: StateReader): T;
   /**
-   * What a state keeps of a value that somebody gives it: the value itself, or a copy of one that may change later. Throws for one that cannot be written:
-   * the whole state could not be sent or stored any more. Without it, each value is written once when it is set, to see whether it can be.
+   * Validates a value and returns what the state should store: the value itself, or a copy if it is mutable.
+   *
+   * Must throw if the value cannot be encoded, because one such value makes the whole state impossible to send or
+   * store. If this method is omitted, each value is validated by encoding it once.
    */
   keep?(value: T): T;
 }

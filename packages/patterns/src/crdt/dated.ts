@@ -1,6 +1,6 @@
 import type { Codec } from './crdt.ts';
 
-/** A value, and what the wall clock of its writer showed: only to choose among those that were written at once. */
+/** A value with its writer's wall-clock time. The time is used only to choose among concurrent writes. */
 export interface Dated<T> {
   readonly atMs: number;
   readonly value: T;
@@ -18,9 +18,9 @@ export function dated<T>(codec: Codec<T>): Codec<Dated<T>> {
   };
 }
 
-/** Stable: where clocks showed the same, the order is that of the register, which is the same everywhere. */
+/** Returns the values, newest first. Ties keep the register's order, which is the same on every replica. */
 export function latestFirst<T>(written: readonly Dated<T>[]): T[] {
-  // Nearly always.
+  // Fast path: there are rarely concurrent writes.
   if (written.length === 1) return [written[0]!.value];
   return [...written].sort((a, b) => b.atMs - a.atMs).map(({ value }) => value);
 }

@@ -1,9 +1,12 @@
 /**
- * A store of stores, by key (JPDC 2018, figure 7, DotMap): what an OR-set (key → dots) and an OR-map (key → anything) are made of.
+ * A map from keys to dot stores (DotMap in Almeida et al., JPDC 2018, figure 7). OR-sets and OR-maps are built on it.
  *
- * A *whole* map is all there is under its context: a key that is missing has been removed as far as the context has seen it. Merging two whole maps
- * therefore looks at every key that they do not share. A *part* lists every key that its context touches (removed ones as empty), so that merging a delta looks at its own
- * keys only. Both denote the same lattice, though not in the same bytes; a part is what mutators make, and a part merged into a whole is whole.
+ * A *full* map holds everything that is live under its context. A missing key means that all its dots in the context
+ * were removed, so merging two full maps must visit every key that they do not share.
+ *
+ * A *partial* map lists every key that its context affects, with removed keys as empty stores. Merging it visits only
+ * those keys. Mutators return partial maps, and merging one into a full map yields a full map. Both forms represent the
+ * same lattice but have different encodings.
  */
 import { assert } from '../base/index.ts';
 import type { DotContext } from '../time/index.ts';
@@ -12,7 +15,7 @@ import { PersistentMap, PersistentMapBuilder } from './persistent-map.ts';
 
 export interface DotMap<V> {
   readonly entries: PersistentMap<V>;
-  /** Whether keys that are not listed are unaffected, rather than removed. */
+  /** True for a partial map, in which unlisted keys are unaffected rather than removed. */
   readonly part: boolean;
 }
 
@@ -21,14 +24,14 @@ export function dotMapStore<V>(values: DotStore<V>): DotStore<DotMap<V>> {
 
   const join = (a: DotMap<V>, ca: DotContext, b: DotMap<V>, cb: DotContext): DotMap<V> => {
     if (a === b) return a;
-    // A replica that knows nothing yet takes all that there is as it is.
+    // A replica with an empty context can adopt a full map unchanged.
     if (!b.part && ca.actors.length === 0) return b;
     const part = a.part && b.part;
-    // A part lists what was removed, as empty; a whole map leaves it out.
+    // A partial map lists removed keys as empty, and a full map omits them.
     const listed = (value: V): V | undefined => (part || !values.isEmpty(value) ? value : undefined);
     const rule = {
       both: (mine: V, theirs: V) => listed(values.join(mine, ca, theirs, cb)),
-      // Of a key that a whole map has not: removed there, or not yet heard of.
+      // If `a` is full and lacks the key, its context tells whether the dots were removed or not yet seen.
       theirs: (theirs: V) => listed(a.part ? theirs : values.join(values.empty, ca, theirs, cb)),
     };
     const mine = (mine: V): V | undefined => listed(values.join(mine, ca, values.empty, cb));
@@ -64,7 +67,7 @@ export function dotMapStore<V>(values: DotStore<V>): DotStore<DotMap<V>> {
       const head = reader.uint();
       const part = head % 2 === 1;
       const read = new PersistentMapBuilder<V>();
-      // Of each at least the length of its key, and something of its value.
+      // An entry takes at least 2 bytes: the key length and one byte of the value.
       for (let left = reader.atLeast(Math.floor(head / 2), 2); left > 0; left--) {
         const key = reader.text();
         const value = values.read(reader);
@@ -76,7 +79,7 @@ export function dotMapStore<V>(values: DotStore<V>): DotStore<DotMap<V>> {
   };
 }
 
-/** The entries that are not empty. */
+/** Returns the non-empty entries. */
 function liveOf<V>(values: DotStore<V>, { entries }: DotMap<V>): PersistentMap<V> {
   let live = entries;
   entries.forEach((value, key) => {
@@ -85,7 +88,7 @@ function liveOf<V>(values: DotStore<V>, { entries }: DotMap<V>): PersistentMap<V
   return live;
 }
 
-/** A part of one key. */
+/** Returns a partial map with a single key. */
 export function partOf<V>(key: string, value: V): DotMap<V> {
   return { entries: PersistentMap.ofOne(key, value), part: true };
 }

@@ -1,24 +1,29 @@
-/** A store of single dots, each with a value: a flag or a set's element (no value), a multi-value register, an embedded CRDT. */
+/**
+ * A dot store that maps each dot to a value. Used by flags and set elements (which have no value), multi-value
+ * registers and embedded CRDTs.
+ */
 import { assert } from '../base/index.ts';
 import type { Dot, DotContext } from '../time/index.ts';
 import type { DotStore } from './causal.ts';
 import type { Codec } from './crdt.ts';
 import type { StateReader, StateWriter } from './state-bytes.ts';
 
-/** A dot with what was written at it. */
+/** A dot and the value that was written under it. */
 export interface Dotted<T> extends Dot {
   readonly value: T;
 }
 
 /**
- * The dots of a key: of writes that did not see each other. Almost always there is one, and then it stands for itself: a list around it would
- * take as much memory as it. None, or several, are a list, sorted by actor, then counter.
+ * The dots of the concurrent writes to one key.
+ *
+ * A single dot, by far the most common case, is stored without an array, which would double its memory. Zero or several
+ * dots are stored as an array, sorted by actor and then by counter.
  */
 export type Dots<T> = Dotted<T> | readonly Dotted<T>[];
 
 const NO_DOTS: readonly never[] = [];
 
-/** In bytes: what a list begins with. One dot begins with the number of its actor, after these. */
+/** Tags that start the encoding. A single dot starts with `FIRST_ACTOR` plus its actor's index. */
 const NONE = 0;
 const SEVERAL = 1;
 const FIRST_ACTOR = 2;
@@ -70,21 +75,21 @@ export function dotsStore<T>(codec: Codec<T>): DotStore<Dots<T>> {
         assert(last === undefined || compareDots(last, dot) < 0, 'dots must be in ascending order');
         dots.push(dot);
       }
-      assert(dots.length > 1, 'several dots must be more than one');
+      assert(dots.length > 1, 'a list of dots must have more than one dot');
       return dots;
     },
   };
 }
 
-/** For dots without a value. */
+/** The codec for dots that carry no value. */
 export const nothingCodec: Codec<true> = { write: () => {}, read: () => true };
 
-/** The dots as a list. */
+/** Converts {@link Dots} to an array. */
 export function listOf<T>(dots: Dots<T>): readonly Dotted<T>[] {
   return isOne(dots) ? [dots] : dots;
 }
 
-/** The dots of a sorted list. */
+/** Converts a sorted array to {@link Dots}. */
 export function dotsOf<T>(list: readonly Dotted<T>[]): Dots<T> {
   return list.length === 1 ? list[0]! : list;
 }
@@ -99,7 +104,7 @@ function compareDots(a: Dot, b: Dot): number {
 
 function joinDots<T>(a: Dots<T>, ca: DotContext, b: Dots<T>, cb: DotContext): Dots<T> {
   if (a === b) return a;
-  // Without a list, the two commonest cases: both know the same dot; and a write that nobody else has seen anything of.
+  // Handle the two most common cases without allocating: both sides have the same dot, or only `b` has one.
   if (isOne(b)) {
     if (isOne(a) && compareDots(a, b) === 0) return a;
     if (!isOne(a) && a.length === 0) return ca.has(b.actor, b.counter) ? a : b;

@@ -1,13 +1,17 @@
 /**
- * Any CRDT as the value of an OR-map's key, or as one that can be reset. Each actor keeps its part of the value under one dot, and each of its changes
- * moves it to the next; the value is the merge of all parts. Removal takes away the dots it has seen.
+ * Wraps any CRDT so that it can be an OR-map value, or can be reset.
  *
- * What a change that the removal has not seen brings back depends on what is kept:
- * - `own` (counters, registers, sets): what its actor has done, before the removal too, and nothing of others. After a removal everybody starts anew,
- *   so old increments do not leak into a key that is used again (Riak's "embedded counter" defect).
- * - `everything` (text, whose parts hang on each other): the value as its actor saw it.
+ * Each actor stores its contribution under one dot, and every update replaces that dot with a new one. The value is the
+ * merge of all contributions. A removal deletes the dots that it has observed.
  *
- * After Baquero, Almeida, Lerche, "The Problem with Embedded CRDT Counters and a Solution", PaPoC 2016, where that trade-off is set out.
+ * The `keep` mode decides what an update restores if it is concurrent with a removal:
+ * - `own` (for counters, registers and sets): all of that actor's changes, including those before the removal, and
+ *   nothing from other actors. An actor that has seen the removal starts from empty, so old increments do not leak into
+ *   a reused key (Riak's "embedded counter" defect).
+ * - `everything` (for text, whose blocks refer to each other): the whole value as that actor saw it.
+ *
+ * Baquero, Almeida, Lerche, "The Problem with Embedded CRDT Counters and a Solution", PaPoC 2016, describes the
+ * trade-off.
  */
 import { textKey } from '../base/index.ts';
 import { type Causal, type CausalType, causalType, contextOf } from './causal.ts';
@@ -17,11 +21,13 @@ import { type Dots, dotsOf, dotsStore, listOf } from './dots.ts';
 export type Embedded<C> = Causal<Dots<C>>;
 
 export interface EmbeddedType<C> extends CausalType<Dots<C>> {
-  /** Delta: what `change` returns, a delta of the inner type made from the state it is given. */
+  /**
+   * Returns a delta that applies `change`, which receives the inner state and must return a delta of the inner type.
+   */
   update(state: Embedded<C>, actor: string, change: (value: C) => C): Embedded<C>;
-  /** Delta: back to nothing, as far as it was seen. */
+  /** Returns a delta that removes all observed contributions. */
   reset(state: Embedded<C>): Embedded<C>;
-  /** The inner state. O(actors) merges. */
+  /** Returns the inner state. Takes one merge per actor. */
   inner(state: Embedded<C>): C;
 }
 

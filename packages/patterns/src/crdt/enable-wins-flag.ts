@@ -1,6 +1,6 @@
 /**
- * Flag: of an enabling and a disabling that did not know of each other, the enabling wins. Almeida, Shoker, Baquero, "Delta State Replicated Data Types",
- * JPDC 2018, section 7 (ewflag).
+ * A boolean flag in which an enable wins over a concurrent disable. Almeida, Shoker, Baquero, "Delta State Replicated
+ * Data Types", JPDC 2018, section 7 (ewflag).
  */
 import { textKey } from '../base/index.ts';
 import { type Causal, type CausalType, causalType, contextOf } from './causal.ts';
@@ -9,9 +9,9 @@ import { type Dots, dotsStore, nothingCodec } from './dots.ts';
 export type EnableWinsFlag = Causal<Dots<true>>;
 
 export interface EnableWinsFlagType extends CausalType<Dots<true>> {
-  /** Delta: enabled by `actor`. */
+  /** Returns a delta in which `actor` enables the flag. */
   enable(state: EnableWinsFlag, actor: string): EnableWinsFlag;
-  /** Delta: all enabling that was seen is undone. */
+  /** Returns a delta that cancels all observed enables. */
   disable(state: EnableWinsFlag): EnableWinsFlag;
   value(state: EnableWinsFlag): boolean;
 }

@@ -1,4 +1,7 @@
-/** What a release has written the next one reads: a change that breaks one of these takes a new version, and a reader of both. Versions 1 and 2 were in no release. */
+/**
+ * Pins the binary format. A change that breaks one of these cases needs a new version and a reader for both. Versions 1
+ * and 2 were never released.
+ */
 import { expect, test } from 'vitest';
 import { hybridTimestamp } from '../time/index.ts';
 import { boundedCounter, type Crdt, decodeCrdt, embedded, enableWinsFlag, encodeCrdt, gCounter, gSet, lwwRegister, mvRegister, orMap, orSet, pnCounter, text, textCodec, twoPhaseSet } from './index.ts'; // biome-ignore format: one import
@@ -8,7 +11,7 @@ const siblings = mvRegister(textCodec);
 const carts = orMap(orSet);
 const tally = embedded(gCounter);
 
-/** The state after these changes, as bytes, read back and written again. */
+/** Applies the changes, then encodes, decodes and re-encodes the state. */
 function written<S>(crdt: Crdt<S>, ...changes: ((state: S) => S)[]): string {
   const state = changes.reduce((before, change) => crdt.merge(before, change(before)), crdt.empty);
   const bytes = encodeCrdt(crdt, state);
@@ -108,7 +111,7 @@ const FORMS: readonly (readonly [name: string, bytes: string, write: () => strin
     () => written(tally, (s) => tally.update(s, 'a', (count) => gCounter.increment(count, 'a', 5))),
   ],
   [
-    'text of which some was collected',
+    'partly garbage-collected text',
     '030c 03  01 00 0161 01 0000  00 01  01 00 01 0179',
     () =>
       written(
@@ -132,6 +135,6 @@ const FORMS: readonly (readonly [name: string, bytes: string, write: () => strin
   ],
 ];
 
-test.each(FORMS)('the bytes of %s', (_name, bytes, write) => {
+test.each(FORMS)('the encoding of %s is stable', (_name, bytes, write) => {
   expect(write()).toBe(bytes.replaceAll(' ', ''));
 });

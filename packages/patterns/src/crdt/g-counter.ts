@@ -1,20 +1,21 @@
 /**
- * Counter that only grows: one number per actor, of which only that actor's owner adds to it; merge takes the larger of each. Shapiro, Preguiça, Baquero,
- * Zawirski, "A Comprehensive Study of Convergent and Commutative Replicated Data Types", 2011, specification 6.
+ * Grow-only counter. Each actor increments only its own entry, and merge takes the maximum of each entry. Shapiro,
+ * Preguiça, Baquero, Zawirski, "A Comprehensive Study of Convergent and Commutative Replicated Data Types", 2011,
+ * specification 6.
  *
- * An actor that forgets its number (a lost disk) and counts again from 0 loses increments silently: use `ActorId` with a fresh epoch.
+ * An actor that loses its state and restarts from 0 silently loses increments. Use an `ActorId` with a new epoch.
  */
 import { assert } from '../base/index.ts';
 import { VectorClock } from '../time/index.ts';
 import type { Crdt } from './crdt.ts';
 
-/** How much each actor has added. */
+/** The state of a grow-only counter: the total increments per actor. */
 export type GCounter = VectorClock;
 
 export interface GCounterType extends Crdt<GCounter> {
-  /** Delta: `by` (a safe integer > 0, default 1) added by `actor`. O(log actors). */
+  /** Returns a delta in which `actor` adds `by` (a positive safe integer, default 1). O(log actors). */
   increment(state: GCounter, actor: string, by?: number): GCounter;
-  /** The sum. O(actors). */
+  /** Returns the sum over all actors. O(actors). */
   value(state: GCounter): number;
 }
 
@@ -33,7 +34,7 @@ export const gCounter: GCounterType = {
   value: (state) => total(state),
 };
 
-/** The sum of all counters of a clock. */
+/** Returns the sum of a vector clock's counters. */
 export function total(clock: VectorClock): number {
   let sum = 0;
   for (const counter of clock.counters) sum += counter;

@@ -1,4 +1,4 @@
-/** Set that only grows: merge is union. Shapiro et al., "A Comprehensive Study …", 2011, specification 11. */
+/** A grow-only set, whose merge is the union. Shapiro et al., "A Comprehensive Study …", 2011, specification 11. */
 import { textKey, wellFormedKey } from '../base/index.ts';
 import type { Crdt } from './crdt.ts';
 import { type MergeRule, PersistentMap } from './persistent-map.ts';
@@ -6,10 +6,10 @@ import { type MergeRule, PersistentMap } from './persistent-map.ts';
 export type GSet = PersistentMap<true>;
 
 export interface GSetType extends Crdt<GSet> {
-  /** Delta: the element. Needs no state. */
+  /** Returns a delta that adds the element. It does not depend on the current state. */
   add(element: string): GSet;
   has(state: GSet, element: string): boolean;
-  /** The elements, in no order that means anything. */
+  /** Returns the elements in unspecified order. */
   value(state: GSet): string[];
 }
 

@@ -1,14 +1,15 @@
 /**
- * Two tries become one, slot by slot. What both share, by identity, is passed over: replicas that have merged with each other before share most.
+ * Merges two tries slot by slot. Subtrees that are the same object are skipped, which covers most of the trie for
+ * replicas that have merged before.
  */
 import { BITS, type Bucket, bitOf, branch, type Leaf, leavesOf, type Maybe, type Node, ofLeaves, sizeOf, slotAt, withSlot } from './hash-trie.ts'; // biome-ignore format: one import
 
-/** What comes of a key's values when two maps become one: a value, or undefined for none. */
+/** Decides each key's value when two maps merge. A result of undefined deletes the key. */
 export interface MergeRule<V> {
-  /** Both maps have the key, with values that are not the same; of values that are (by `===`) it would have to be that value. */
+  /** Called for a key in both maps. Not called if the values are identical (`===`): that value is kept. */
   both(mine: V, theirs: V): V | undefined;
   theirs(theirs: V): V | undefined;
-  /** Left out: what only this map has stays as it is, and is not looked at. */
+  /** Called for a key that only this map has. If omitted, such keys are kept without being visited. */
   mine?(mine: V): V | undefined;
 }
 
@@ -40,7 +41,7 @@ export function mergeNodes<V>(a: Maybe<V>, b: Maybe<V>, shift: number, rule: Mer
   return same ? a : branch(bitmap, slots.slice(), size);
 }
 
-/** The slots of a node as if it were a branch: a leaf or bucket would be in one. */
+/** Returns a node's slot bitmap. A leaf or bucket is treated as a branch with one occupied slot. */
 function bitsOf<V>(node: Node<V>, shift: number): number {
   return node.kind === 'branch' ? node.bitmap : bitOf(node.hash, shift);
 }
@@ -50,7 +51,7 @@ function childAt<V>(node: Node<V>, bit: number, shift: number): Maybe<V> {
   return bitOf(node.hash, shift) === bit ? node : undefined;
 }
 
-/** Of leaves and buckets of equal hash. */
+/** Merges two leaves or buckets that have the same hash. */
 function mergeLeaves<V>(a: Leaf<V> | Bucket<V>, b: Leaf<V> | Bucket<V>, rule: MergeRule<V>): Maybe<V> {
   if (a.kind === undefined && b.kind === undefined && a.key === b.key) return mergeLeaf(a, b, rule);
   const [mine, theirs] = [leavesOf(a), leavesOf(b)];
@@ -70,7 +71,7 @@ function mergeLeaves<V>(a: Leaf<V> | Bucket<V>, b: Leaf<V> | Bucket<V>, rule: Me
   return kept === mine.length && merged.length === kept ? a : ofLeaves(merged);
 }
 
-/** Of leaves of equal key, at least one. */
+/** Merges two leaves with the same key. At most one of them is undefined. */
 function mergeLeaf<V>(a: Leaf<V> | undefined, b: Leaf<V> | undefined, rule: MergeRule<V>): Leaf<V> | undefined {
   if (b === undefined) return rule.mine === undefined ? a : withValue(a!, rule.mine(a!.value));
   if (a === undefined) return withValue(b, rule.theirs(b.value));
@@ -84,7 +85,7 @@ function withValue<V>(leaf: Leaf<V>, value: V | undefined): Leaf<V> | undefined 
   return value === undefined ? undefined : { hash: leaf.hash, key: leaf.key, value };
 }
 
-/** The leaves whose value `keep` gives a value for, with that. */
+/** Maps every value through `keep`, and drops the leaves for which it returns undefined. */
 function sift<V>(node: Node<V>, keep: (value: V) => V | undefined): Maybe<V> {
   if (node.kind === undefined) return withValue(node, keep(node.value));
   if (node.kind === 'bucket') return siftBucket(node, keep);

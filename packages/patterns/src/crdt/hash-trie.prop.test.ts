@@ -3,22 +3,22 @@ import { expect, test } from 'vitest';
 import { build, compareLeaves, equalNodes, hashOf, leafOf, type Maybe, remove } from './hash-trie.ts';
 import { type MergeRule, mergeNodes } from './hash-trie-merge.ts';
 
-/** Their hashes are their last 32 bits: here are some that agree in 5 bits, in 30, and in all. */
+/** An integer's hash is its low 32 bits. These keys collide in 5, 30 or all 32 bits. */
 const KEYS = [0, 1, 31].flatMap((low) => [0, 32, 2 ** 30, 2 ** 31, 2 ** 32, 2 ** 33].map((high) => high + low));
 const keys = fc.subarray(KEYS);
 
-/** Of each key with itself as its value. */
+/** Builds a trie that maps each key to itself. */
 function built(of: readonly number[]): Maybe<number> {
   const leaves = of.map((key) => leafOf(key, key)).sort(compareLeaves);
   return leaves.length === 0 ? undefined : build(leaves, 0, leaves.length, 0);
 }
 
 const UNION: MergeRule<number> = { both: (mine) => mine, theirs: (theirs) => theirs };
-/** What both have comes as another value from the other side, so that the rule is asked. */
+/** Negates the values, so that shared keys differ and the merge rule is called. */
 const negative = (node: Maybe<number>): Maybe<number> =>
   mergeNodes(undefined, node, 0, { ...UNION, theirs: (theirs) => -1 - theirs });
 
-test('equal maps are equal nodes, whether they were built, merged or left over', () => {
+test('equal maps have the same structure, whether built, merged or reduced by removal', () => {
   fc.assert(
     fc.property(keys, keys, (a, b) => {
       const one = built(a);
@@ -42,7 +42,7 @@ test('equal maps are equal nodes, whether they were built, merged or left over',
   );
 });
 
-test('a merge or removal that changes nothing gives the node that was there', () => {
+test('a merge or removal that changes nothing returns the same node', () => {
   const keeping: MergeRule<number> = { both: (mine) => mine, theirs: () => undefined, mine: (mine) => mine };
   fc.assert(
     fc.property(keys, keys, (a, b) => {
@@ -57,7 +57,7 @@ test('a merge or removal that changes nothing gives the node that was there', ()
   );
 });
 
-test('nodes are equal when their keys are, and their values by the judge, who is not asked of those that both share', () => {
+test('compares keys and values, and does not call the comparator for identical values', () => {
   const asked: number[] = [];
   const judge = (x: number, y: number): boolean => {
     asked.push(x);
@@ -79,14 +79,14 @@ test('nodes are equal when their keys are, and their values by the judge, who is
   expect([equalNodes(branch, bucket, judge), equalNodes(bucket, branch, judge)]).toEqual([false, false]);
 });
 
-test('leaves are in order by the slots from the root down, five bits of the hash at each step, then by key', () => {
+test('orders leaves by five hash bits per level, then by key', () => {
   const inOrder = [0, 32, 1, 1 + 2 ** 32, 1 + 2 ** 30, 1 + 2 ** 31, 1 + 3 * 2 ** 30, 33, 31, -1];
   const leaves = inOrder.map((key) => leafOf(key, key));
   for (const [i, a] of leaves.entries())
     for (const [j, b] of leaves.entries()) expect(Math.sign(compareLeaves(a, b))).toBe(Math.sign(i - j));
 });
 
-test('the hash of text is the same for ever, in all its bits', () => {
+test('string hashes are stable in all 32 bits', () => {
   expect(['', 'a', 'milk', 'node-1', 'é', '漢字', '🙂', 'a longer key of some words'].map(hashOf)).toEqual([
     447806413, 187517516, -950182595, 1325096294, -605937203, -746702510, -1707861942, -1991529282,
   ]);

@@ -1,15 +1,16 @@
 /**
- * The nodes of a `PersistentMap`: a hash array mapped trie (Bagwell, "Ideal Hash Trees", 2001), of which nothing is ever changed.
+ * The nodes of a `PersistentMap`: an immutable hash array mapped trie (Bagwell, "Ideal Hash Trees", 2001).
  *
- * Invariant: equal maps have equal shapes, however they came about. A branch with a single leaf or bucket is that leaf or bucket, and a bucket is
- * sorted by key. So the order of iteration is the same for equal maps, and two maps can be compared node by node.
+ * Invariant: equal maps have the same shape, regardless of their history. A branch whose only child is a leaf or bucket
+ * is replaced by that child, and buckets are sorted by key. Equal maps therefore iterate in the same order and can be
+ * compared node by node.
  */
 import { assert } from '../base/index.ts';
 
 export type Key = string | number;
 
 export interface Leaf<V> {
-  /** Left out: there are many. */
+  /** Omitted to save memory, because most nodes are leaves. */
   readonly kind?: undefined;
   readonly hash: number;
   readonly key: Key;
@@ -17,10 +18,10 @@ export interface Leaf<V> {
 }
 interface Branch<V> {
   readonly kind: 'branch';
-  /** One bit per occupied slot, of 32. */
+  /** One bit for each of the 32 slots, set if the slot is occupied. */
   readonly bitmap: number;
   readonly slots: readonly Node<V>[];
-  /** Keys below. */
+  /** The number of keys in this subtree. */
   readonly size: number;
 }
 export interface Bucket<V> {
@@ -29,7 +30,7 @@ export interface Bucket<V> {
   readonly leaves: readonly Leaf<V>[];
 }
 export type Node<V> = Leaf<V> | Branch<V> | Bucket<V>;
-/** A node below which there is nothing is no node. */
+/** An empty subtree is represented by undefined. */
 export type Maybe<V> = Node<V> | undefined;
 
 export const BITS = 5;
@@ -44,7 +45,7 @@ export function sizeOf<V>(node: Maybe<V>): number {
   return node.kind === undefined ? 1 : node.kind === 'branch' ? node.size : node.leaves.length;
 }
 
-/** Of the two bits that are left at the end, 2 and 3 come as 30 and 31, with the sign: in the same order. */
+/** At the last level, the signed shift maps digits 2 and 3 to slots 30 and 31, which preserves their order. */
 function slotOf(hash: number, shift: number): number {
   return (hash >> shift) & MASK;
 }
@@ -69,7 +70,7 @@ export function remove<V>(node: Maybe<V>, shift: number, hash: number, key: Key)
   return withSlot(node, bit, before, remove(before, shift + BITS, hash, key));
 }
 
-/** The branch with `after` in place of `before`. */
+/** Returns the branch with the child `before` replaced by `after`. */
 export function withSlot<V>(node: Branch<V>, bit: number, before: Maybe<V>, after: Maybe<V>): Maybe<V> {
   if (before === after) return node;
   const { bitmap, slots } = node;
@@ -81,13 +82,13 @@ export function withSlot<V>(node: Branch<V>, bit: number, before: Maybe<V>, afte
     : branch(bitmap, replaced(slots, at, after), size);
 }
 
-/** The node of these slots: none, the only one unless it is a branch, or a branch. */
+/** Builds the canonical node for these slots: undefined if there are none, a sole leaf or bucket, or a branch. */
 export function branch<V>(bitmap: number, slots: readonly Node<V>[], size: number): Maybe<V> {
   if (slots.length === 1 && slots[0]!.kind !== 'branch') return slots[0];
   return slots.length === 0 ? undefined : { kind: 'branch', bitmap, slots, size };
 }
 
-/** Ascending by the slots from the root down, then by key: the order of iteration. */
+/** Compares leaves in iteration order: by slot from the root down, then by key. */
 export function compareLeaves<V>(a: Leaf<V>, b: Leaf<V>): number {
   const differing = a.hash ^ b.hash;
   if (differing === 0) return a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
@@ -96,7 +97,9 @@ export function compareLeaves<V>(a: Leaf<V>, b: Leaf<V>): number {
   return slotOf(a.hash, shift) - slotOf(b.hash, shift);
 }
 
-/** The node of the leaves from `from` to `to`, at least one, which are sorted and agree in the bits below `shift`. */
+/**
+ * Builds the subtree for the non-empty range `leaves[from, to)`, which is sorted and has equal hash bits below `shift`.
+ */
 export function build<V>(leaves: readonly Leaf<V>[], from: number, to: number, shift: number): Node<V> {
   const first = leaves[from]!;
   if (to - from === 1) return first;
@@ -120,7 +123,7 @@ function bucketOf<V>(leaves: readonly Leaf<V>[]): Bucket<V> {
   return { kind: 'bucket', hash: leaves[0]!.hash, leaves };
 }
 
-/** Of leaves of equal hash, sorted by key. */
+/** Builds the node for leaves that have the same hash and are sorted by key. */
 export function ofLeaves<V>(leaves: readonly Leaf<V>[]): Maybe<V> {
   return leaves.length < 2 ? leaves[0] : { kind: 'bucket', hash: leaves[0]!.hash, leaves };
 }
@@ -160,7 +163,7 @@ function replaced<T>(items: readonly T[], at: number, item: T): T[] {
   return other;
 }
 
-/** Of exactly the right length: `splice` would leave room to grow in every branch. */
+/** Allocates exactly the required length, because `splice` would leave spare capacity in every branch. */
 function inserted<T>(items: readonly T[], at: number, item: T): T[] {
   const { length } = items;
   const longer = new Array<T>(length + 1);
@@ -175,19 +178,22 @@ function without<T>(items: readonly T[], at: number): T[] {
 }
 
 function countBits(bits: number): number {
-  // Shifted with the sign, which the masks take away.
+  // The masks remove the sign bits that the signed shifts bring in.
   let n = bits - ((bits >> 1) & 0x5555_5555);
   n = (n & 0x3333_3333) + ((n >> 2) & 0x3333_3333);
   return Math.imul((n + (n >> 4)) & 0x0f0f_0f0f, 0x0101_0101) >> 24;
 }
 
-/** Numbers as they are: those that come one after the other, as they mostly do, go to a slot each. Text by FNV-1a over its UTF-16 units. */
+/**
+ * Hashes a key. An integer is its own hash, so consecutive integers get separate slots. Strings use FNV-1a over their
+ * UTF-16 code units.
+ */
 export function hashOf(key: Key): number {
   if (typeof key === 'number') return key | 0;
   let hash = 0x811c_9dc5;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x0100_0193);
-  // Mixed, because the trie takes the low bits first.
+  // Mix the high bits into the low bits, which the trie uses first.
   hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b_3c6d);
-  // Signed, so that it is a small integer to the engine and takes no memory of its own.
+  // A signed result is a small integer in V8, so it needs no heap allocation.
   return hash ^ (hash >>> 13);
 }

@@ -14,13 +14,13 @@ const writtenAndRead = (value: Json): Json => {
 
 const VALUE = { name: 'tea', price: 3.5, sold: false, since: null, tags: ['green', ['new']], more: { at: [1, 2] } };
 
-test('what JSON can hold arrives as it is, in all its depth', () => {
+test('nested JSON values survive a round trip', () => {
   expect(writtenAndRead(VALUE)).toEqual(VALUE);
   for (const pass of [writtenAndRead, jsonCodec.keep!]) expect(pass({ a: 1, b: undefined })).toStrictEqual({ a: 1 });
   for (const value of [null, '', 0, -1, true, [], {}]) expect(writtenAndRead(value)).toEqual(value);
 });
 
-test('what is kept is a copy that nobody can change', () => {
+test('stores a deeply frozen copy', () => {
   for (const kept of [jsonCodec.keep!(VALUE), writtenAndRead(VALUE)] as (typeof VALUE)[]) {
     expect(kept).toEqual(VALUE);
     for (const part of [kept, kept.tags, kept.tags[1], kept.more, kept.more.at])
@@ -39,21 +39,21 @@ test.each([
     [Object.create({ constructor: undefined })],
     'a value[0] must be what JSON can hold, not a ',
   ],
-])('%s would not arrive, and the error says where it stands', (_what, value, message) => {
+])('rejects %s and names its path', (_what, value, message) => {
   expect(() => jsonCodec.keep!(value as Json)).toThrow(message);
 });
 
-test('bytes that hold no JSON are refused', () => {
+test('rejects input that is not JSON', () => {
   const writer = new StateWriter();
   writer.text('{');
   expect(() => jsonCodec.read(new StateReader(writer.take()))).toThrow('a value must be JSON');
 });
 
-test('a hole in a list is null for who writes it, as for all who get it', () => {
+test('stores an array hole as null, as other replicas will see it', () => {
   expect(jsonCodec.keep!(new Array(2))).toStrictEqual([null, null]);
 });
 
-test('what is nested deeper than any stack is read, and frozen all the way', () => {
+test('parses and freezes values nested deeper than the call stack allows', () => {
   let depth = 0;
   let value: unknown = parseFrozen(`${'{"a":'.repeat(50_000)}null${'}'.repeat(50_000)}`);
   for (; value !== null && Object.isFrozen(value); depth++) value = (value as { a: unknown }).a;
@@ -64,7 +64,7 @@ test('what is nested deeper than any stack is read, and frozen all the way', () 
 test.each([
   ['[', ']'],
   ['{"a":', '}'],
-])('a value is refused long before it is too deep to be encoded: %s', (open, close) => {
+])('rejects a value well before it is too deep to encode: %s', (open, close) => {
   const nested = (depth: number): string => `${open.repeat(depth)}1${close.repeat(depth)}`;
   expect(JSON.stringify(jsonCodec.keep!(JSON.parse(nested(1500))))).toBe(nested(1500));
   expect(() => jsonCodec.keep!(JSON.parse(nested(1501)))).toThrow('more than 1500 deep');

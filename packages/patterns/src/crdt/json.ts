@@ -1,13 +1,18 @@
 import { InvariantError, isPlain } from '../base/index.ts';
 import type { Codec } from './crdt.ts';
 
-/** What `JSON` can hold without losing anything. */
+/** A value that JSON represents without loss. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json | undefined };
 
-/** `JSON.stringify` runs out of stack at some 2,200, and sooner wherever a value is encoded again. */
+/**
+ * `JSON.stringify` overflows the stack at a depth of about 2,200, and earlier when it is called from deep in the stack.
+ */
 const DEPTH_MAX = 1500;
 
-/** A frozen copy, so that nobody changes a value behind the back of those who share it. Throws for what would not arrive as it is. `where` it stands, in the error. */
+/**
+ * Returns a deeply frozen copy of a value, which is safe to share. Throws if the value would not survive a JSON round
+ * trip. `where` names the value in the error message.
+ */
 export function frozenJson(value: unknown, where: string): Json {
   return copied(value, where, 0);
 }
@@ -16,7 +21,7 @@ function copied(value: unknown, where: string, depth: number): Json {
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
     return value as Json;
   if (depth === DEPTH_MAX) throw new RangeError(`a value must not contain itself, nor be more than ${DEPTH_MAX} deep`);
-  // A hole arrives as null.
+  // JSON encodes an array hole as null.
   if (Array.isArray(value))
     return Object.freeze(
       Array.from(value, (each, at) => (at in value ? copied(each, `${where}[${at}]`, depth + 1) : null)),
@@ -32,14 +37,18 @@ function copied(value: unknown, where: string, depth: number): Json {
   throw new TypeError(`${where} must be what JSON can hold, not ${found}`);
 }
 
-/** Anything that JSON can hold, as its text. */
+/** Encodes any JSON value as JSON text. */
 export const jsonCodec: Codec<Json> = {
   write: (value, writer) => writer.text(JSON.stringify(value)),
   read: (reader) => parseFrozen(reader.text()),
   keep: (value) => frozenJson(value, 'a value'),
 };
 
-/** Without recursion: what one process could write, another must be able to read, however much of its stack is left. Throws `InvariantError` for what is no JSON. */
+/**
+ * Parses JSON and deeply freezes the result. Throws `InvariantError` for invalid JSON.
+ *
+ * Does not recurse, so any value that one process wrote can be read regardless of the remaining stack space.
+ */
 export function parseFrozen(text: string): Json {
   const all = [parsed(text)];
   for (const value of all) {

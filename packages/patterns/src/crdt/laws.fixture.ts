@@ -1,4 +1,4 @@
-/** Every type here as a subject of the laws, with few actors, elements and times, so that ties and conflicts happen. */
+/** A `LawSubject` for every built-in type, with few actors, elements and times so that ties and conflicts occur. */
 
 import { SeededRandom } from '../testing/random.fixture.ts';
 import { hybridTimestamp, type NodeTimestamp } from '../time/index.ts';
@@ -27,7 +27,7 @@ export function randomFrom(seed: number): Random {
 }
 
 const one = (random: Random): string => ['x', 'y', 'z'][random(3)]!;
-/** Stamps that tie, even wholly: the same time by the same node, as after a bug or a restart. */
+/** Stamps that often tie, including the same time on the same node, as after a bug or a restart. */
 const stamp = (random: Random): NodeTimestamp => ({ at: hybridTimestamp(random(2), random(2)), node: one(random) });
 
 const register = lwwRegister(textCodec);
@@ -39,7 +39,7 @@ const counts = orMap(counter);
 const notes = orMap(note);
 const atlas = orMap(shelves);
 
-/** Types differ; a list of subjects is one of unknown states. */
+/** Erases the state type, so that different subjects fit in one list. */
 function subject<S>(of: LawSubject<S>): LawSubject<unknown> {
   return of as unknown as LawSubject<unknown>;
 }

@@ -13,7 +13,7 @@ describe('the laws of CRDTs hold for', () => {
     });
 });
 
-describe('the laws find what is broken where', () => {
+describe('checkLaws detects the violated law when', () => {
   for (const { mistake, law, subject, steps } of brokenTypes)
     test(`${mistake}: ${law}`, () => {
       const found = new Set<string | undefined>();
@@ -22,7 +22,7 @@ describe('the laws find what is broken where', () => {
     });
 });
 
-/** What one run of the laws does with a type that is sound, and in which at most `changesMax` changes are possible. */
+/** Records one run of `checkLaws` on a correct type that allows at most `changesMax` mutations. */
 function watched(random: (bound: number) => number, steps?: number, changesMax: number = 1000) {
   const merges: { readonly a: Letters; readonly b: Letters; readonly isHistory: boolean; readonly shows: number }[] =
     [];
@@ -36,7 +36,7 @@ function watched(random: (bound: number) => number, steps?: number, changesMax: 
       return letters.merge(a, b);
     },
     equals: (a: Letters, b: Letters): boolean => {
-      // In a history each change is looked at twice; the first look beyond is that of the first law.
+      // The history compares twice per mutation. The next comparison belongs to the first law.
       if (looks === 0) isHistory = false;
       looks -= 1;
       return letters.equals(a, b);
@@ -58,17 +58,17 @@ function watched(random: (bound: number) => number, steps?: number, changesMax: 
 }
 
 describe('a random history', () => {
-  test('has as many moves as are asked for, or twelve', () => {
+  test('has the requested number of steps, 12 by default', () => {
     const alwaysChange = (): number => 0;
     expect(watched(alwaysChange, 5).asked).toBe(5);
     expect(watched(alwaysChange).asked).toBe(12);
   });
 
-  test('is half changes, a quarter merges of whole states, a quarter deltas that come late or again', () => {
+  test('is half mutations, a quarter full-state merges and a quarter late or duplicate deltas', () => {
     const counts = { changes: 0, states: 0, deltas: 0 };
     for (let seed = 1; seed <= 100; seed++) {
       const { merges, deltas } = watched(randomFrom(seed), 40);
-      // The last is of the first law already; three are made for each change, two of these with its delta.
+      // The last merge belongs to the first law. Each mutation makes three merges, two of them with its delta.
       const history = merges.filter(({ isHistory }) => isHistory).slice(0, -1);
       const withDelta = history.filter(({ b }) => isDelta(b)).length;
       counts.changes += deltas.length;
@@ -79,7 +79,7 @@ describe('a random history', () => {
     for (const [at, share] of [0.5, 0.25, 0.25].entries()) expect(Math.abs(shares[at]! - share)).toBeLessThan(0.03);
   });
 
-  test('brings a delta to others also when there is but one', () => {
+  test('delivers a delta to other replicas even if it is the only one', () => {
     const seeds = Array.from({ length: 20 }, (_, seed) => seed);
     const isBrought = (seed: number): boolean => {
       const { merges } = watched(randomFrom(seed), 12, 1);
@@ -89,18 +89,19 @@ describe('a random history', () => {
   });
 });
 
-test('deltas alone come in every order, some of them twice, and are cut into two groups anywhere', () => {
+test('deltas are delivered in every order, with duplicates, and split into two groups at every position', () => {
   const orders = new Set<string>();
   const cuts = new Set<string>();
   for (let seed = 1; seed <= 600; seed++) {
     const { merges, deltas } = watched(randomFrom(seed), 6, 2);
-    // The final state is shown once, and in five more orders; then come the deltas, which are shown, then their groups.
+    // `show` runs once for the final state and for five more permutations. The shuffled deltas follow, then their
+    // groups.
     const shuffled = merges.filter(({ shows }) => shows === 6).map(({ b }) => deltas.indexOf(b) + 1);
     const grouping = merges.filter(({ shows }) => shows === 7);
     const inSecond = grouping.filter(({ a }) => isDelta(a)).length;
     if (deltas.length < 2) continue;
     orders.add(shuffled.join(''));
-    // Merges into the second group, which begins as its first delta, and into the first, which begins empty; then the groups are merged.
+    // The second group starts from its first delta, and the first group from empty. The last merge joins the groups.
     if (shuffled.length === 2) cuts.add(`${inSecond}, ${grouping.length - inSecond - 1}`);
   }
   const [once, oneTwice, bothTwice] = [['12', '21'], ['112', '121', '211', '122', '212', '221'], ['1122', '1212', '1221', '2112', '2121', '2211']]; // biome-ignore format: by length

@@ -1,26 +1,35 @@
 /**
- * The laws that make a type a CRDT, to be run on every one here and on those you write. No test framework, no clock; randomness is yours.
+ * A CRDT under test by {@link checkLaws}. The check needs no test framework or clock, and the caller supplies the
+ * random numbers.
  *
- *     const broken = checkLaws({ crdt: gCounter, mutate: (state, actor) => gCounter.increment(state, actor), show: gCounter.value }, random);
+ *     const mutate = (state, actor) => gCounter.increment(state, actor);
+ *     const broken = checkLaws({ crdt: gCounter, mutate, show: gCounter.value }, random);
  *     if (broken !== undefined) throw new Error(broken);
  *
- * A history of changes, deltas and merges among three replicas is made at random, from few actors and few values so that ties and conflicts happen: half of its
- * moves are changes, a quarter merge a whole state, a quarter a delta, late or again. Then each law is tried on all its states.
+ * The check generates a random history among three replicas. Half of the steps are mutations, a quarter merge a full
+ * state, and a quarter merge a late or duplicate delta. Each law is then tested on the resulting states. Use few
+ * distinct values in `mutate`, so that ties and conflicts occur.
  */
 import { decodeCrdt, encodeCrdt } from './binary.ts';
 import type { Crdt } from './crdt.ts';
 
 export interface LawSubject<S> {
   readonly crdt: Crdt<S>;
-  /** A random change by `actor`, as a delta; undefined when none is possible now. `random(n)` gives an integer from 0 to n − 1. */
+  /**
+   * Returns the delta of a random mutation by `actor`, or undefined if none is possible. `random(n)` returns an integer
+   * from 0 to n − 1.
+   */
   mutate(state: S, actor: string, random: (bound: number) => number): S | undefined;
-  /** What a user sees, comparable as JSON: sets sorted. */
+  /** Returns the user-visible value in a form that can be compared as JSON. Sort sets. */
   show(state: S): unknown;
 }
 
 const REPLICAS = ['a', 'b', 'c'] as const;
 
-/** Tries every law on one random history of `steps` moves (default 12). Returns what is broken, in words; undefined when all hold. */
+/**
+ * Checks the CRDT laws on one random history of `steps` steps (default 12). Returns a description of the first violated
+ * law, or undefined if all hold.
+ */
 export function checkLaws<S>(
   subject: LawSubject<S>,
   random: (bound: number) => number,
@@ -41,11 +50,11 @@ export function checkLaws<S>(
 interface History<S> {
   readonly states: S[];
   readonly deltas: S[];
-  /** States that replicas were in on the way. */
+  /** The intermediate states of the replicas. */
   readonly seen: S[];
 }
 
-/** Or the law of mutators that it broke. */
+/** Generates a random history. Returns a description instead if a mutator violates a law. */
 function historyOf<S>(
   { crdt, mutate }: LawSubject<S>,
   random: (bound: number) => number,
@@ -92,7 +101,7 @@ function semilattice<S>(crdt: Crdt<S>, states: readonly S[], random: (bound: num
   return undefined;
 }
 
-/** Whatever the way, what everybody ends with is the same: whole states in any order, or nothing but deltas, shuffled and repeated. */
+/** Checks that all replicas converge, whether they merge full states in any order or shuffled and duplicated deltas. */
 function convergence<S>(
   subject: LawSubject<S>,
   states: readonly S[],
@@ -137,7 +146,7 @@ function convergence<S>(
     : 'delta groups: deltas merged with each other first must give the same state';
 }
 
-/** States are equal if and only if they are the same bytes, and then a user sees the same. */
+/** Checks that states are equal if and only if their encodings are, and that equal states have equal values. */
 function equality<S>({ crdt, show }: LawSubject<S>, states: readonly S[]): string | undefined {
   const all = states.map((state) => ({
     state,

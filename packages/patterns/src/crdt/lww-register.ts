@@ -1,20 +1,26 @@
 /**
- * Last-writer-wins register: the value with the latest stamp. Shapiro et al., "A Comprehensive Study …", 2011, specification 8; Johnson and Thomas, RFC 677, 1975.
+ * Last-writer-wins register: keeps the value with the latest timestamp. Shapiro et al., "A Comprehensive Study …",
+ * 2011, specification 8; Johnson and Thomas, RFC 677, 1975.
  *
- * What it costs: of concurrent writes all but one are dropped, with no trace, and a wall clock that runs ahead wins over later writes. Use a
- * multi-value register where that matters. The stamp is a hybrid timestamp and the node's name, so a write that has seen another is always
- * later than it. The order is total: should a stamp be given twice, against the rules, the bytes of the values decide, and replicas still agree.
+ * All but one of several concurrent writes are silently lost, and a node whose clock is fast can override later writes.
+ * Use a multi-value register if that matters.
+ *
+ * A stamp is a hybrid timestamp plus the node name, so a write is always later than the writes it has observed. If a
+ * stamp is wrongly used twice, the encoded values break the tie, so replicas still converge.
  */
 import { assert, wellFormedKey } from '../base/index.ts';
 import { compareNodeTimestamps, hybridTimestamp, type NodeTimestamp } from '../time/index.ts';
 import { compareEncoded, keptValue } from './binary.ts';
 import type { Codec, Crdt } from './crdt.ts';
 
-/** Undefined: never written. */
+/** The state of a last-writer-wins register. Undefined if it was never written. */
 export type LwwRegister<T> = { readonly stamp: NodeTimestamp; readonly value: T } | undefined;
 
 export interface LwwRegisterType<T> extends Crdt<LwwRegister<T>> {
-  /** Delta: written at `stamp`, which should come from this node's hybrid clock, after it has received the stamp of what is there. */
+  /**
+   * Returns a delta that writes `value`. Take `stamp` from this node's hybrid clock, after passing the register's
+   * current stamp to the clock's `receive`.
+   */
   set(value: T, stamp: NodeTimestamp): LwwRegister<T>;
   value(state: LwwRegister<T>): T | undefined;
 }
@@ -45,8 +51,8 @@ export function lwwRegister<T>(codec: Codec<T>): LwwRegisterType<T> {
       return { stamp: { at, node }, value: codec.read(reader) };
     },
     set: (value, stamp) => {
-      assert(value !== undefined, 'undefined stands for a register that was never written');
-      // A part that is no number would come before and after everything.
+      assert(value !== undefined, 'cannot set undefined: it represents a register that was never written');
+      // Validate the stamp, because a NaN component would break the total order.
       hybridTimestamp(stamp.at.wallMs, stamp.at.logical);
       const node = wellFormedKey(stamp.node, 'the node of a stamp');
       return { stamp: { at: stamp.at, node }, value: keptValue(codec, value) };

@@ -1,7 +1,8 @@
 /**
- * Multi-value register: of writes that did not know of each other all are kept, and the next write replaces those it has seen. DeCandia et al.,
- * "Dynamo", SOSP 2007 (siblings); Almeida, Shoker, Baquero, JPDC 2018, section 7 (mvreg). Contexts are compared, never values: the same value written
- * twice at once is two siblings.
+ * A multi-value register. It keeps all concurrent writes as siblings, and a write replaces the values it has observed.
+ * Values are never compared, so two concurrent writes of the same value are two siblings.
+ *
+ * DeCandia et al., "Dynamo", SOSP 2007; Almeida, Shoker, Baquero, JPDC 2018, section 7 (mvreg).
  */
 import { textKey } from '../base/index.ts';
 import { keptValue } from './binary.ts';
@@ -12,11 +13,11 @@ import { type Dots, dotsStore, listOf } from './dots.ts';
 export type MvRegister<T> = Causal<Dots<T>>;
 
 export interface MvRegisterType<T> extends CausalType<Dots<T>> {
-  /** Delta: written by `actor`; replaces every value in `state`. Throws for a value that the codec cannot write. */
+  /** Returns a delta that replaces every value in `state`. Throws if the codec cannot encode the value. */
   set(state: MvRegister<T>, value: T, actor: string): MvRegister<T>;
-  /** Delta: every value in `state` is gone. */
+  /** Returns a delta that removes every value in `state`. */
   clear(state: MvRegister<T>): MvRegister<T>;
-  /** None when never written or cleared; more than one after concurrent writes. In the order of actors: the same everywhere. */
+  /** Returns the siblings, ordered by actor. The result is empty if the register was never written or was cleared. */
   value(state: MvRegister<T>): T[];
 }
 

@@ -1,4 +1,4 @@
-/** Whatever a state takes, it can be sent with; and it is the same wherever it arrives. */
+/** Every name or value that a state accepts must be encodable, and must decode to the same value. */
 import { describe, expect, test } from 'vitest';
 import { hybridTimestamp } from '../time/index.ts';
 import {
@@ -25,7 +25,7 @@ import {
 } from './index.ts';
 
 const HALF = 'x\ud83d';
-/** What the compiler would not let through. */
+/** Bypasses the type check, as a JavaScript caller could. */
 const untyped = (name: unknown): string => name as string;
 
 const titles = mvRegister(textCodec);
@@ -34,7 +34,7 @@ const books = orMap(titles);
 const counts = embedded(gCounter);
 const stampOf = (node: string) => ({ at: hybridTimestamp(1), node });
 
-/** A type, and for each place where it takes a name or a text the state that comes of one. */
+/** Pairs a type with one mutation for each parameter that accepts a name or string. */
 function takes<S>(type: Crdt<S>, ...changes: ((name: string) => S | undefined)[]): [string, Crdt<S>, typeof changes] {
   return [type.name, type, changes];
 }
@@ -76,11 +76,11 @@ const TYPES = [
 ] as unknown as [string, Crdt<unknown>, ((name: string) => unknown)[]][];
 
 describe.each(TYPES)('%s', (_name, type, changes) => {
-  test('refuses half a character at once, not when the whole state is sent', () => {
+  test('rejects a lone surrogate immediately rather than when the state is encoded', () => {
     for (const change of changes) expect(() => change(HALF)).toThrow(/must be well-formed text/);
   });
 
-  test('takes a number for its text, here as wherever it arrives', () => {
+  test('treats a number as its string form, before and after a round trip', () => {
     for (const change of changes) {
       if (change === changes[1] && type === boundedCounter) continue;
       const state = change(untyped(7));
@@ -92,7 +92,7 @@ describe.each(TYPES)('%s', (_name, type, changes) => {
   });
 });
 
-test('what is asked for by a number is what is kept under its text', () => {
+test('a lookup by number finds the entry stored under its string form', () => {
   const seven = untyped(7);
   expect(gSet.has(gSet.add('7'), seven)).toBe(true);
   expect(twoPhaseSet.has(twoPhaseSet.add('7'), seven)).toBe(true);
@@ -106,14 +106,14 @@ test('what is asked for by a number is what is kept under its text', () => {
   expect(boundedCounter.transfer(ten, seven, untyped(8), 3)?.given.get('7')?.get('8')).toBe(3);
 });
 
-test('actors that are called by numbers are in the order of their texts, so that what is written can be read', () => {
+test('sorts numeric actors as strings, so that the encoding can be decoded', () => {
   let count = gCounter.empty;
   for (const actor of [9, 10, 11, 10]) count = gCounter.merge(count, gCounter.increment(count, untyped(actor)));
   expect(count.toString()).toBe('{10:2, 11:1, 9:1}');
   expect(gCounter.value(decodeCrdt(gCounter, encodeCrdt(gCounter, count)))).toBe(4);
 });
 
-test('a value that is not of the type of its register is refused when it is set', () => {
+test('a register rejects a value of the wrong type when it is set', () => {
   const set = <T>(codec: Codec<T>, value: unknown) => mvRegister(codec).set(mvRegister(codec).empty, value as T, 'a');
   expect(() => set(numberCodec, '5')).toThrow('a value must be a number');
   expect(() => set(booleanCodec, 'no')).toThrow('a value must be true or false');
@@ -122,7 +122,7 @@ test('a value that is not of the type of its register is refused when it is set'
   expect(mvRegister(booleanCodec).value(set(booleanCodec, false))).toEqual([false]);
 });
 
-test('a value that a codec of one’s own cannot write is refused when it is set', () => {
+test('a register rejects a value that its custom codec cannot encode', () => {
   const names: Codec<{ readonly name: string }> = {
     write: ({ name }, writer) => writer.text(name),
     read: (reader) => ({ name: reader.text() }),
@@ -135,7 +135,7 @@ test('a value that a codec of one’s own cannot write is refused when it is set
   expect(register.value(register.set(register.empty, { name: 'x' }, 'a'))).toEqual([{ name: 'x' }]);
 });
 
-test('a register keeps the bytes that it was given, whatever becomes of their buffer', () => {
+test('a register copies bytes, so later changes to the buffer do not affect it', () => {
   const register = mvRegister(bytesCodec);
   const buffer = Buffer.from([1, 2, 3]);
   const state = register.set(register.empty, buffer, 'a');

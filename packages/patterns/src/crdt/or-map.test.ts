@@ -24,7 +24,7 @@ const shown = (state: Carts, key: string): string[] | undefined => {
   return cart && orSet.value(cart).sort();
 };
 
-test('reset-remove: a removed key keeps what was added meanwhile, unseen, and nothing else', () => {
+test('reset-remove: only concurrent additions survive the removal of a key', () => {
   const before = add(carts.empty, 'ann', 'milk', 'a');
   const removed = carts.merge(before, carts.remove(before, 'ann'));
   const meanwhile = add(before, 'ann', 'eggs', 'b');
@@ -33,7 +33,7 @@ test('reset-remove: a removed key keeps what was added meanwhile, unseen, and no
   expect(shown(removed, 'ann')).toBeUndefined();
 });
 
-test('a key whose value is empty is not there', () => {
+test('a key with an empty value is absent', () => {
   const before = add(carts.empty, 'ann', 'milk', 'a');
   const emptied = carts.merge(
     before,
@@ -43,14 +43,14 @@ test('a key whose value is empty is not there', () => {
   expect(carts.merge(emptied, carts.remove(emptied, 'ann'))).toBe(emptied);
 });
 
-test('a change of one key does not touch another, though they share a context', () => {
+test('updating one key does not affect another, although they share a context', () => {
   let state = add(carts.empty, 'ann', 'milk', 'a');
   state = add(state, 'ben', 'tea', 'a');
   state = carts.merge(state, carts.remove(state, 'ann'));
   expect([shown(state, 'ann'), shown(state, 'ben'), carts.keys(state)]).toEqual([undefined, ['tea'], ['ben']]);
 });
 
-test('maps nest to any depth, and a removal above reaches what was seen below', () => {
+test('maps nest to any depth, and removing a key removes its observed descendants', () => {
   const atlas = orMap(carts);
   let state = atlas.empty;
   const put = (key: string, inner: string, element: string, actor: string) =>
@@ -65,7 +65,7 @@ test('maps nest to any depth, and a removal above reaches what was seen below', 
   expect(orSet.value(carts.get(eu, 'fr')!)).toEqual(['lyon']);
 });
 
-test('flags and multi-value registers nest as they are', () => {
+test('flags and multi-value registers nest directly', () => {
   const flags = orMap(enableWinsFlag);
   const on = flags.merge(
     flags.empty,
@@ -91,7 +91,7 @@ const valueOf = (state: typeof scores.empty, key: string): number | undefined =>
   return found && pnCounter.value(score.inner(found));
 };
 
-test('a counter under a removed key starts anew: old increments do not leak', () => {
+test('a counter restarts from 0 after its key is removed', () => {
   let state = count(scores.empty, 'k', 'a', 5);
   state = count(state, 'k', 'b', 2);
   state = count(state, 'k', 'a', 1);
@@ -103,7 +103,7 @@ test('a counter under a removed key starts anew: old increments do not leak', ()
   expect(valueOf(scores.merge(old, state), 'k')).toBe(1);
 });
 
-test('each actor holds its own part, under one dot, however often it counts', () => {
+test('each actor keeps its contribution under a single dot', () => {
   let state = scores.empty;
   for (const actor of ['a', 'b', 'a', 'b', 'a']) state = count(state, 'k', actor, 1);
   const parts = state.store.entries.get('k')!;
@@ -113,7 +113,7 @@ test('each actor holds its own part, under one dot, however often it counts', ()
   ]);
 });
 
-test('a count that the removal did not see stays, with what its actor had counted, and nothing of others', () => {
+test('an increment concurrent with a removal restores only that actor’s total', () => {
   let before = count(scores.empty, 'k', 'a', 5);
   before = count(before, 'k', 'b', 2);
   const removed = scores.remove(before, 'k');
@@ -121,7 +121,7 @@ test('a count that the removal did not see stays, with what its actor had counte
   expect(valueOf(scores.merge(meanwhile, removed), 'k')).toBe(3);
 });
 
-test('text under a key survives a removal that did not see the last edit, as its editor saw it', () => {
+test('an edit concurrent with a removal restores the text as its editor saw it', () => {
   const note = embedded(text, 'everything');
   const notes = orMap(note);
   const type = (state: typeof notes.empty, actor: string, index: number, typed: string): typeof state =>
@@ -137,13 +137,13 @@ test('text under a key survives a removal that did not see the last edit, as its
   expect(notes.get(removed, 'n')).toBeUndefined();
 });
 
-test('an embedded counter alone can be reset', () => {
+test('a standalone embedded counter can be reset', () => {
   const counter = embedded(gCounter);
   const five = counter.update(counter.empty, 'a', (c) => gCounter.increment(c, 'a', 5));
   expect(gCounter.value(counter.inner(counter.merge(five, counter.reset(five))))).toBe(0);
 });
 
-test('a replica that knows nothing takes a whole state as it is, and a part of one as its entries', () => {
+test('an empty replica adopts a full state unchanged, and converts a delta to a full state', () => {
   const carts = orMap(orSet);
   let here = carts.update(carts.empty, 'ann', (cart) => orSet.add(cart, 'milk', 'a'));
   here = carts.merge(carts.empty, here);
@@ -155,14 +155,14 @@ test('a replica that knows nothing takes a whole state as it is, and a part of o
   expect(carts.keys(carts.merge(removal, here))).toEqual([]);
 });
 
-test('a removal itself has no keys, and no value at the key that it removes', () => {
+test('a removal delta has no keys and no value', () => {
   const before = add(carts.empty, 'ann', 'milk', 'a');
   const removal = carts.remove(before, 'ann');
   expect([carts.get(removal, 'ann'), carts.keys(removal)]).toEqual([undefined, []]);
   expect([removal.store.part, carts.remove(before, 'ben').store.part]).toEqual([true, true]);
 });
 
-test('a removal within a map within a map has no keys at any depth', () => {
+test('a nested removal delta has no keys at any depth', () => {
   const atlas = orMap(carts);
   const before = atlas.update(atlas.empty, 'eu', (map) =>
     carts.update(map, 'fr', (set) => orSet.add(set, 'paris', 'a')),
@@ -171,7 +171,7 @@ test('a removal within a map within a map has no keys at any depth', () => {
   expect([atlas.keys(before), atlas.keys(removal), atlas.get(removal, 'eu')]).toEqual([['eu'], [], undefined]);
 });
 
-test('deltas that merge with each other stay parts all the way down, so that merging them costs what they change', () => {
+test('merged deltas stay partial at every depth', () => {
   const ann = carts.update(carts.empty, 'ann', (cart) => orSet.add(cart, 'milk', 'a'));
   const ben = carts.update(carts.empty, 'ben', (cart) => orSet.add(cart, 'tea', 'b'));
   for (const group of [carts.merge(ann, ben), carts.merge(ben, ann)]) {

@@ -1,9 +1,10 @@
 /**
- * Observed-remove map from text to any CRDT. Removing a key removes what was seen of its value; what another changed there meanwhile, unseen, stays, and
- * nothing else does ("reset-remove": Riak's maps; Almeida, Shoker, Baquero, JPDC 2018, section 7, ormap).
+ * An observed-remove map from strings to CRDTs. Removing a key removes the observed part of its value, and only
+ * concurrent updates survive ("reset-remove", as in Riak's maps; Almeida, Shoker, Baquero, JPDC 2018, section 7,
+ * ormap).
  *
- * That is why a nested value has no context of its own: it lives in the map's, which still knows of dots whose key is gone. Values that are dot stores
- * nest directly (flag, multi-value register, OR-set, OR-map). All others go through `embedded`.
+ * Nested values share the map's causal context, which remembers the dots of removed keys. Types built on dot stores
+ * (flag, multi-value register, OR-set, OR-map) nest directly. Wrap all others with `embedded`.
  *
  *     const carts = orMap(orSet);
  *     const delta = carts.update(state, 'ann', (cart) => orSet.add(cart, 'milk', actor));
@@ -17,13 +18,15 @@ import { PersistentMap } from './persistent-map.ts';
 export type OrMap<S> = Causal<DotMap<S>>;
 
 export interface OrMapType<S> extends CausalType<DotMap<S>> {
-  /** Delta: what `change` returns, which must be a delta of the nested type, made from the state it is given. */
+  /**
+   * Returns a delta that applies `change` to a key. `change` receives the nested state and must return a delta of it.
+   */
   update(state: OrMap<S>, key: string, change: (value: Causal<S>) => Causal<S>): OrMap<S>;
-  /** Delta: the key, as far as it was seen. */
+  /** Returns a delta that removes the observed part of the key's value. */
   remove(state: OrMap<S>, key: string): OrMap<S>;
-  /** The nested state, to be asked by its own type; undefined when the key is not there. */
+  /** Returns the nested state, or undefined if the key is absent. Read it with the nested type's methods. */
   get(state: OrMap<S>, key: string): Causal<S> | undefined;
-  /** In no order that means anything. */
+  /** Returns the keys in unspecified order. */
   keys(state: OrMap<S>): string[];
 }
 

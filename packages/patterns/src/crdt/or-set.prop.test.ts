@@ -14,8 +14,9 @@ const moves = fc.array(
 );
 
 /**
- * What a replica knows: every addition by its number, and which of them are over: removed, or replaced by a later addition of the
- * same element, at a place that had seen them. A removal speaks of those that were not over yet; of the others the delta that ended them does.
+ * A replica's model: the numbered additions it knows, and which of them were cancelled by a removal or by a later
+ * addition of the same element. A removal lists only the additions that were still live, because earlier deltas cover
+ * the others.
  */
 interface Model {
   readonly added: ReadonlyMap<number, string>;
@@ -29,7 +30,7 @@ const union = (a: Model, b: Model): Model => ({
 const present = ({ added, removed }: Model): string[] =>
   [...new Set([...added].filter(([n]) => !removed.has(n)).map(([, element]) => element))].sort();
 
-test('an element is present if and only if an addition is known that nothing known has ended; over deltas late, lost and repeated, and crashes', () => {
+test('contains exactly the elements with an uncancelled addition, under late, lost and duplicate deltas and crashes', () => {
   fc.assert(
     fc.property(moves, (all) => {
       const replicas = ['a', 'b', 'c'].map((actor) => ({ actor, set: orSet.empty, model: NOTHING, epoch: 0 }));
@@ -51,7 +52,7 @@ test('an element is present if and only if an addition is known that nothing kno
         } else if (kind === 'state') change = { delta: replicas[from]!.set, model: replicas[from]!.model };
         else if (kind === 'delta') change = sent[which % Math.max(1, sent.length)];
         else {
-          // A crash, and a restart from an old copy: as another actor, or dots would come twice.
+          // Crash and restore from a backup. The replica needs a new actor id, or it would reuse dots.
           here.set = saved[at]!.set;
           here.model = saved[at]!.model;
           here.epoch += 1;
@@ -68,7 +69,7 @@ test('an element is present if and only if an addition is known that nothing kno
   );
 });
 
-test('a removal that comes before the addition it followed leaves what that addition replaced, until it comes too', () => {
+test('a removal that overtakes an addition leaves the replaced dot until that addition arrives', () => {
   const first = orSet.add(orSet.empty, 'y', 'a');
   const second = orSet.add(first, 'y', 'a');
   const clear = orSet.clear(orSet.merge(first, second));
@@ -77,7 +78,7 @@ test('a removal that comes before the addition it followed leaves what that addi
   expect(orSet.value(orSet.merge(early, second))).toEqual([]);
 });
 
-test('without a fresh epoch, an actor restored from an old copy loses writes: what the rule about actors is for', () => {
+test('an actor restored from a backup without a new epoch loses writes', () => {
   const add = (set: typeof orSet.empty, element: string, actor: string) =>
     orSet.merge(set, orSet.add(set, element, actor));
   const before = add(orSet.empty, 'old', 'a');
@@ -86,7 +87,7 @@ test('without a fresh epoch, an actor restored from an old copy loses writes: wh
   expect(orSet.value(orSet.merge(elsewhere, add(before, 'kept', 'a~1')))).toContain('kept');
 });
 
-test('a map of counters counts, per key, what was counted since the removals that its actor had seen', () => {
+test('a map of counters counts each actor’s changes since the last removal it observed', () => {
   const counter = embedded(pnCounter);
   const scores = orMap(counter);
   const steps = fc.array(fc.record({ remove: fc.boolean(), by: fc.integer({ min: 1, max: 4 }) }), { maxLength: 12 });

@@ -1,11 +1,11 @@
 /**
- * Observed-remove set, without tombstones: a removal takes away what it has seen; an addition it has not seen wins. An element may return as often
- * as one likes, and what is removed leaves nothing behind but a number per actor.
+ * Observed-remove set without tombstones. A removal cancels only the additions it has observed, so a concurrent
+ * addition wins. Elements can be added again any number of times, and removals leave only one counter per actor.
  *
- * Bieniusa, Zawirski, Preguiça, Shapiro, Baquero, Balegas, Duarte, "An Optimized Conflict-Free Replicated Set", 2012; Almeida, Shoker, Baquero, JPDC 2018,
- * section 7 (aworset).
+ * Bieniusa, Zawirski, Preguiça, Shapiro, Baquero, Balegas, Duarte, "An Optimized Conflict-Free Replicated Set", 2012;
+ * Almeida, Shoker, Baquero, JPDC 2018, section 7 (aworset).
  *
- * Changes and merges of a delta are O(log elements + actors). Merging two whole sets is O(elements).
+ * Mutations and delta merges are O(log elements + actors). Merging two full sets is O(elements).
  */
 import { textKey, wellFormedKey } from '../base/index.ts';
 import { DotContext } from '../time/index.ts';
@@ -18,14 +18,16 @@ export type OrSetStore = DotMap<Dots<true>>;
 export type OrSet = Causal<OrSetStore>;
 
 export interface OrSetType extends CausalType<OrSetStore> {
-  /** Delta: the element, added by `actor`. */
+  /** Returns a delta in which `actor` adds the element. */
   add(state: OrSet, element: string, actor: string): OrSet;
-  /** Delta: the element is removed as far as it was seen; nothing when it is not there. */
+  /**
+   * Returns a delta that cancels the observed additions of the element. The delta is empty if the element is absent.
+   */
   remove(state: OrSet, element: string): OrSet;
-  /** Delta: all elements are removed as far as they were seen. O(elements). */
+  /** Returns a delta that removes all observed elements. O(elements). */
   clear(state: OrSet): OrSet;
   has(state: OrSet, element: string): boolean;
-  /** The elements, in no order that means anything. */
+  /** Returns the elements in unspecified order. */
   value(state: OrSet): string[];
 }
 

@@ -7,7 +7,7 @@ const changes = fc.array(
   { maxLength: 120 },
 );
 
-test('a map is what a Map is after the same changes, and the maps before it stay as they were', () => {
+test('behaves like a Map, and leaves earlier versions unchanged', () => {
   fc.assert(
     fc.property(changes, (all) => {
       let map = PersistentMap.empty<number>();
@@ -44,7 +44,7 @@ test('a map is what a Map is after the same changes, and the maps before it stay
   );
 });
 
-test('pages show every key that is there all the while, though others come and go between them', () => {
+test('paging returns every key that is present throughout, despite concurrent changes', () => {
   const names = fc.uniqueArray(fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom(...colliding())), {
     maxLength: 80,
   });
@@ -77,7 +77,7 @@ test('pages show every key that is there all the while, though others come and g
   expect(all).toEqual(map.keys());
 });
 
-test('a page has as many keys as were asked for, in the order of all, and the next one begins behind it', () => {
+test('a page has the requested number of keys in iteration order, and the next page continues after it', () => {
   const map = PersistentMap.of(Array.from({ length: 1000 }, (_, i) => [`k${i}`, i] as const));
   const all = map.keys();
   const first = map.page(0, 10);
@@ -86,7 +86,7 @@ test('a page has as many keys as were asked for, in the order of all, and the ne
   expect(map.page(0, 1000)).toEqual({ keys: all, next: 0 });
 });
 
-/** Pairs whose hashes are equal, so every combination of these halves collides. Found by trying. */
+/** Returns keys with equal hashes, by combining pairs of colliding halves that were found by search. */
 function colliding(): string[] {
   const seen = new Map<number, string>();
   const hash = (key: string): number => {
@@ -103,12 +103,15 @@ function colliding(): string[] {
 }
 const COLLIDING: readonly string[] = colliding();
 
-/** Values are 1 to 3. 1 and 3 cancel each other out, else the larger stays; of others' alone 3 is not wanted. */
+/**
+ * Values are 1 to 3. For shared keys, 1 and 3 cancel out, and otherwise the larger wins. A 3 in only the other map is
+ * dropped.
+ */
 const rule: MergeRule<number> = {
   both: (mine, theirs) => (mine + theirs === 4 ? undefined : Math.max(mine, theirs)),
   theirs: (theirs) => (theirs === 3 ? undefined : theirs),
 };
-/** And of one's own alone 2 is not wanted, and 3 becomes 1. */
+/** In addition, for keys in only this map, 2 is dropped and 3 becomes 1. */
 const bothWays: MergeRule<number> = { ...rule, mine: (mine) => [1, undefined, 1][mine - 1] };
 
 function model(a: PersistentMap<number>, b: PersistentMap<number>, by: MergeRule<number>): Map<string, number> {
@@ -122,7 +125,7 @@ function model(a: PersistentMap<number>, b: PersistentMap<number>, by: MergeRule
   return merged;
 }
 
-test('two maps merge key by key, whatever they share, and into the shape of a map that was built at once', () => {
+test('merges key by key into the same structure as a bulk-built map', () => {
   const keys = fc.oneof(
     fc.nat(40).map((n) => `k${n}`),
     fc.constantFrom(...COLLIDING),
@@ -154,7 +157,7 @@ test('two maps merge key by key, whatever they share, and into the shape of a ma
   );
 });
 
-test('merging with a map that shares all, or into nothing, gives a map that there was', () => {
+test('merging with an identical or empty map returns an existing instance', () => {
   const map = PersistentMap.of(Array.from({ length: 100 }, (_, n) => [`k${n}`, n + 1] as const));
   const looked: number[] = [];
   const looking: MergeRule<number> = {
@@ -170,7 +173,7 @@ test('merging with a map that shares all, or into nothing, gives a map that ther
   };
   expect(map.merge(map, looking)).toBe(map);
   expect(map.merge(map.set('new', 500), looking).get('new')).toBe(500);
-  // Of what differs only the path is looked at, not the hundred.
+  // Only the differing path is visited, not all 100 keys.
   expect(looked.length).toBeLessThan(5);
   expect(PersistentMap.empty<number>().merge(map, looking)).toBe(map);
   const one = PersistentMap.ofOne('k', 1);
@@ -179,7 +182,7 @@ test('merging with a map that shares all, or into nothing, gives a map that ther
   expect(map.merge(PersistentMap.empty(), looking)).toBe(map);
 });
 
-test('keys of equal hash are kept apart', () => {
+test('distinguishes keys with the same hash', () => {
   const keys = COLLIDING;
   let map = PersistentMap.empty<number>();
   for (const [n, key] of keys.entries()) map = map.set(key, n + 1);
@@ -198,7 +201,7 @@ test('keys of equal hash are kept apart', () => {
   expect(map.delete('absent')).toBe(map);
 });
 
-test('integers are keys as well, and are kept apart where their last 32 bits are the same', () => {
+test('distinguishes integer keys with the same low 32 bits', () => {
   const keys = [1, 2, 2 ** 32 + 1, 2 ** 33 + 1, Number.MAX_SAFE_INTEGER, 31, 32, 33];
   const builder = new PersistentMapBuilder<string, number>();
   for (const key of keys) builder.add(key, `${key}`);
@@ -212,7 +215,7 @@ test('integers are keys as well, and are kept apart where their last 32 bits are
   expect(set.keys()).toEqual(built.keys());
 });
 
-test('the order of iteration never changes, or states that are equal would be other bytes in the next release', () => {
+test('the iteration order is stable across releases, because encodings depend on it', () => {
   const words = [
     '',
     'a',

@@ -1,11 +1,12 @@
 /**
- * An immutable map from text, or from integers, to values: setting a key copies one path, O(log₃₂ n), and shares all else with the map before it. What lets the
- * CRDTs here be immutable values and still take a million updates a second. Two maps merge node by node: what they share is not looked at.
+ * An immutable map with string or integer keys. Setting a key copies one path, in O(log₃₂ n), and shares the rest with
+ * the previous map. This lets immutable CRDTs handle about a million updates per second. Merging skips shared nodes.
  *
- * Bagwell, "Ideal Hash Trees", 2001 (hash array mapped trie). Keys of equal hash share a bucket, in which look-up is linear: the hash is not secret, so
- * whoever may choose keys can make a bucket long; bound the number of keys where strangers write.
+ * Bagwell, "Ideal Hash Trees", 2001 (hash array mapped trie). Keys with the same hash share a bucket that is searched
+ * linearly. The hash is not keyed, so an attacker can force collisions. Limit the number of keys from untrusted
+ * clients.
  *
- * Iteration is by hash, in a bucket by key: the same for equal maps, however they came about.
+ * Iteration is by hash and then by key, so equal maps iterate in the same order.
  */
 import { BITS, bitOf, build, compareLeaves, entriesOf, equalNodes, hashOf, type Key, type Leaf, leafOf, type Maybe, remove, sizeOf, slotAt, walk } from './hash-trie.ts'; // biome-ignore format: one import
 import { type MergeRule, mergeNodes } from './hash-trie-merge.ts';
@@ -17,7 +18,7 @@ export type { Page } from './hash-trie-page.ts';
 const REPLACING: MergeRule<never> = { both: (_mine, theirs) => theirs, theirs: (theirs) => theirs };
 
 export class PersistentMap<V, K extends Key = string> {
-  // Not by name: the compiler's emit puts an alias in its place here, which is not yet assigned.
+  // Use `this`: the compiler replaces the class name with an alias that is not yet assigned at this point.
   static readonly #EMPTY: PersistentMap<never, never> = new this<never, never>(undefined);
 
   readonly #root: Maybe<V>;
@@ -30,21 +31,21 @@ export class PersistentMap<V, K extends Key = string> {
     return PersistentMap.#EMPTY;
   }
 
-  /** A map of one key. */
+  /** Creates a map with a single entry. */
   static ofOne<V>(key: string, value: V): PersistentMap<V>;
   static ofOne<V>(key: number, value: V): PersistentMap<V, number>;
   static ofOne<V>(key: Key, value: V): PersistentMap<V, Key> {
     return new PersistentMap<V, Key>(leafOf(key, value));
   }
 
-  /** A map of these entries, built at once: see `PersistentMapBuilder`. */
+  /** Builds a map from entries in bulk. See {@link PersistentMapBuilder}. */
   static of<V>(entries: Iterable<readonly [key: string, value: V]>): PersistentMap<V> {
     const builder = new PersistentMapBuilder<V>();
     for (const [key, value] of entries) builder.add(key, value);
     return builder.build();
   }
 
-  /** For `PersistentMapBuilder`. */
+  /** Builds a map from sorted leaves. Used by {@link PersistentMapBuilder}. */
   static ofLeaves<V, K extends Key>(leaves: readonly Leaf<V>[]): PersistentMap<V, K> {
     if (leaves.length === 0) return PersistentMap.empty();
     return new PersistentMap<V, K>(build(leaves, 0, leaves.length, 0));
@@ -70,17 +71,22 @@ export class PersistentMap<V, K extends Key = string> {
     return this.get(key) !== undefined;
   }
 
-  /** The map with the key at this value, which must not be undefined; the same map when it was there already (by `===`). */
+  /**
+   * Returns a map with the key set, or this map if it already has that value (`===`). `value` must not be undefined.
+   */
   set(key: K, value: V): PersistentMap<V, K> {
     return this.#with(mergeNodes(this.#root, leafOf(key, value), 0, REPLACING));
   }
 
-  /** The map without the key; the same map when it was not there. */
+  /** Returns a map without the key, or this map if the key is absent. */
   delete(key: K): PersistentMap<V, K> {
     return this.#with(remove(this.#root, 0, hashOf(key), key));
   }
 
-  /** Both maps as one, by the rule; this map itself when that changes nothing. O(what they do not share), and without `mine` O(other log n). */
+  /**
+   * Merges two maps using `rule`. Returns this map if nothing changes. O(unshared nodes), or O(other.size · log n) if
+   * the rule has no `mine`.
+   */
   merge(other: PersistentMap<V, K>, rule: MergeRule<V>): PersistentMap<V, K> {
     const root = mergeNodes(this.#root, other.#root, 0, rule);
     return root === other.#root && root !== this.#root ? other : this.#with(root);
@@ -103,14 +109,17 @@ export class PersistentMap<V, K extends Key = string> {
   }
 
   /**
-   * Some of the keys, about `count`, from a place on: 0, or `next` of the page before, also of a map that has changed since. A key that is there all the while is
-   * on one of the pages. O(count + log n).
+   * Returns about `count` keys, starting at a cursor. Pass 0 for the first page, and then the previous page's `next`.
+   *
+   * The map may change between calls. A key that is present throughout appears on one page. O(count + log n).
    */
   page(place: number, count: number): Page<K> {
     return pageOf(this.#root, place, count);
   }
 
-  /** Whether both hold the same keys, with values that `same` accepts. Shared parts are not looked at. */
+  /**
+   * Returns whether both maps have the same keys, with values that are equal according to `same`. Skips shared nodes.
+   */
   equals(other: PersistentMap<V, K>, same: (a: V, b: V) => boolean): boolean {
     return equalNodes(this.#root, other.#root, same);
   }
@@ -121,7 +130,10 @@ export class PersistentMap<V, K extends Key = string> {
   }
 }
 
-/** Builds a map at once: several times faster than setting each key. O(n) where they come in the order of a map, else O(n log n). */
+/**
+ * Builds a map in bulk, several times faster than repeated `set` calls. O(n) if the keys are added in iteration order,
+ * and O(n log n) otherwise.
+ */
 export class PersistentMapBuilder<V, K extends Key = string> {
   readonly #leaves: Leaf<V>[] = [];
 
@@ -129,7 +141,7 @@ export class PersistentMapBuilder<V, K extends Key = string> {
     this.#leaves.push(leafOf(key, value));
   }
 
-  /** Throws when a key came twice. */
+  /** Builds the map. Throws if a key was added twice. */
   build(): PersistentMap<V, K> {
     return PersistentMap.ofLeaves(this.#leaves.sort(compareLeaves));
   }

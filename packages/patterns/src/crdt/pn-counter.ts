@@ -1,8 +1,9 @@
 /**
- * Counter that goes up and down: two growing counters, and their difference. Shapiro et al., "A Comprehensive Study …", 2011, specification 7.
+ * A counter that supports increments and decrements, as the difference of two grow-only counters. Shapiro et al., "A
+ * Comprehensive Study …", 2011, specification 7.
  *
- * No lower bound can hold: two replicas may each take the last one. Use a bounded counter for stock. There is no reset either: to reset, embed it in
- * an OR-map and remove its key.
+ * It cannot enforce a lower bound, because two replicas may each take the last item. Use a bounded counter for
+ * inventory. To reset it, embed it in an OR-map and remove its key.
  */
 import type { Crdt } from './crdt.ts';
 import { type GCounter, gCounter } from './g-counter.ts';
@@ -13,9 +14,9 @@ export interface PnCounter {
 }
 
 export interface PnCounterType extends Crdt<PnCounter> {
-  /** Delta: `by` (a safe integer > 0, default 1) added by `actor`. */
+  /** Returns a delta in which `actor` adds `by` (a positive safe integer, default 1). */
   increment(state: PnCounter, actor: string, by?: number): PnCounter;
-  /** Delta: `by` (a safe integer > 0, default 1) taken off by `actor`. */
+  /** Returns a delta in which `actor` subtracts `by` (a positive safe integer, default 1). */
   decrement(state: PnCounter, actor: string, by?: number): PnCounter;
   value(state: PnCounter): number;
 }
@@ -39,7 +40,7 @@ export const pnCounter: PnCounterType = {
   decrement: (state, actor, by = 1) => ({ up: gCounter.empty, down: gCounter.increment(state.down, actor, by) }),
   value: (state) => {
     const [up, down] = [gCounter.value(state.up), gCounter.value(state.down)];
-    // Both may be too large to be exact, where their difference is small.
+    // The totals may exceed the safe integer range even though their difference is small.
     return Number.isSafeInteger(up + down) ? up - down : Number(exactly(state.up) - exactly(state.down));
   },
 };

@@ -5,7 +5,7 @@ import { booleanCodec, bytesCodec, type Codec, decodeCrdt, enableWinsFlag, encod
 const title = lwwRegister(textCodec);
 const at = (wallMs: number, node: string, logical = 0) => ({ at: hybridTimestamp(wallMs, logical), node });
 
-test('last writer wins: by time, then counter, then node, then, for a stamp used twice, by the bytes of the value', () => {
+test('LWW-Register: orders writes by time, counter, node, and finally the encoded value', () => {
   const wins = (a: ReturnType<typeof title.set>, b: typeof a): unknown => {
     expect(title.value(title.merge(a, b))).toBe(title.value(title.merge(b, a)));
     return title.value(title.merge(a, b));
@@ -14,13 +14,14 @@ test('last writer wins: by time, then counter, then node, then, for a stamp used
   expect(wins(title.set('old', at(1, 'z', 1)), title.set('new', at(1, 'a', 2)))).toBe('new');
   expect(wins(title.set('old', at(1, 'a')), title.set('new', at(1, 'b')))).toBe('new');
   expect(wins(title.set('aa', at(1, 'a')), title.set('ab', at(1, 'a')))).toBe('ab');
-  expect(wins(title.set('z', at(1, 'a')), title.set('aa', at(1, 'a')))).toBe('aa'); // the longer one: its length comes first
+  // the longer one wins, because the length is encoded first
+  expect(wins(title.set('z', at(1, 'a')), title.set('aa', at(1, 'a')))).toBe('aa');
   expect(wins(title.set('x', at(1, 'a')), title.empty)).toBe('x');
   expect(title.equals(title.set('x', at(1, 'a')), title.set('y', at(1, 'a')))).toBe(false);
   expect(title.value(title.empty)).toBeUndefined();
 });
 
-test('undefined cannot be written: it stands for never', () => {
+test('LWW-Register: rejects undefined as a value', () => {
   expect(() => lwwRegister(numberCodec).set(undefined as unknown as number, at(1, 'a'))).toThrow(/never written/);
 });
 
@@ -33,12 +34,13 @@ test('a multi-value register keeps concurrent writes, even equal ones, and the n
   const c = register.set(both, 'milk', 'a');
   expect(register.value(register.merge(both, c))).toEqual(['milk']);
   const unaware = register.set(a, 'rum', 'a');
-  expect(register.value(register.merge(c, unaware))).toEqual(['milk']); // the same dot: only one write can be the actor's second
+  // the same dot, because an actor has only one second write
+  expect(register.value(register.merge(c, unaware))).toEqual(['milk']);
   expect(register.value(register.merge(c, register.set(b, 'rum', 'b')))).toEqual(['milk', 'rum']);
   expect(register.value(register.merge(both, register.clear(both)))).toEqual([]);
 });
 
-test('a flag: enabling wins over a disabling that did not know of it', () => {
+test('flag: an enable wins over a concurrent disable', () => {
   const on = enableWinsFlag.enable(enableWinsFlag.empty, 'a');
   const off = enableWinsFlag.disable(on);
   const again = enableWinsFlag.enable(on, 'b');
@@ -49,7 +51,7 @@ test('a flag: enabling wins over a disabling that did not know of it', () => {
   expect(enableWinsFlag.disable(enableWinsFlag.empty).context).toBe(DotContext.empty);
 });
 
-test('a flag and a register that are written again and again stay one dot and one number', () => {
+test('repeated writes to a flag or register leave one dot and one counter', () => {
   const register = mvRegister(textCodec);
   let [flag, value] = [enableWinsFlag.empty, register.empty];
   for (let n = 1; n <= 100; n++) {
@@ -60,7 +62,7 @@ test('a flag and a register that are written again and again stay one dot and on
     expect([listOf<unknown>(store).length, context.toString()]).toEqual([1, '{a:1-100}']);
 });
 
-test('a set or flag that was sent holds what the one that was made does', () => {
+test('a set or flag survives a round trip', () => {
   const set = gSet.add('x');
   const flag = enableWinsFlag.enable(enableWinsFlag.empty, 'a');
   const returning = orSet.add(orSet.empty, 'x', 'a');
@@ -70,7 +72,7 @@ test('a set or flag that was sent holds what the one that was made does', () => 
   expect(decodeCrdt(enableWinsFlag, encodeCrdt(enableWinsFlag, flag)).store).toEqual(flag.store);
 });
 
-test('values of every kind are read as they were written', () => {
+test('values of every built-in codec survive a round trip', () => {
   const kept = <T>(codec: Codec<T>, value: T): T => {
     const register = lwwRegister(codec);
     return register.value(decodeCrdt(register, encodeCrdt(register, register.set(value, at(1, 'a')))))!;
@@ -79,7 +81,7 @@ test('values of every kind are read as they were written', () => {
   expect(kept(bytesCodec, Uint8Array.of(7, 0, 255))).toEqual(Uint8Array.of(7, 0, 255));
 });
 
-test('bytes that were read do not change when the packet they came in is used again', () => {
+test('decoded bytes are unaffected by reuse of the input buffer', () => {
   const register = lwwRegister(bytesCodec);
   const packet = encodeCrdt(register, register.set(Uint8Array.of(7), at(1, 'a')));
   const read = decodeCrdt(register, packet);
@@ -87,21 +89,21 @@ test('bytes that were read do not change when the packet they came in is used ag
   expect(register.value(read)).toEqual(Uint8Array.of(7));
 });
 
-test('a growing set holds what anybody added', () => {
+test('G-Set: contains the elements that any replica added', () => {
   const set = gSet.merge(gSet.add('x'), gSet.add('y'));
   expect([gSet.has(set, 'x'), gSet.has(set, 'z'), gSet.value(set).sort()]).toEqual([true, false, ['x', 'y']]);
   expect(gSet.merge(set, gSet.add('x'))).toBe(set);
   expect(gSet.merge(gSet.empty, set)).toBe(set);
 });
 
-test('two-phase set: what was removed never comes back, even if the removal comes first', () => {
+test('2P-Set: a removal is permanent, even if it arrives before the addition', () => {
   const removed = twoPhaseSet.remove('x');
   expect(twoPhaseSet.has(twoPhaseSet.merge(removed, twoPhaseSet.add('x')), 'x')).toBe(false);
   expect(twoPhaseSet.has(twoPhaseSet.merge(twoPhaseSet.add('x'), removed), 'x')).toBe(false);
   expect(twoPhaseSet.value(twoPhaseSet.merge(twoPhaseSet.add('x'), twoPhaseSet.add('y'))).sort()).toEqual(['x', 'y']);
 });
 
-test('OR-set: an addition wins over a removal that did not know of it, and an element may return', () => {
+test('OR-set: an addition wins over a concurrent removal, and an element can be added again', () => {
   const a = orSet.merge(orSet.empty, orSet.add(orSet.empty, 'x', 'a'));
   const removed = orSet.merge(a, orSet.remove(a, 'x'));
   const readded = orSet.merge(a, orSet.add(a, 'x', 'b'));
@@ -111,14 +113,14 @@ test('OR-set: an addition wins over a removal that did not know of it, and an el
   expect(orSet.value(orSet.merge(back, a))).toEqual(['x']);
 });
 
-test('OR-set: a removal that comes before the addition it saw takes effect when that comes', () => {
+test('OR-set: a removal that overtakes the addition it observed still cancels it', () => {
   const add = orSet.add(orSet.empty, 'x', 'a');
   const remove = orSet.remove(orSet.merge(orSet.empty, add), 'x');
   const late = orSet.merge(orSet.merge(orSet.empty, remove), add);
   expect(orSet.value(late)).toEqual([]);
 });
 
-test('OR-set: a delta that comes before its predecessors does not hide them', () => {
+test('OR-set: a delta that overtakes its predecessors does not hide them', () => {
   const first = orSet.add(orSet.empty, 'x', 'a');
   const second = orSet.add(orSet.merge(orSet.empty, first), 'y', 'a');
   const reordered = orSet.merge(orSet.merge(orSet.empty, second), first);
@@ -126,7 +128,7 @@ test('OR-set: a delta that comes before its predecessors does not hide them', ()
   expect(reordered.context.toString()).toBe('{a:1-2}');
 });
 
-test('OR-set: a delta and the whole state of nothing but that delta are equal, other deltas are not', () => {
+test('OR-set: a delta equals the full state that contains only it, but not other deltas', () => {
   const x = orSet.add(orSet.empty, 'x', 'a');
   const gone = orSet.remove(orSet.merge(orSet.empty, x), 'x');
   for (const delta of [x, gone]) {
@@ -138,7 +140,7 @@ test('OR-set: a delta and the whole state of nothing but that delta are equal, o
     expect([orSet.equals(x, other), orSet.equals(other, x)]).toEqual([false, false]);
 });
 
-test('OR-set: nothing is left of a thousand elements that came and went, but a number per actor', () => {
+test('OR-set: adding and removing 1,000 elements leaves only one counter per actor', () => {
   let set = orSet.empty;
   for (let n = 0; n < 1000; n++) {
     set = orSet.merge(set, orSet.add(set, `e${n}`, n % 2 ? 'a' : 'b'));
@@ -148,7 +150,7 @@ test('OR-set: nothing is left of a thousand elements that came and went, but a n
   expect(set.context.toString()).toBe('{a:1-500, b:1-500}');
 });
 
-test('OR-set: removing what is not there changes nothing, clearing removes what was seen', () => {
+test('OR-set: removing an absent element changes nothing, and clear removes the observed elements', () => {
   const set = orSet.merge(orSet.empty, orSet.add(orSet.empty, 'x', 'a'));
   expect(orSet.merge(set, orSet.remove(set, 'y'))).toBe(set);
   const unseen = orSet.merge(set, orSet.add(set, 'y', 'b'));
@@ -156,7 +158,7 @@ test('OR-set: removing what is not there changes nothing, clearing removes what 
   expect(orSet.value(orSet.clear(set))).toEqual([]);
 });
 
-test('registers that have seen the same writes are equal when they kept the same ones, not some', () => {
+test('registers with the same context are equal only if they hold the same dots', () => {
   const register = mvRegister(textCodec);
   const [a, b, c] = ['a', 'b', 'c'].map((actor) => register.set(register.empty, actor, actor));
   const all = [a!, b!, c!].reduce(register.merge);
@@ -169,13 +171,13 @@ test('registers that have seen the same writes are equal when they kept the same
   }
 });
 
-test('OR-set: removals of different elements are not equal, though they have seen the same', () => {
+test('OR-set: removals of different elements with the same context are not equal', () => {
   const set = orSet.add(orSet.empty, 'x', 'a');
   const other = orSet.add(orSet.empty, 'y', 'a');
   expect(orSet.equals(orSet.remove(set, 'x'), orSet.remove(other, 'y'))).toBe(false);
 });
 
-test('OR-set: what removes or clears is itself a part, whatever it removes, and is read as it was written', () => {
+test('OR-set: remove and clear return partial maps that survive a round trip', () => {
   const set = orSet.merge(orSet.add(orSet.empty, '', 'a'), orSet.add(orSet.empty, 'x', 'b'));
   const whole = orSet.merge(orSet.empty, set);
   for (const delta of [orSet.remove(whole, ''), orSet.remove(whole, 'y'), orSet.clear(whole)]) {
@@ -186,12 +188,12 @@ test('OR-set: what removes or clears is itself a part, whatever it removes, and 
   }
 });
 
-test('a whole surrogate pair is a character as any other', () => {
+test('accepts a complete surrogate pair', () => {
   const state = orSet.add(orSet.empty, '😀', 'a');
   expect(orSet.value(decodeCrdt(orSet, encodeCrdt(orSet, state)))).toEqual(['😀']);
 });
 
-test('a stamp with a part that is no number is refused: it would come before and after all others', () => {
+test('rejects a stamp with a NaN component', () => {
   const stamp = { at: { kind: 'timestamp', wallMs: Number.NaN, logical: 0 }, node: 'a' } as const;
   expect(() => title.set('x', stamp)).toThrow(/wallMs must be an integer/);
 });

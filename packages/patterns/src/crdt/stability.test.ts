@@ -19,14 +19,14 @@ const heard = (from: string, counters: Record<string, number>): StabilityInput<s
   version: version(counters),
 });
 
-test('a state is stable once every other replica has said that it has it', () => {
+test('a state is stable once every other replica has reported it', () => {
   const tracker = new StabilityTracker<string>({ others: ['b', 'c'] });
   expect(run(tracker, advanced('one', { a: 1 }), heard('b', { a: 1 }))).toEqual([]);
   expect(run(tracker, heard('c', { a: 1 }))).toEqual(['one']);
   expect(tracker.size).toBe(0);
 });
 
-test('of several stable states the latest is given, and the rest forgotten', () => {
+test('emits the latest of several stable states and discards the rest', () => {
   const tracker = new StabilityTracker<string>({ others: ['b'] });
   run(tracker, advanced('one', { a: 1 }), advanced('two', { a: 2 }), advanced('three', { a: 3 }));
   expect(run(tracker, heard('b', { a: 2 }))).toEqual(['two']);
@@ -34,43 +34,43 @@ test('of several stable states the latest is given, and the rest forgotten', () 
   expect(run(tracker, heard('b', { a: 3 }))).toEqual(['three']);
 });
 
-test('what a replica says counts only once its own changes until then have arrived: until then it may have edited what we would forget', () => {
+test('a report counts only after the updates that it covers have arrived', () => {
   const tracker = new StabilityTracker<string>({ others: ['b'] });
   expect(run(tracker, advanced('one', { a: 1 }), heard('b', { a: 1, b: 1 }))).toEqual([]);
   expect(run(tracker, advanced('two', { a: 1, b: 1 }))).toEqual(['two']);
 });
 
-test('what waits is joined with what is said later', () => {
+test('merges a pending report with later ones', () => {
   const tracker = new StabilityTracker<string>({ others: ['b'] });
   run(tracker, heard('b', { a: 1, b: 1 }), heard('b', { b: 1 }));
   expect(run(tracker, advanced('one', { a: 1, b: 1 }))).toEqual(['one']);
 });
 
-test('a silent replica stops collection until it is taken out; who is not a replica has no say', () => {
+test('a silent replica blocks stability until it is removed, and unknown replicas are ignored', () => {
   const tracker = new StabilityTracker<string>({ others: ['b', 'c'] });
   expect(run(tracker, advanced('one', { a: 1 }), heard('b', { a: 1 }), heard('x', { a: 1 }))).toEqual([]);
   expect(run(tracker, { kind: 'replicas', others: ['b'] })).toEqual(['one']);
 });
 
-test('a replica that joins has to say so too', () => {
+test('a newly added replica must report too', () => {
   const tracker = new StabilityTracker<string>({ others: [] });
   expect(run(tracker, advanced('one', { a: 1 }))).toEqual(['one']);
   expect(run(tracker, { kind: 'replicas', others: ['b'] }, advanced('two', { a: 2 }))).toEqual([]);
 });
 
-test('what a replica said long ago and comes late takes nothing back', () => {
+test('a stale report does not undo a newer one', () => {
   const tracker = new StabilityTracker<string>({ others: ['b', 'c'] });
   expect(run(tracker, advanced('one', { a: 3 }), heard('b', { a: 3 }), heard('b', { a: 1 }))).toEqual([]);
   expect(run(tracker, heard('c', { a: 3 }))).toEqual(['one']);
 });
 
-test('states become stable in the order in which they were reached', () => {
+test('states become stable in order', () => {
   const tracker = new StabilityTracker<string>({ others: ['b'] });
   run(tracker, advanced('one', { a: 1 }), advanced('two', { a: 2 }));
   expect(run(tracker, heard('b', { a: 1 }), heard('b', { a: 2 }))).toEqual(['one', 'two']);
 });
 
-test('past the bound every second snapshot is dropped, never the oldest or the latest: who lags far behind still gets somewhere', () => {
+test('above snapshotsMax, drops every second snapshot but keeps the oldest and the latest', () => {
   const kept = (snapshotsMax: number, count: number): string[] => {
     const tracker = new StabilityTracker<string>({ others: ['b'], snapshotsMax });
     for (let n = 1; n <= count; n++) run(tracker, advanced(`s${n}`, { a: n }));
@@ -84,7 +84,7 @@ test('past the bound every second snapshot is dropped, never the oldest or the l
   expect(kept(8, 9)).toEqual(['s1', 's3', 's5', 's7', 's9']);
 });
 
-test('as many as 64 snapshots are kept if nobody says how many', () => {
+test('keeps 64 snapshots by default', () => {
   const tracker = new StabilityTracker<string>({ others: ['b'] });
   for (let n = 1; n <= 64; n++) run(tracker, advanced(`s${n}`, { a: n }));
   expect(tracker.size).toBe(64);

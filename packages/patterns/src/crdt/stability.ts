@@ -1,25 +1,26 @@
 /**
- * Causal stability: which state has everybody merged, so that nothing can arrive any more that was made without it? What was deleted by then can be
- * forgotten for good. Baquero, Almeida, Shoker, "Making Operation-Based CRDTs Operation-Based", DAIS 2014, section 5 (causal stability).
+ * Causal stability: finds the latest state that every replica has merged, and with which no future update can be
+ * concurrent. Tombstones in that state can be garbage-collected. Baquero, Almeida, Shoker, "Making Operation-Based
+ * CRDTs Operation-Based", DAIS 2014, section 5.
  *
- * Each replica numbers its own changes in a version vector and tells the others how far it is. A snapshot is stable when every replica has said
- * that it has at least the snapshot's version, *and* all that they had themselves changed by the time they said so has arrived here: then what is still on its way
- * to us was made after it.
+ * Each replica counts its updates in a version vector and reports that vector to the others. A snapshot is stable when
+ * every replica has reported at least the snapshot's version, *and* this replica has received all updates covered by
+ * those reports. Any update still in flight was then made after the snapshot.
  *
- * A replica that is silent stops collection, as it must: it may yet edit what the others want to forget. Take it out of `replicas` only when its
- * changes are never accepted again.
+ * An unresponsive replica blocks garbage collection, because it may still edit what the others would discard. Remove it
+ * from `replicas` only if its updates will never be accepted again.
  *
- * Pure. Bounded by `snapshotsMax`: past it every second snapshot is dropped, which only delays.
+ * Pure. Above `snapshotsMax` (default 64), every second snapshot is dropped, which only delays collection.
  */
 import { assert } from '../base/index.ts';
 import type { VectorClock } from '../time/index.ts';
 
 export type StabilityInput<S> =
-  /** This replica is now at `version`, which covers `state`. */
+  /** This replica has reached `state`, whose version vector is `version`. */
   | { readonly kind: 'advanced'; readonly version: VectorClock; readonly state: S }
-  /** Another replica has said that it is at `version`. */
+  /** Another replica has reported its version vector. */
   | { readonly kind: 'heard'; readonly from: string; readonly version: VectorClock }
-  /** These are all replicas there are, beside this one. */
+  /** Sets the complete list of other replicas. */
   | { readonly kind: 'replicas'; readonly others: Iterable<string> };
 
 export interface StabilityEffect<S> {
@@ -30,7 +31,9 @@ export interface StabilityEffect<S> {
 
 export class StabilityTracker<S> {
   readonly #snapshotsMax: number;
-  /** Per other replica, all that it has said, and as much of that as counts: what was covered here. */
+  /**
+   * Per replica: the latest version it reported, and the latest reported version that this replica has caught up with.
+   */
   #others = new Map<string, { said: VectorClock | undefined; counts: VectorClock | undefined }>();
   /** Oldest first. */
   #snapshots: { readonly version: VectorClock; readonly state: S }[] = [];
@@ -42,7 +45,7 @@ export class StabilityTracker<S> {
     this.#replicas(options.others);
   }
 
-  /** Snapshots that wait to become stable. */
+  /** The number of snapshots that are not yet stable. */
   get size(): number {
     return this.#snapshots.length;
   }

@@ -13,11 +13,11 @@ import {
 
 const names = Array.from({ length: 30 }, (_, n) => `node-${n}`);
 
-test('a name is written once, then as its number, however many there are', () => {
+test('writes each name once and then refers to it by index', () => {
   const writer = new StateWriter();
   for (let at = 0; at < names.length; at++) {
     writer.name(names[at]!);
-    // Each of those before, too.
+    // Refer to every earlier name again.
     for (let before = 0; before <= at; before++) {
       expect(writer.numberOf(names[before]!)).toBe(before);
       writer.name(names[before]!);
@@ -35,7 +35,7 @@ test('a name is written once, then as its number, however many there are', () =>
   expect(bytes.length).toBe(spelled + 30 + (30 * 31) / 2);
 });
 
-test('a name that did not come before has no number', () => {
+test('rejects the index of a name that was not written', () => {
   const writer = new StateWriter();
   expect(() => writer.numberOf('ann')).toThrow(/ann must be written before/);
   for (const name of names) writer.name(name);
@@ -46,7 +46,7 @@ test('a name that did not come before has no number', () => {
   expect(() => reader.name()).toThrow(/2 exceeds the bound of 1/);
 });
 
-test('the names of one state are not those of the next', () => {
+test('resets the name table between states', () => {
   let many = orSet.empty;
   for (const name of names) many = orSet.merge(many, orSet.add(many, 'x', name));
   const one = orSet.add(orSet.empty, 'x', names[29]!);
@@ -56,7 +56,7 @@ test('the names of one state are not those of the next', () => {
   expect(orSet.equals(decodeCrdt(orSet, before), one)).toBe(true);
 });
 
-test('a time takes as many bytes as it is away from the one before it, earlier or later', () => {
+test('the size of a time depends on its distance from the previous one, in either direction', () => {
   const now = 1_700_000_000_000;
   const times = [now, now, now + 63, now, now - 64, now - 64 + 64, 0, 2 ** 48 - 1, 1];
   const writer = new StateWriter();
@@ -71,7 +71,7 @@ test('a time takes as many bytes as it is away from the one before it, earlier o
   reader.expectEnd();
 });
 
-test('the last time of one state is not the first of the next', () => {
+test('resets the time base between states', () => {
   const register = lwwRegister(textCodec);
   const at = (wallMs: number) => register.set('x', { at: hybridTimestamp(wallMs), node: 'a' });
   const before = encodeCrdt(register, at(5));
@@ -79,7 +79,7 @@ test('the last time of one state is not the first of the next', () => {
   expect([...encodeCrdt(register, at(5))]).toEqual([...before]);
 });
 
-test('a time before all time, or beyond it, is refused', () => {
+test('rejects a time that is out of range', () => {
   const register = lwwRegister(textCodec);
   const bytes = (...time: number[]) =>
     Uint8Array.from([CRDT_FORMAT_VERSION, register.code, 1, ...time, 0, 1, 97, 1, 120]);

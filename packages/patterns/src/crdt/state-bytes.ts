@@ -1,21 +1,20 @@
 /**
- * How states are written: as any record (see `ByteWriter`), but that names, above all those of actors, are written out once and after that as a number, and
- * times as the distance from the one before, since those of one state lie together. Who writes a value into a state need not care: a `StateWriter` is a
- * `ByteWriter`.
+ * The binary encoding of CRDT states. It extends `ByteWriter` with two compressions: a name (usually an actor's) is
+ * written once and then referred to by index, and a time is written as the difference from the previous one.
  */
 import { assert, ByteReader, ByteWriter, expectWellFormed } from '../base/index.ts';
 import { DotContext } from '../time/index.ts';
 
-/** Up to so many names are found by looking at each: a map costs more to fill and to empty than most deltas to write. */
+/** Up to this many names are searched linearly, because filling a `Map` costs more than encoding a typical delta. */
 const FEW_NAMES = 8;
 
 export class StateWriter extends ByteWriter {
-  /** Those up to `#count` count. */
+  /** The name table. Only the first `#count` entries are valid. */
   readonly #names: string[] = [];
   #count = 0;
-  /** Of all of them, once there are more than a few. */
+  /** Index by name, created once there are more than `FEW_NAMES`. */
   #numbers: Map<string, number> | undefined;
-  /** The last that was written. */
+  /** The last time written. */
   #timeMs = 0;
 
   override text(text: string): void {
@@ -23,7 +22,7 @@ export class StateWriter extends ByteWriter {
     super.text(text);
   }
 
-  /** Its number; when it comes for the first time, the number that it will have, and the name. */
+  /** Writes a name's index. On first use, writes the next free index followed by the name. */
   name(name: string): void {
     const number = this.#find(name);
     this.uint(number < 0 ? this.#count : number);
@@ -35,21 +34,24 @@ export class StateWriter extends ByteWriter {
       this.#numbers = new Map(this.#names.slice(0, this.#count).map((n, at) => [n, at]));
   }
 
-  /** The number of a name that was written. */
+  /** Returns the index of a name that was already written. */
   numberOf(name: string): number {
     const number = this.#find(name);
     assert(number >= 0, `the name ${name} must be written before its number`);
     return number;
   }
 
-  /** A time that is a safe integer, at most half of the largest: the first takes as long as it is, others as far as they lie apart. */
+  /**
+   * Writes a time as the difference from the previous one. `ms` must be an integer of at most half
+   * `Number.MAX_SAFE_INTEGER`.
+   */
   time(ms: number): void {
     const distance = ms - this.#timeMs;
     this.uint(distance < 0 ? -2 * distance - 1 : 2 * distance);
     this.#timeMs = ms;
   }
 
-  /** Before another state. */
+  /** Resets the name table and the time base. Call it before writing another state. */
   forget(): void {
     this.#count = 0;
     this.#timeMs = 0;
@@ -73,14 +75,14 @@ export class StateReader extends ByteReader {
     return this.#names[number]!;
   }
 
-  /** Whole, but perhaps negative, when the bytes are damaged. */
+  /** Reads a time. The result is an integer, but may be negative if the input is corrupt. */
   time(): number {
     const distance = this.uint();
     this.#timeMs += distance % 2 === 0 ? distance / 2 : -(distance + 1) / 2;
     return this.#timeMs;
   }
 
-  /** The name of a number, which must have been read. */
+  /** Returns the name at an index. Throws if that name has not been read yet. */
   nameOf(number: number): string {
     const name = this.#names[number];
     assert(name !== undefined, `${number} must be the number of a name that came before`);

@@ -1,24 +1,29 @@
 /**
- * A block of text: what one actor typed in one go, character after character. Each character's place (block, index) is for ever, and each is at first
- * unseen, then present, then deleted: never back. So merging is the larger of three for each character, whatever came first, or twice.
+ * A block of text: characters that one actor typed consecutively.
+ *
+ * A character's position (block, index) never changes, and its state only advances from unseen to present to deleted.
+ * Merging takes the later state of each character, so it is commutative and idempotent.
  */
 import type { Dot } from '../time/index.ts';
 
 export interface TextBlock {
   readonly id: Dot;
-  /** The block it hangs on, or undefined for the root. */
+  /** The parent block, or undefined for a child of the root. */
   readonly parent: Dot | undefined;
-  /** Where on the parent: 2i is just before its character i, 2i + 1 just after. On the root, 1. */
+  /** Position in the parent: 2i is just before its character i, and 2i + 1 just after. Always 1 under the root. */
   readonly offset: number;
-  /** At least one. Ascending, without overlap; a gap is unseen. Neighbours that could be one are one. */
+  /**
+   * At least one run, ascending and not overlapping. Gaps are unseen characters. Adjacent runs in the same state are
+   * merged.
+   */
   readonly runs: readonly TextRun[];
 }
 
 export interface TextRun {
-  /** Index in the block of the first character (UTF-16 unit). */
+  /** Index of the run's first character in the block, in UTF-16 code units. */
   readonly from: number;
   readonly length: number;
-  /** Undefined: deleted. */
+  /** Undefined if the characters are deleted. */
   readonly text: string | undefined;
 }
 
@@ -28,18 +33,18 @@ export function sameDot(a: Dot, b: Dot): boolean {
   return a === b || (a.counter === b.counter && a.actor === b.actor);
 }
 
-/** One past the last index that was seen. */
+/** Returns the index after the last character seen. */
 export function endOf(block: TextBlock): number {
   const last = block.runs[block.runs.length - 1]!;
   return last.from + last.length;
 }
 
-/** Whether all of it was seen, and all deleted. */
+/** Returns whether the block has no unseen gaps and all its characters are deleted. */
 export function isGone(block: TextBlock): boolean {
   return block.runs.length === 1 && block.runs[0]!.from === 0 && block.runs[0]!.text === undefined;
 }
 
-/** Of each character the later state; `a` itself when `b` adds nothing. Both are of the same dot. O(runs). */
+/** Merges two versions of a block by taking each character's later state. Returns `a` if `b` adds nothing. O(runs). */
 export function mergeBlocks(a: TextBlock, b: TextBlock): TextBlock {
   const runs = mergeRuns(a.runs, b.runs);
   return sameRuns(runs, a.runs) ? a : { ...a, runs };
@@ -58,7 +63,7 @@ function mergeRuns(a: readonly TextRun[], b: readonly TextRun[]): TextRun[] {
     const from = Math.min(fromX, fromY);
     const endX = x === undefined ? Number.POSITIVE_INFINITY : x.from + x.length;
     const endY = y === undefined ? Number.POSITIVE_INFINITY : y.from + y.length;
-    // As far as the answer is the same: to the end of what covers `from`, or to where the other begins.
+    // Advance to the next boundary: the end of a run that covers `from`, or the start of the other run.
     at = Math.min(fromX === from ? endX : fromX, fromY === from ? endY : fromY);
     const isOfY = fromX > from || (fromY === from && y!.text === undefined);
     append(merged, from, at, isOfY ? y! : x!);
@@ -68,7 +73,7 @@ function mergeRuns(a: readonly TextRun[], b: readonly TextRun[]): TextRun[] {
   return merged;
 }
 
-/** Adds characters `from` to `end` of `source` to the last run if they fit there. */
+/** Appends characters `[from, end)` of `source`, extending the last run if it is adjacent and in the same state. */
 export function append(runs: TextRun[], from: number, end: number, source: TextRun): void {
   const text = source.text?.slice(from - source.from, end - source.from);
   const last = runs[runs.length - 1];
@@ -80,7 +85,7 @@ export function append(runs: TextRun[], from: number, end: number, source: TextR
   runs[runs.length - 1] = { from: last.from, length: end - last.from, text: joined };
 }
 
-/** Whether two lists cover the same characters in the same states; what the characters are is decided by their places. */
+/** Returns whether two lists cover the same positions in the same states. Equal positions imply equal characters. */
 export function sameRuns(a: readonly TextRun[], b: readonly TextRun[]): boolean {
   if (a.length !== b.length) return false;
   return a.every(({ from, length, text }, at) => {
@@ -89,7 +94,7 @@ export function sameRuns(a: readonly TextRun[], b: readonly TextRun[]): boolean 
   });
 }
 
-/** Siblings at one place order by offset, then by name: arbitrary, but the same everywhere. */
+/** Orders sibling blocks by offset and then by id. The order is arbitrary but the same on every replica. */
 export function compareBlocks(a: TextBlock, b: TextBlock): number {
   if (a.offset !== b.offset) return a.offset - b.offset;
   if (a.id.actor !== b.id.actor) return a.id.actor < b.id.actor ? -1 : 1;

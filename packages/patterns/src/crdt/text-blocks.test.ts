@@ -14,12 +14,12 @@ const blocks = TextBlocks.of([
   [block('b', 7), block('b', 40), block('b', 50)],
 ]);
 
-test('merging shares what it can: nothing is made anew of what one side has', () => {
+test('merge reuses existing instances where possible', () => {
   expect(TextBlocks.empty.merge(blocks, DotContext.empty)).toBe(blocks);
   expect(blocks.merge(TextBlocks.ofOne(block('b', 40)), DotContext.empty)).toBe(blocks);
 });
 
-test('what was collected is not taken over, and counters that were used stay so', () => {
+test('merge skips collected blocks and remembers the counters used', () => {
   const left = TextBlocks.empty.merge(
     blocks,
     DotContext.of([block('a', 1), block('a', 2), block('b', 50)].map(({ id }) => id)),
@@ -28,7 +28,7 @@ test('what was collected is not taken over, and counters that were used stay so'
   expect([left.size, left.last('a'), left.last('b')]).toEqual([2, 0, 50]);
 });
 
-test('all but one are the rest, of which the largest counter stays known', () => {
+test('without removes one block and remembers the highest counter', () => {
   const left = blocks.without({ actor: 'b', counter: 50 }).without({ actor: 'a', counter: 1 });
   expect([left.size, left.last('b'), left.get({ actor: 'b', counter: 50 })]).toEqual([3, 50, undefined]);
   expect(left.without({ actor: 'a', counter: 2 }).equals(TextBlocks.of([[block('b', 7), block('b', 40)]]))).toBe(true);

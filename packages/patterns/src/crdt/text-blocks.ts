@@ -1,16 +1,16 @@
-/** The blocks of a text, by their dots: for each actor a map of counters. Immutable. */
+/** An immutable index of a text's blocks, by actor and then by counter. */
 import type { Dot, DotContext } from '../time/index.ts';
 import { type MergeRule, PersistentMap, PersistentMapBuilder } from './persistent-map.ts';
 import { mergeBlocks, sameRuns, type TextBlock } from './text-block.ts';
 
 interface OfActor {
-  /** The largest counter that there was, if only of a block that is gone. */
+  /** The highest counter seen, even if that block has since been removed. */
   readonly last: number;
   readonly blocks: PersistentMap<TextBlock, number>;
 }
 
 export class TextBlocks {
-  // Not by name: the compiler's emit puts an alias in its place here, which is not yet assigned.
+  // Use `this`: the compiler replaces the class name with an alias that is not yet assigned at this point.
   static readonly empty: TextBlocks = new this(PersistentMap.empty());
 
   readonly #actors: PersistentMap<OfActor>;
@@ -24,7 +24,7 @@ export class TextBlocks {
     return new TextBlocks(PersistentMap.ofOne(actor, { last: counter, blocks: PersistentMap.ofOne(counter, block) }));
   }
 
-  /** By actor, then by counter, ascending; throws when an actor comes twice. */
+  /** Builds the index from one array per actor, each sorted by counter. Throws if an actor appears twice. */
   static of(all: Iterable<readonly TextBlock[]>): TextBlocks {
     const actors = new PersistentMapBuilder<OfActor>();
     for (const blocks of all) {
@@ -48,7 +48,7 @@ export class TextBlocks {
     return this.#actors.get(actor)?.blocks.get(counter);
   }
 
-  /** The largest counter of the actor's blocks, at least of those that are here; 0 when there is none. */
+  /** Returns a counter at least as high as that of any of the actor's blocks, or 0 if it has none. */
   last(actor: string): number {
     return this.#actors.get(actor)?.last ?? 0;
   }
@@ -59,7 +59,7 @@ export class TextBlocks {
     });
   }
 
-  /** The blocks of each actor in the order of counters; the actors in that of their names. */
+  /** Returns one array per actor, sorted by actor name. Each array is sorted by counter. */
   sorted(): TextBlock[][] {
     const names = this.#actors.keys().sort();
     return names.map((actor) => {
@@ -71,7 +71,10 @@ export class TextBlocks {
     });
   }
 
-  /** Both, but for those that are in `collected`; of which none are here. This itself when `other` adds nothing. */
+  /**
+   * Merges in `other`, skipping blocks in `collected`. This index must contain none of those. Returns `this` if `other`
+   * adds nothing.
+   */
   merge(other: TextBlocks, collected: DotContext): TextBlocks {
     const blocks: MergeRule<TextBlock> = {
       both: mergeBlocks,
@@ -90,14 +93,14 @@ export class TextBlocks {
     return actors === this.#actors ? this : actors === other.#actors ? other : new TextBlocks(actors);
   }
 
-  /** All but one that is here. */
+  /** Returns the index without the given block, which must be present. */
   without({ actor, counter }: Dot): TextBlocks {
     const { last, blocks: before } = this.#actors.get(actor)!;
     const blocks = before.delete(counter);
     return new TextBlocks(blocks.size === 0 ? this.#actors.delete(actor) : this.#actors.set(actor, { last, blocks }));
   }
 
-  /** Whether both have the same blocks with the same characters, in the same states. */
+  /** Returns whether both have the same blocks, with the same characters in the same states. */
   equals(other: TextBlocks): boolean {
     return this.#actors.equals(other.#actors, (a, b) => a.blocks.equals(b.blocks, (x, y) => sameRuns(x.runs, y.runs)));
   }

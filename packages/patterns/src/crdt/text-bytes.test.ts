@@ -3,7 +3,7 @@ import { DotContext } from '../time/index.ts';
 import { decodeCrdt, encodeCrdt, StateReader, StateWriter, text } from './index.ts';
 import { readText } from './text-bytes.ts';
 
-/** One actor, a, with one block on the root, of runs as they are written. */
+/** Encodes one root block of actor a with the given raw runs. */
 function ofRuns(...runs: readonly (readonly [head: number, length: number])[]): StateReader {
   const writer = new StateWriter();
   writer.uint(2);
@@ -18,7 +18,7 @@ function ofRuns(...runs: readonly (readonly [head: number, length: number])[]): 
   return new StateReader(writer.take());
 }
 
-test('bytes are refused at once where they claim more actors, blocks or runs than there is room for', () => {
+test('rejects counts of actors, blocks or runs that exceed the remaining input', () => {
   const read = (...bytes: number[]) => readText(new StateReader(Uint8Array.from(bytes)));
   // The name takes three bytes, the number of blocks one.
   const actor = [2, 0, 1, 97, 1];
@@ -31,7 +31,7 @@ test('bytes are refused at once where they claim more actors, blocks or runs tha
   expect(() => read(...actor, 0, 3, 1, 1, 98)).toThrow(/2 items claimed, 3 bytes left/);
 });
 
-test('runs end within safe integers', () => {
+test('rejects runs that end beyond the safe integers', () => {
   const half = 2 ** 52;
   expect(readText(ofRuns([2 * (half - 1), half])).all[0]![0]!.runs).toEqual([
     { from: half - 1, length: half, text: undefined },
@@ -42,9 +42,9 @@ test('runs end within safe integers', () => {
   expect(readText(ofRuns([2, 0])).all).toEqual([]);
 });
 
-test('a text that was read goes on with names that were never used, and is written as it was', () => {
+test('a decoded text continues with unused block ids and re-encodes identically', () => {
   let state = text.empty;
-  // Each at the front of what is there, so that it is a block of its own.
+  // Insert at the start, so that each character becomes a separate block.
   for (const actor of ['b', 'a', 'a', 'c', 'b', 'a', 'b', 'c'])
     state = text.merge(state, text.insert(state, 0, actor, actor));
   const bytes = encodeCrdt(text, state);

@@ -1,6 +1,7 @@
 /**
- * A text as bytes: which blocks were collected, if any, then per actor, in the order of their names, its blocks in the order of their counters. Of these
- * little more than a byte is left then, since most follow each other; and most blocks hang on one of the same actor, and are a single run.
+ * The binary encoding of a text: the context of collected blocks, if any, then each actor's blocks, sorted by actor and
+ * counter. Counters are delta-encoded and usually take one byte. The format is smallest for the common case, a block
+ * with a single run and a parent from the same actor.
  */
 import { assert } from '../base/index.ts';
 import { type Dot, DotContext } from '../time/index.ts';
@@ -8,7 +9,7 @@ import { readContext, type StateReader, type StateWriter, writeContext } from '.
 import { append, ROOT_OFFSET, type TextBlock, type TextRun } from './text-block.ts';
 import type { TextBlocks } from './text-blocks.ts';
 
-/** What a block hangs on; with the number of its runs, it is what a block begins with. */
+/** Kinds of parent. A block's header combines this with its number of runs. */
 const ON_ROOT = 0;
 const ON_SAME_ACTOR = 1;
 const ON_OTHER_ACTOR = 2;
@@ -36,7 +37,7 @@ function writeBlock({ id, parent, offset, runs }: TextBlock, writer: StateWriter
   writer.uint((runs.length - 1) * PARENT_KINDS + kind);
   if (parent !== undefined) {
     if (kind === ON_OTHER_ACTOR) writer.name(parent.actor);
-    // An actor's own blocks hang on earlier ones.
+    // A parent from the same actor always has a lower counter, so the difference is positive.
     writer.uint(kind === ON_OTHER_ACTOR ? parent.counter : id.counter - parent.counter);
     writer.uint(offset);
   }
@@ -49,11 +50,11 @@ function writeBlock({ id, parent, offset, runs }: TextBlock, writer: StateWriter
   }
 }
 
-/** The blocks of each actor in ascending order, and what was collected. */
+/** Reads each actor's blocks in ascending order, and the context of collected blocks. */
 export function readText(reader: StateReader): { readonly all: TextBlock[][]; readonly collected: DotContext } {
   const head = reader.uint();
   const collected = head % 2 === 1 ? readContext(reader) : DotContext.empty;
-  assert(head % 2 === 0 || collected.actors.length > 0, 'what was collected must not be nothing');
+  assert(head % 2 === 0 || collected.actors.length > 0, 'the context of collected blocks must not be empty');
   const all: TextBlock[][] = [];
   let last: string | undefined;
   for (let left = reader.atLeast(Math.floor(head / 2), 6); left > 0; left--) {
@@ -90,14 +91,14 @@ function readBlock(id: Dot, reader: StateReader): TextBlock {
 
 function readParent(id: Dot, kind: number, reader: StateReader): Dot {
   const actor = kind === ON_SAME_ACTOR ? id.actor : reader.name();
-  assert(kind === ON_SAME_ACTOR || actor !== id.actor, 'a block on one of the same actor must say so');
+  assert(kind === ON_SAME_ACTOR || actor !== id.actor, 'a parent from the same actor must use the same-actor encoding');
   const number = reader.uint();
   const counter = kind === ON_SAME_ACTOR ? id.counter - number : number;
   assert(counter > 0 && number > 0, 'the counter of a block must be above 0, and its parent earlier');
   return { actor, counter };
 }
 
-/** Earlier builds wrote a deleted run of no length where something was inserted within a block. It says nothing, and is left out. */
+/** Reads a block's runs. Skips the empty deleted runs that earlier builds wrote for an insertion inside a block. */
 function readRuns(count: number, reader: StateReader): TextRun[] {
   const runs: TextRun[] = [];
   let last: TextRun | undefined;
@@ -112,7 +113,7 @@ function readRuns(count: number, reader: StateReader): TextRun[] {
     );
     assert(
       last === undefined || from > at || (last.text === undefined) !== (text === undefined),
-      'neighbouring runs of text that could be one must be one',
+      'adjacent runs of text in the same state must be merged',
     );
     last = { from, length, text };
     at = from + length;

@@ -7,7 +7,7 @@ const replaced = (value: string, index: number, count: number, inserted: string)
   return text.value(text.merge(state, replaceInText(state, { index, count, inserted }, 'b')));
 };
 
-test('a part is replaced, and what is beyond the end counts as the end', () => {
+test('replaces a range and clamps positions to the end', () => {
   expect(replaced('milk', 1, 2, 'oo')).toBe('mook');
   expect(replaced('milk', 0, 9, 'tea')).toBe('tea');
   expect(replaced('milk', 9, 9, '!')).toBe('milk!');
@@ -17,22 +17,22 @@ test('a part is replaced, and what is beyond the end counts as the end', () => {
   ).toBe('a');
 });
 
-test('a character of two halves stays whole, or goes whole', () => {
+test('never splits a surrogate pair', () => {
   expect(replaced('a😀b', 2, 0, '!')).toBe('a!😀b');
   expect(replaced('a😀b', 2, 1, '')).toBe('ab');
   expect(replaced('a😀b', 1, 1, '')).toBe('a😀b');
 });
 
-test('what makes no sense is refused', () => {
-  expect(() => replaced('milk', -1, 0, 'a')).toThrow('an index in a text must be a whole number from 0 on, not -1');
+test('rejects invalid arguments', () => {
+  expect(() => replaced('milk', -1, 0, 'a')).toThrow('an index in a text must be a non-negative integer, not -1');
   expect(() => replaced('milk', 0, 0.5, 'a')).toThrow(
-    'a number of characters must be a whole number from 0 on, not 0.5',
+    'a number of characters must be a non-negative integer, not 0.5',
   );
-  expect(() => replaced('milk', '1' as never, 0, 'a')).toThrow('from 0 on, not "1"');
+  expect(() => replaced('milk', '1' as never, 0, 'a')).toThrow('non-negative integer, not "1"');
   expect(() => replaced('milk', Number.POSITIVE_INFINITY, 0, 'a')).toThrow(
-    'not Infinity: to reach the end, say the length',
+    'not Infinity: to reach the end, pass the length',
   );
-  expect(() => replaced('milk', 0, 0, 5 as never)).toThrow('what is inserted must be a string, not 5: make one of it');
+  expect(() => replaced('milk', 0, 0, 5 as never)).toThrow('what is inserted must be a string, not 5: convert it first');
   expect(() => changedPart('milk', 5 as never)).toThrow('the new text must be a string, not 5');
   expect(() => changedPart('milk', ['a'] as never)).toThrow('the new text must be a string, not an array');
   expect(() => text.insert(of('milk'), 0.5, 'a', 'b')).toThrow(
@@ -52,7 +52,7 @@ test.each([
   ['a😀b', 'a😁b'],
   ['😀', ''],
   ['tea and milk', 'tea or milk'],
-])('from "%s" to "%s" one part changes', (before, after) => {
+])('the change from "%s" to "%s" is one replacement', (before, after) => {
   const { index, count, inserted } = changedPart(before, after);
   expect(before.slice(0, index) + inserted + before.slice(index + count)).toBe(after);
   expect(
@@ -70,15 +70,15 @@ test.each([
   ['aaa', 'aa', 2, 1, ''],
   ['tea and milk', 'tea or milk', 4, 3, 'or'],
   ['😀b', '😁b', 0, 2, '😁'],
-  // The same second half.
+  // The same low surrogate.
   ['a\u{1f600}', 'a\u{1fa00}', 1, 2, '\u{1fa00}'],
   ['\u{1f600}b', '\u{1fa00}b', 0, 2, '\u{1fa00}'],
-])('from "%s" to "%s" no more changes than must', (before, after, index, count, inserted) => {
+])('the change from "%s" to "%s" is minimal', (before, after, index, count, inserted) => {
   expect(changedPart(before, after)).toEqual({ index, count, inserted });
 });
 
 test.each(['\ud7ff', '\u{10000}', '\u{103ff}', '\u{10fc00}', '\u{10ffff}', '\ue000'])(
-  'a character at the bounds of those with two halves is whole: %j',
+  'handles a character at the boundary of the surrogate range: %j',
   (character) => {
     expect(replaced(`${character}b`, character.length, 0, '!')).toBe(`${character}!b`);
     expect(replaced(`${character}b`, 1, 0, '!')).toBe(character.length === 1 ? `${character}!b` : `!${character}b`);

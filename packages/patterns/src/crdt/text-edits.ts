@@ -1,35 +1,42 @@
-/** Edits of a text that may have changed since they were worked out: by other people, or because they come from somewhere that had not heard of all. */
+/** Index-based edits that tolerate a text having changed since the edit was computed. */
 import { expectWellFormed, shownValue } from '../base/index.ts';
 import { type TextState, text } from './text.ts';
 
-/** How one text differs from another: in one part, which may be empty. */
+/** The difference between two strings, as a single replacement that may be empty. */
 export interface ChangedPart {
   readonly index: number;
-  /** So many characters from there on were replaced … */
+  /** The number of characters replaced, starting at `index`. */
   readonly count: number;
-  /** … by these. */
+  /** The replacement text. */
   readonly inserted: string;
 }
 
-/** The part between what both begin with and what both end with. A character of two halves is never cut. `TypeError` for what is no text. */
+/**
+ * Returns the part that differs, between the common prefix and the common suffix. Never splits a surrogate pair. Throws
+ * `TypeError` if an argument is not a string.
+ */
 export function changedPart(before: string, after: string): ChangedPart {
   expectText(before, 'the old text');
   expectText(after, 'the new text');
   const shorter = Math.min(before.length, after.length);
   let index = 0;
   while (index < shorter && before[index] === after[index]) index += 1;
-  if (isFirstHalf(before, index - 1)) index -= 1;
+  if (isHighSurrogate(before, index - 1)) index -= 1;
   let end = 0;
   while (end < shorter - index && before[before.length - 1 - end] === after[after.length - 1 - end]) end += 1;
-  if (isFirstHalf(before, before.length - end - 1)) end -= 1;
-  // A copy: a slice would keep all of `after` in memory.
+  if (isHighSurrogate(before, before.length - end - 1)) end -= 1;
+  // Force a copy, because a slice would keep all of `after` in memory.
   const inserted = ` ${after.slice(index, after.length - end)}`.slice(1);
   return { index, count: before.length - end - index, inserted };
 }
 
 /**
- * Delta: `count` characters from `index` on are replaced by `inserted`. What is beyond the end, by now, counts as the end; an index within a character of two halves as the one
- * before it, and of such a character all is deleted or nothing. `RangeError` unless both numbers are whole and from 0 on, `TypeError` when what is inserted is no text.
+ * Returns a delta that replaces `count` characters at `index` with `inserted`.
+ *
+ * Positions beyond the end are clamped to the end. A position inside a surrogate pair moves to the start of the pair.
+ *
+ * @throws `RangeError` unless `index` and `count` are non-negative integers, and `TypeError` unless `inserted` is a
+ * string.
  */
 export function replaceInText(state: TextState, { index, count, inserted }: ChangedPart, actor: string): TextState {
   expectWhole(index, 'an index in a text');
@@ -45,20 +52,20 @@ export function replaceInText(state: TextState, { index, count, inserted }: Chan
 
 function expectText(given: unknown, what: string): void {
   if (typeof given !== 'string')
-    throw new TypeError(`${what} must be a string, not ${shownValue(given)}: make one of it first, as with String(…)`);
+    throw new TypeError(`${what} must be a string, not ${shownValue(given)}: convert it first, for example with String(…)`);
 }
 
 function expectWhole(given: number, what: string): void {
   if (Number.isSafeInteger(given) && given >= 0) return;
-  const advice = given > Number.MAX_SAFE_INTEGER ? ': to reach the end, say the length of the text, or more' : '';
-  throw new RangeError(`${what} must be a whole number from 0 on, not ${shownValue(given)}${advice}`);
+  const advice = given > Number.MAX_SAFE_INTEGER ? ': to reach the end, pass the length of the text or more' : '';
+  throw new RangeError(`${what} must be a non-negative integer, not ${shownValue(given)}${advice}`);
 }
 
 function whole(value: string, index: number): number {
-  return Math.min(isFirstHalf(value, index - 1) ? index - 1 : index, value.length);
+  return Math.min(isHighSurrogate(value, index - 1) ? index - 1 : index, value.length);
 }
 
-function isFirstHalf(value: string, at: number): boolean {
+function isHighSurrogate(value: string, at: number): boolean {
   const code = value.charCodeAt(at);
   return code >= 0xd800 && code < 0xdc00;
 }

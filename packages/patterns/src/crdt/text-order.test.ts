@@ -4,7 +4,7 @@ import type { TextBlock, TextRun } from './text-block.ts';
 import { TextBlocks } from './text-blocks.ts';
 import { spansOf } from './text-order.ts';
 
-/** Of runs that stand side by side; `-` for each character that was deleted, `?` for each that was not seen yet. */
+/** Builds a block from adjacent runs. `-` marks a deleted character and `?` an unseen one. */
 function block(actor: string, parent: Dot | undefined, offset: number, ...states: string[]): TextBlock[] {
   const runs: TextRun[] = [];
   let from = 0;
@@ -25,7 +25,7 @@ function shown(...blocks: TextBlock[][]): string[] {
   return found;
 }
 
-test('what hangs on a block at 2i stands just before its character i, at 2i + 1 just behind, and cuts it there', () => {
+test('a child at offset 2i precedes its parent’s character i, and one at 2i + 1 follows it', () => {
   const m = block('m', undefined, 1, 'abc');
   const at = (offset: number): string[] => shown(m, block('x', on, offset, 'X'));
   expect(at(0)).toEqual(['x0:X', 'm0:abc']);
@@ -33,11 +33,11 @@ test('what hangs on a block at 2i stands just before its character i, at 2i + 1 
   expect(at(2)).toEqual(at(1));
   expect(at(3)).toEqual(['m0:ab', 'x0:X', 'm2:c']);
   expect(at(5)).toEqual(['m0:abc', 'x0:X']);
-  // Further than any text is long, as bytes from elsewhere may have it.
+  // Offsets beyond any real text, which remote input may contain.
   for (const offset of [2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1]) expect(at(offset)).toEqual(at(5));
 });
 
-test('nothing is left of a block between what hangs on it at the same place', () => {
+test('emits no empty span between children at the same position', () => {
   const m = block('m', undefined, 1, 'abcd');
   const at = (offset: number, ...actors: string[]): TextBlock[][] =>
     actors.map((actor) => block(actor, on, offset, actor.toUpperCase()));
@@ -45,7 +45,7 @@ test('nothing is left of a block between what hangs on it at the same place', ()
   expect(shown(m, ...at(4, 'y', 'z'), ...at(3, 'x'))).toEqual(['m0:ab', 'x0:X', 'y0:Y', 'z0:Z', 'm2:cd']);
 });
 
-test('what was deleted, and what was not seen yet, is passed over on either side', () => {
+test('skips deleted and unseen characters', () => {
   const m = block('m', undefined, 1, 'ab', '--', 'ef', '??', 'ij');
   const at = (offset: number): string[] => shown(m, block('x', on, offset, 'X'));
   expect(at(4)).toEqual(['m0:ab', 'x0:X', 'm4:ef', 'm8:ij']);
@@ -62,7 +62,7 @@ test('what was deleted, and what was not seen yet, is passed over on either side
   ]);
 });
 
-test('what stands at one place is in the order of the names of actors, whichever those are', () => {
+test('orders siblings at one position by actor name', () => {
   const names = ['north', 'n', 'south', 'east-2', 'west', 'east', 'zenith', 'a'];
   const sorted = [...names].sort().map((name) => `${name}0:${name}`);
   expect(shown(...names.map((name) => block(name, undefined, 1, name)))).toEqual(sorted);

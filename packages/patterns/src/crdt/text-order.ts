@@ -1,4 +1,4 @@
-/** Where each visible character of a text stands: the walk over its tree of blocks. */
+/** A character's permanent position: its block and its index in that block. */
 import type { Dot } from '../time/index.ts';
 import { compareBlocks, sameDot, type TextBlock, type TextRun } from './text-block.ts';
 import type { TextBlocks } from './text-blocks.ts';
@@ -11,7 +11,7 @@ export interface TextPlace {
 
 const NONE: readonly never[] = [];
 
-/** A block whose characters are being passed, and how far. */
+/** A stack frame of the traversal: a block, and the progress through its children and runs. */
 interface Visit {
   readonly block: TextBlock | undefined;
   readonly runs: readonly TextRun[];
@@ -22,8 +22,11 @@ interface Visit {
 }
 
 /**
- * All visible characters in order: left to right through the tree, where the children at offset 2i and below come before character i of their parent.
- * Blocks whose parent has not arrived stay invisible until it does. O(blocks log blocks + runs); no recursion, since texts typed backwards are deep.
+ * Returns all visible characters by in-order traversal. Children at offsets up to 2i precede their parent's character
+ * i.
+ *
+ * A block is invisible until its parent arrives. O(blocks log blocks + runs). Does not recurse, because text typed
+ * backwards forms a deep tree.
  */
 export function spansOf(blocks: TextBlocks): TextSpans {
   const tree = new Children(blocks);
@@ -46,7 +49,7 @@ function visitOf(block: TextBlock | undefined, children: readonly TextBlock[]): 
   return { block, runs: block?.runs ?? NONE, children, child: 0, run: 0, at: 0 };
 }
 
-/** Appends what is visible of the block before its character `until`. */
+/** Appends the block's remaining visible characters before index `until`. */
 function pass(visit: Visit, until: number, spans: TextSpan[]): void {
   for (let run = visit.runs[visit.run]; run !== undefined; run = visit.runs[visit.run]) {
     const end = run.from + run.length;
@@ -59,7 +62,7 @@ function pass(visit: Visit, until: number, spans: TextSpan[]): void {
   }
 }
 
-/** Which blocks hang on which, in order. */
+/** The sorted children of each block. */
 class Children {
   readonly ofRoot: TextBlock[] = [];
   readonly #ofBlocks: Map<string, Map<number, TextBlock[]>> = new Map();
@@ -94,9 +97,11 @@ class Children {
 }
 
 /**
- * Whether a character of block `place`, which stands right behind one of block `on`, hangs on the right of that, however far below: so it does if its block
- * is `on` or hangs on it, since what hangs on the left stands before. Of two neighbours one mostly hangs on the other, or both on the same: so both ways
- * up are taken at once, until it is plain. O(depth).
+ * Given two adjacent characters, the first in block `on` and the second in block `place`, returns whether the second is
+ * a right descendant of the first.
+ *
+ * That is so if `place` is `on` or descends from it, because left descendants come earlier in the text. Adjacent blocks
+ * are usually parent and child, or siblings, so both ancestor chains are climbed together to finish early. O(depth).
  */
 export function isRightOf(blocks: TextBlocks, place: Dot, on: Dot): boolean {
   if (sameDot(place, on)) return true;

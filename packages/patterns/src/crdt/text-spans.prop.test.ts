@@ -3,11 +3,11 @@ import type { Dot } from '../time/index.ts';
 import { randomFrom } from './laws.fixture.ts';
 import { type TextSpan, TextSpans } from './text-spans.ts';
 
-/** Never the same object twice, as in deltas from elsewhere. */
+/** Returns a new object each time, as decoding a remote delta does. */
 const dot = (n: number): Dot => ({ actor: 'ab'[n % 2]!, counter: n >>> 1 });
 const name = ({ actor, counter }: Dot): string => `${actor}${counter}.`;
 
-/** One per character. */
+/** One entry per character. */
 type Model = { readonly block: Dot; readonly index: number; readonly text: string }[];
 
 const shown = (spans: TextSpans, from?: number, to?: number): string => {
@@ -21,7 +21,7 @@ const shown = (spans: TextSpans, from?: number, to?: number): string => {
 const shownModel = (model: Model): string =>
   model.map(({ block, index, text }) => `${name(block)}${index}${text}`).join(' ');
 
-test('after any edits the characters are those of a list, at every index and in every range, and trees before stay as they were', () => {
+test('matches an array model at every index and range, and leaves earlier trees unchanged', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = randomFrom(seed);
     const model: Model = [];
@@ -31,7 +31,7 @@ test('after any edits the characters are those of a list, at every index and in 
     for (let step = 0; step < 400; step++) {
       const from = random(model.length + 1);
       const removed = random(4) === 0 ? random(Math.min(model.length - from, random(8) ? 5 : 200) + 1) : 0;
-      // Few blocks, so that many insertions go on in what stands before them.
+      // Use few blocks, so that many insertions extend the preceding span.
       const number = random(4);
       const block = dot(number);
       const start = ends[number]!;
@@ -58,7 +58,7 @@ test('after any edits the characters are those of a list, at every index and in 
   }
 });
 
-test('what goes on in the block before it becomes one span with it', () => {
+test('merges an insertion into the preceding span of the same block', () => {
   const count = (spans: TextSpans): number => {
     let all = 0;
     spans.forEach(() => {
@@ -66,7 +66,7 @@ test('what goes on in the block before it becomes one span with it', () => {
     });
     return all;
   };
-  // Of one character each, and of 200 blocks, so that there are several nodes; on is typed at the end of each.
+  // 200 one-character blocks give several nodes. Then each block is extended.
   const many = Array.from({ length: 200 }, (_, n): TextSpan => ({ block: dot(n), from: 0, text: 'x' }));
   for (let n = 0; n < many.length; n++) {
     const on = TextSpans.of(many).splice(n + 1, n + 1, { block: dot(n), from: 1, text: 'y' });
@@ -74,7 +74,7 @@ test('what goes on in the block before it becomes one span with it', () => {
   }
 });
 
-test('nodes are built of 24, grow to 32 before they are halved, and join when they have 12 together', () => {
+test('nodes are built with 24 items, split above 32, and merge at 12 combined', () => {
   const spans = (count: number): TextSpan[] =>
     Array.from({ length: count }, (_, n) => ({ block: dot(n), from: 0, text: 'x' }));
   const depths = (built: readonly number[]): number[] =>
@@ -91,23 +91,23 @@ test('nodes are built of 24, grow to 32 before they are halved, and join when th
   });
   expect(grown).toEqual([...Array.from({ length: 32 }, () => 1), 2]);
   const two = typed;
-  // Seventeen more fill the first leaf again, and the root has place for 32 leaves.
+  // Every seventeen insertions split the first leaf again, and the root holds 32 leaves.
   for (let n = 33; n < 559; n++) typed = typed.splice(0, 0, { block: dot(n), from: 0, text: 'x' });
   expect([typed.depth, typed.splice(0, 0, { block: dot(559), from: 0, text: 'x' }).depth]).toEqual([2, 3]);
   typed = two;
-  // A half that is taken away leaves no node behind.
+  // Deleting a whole half removes its node.
   expect([15, 16].map((count) => typed.splice(0, count, undefined).depth)).toEqual([2, 1]);
   expect([23, 24].map((count) => TextSpans.of(spans(48)).splice(0, count, undefined).depth)).toEqual([2, 1]);
-  // Two nodes, of 24 and of 1: the first is taken from.
+  // Two nodes with 24 items and 1 item. Delete from the first.
   const left = (count: number): number => TextSpans.of(spans(25)).splice(0, 25 - count, undefined).depth;
   expect([left(14), left(13), left(12), left(2)]).toEqual([2, 2, 1, 1]);
-  // Two nodes, of 6 and of 24: the second is taken from.
+  // Two nodes with 6 and 24 items. Delete from the second.
   const six = TextSpans.of(spans(48)).splice(0, 18, undefined);
   expect([7, 6].map((count) => six.splice(7, 7 + 24 - count, undefined).depth)).toEqual([2, 1]);
 });
 
-test('an edit costs the depth of the tree, however it came about', () => {
-  // Typed one by one at the front, at the back and in the middle, then almost all taken away in pieces: what is left is as quick to edit as a small one.
+test('the tree stays shallow for any edit pattern', () => {
+  // Type at the start, end and middle, then delete almost everything in pieces. The tree must shrink again.
   let spans = TextSpans.of([]);
   for (let n = 0; n < 3000; n++) {
     const at = [0, spans.length, spans.length >>> 1][n % 3]!;

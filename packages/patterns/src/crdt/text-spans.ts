@@ -1,22 +1,22 @@
 /**
- * The visible characters of a text in order, as runs of characters that stand side by side in one block: an immutable B+ tree with the number of
- * characters below each node, so that an edit finds its place and copies one path, O(log spans).
+ * The visible characters of a text, as an immutable B+ tree of spans. Each node stores its character count, so an edit
+ * finds its position and copies one path in O(log spans).
  *
- * All leaves are equally deep, and of no node are there more than `ITEMS_MAX` items. A node that has become small joins its neighbour.
+ * All leaves are at the same depth, and a node has at most `ITEMS_MAX` items. Small adjacent nodes are merged.
  */
 
 import type { Dot } from '../time/index.ts';
 import { sameDot } from './text-block.ts';
 
-/** Visible characters of one block that stand side by side. */
+/** Consecutive visible characters from one block. */
 export interface TextSpan {
   readonly block: Dot;
-  /** Index in the block of the first. */
+  /** Index of the first character in the block. */
   readonly from: number;
   readonly text: string;
 }
 
-/** One character: its span, and its place there. */
+/** A character's span, and its offset within that span. */
 export interface SpanPlace {
   readonly span: TextSpan;
   readonly within: number;
@@ -24,7 +24,7 @@ export interface SpanPlace {
 
 interface Leaf {
   readonly isLeaf: true;
-  /** Characters. */
+  /** The number of characters. */
   readonly length: number;
   readonly items: readonly TextSpan[];
 }
@@ -36,9 +36,12 @@ interface Inner {
 type Node = Leaf | Inner;
 
 const ITEMS_MAX = 32;
-/** As many are put into one when a tree is built: there is room for edits. */
+/** Items per node in a newly built tree, which leaves room for edits. */
 const ITEMS_BUILT = 24;
-/** Two neighbours that have no more than this become one; well below a half, so that edits at one place do not split and join in turn. */
+/**
+ * Adjacent nodes with at most this many items in total are merged. It is well below half of `ITEMS_MAX`, so repeated
+ * edits at one position do not alternate between splitting and merging.
+ */
 const ITEMS_FEW = 12;
 
 const EMPTY: Leaf = { isLeaf: true, length: 0, items: [] };
@@ -56,19 +59,19 @@ export class TextSpans {
     return new TextSpans(level[0] ?? EMPTY);
   }
 
-  /** Characters. */
+  /** The number of characters. */
   get length(): number {
     return this.#root.length;
   }
 
-  /** Nodes from the root to a span. */
+  /** The number of nodes on the path from the root to a span. */
   get depth(): number {
     let depth = 1;
     for (let node = this.#root; !node.isLeaf; node = node.items[0]!) depth += 1;
     return depth;
   }
 
-  /** Where the character at `index` stands; undefined outside of the text. */
+  /** Locates the character at `index`. Returns undefined if it is out of range. */
   at(index: number): SpanPlace | undefined {
     let node = this.#root;
     if (index < 0 || index >= node.length) return undefined;
@@ -83,12 +86,12 @@ export class TextSpans {
     return { span: node.items[at]!, within: left };
   }
 
-  /** The spans of the characters from `from` to `to`, the first and the last of them cut to these. */
+  /** Visits the spans of the characters `[from, to)`, trimming the first and last span to that range. */
   forEach(visit: (span: TextSpan) => void, from: number = 0, to: number = this.length): void {
     walk(this.#root, from, to, visit);
   }
 
-  /** Without the characters from `from` to `to`, and with `inserted` in their place. */
+  /** Returns a tree in which the characters `[from, to)` are replaced by `inserted`. */
   splice(from: number, to: number, inserted: TextSpan | undefined): TextSpans {
     const nodes = spliced(this.#root, from, to, inserted);
     let root: Node = nodes.length > 0 ? innerOf(nodes) : EMPTY;
@@ -136,7 +139,7 @@ function cut({ block, from, text }: TextSpan, start: number, end?: number): Text
   return { block, from: from + start, text: text.slice(start, end) };
 }
 
-/** The nodes that come to stand for this one: none, or as deep as it. */
+/** Splices a subtree. Returns the zero or more nodes of the same depth that replace it. */
 function spliced(node: Node, from: number, to: number, inserted: TextSpan | undefined): readonly Node[] {
   return node.isLeaf ? splicedLeaf(node, from, to, inserted) : splicedInner(node, from, to, inserted);
 }
@@ -146,7 +149,7 @@ function splicedLeaf(leaf: Leaf, from: number, to: number, inserted: TextSpan | 
   let next = 0;
   let start = 0;
   for (; next < items.length && start + items[next]!.text.length <= from; next++) start += items[next]!.text.length;
-  /** What stands in place of the touched ones and the one before them, in which the inserted may go on. */
+  /** Also replace the span before the edit, because the inserted text may extend it. */
   const first = Math.max(0, next - 1);
   const changed = items.slice(first, next);
   if (start < from) changed.push(cut(items[next]!, 0, from - start));
@@ -158,7 +161,7 @@ function splicedLeaf(leaf: Leaf, from: number, to: number, inserted: TextSpan | 
   return after.length === 0 ? [] : [{ isLeaf: true, length: leaf.length + growth(from, to, inserted), items: after }];
 }
 
-/** To the last span, if it goes on in the same block. */
+/** Appends a span, merging it into the last one if it continues that span in the same block. */
 function append(spans: TextSpan[], span: TextSpan): void {
   const last = spans[spans.length - 1];
   if (last === undefined || !sameDot(last.block, span.block) || last.from + last.text.length !== span.from)
@@ -170,9 +173,9 @@ function splicedInner(inner: Inner, from: number, to: number, inserted: TextSpan
   const { items } = inner;
   let next = 0;
   let start = 0;
-  // It is inserted at the end of one rather than at the start of the next: there stands what it may go on in.
+  // At a boundary, insert at the end of the left child, which holds the span that the insertion may extend.
   for (; start + items[next]!.length < from; next++) start += items[next]!.length;
-  /** What stands in place of the touched ones and their neighbours, which they may join: of no others are two small side by side. */
+  /** Also replace the neighbours of the edited children, because only they can become small enough to merge. */
   const first = Math.max(0, next - 1);
   const changed = items.slice(first, next);
   let left = inserted;
@@ -189,7 +192,7 @@ function splicedInner(inner: Inner, from: number, to: number, inserted: TextSpan
   return after.length === 0 ? [] : [{ isLeaf: false, length: inner.length + growth(from, to, inserted), items: after }];
 }
 
-/** As one with the last, if both are small. */
+/** Appends a node, merging it into the last one if both are small. */
 function add(nodes: Node[], node: Node): void {
   const last = nodes[nodes.length - 1];
   if (last === undefined || last.items.length + node.items.length > ITEMS_FEW) nodes.push(node);
@@ -200,7 +203,7 @@ function joined(a: Node, b: Node): Node {
   return a.isLeaf ? leafOf([...a.items, ...(b as Leaf).items]) : innerOf([...a.items, ...(b as Inner).items]);
 }
 
-/** What an edit adds to the length. To sum the items up again would mean to look at each. */
+/** Returns an edit's change in length, which avoids summing the items again. */
 function growth(from: number, to: number, inserted: TextSpan | undefined): number {
   return (inserted?.text.length ?? 0) - (to - from);
 }

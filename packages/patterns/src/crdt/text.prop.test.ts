@@ -3,11 +3,11 @@ import { VectorClock } from '../time/index.ts';
 import { StabilityTracker, text } from './index.ts';
 import { edit, randomFrom } from './laws.fixture.ts';
 
-test('one editor: a text is the string that the same edits make, and is so when it is read from its blocks', () => {
+test('with one editor, a text matches a string, also when rebuilt from its blocks', () => {
   for (let seed = 1; seed <= 80; seed++) {
     const random = randomFrom(seed);
     let state = text.empty;
-    /** One per character, so that no pair is cut. */
+    /** One entry per code point, so that no surrogate pair is split. */
     const model: string[] = [];
     const lengthOf = (characters: readonly string[]): number => characters.join('').length;
     for (let step = 0; step < 50; step++) {
@@ -27,7 +27,7 @@ test('one editor: a text is the string that the same edits make, and is so when 
   }
 });
 
-test('several editors with collection: all converge on the value they would have without it', () => {
+test('several editors converge on the same value with and without garbage collection', () => {
   const names = ['a', 'b', 'c'];
   let collections = 0;
   for (let seed = 1; seed <= 120; seed++) {
@@ -45,7 +45,7 @@ test('several editors with collection: all converge on the value they would have
       const here = replicas[random(3)]!;
       if (random(2) === 0) {
         const delta = edit(here.state, here.name, random);
-        // Of the same version for both: the plain one may still hold what the other has forgotten.
+        // Use the same version for both, because the uncollected state may still hold blocks that the other dropped.
         here.state = text.merge(here.state, delta);
         here.plain = text.merge(here.plain, delta);
         here.version = here.version.advance(here.name);

@@ -10,11 +10,11 @@ const shown = (...states: Text[]): string => {
   expect(text.value([...states].reverse().reduce(text.merge))).toBe(forwards);
   return forwards;
 };
-/** Types a text one character after the other, from `index` on; backwards: each before the last. */
+/** Types one character at a time from `index`. If `backwards`, each character goes before the previous one. */
 const letters = (state: Text, actor: string, index: number, what: string, backwards = false): Text =>
   [...what].reduce((s, letter, n) => typed(s, actor, backwards ? index : index + n, letter), state);
 
-test('insertions and deletions at any index are those of a string', () => {
+test('insertions and deletions behave like those on a string', () => {
   let state = typed(text.empty, 'a', 0, 'held');
   state = typed(state, 'a', 3, 'lo worl');
   expect(shown(state)).toBe('hello world');
@@ -27,14 +27,14 @@ test('insertions and deletions at any index are those of a string', () => {
   expect(text.merge(state, text.delete(state, 3, 0))).toBe(state);
 });
 
-test('Fugue: what two type at the same spot is not mixed, forwards', () => {
+test('Fugue: concurrent forward typing at one position is not interleaved', () => {
   const base = typed(text.empty, 'a', 0, '[]');
   const a = letters(base, 'a', 1, 'milk');
   const b = letters(base, 'b', 1, 'eggs');
   expect(['[milkeggs]', '[eggsmilk]']).toContain(shown(a, b));
 });
 
-test('Fugue: what two type at the same spot is not mixed, backwards', () => {
+test('Fugue: concurrent backward typing at one position is not interleaved', () => {
   const base = typed(text.empty, 'a', 0, '[]');
   const a = letters(base, 'a', 1, 'klim', true);
   const b = letters(base, 'b', 1, 'sgge', true);
@@ -44,7 +44,7 @@ test('Fugue: what two type at the same spot is not mixed, backwards', () => {
   );
 });
 
-test('three who begin an empty text, each in their own way, keep their words whole', () => {
+test('three concurrent insertions into an empty text are not interleaved', () => {
   const merged = shown(
     letters(text.empty, 'a', 0, 'abc'),
     letters(text.empty, 'b', 0, 'fed', true),
@@ -53,14 +53,14 @@ test('three who begin an empty text, each in their own way, keep their words who
   for (const word of ['abc', 'def', 'ghi']) expect(merged).toContain(word);
 });
 
-test('a deletion takes what it saw, not what was typed into it meanwhile', () => {
+test('a deletion does not remove text that was inserted concurrently', () => {
   const base = typed(text.empty, 'a', 0, 'hello world');
   const gone = erased(base, 2, 7);
   const within = typed(base, 'b', 5, ',');
   expect(shown(gone, within)).toBe('he,ld');
 });
 
-test('what is typed where the rest was deleted stands before what another types further behind', () => {
+test('text that replaces a deleted tail precedes a concurrent insertion later in that tail', () => {
   const base = typed(text.empty, 'm', 0, 'abcdef');
   for (const [one, other] of [
     ['a', 'z'],
@@ -72,12 +72,12 @@ test('what is typed where the rest was deleted stands before what another types 
   }
 });
 
-test('two who delete the same delete it once', () => {
+test('concurrent deletions of the same range take effect once', () => {
   const base = typed(text.empty, 'a', 0, 'abcdef');
   expect(shown(erased(base, 1, 3), erased(base, 2, 3))).toBe('af');
 });
 
-test('a delta that comes before those it hangs on waits for them, unseen', () => {
+test('a delta stays invisible until its parent block arrives', () => {
   const first = text.insert(text.empty, 0, 'ad', 'a');
   const one = text.merge(text.empty, first);
   const second = text.insert(one, 1, 'bc', 'b');
@@ -86,26 +86,26 @@ test('a delta that comes before those it hangs on waits for them, unseen', () =>
   expect(text.value(text.merge(late, first))).toBe('abcd');
 });
 
-test('typing on makes one block, however many letters: a byte each', () => {
+test('consecutive typing forms one block with one byte per letter', () => {
   const state = letters(text.empty, 'a', 0, 'the quick brown fox jumps over the lazy dog'.repeat(20));
   expect(state.blocks.size).toBe(1);
   expect(encodeCrdt(text, state).length).toBeLessThan(43 * 20 + 20);
-  // Also where the end of it was deleted: the places behind are used, not those of the deleted.
+  // After the block's end is deleted, typing uses new positions rather than the deleted ones.
   const on = typed(erased(state, 850, 10), 'a', 850, '!');
   expect(text.value(on).endsWith('!')).toBe(true);
 });
 
-test('another actor never writes into a block that is not its own', () => {
+test('an actor never extends another actor’s block', () => {
   const base = typed(text.empty, 'a', 0, 'ab');
   expect(shown(typed(base, 'b', 2, 'c'), typed(base, 'a', 2, 'd'))).toMatch(/^ab(cd|dc)$/);
 });
 
-test('a text that is typed backwards is deep, and still read without recursion', () => {
+test('reads the deep tree of a text typed backwards without recursion', () => {
   const state = letters(text.empty, 'a', 0, 'z'.repeat(3000), true);
   expect(text.value(decodeCrdt(text, encodeCrdt(text, state))).length).toBe(3000);
 });
 
-test('indexes outside the text, in the middle of a character, and text that is none are refused', () => {
+test('rejects indexes out of range or inside a surrogate pair, and invalid text', () => {
   const state = typed(text.empty, 'a', 0, 'a😀b');
   expect(() => text.insert(state, 5, 'x', 'a')).toThrow(/index 5 must be within/);
   expect(() => text.insert(state, -1, 'x', 'a')).toThrow(/within/);
@@ -119,14 +119,14 @@ test('indexes outside the text, in the middle of a character, and text that is n
   expect(() => text.insert(state, 0, '', 'a')).toThrow(/not empty/);
   expect(() => text.insert(state, 0, '\ud800', 'a')).toThrow(/must be text/);
   expect(shown(erased(state, 1, 2))).toBe('ab');
-  // Pairs from the first to the last, at the start of a text; and what is the last that takes no pair.
+  // The first and last surrogate pairs at the start of a text, and the last code point that needs no pair.
   for (const pair of ['\u{10000}', '\u{10ffff}'])
     expect(() => text.insert(typed(text.empty, 'a', 0, pair), 1, 'x', 'a')).toThrow(/surrogate/);
   expect(shown(typed(typed(text.empty, 'a', 0, '\uffff'), 'a', 1, 'x'))).toBe('\uffffx');
   expect(shown(typed(typed(text.empty, 'a', 0, '\uffffy'), 'a', 1, 'x'))).toBe('\uffffxy');
 });
 
-test('collection drops blocks that are gone everywhere, and an old delta does not bring them back', () => {
+test('collect drops blocks that are deleted everywhere, and an old delta does not restore them', () => {
   const first = text.insert(text.empty, 0, 'draft', 'a');
   let state = text.merge(text.empty, first);
   state = typed(state, 'b', 5, ' two');
@@ -137,28 +137,28 @@ test('collection drops blocks that are gone everywhere, and an old delta does no
   expect(text.merge(after, first)).toBe(after);
   expect(text.merge(before, after).blocks.size).toBe(0);
   expect(encodeCrdt(text, after).length).toBeLessThan(encodeCrdt(text, before).length);
-  // What was collected is known also where nothing of it ever was, and is part of a state.
+  // The collected context is part of the state, and reaches replicas that never had the blocks.
   const elsewhere = text.merge(typed(text.empty, 'z', 0, 'else'), after);
   expect(text.value(text.merge(elsewhere, first))).toBe('else');
   expect([text.equals(after, text.empty), text.equals(after, text.collect(before, before))]).toEqual([false, true]);
-  // Names are not used again.
+  // Block ids are not reused.
   const again = typed(after, 'a', 0, 'new');
   expect(text.value(again)).toBe('new');
   expect(text.value(text.merge(again, before))).toBe('new');
 });
 
-test('collection keeps what is not deleted here, and what has grown since', () => {
+test('collect keeps blocks that are not deleted locally or have grown since the stable state', () => {
   const base = typed(text.empty, 'a', 0, 'draft');
   const gone = erased(base, 0, 5);
   expect(text.collect(base, gone)).toBe(base);
-  // Typed by one who had not seen the deletion; somebody may have gone on behind it.
+  // Typed concurrently with the deletion, so another replica may have inserted after it.
   const grown = erased(text.merge(gone, text.insert(base, 5, '!', 'a')), 0, 1);
   expect([text.value(grown), grown.blocks.size]).toEqual(['', 1]);
   expect(text.collect(grown, gone)).toBe(grown);
   expect(text.collect(grown, grown).blocks.size).toBe(0);
 });
 
-test('collection keeps a block of which only the end is known, and that deleted', () => {
+test('collect keeps a deleted block whose start has not been seen', () => {
   const first = text.insert(text.empty, 0, 'draft', 'a');
   const whole = typed(text.merge(text.empty, first), 'a', 5, '!');
   const late = text.merge(text.empty, text.delete(whole, 5, 1));
@@ -166,14 +166,14 @@ test('collection keeps a block of which only the end is known, and that deleted'
   expect(text.value(text.merge(late, first))).toBe('draft');
 });
 
-test('what stands at one place is in the order of actors, and of one actor in that in which it was typed', () => {
+test('orders siblings by actor, then by counter', () => {
   const base = typed(text.empty, 'm', 0, '.');
   const names = [...'qwertyuiopasdfghjkl'];
   const each = names.map((name) => text.merge(base, text.insert(base, 0, name, name)));
   const all = each.reduce(text.merge);
   expect(shown(...each)).toBe(`${[...names].sort().join('')}.`);
   expect(text.value(decodeCrdt(text, encodeCrdt(text, all)))).toBe(text.value(all));
-  // Deletions that have not arrived: at the same place the same actor types again and again.
+  // The same actor repeatedly inserts at one position and deletes again, but the deletions have not arrived.
   const insertions: Text[] = [];
   let state = base;
   for (const letter of names.join('').repeat(3)) {
@@ -184,7 +184,7 @@ test('what stands at one place is in the order of actors, and of one actor in th
   expect(shown(base, ...insertions)).toBe(`${names.join('').repeat(3)}.`);
 });
 
-test('collection keeps what others may not have seen deleted, and what something hangs on', () => {
+test('collect keeps blocks whose deletion is not stable, and blocks with children', () => {
   let state = typed(text.empty, 'a', 0, 'ac');
   state = typed(state, 'b', 1, 'b');
   const whole = state;
@@ -194,12 +194,12 @@ test('collection keeps what others may not have seen deleted, and what something
   expect(text.collect(state, text.empty)).toBe(state);
   expect(text.collect(state, state)).toBe(state);
   const gone = erased(state, 0, 1);
-  // Stable only up to where b still stood: a's block is gone everywhere, but b hangs on it.
+  // In the stable state b's block is still present. a's block is deleted everywhere, but is its parent.
   expect(text.collect(gone, state)).toBe(gone);
   expect(text.collect(gone, gone).blocks.size).toBe(0);
 });
 
-test('a delta brings its order with it to the state that it was made from, and to no other', () => {
+test('a delta’s cached order is used only for its base state', () => {
   const first = text.insert(text.empty, 0, 'ac', 'a');
   expect(text.merge(text.empty, first).spans).toBe(first.hint!.spans);
   const state = typed(text.merge(text.empty, first), 'b', 1, 'x');
@@ -210,19 +210,19 @@ test('a delta brings its order with it to the state that it was made from, and t
   }
 });
 
-test('a replica that knows nothing takes a state as it is', () => {
+test('an empty replica adopts a state unchanged', () => {
   const written = text.merge(text.empty, text.insert(text.empty, 0, 'milk', 'a'));
   const received = decodeCrdt(text, encodeCrdt(text, written));
   expect(text.merge(text.empty, received)).toBe(received);
   expect(text.value(text.merge(text.empty, received))).toBe('milk');
 });
 
-test('to delete nothing within a block is a delta of nothing', () => {
+test('deleting zero characters inside a block returns an empty delta', () => {
   const state = typed(text.empty, 'a', 0, 'abc');
   expect(encodeCrdt(text, text.delete(state, 1, 0))).toEqual(encodeCrdt(text, text.empty));
 });
 
-test('what earlier builds wrote for an insertion within a block is read, as a delta and as a state', () => {
+test('decodes deltas and states with the empty runs that earlier builds wrote', () => {
   const before = typed(text.empty, 'a', 0, 'abc');
   const inserted = text.insert(before, 1, 'x', 'b');
   const read = (bytes: readonly number[]): Uint8Array => encodeCrdt(text, decodeCrdt(text, Uint8Array.from(bytes)));

@@ -1,14 +1,16 @@
 /**
- * A sequence for text that several edit at once. Every character has a place that never changes and is never used again, so insertions
- * and deletions commute; runs that two people type at the same spot are not mixed, forwards or backwards.
+ * A sequence CRDT for collaborative text editing. Every character has a permanent, unique position, so insertions and
+ * deletions commute. Text typed concurrently at the same position is not interleaved, whether it is typed forwards or
+ * backwards.
  *
- * Weidner and Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing", 2023, section 4: a character goes on the right of its left
- * neighbour, or, where that already has something on its right, on the left of its right neighbour. Different here: neighbours are the *visible* ones,
- * so nothing ever hangs on what was deleted before (this makes garbage collection safe); and what is typed in one go is one block (see `TextBlock`), which
- * takes a few bytes and no tree of its own.
+ * Weidner and Kleppmann, "The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing", 2023, section
+ * 4. A new character becomes the right child of its left neighbour or, if that already has a right child, the left
+ * child of its right neighbour. Differences from the paper:
+ * - Only *visible* neighbours are used. Nothing attaches to deleted text, which makes garbage collection safe.
+ * - Consecutively typed characters form one block (see `TextBlock`) rather than one tree node each.
  *
- * Immutable. Indexes are UTF-16 units, as in strings. An edit is O(log blocks + depth of its block); the order after a merge from elsewhere is worked
- * out when it is next asked for, O(blocks log blocks).
+ * Immutable. Indexes are UTF-16 code units, as in strings. An edit is O(log blocks + depth of its block). After a
+ * remote merge, the order is recomputed on the next read in O(blocks log blocks).
  */
 import { assert, InvariantError, shownValue, wellFormedKey } from '../base/index.ts';
 import { type Dot, DotContext } from '../time/index.ts';
@@ -21,9 +23,12 @@ import type { SpanPlace, TextSpans } from './text-spans.ts';
 
 export class TextState {
   readonly blocks: TextBlocks;
-  /** Blocks that were dropped by `collect`, and must not come back with an old delta. */
+  /** The blocks removed by `collect`, recorded so that an old delta cannot restore them. */
   readonly collected: DotContext;
-  /** For a delta made here: the state it was made from, and the order after it. Merging it there need not work the order out. */
+  /**
+   * For a local delta: its base state and the resulting order. Merging it into that state then skips recomputing the
+   * order.
+   */
   readonly hint: { readonly base: TextState; readonly spans: TextSpans } | undefined;
   #spans: TextSpans | undefined;
 
@@ -38,7 +43,7 @@ export class TextState {
     this.#spans = known.spans;
   }
 
-  /** The visible characters in order. Worked out once. */
+  /** The visible characters in order, computed on first use. */
   get spans(): TextSpans {
     this.#spans ??= spansOf(this.blocks);
     return this.#spans;
@@ -46,15 +51,17 @@ export class TextState {
 }
 
 export interface TextType extends Crdt<TextState> {
-  /** Delta: `text` before the visible character at `index` (or at the end), typed by `actor`. Throws outside the text, or inside a surrogate pair. */
+  /** Returns a delta that inserts `text` at `index`. Throws if the index is out of range or inside a surrogate pair. */
   insert(state: TextState, index: number, text: string, actor: string): TextState;
-  /** Delta: `count` visible characters from `index` on are deleted. */
+  /** Returns a delta that deletes `count` visible characters, starting at `index`. */
   delete(state: TextState, index: number, count: number): TextState;
   length(state: TextState): number;
   value(state: TextState): string;
   /**
-   * The state without blocks that are deleted whole, on which nothing hangs, and that are so in `stable`: a state that every replica has merged, and after which
-   * nothing can arrive that was made without it (see `StabilityTracker`). Its value is the same. Merging with replicas that have not collected stays safe.
+   * Garbage-collects childless blocks that are fully deleted both in `state` and in `stable`, which must be a causally
+   * stable state (see `StabilityTracker`).
+   *
+   * The visible text does not change, and merging with replicas that have not collected remains safe.
    */
   collect(state: TextState, stable: TextState): TextState;
 }
@@ -117,7 +124,7 @@ function placeOf(at: SpanPlace | undefined): TextPlace | undefined {
   return at && { block: at.span.block, index: at.span.from + at.within };
 }
 
-/** Fugue's rule; on the right of a character that is the last of one's own block, the block just grows. */
+/** Applies Fugue's insertion rule. An insertion right after the end of the actor's own block extends that block. */
 function placeFor(
   state: TextState,
   before: TextPlace | undefined,
@@ -127,7 +134,7 @@ function placeFor(
 ): TextBlock {
   const run = (from: number) => [{ from, length: inserted.length, text: inserted }];
   const id = { actor, counter: Math.max(state.collected.last(actor), state.blocks.last(actor)) + 1 };
-  // Everything hangs on the right of the root.
+  // The root has only right children, so an insertion at the start goes to the left of the first character.
   if (after !== undefined && (before === undefined || isRightOf(state.blocks, after.block, before.block)))
     return { id, parent: after.block, offset: 2 * after.index, runs: run(0) };
   if (before === undefined) return { id, parent: undefined, offset: ROOT_OFFSET, runs: run(0) };
@@ -165,7 +172,7 @@ function deltaOf(changed: readonly TextBlock[], hint: TextState['hint']): TextSt
   return new TextState(blocks ?? TextBlocks.empty, DotContext.empty, { hint });
 }
 
-/** Where the visible character at `index` is; undefined for the end. */
+/** Validates an edit position and locates the visible character there. Returns undefined at the end of the text. */
 function boundary(state: TextState, index: number): SpanPlace | undefined {
   const { spans } = state;
   if (!Number.isSafeInteger(index) || index < 0 || index > spans.length)
@@ -181,7 +188,7 @@ function boundary(state: TextState, index: number): SpanPlace | undefined {
 }
 
 function collect(state: TextState, stable: TextState): TextState {
-  /** How many hang on each block, and on the root. */
+  /** The number of children of each block. The key undefined stands for the root. */
   const children = new Map<TextBlock | undefined, number>();
   const parentOf = ({ parent }: TextBlock): TextBlock | undefined => parent && state.blocks.get(parent);
   state.blocks.forEach((block) => {

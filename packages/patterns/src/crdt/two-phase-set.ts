@@ -1,23 +1,24 @@
 /**
- * Two-phase set: what was removed never comes back. Shapiro et al., "A Comprehensive Study …", 2011, specification 12.
+ * A two-phase set, in which a removed element can never be added again. Shapiro et al., "A Comprehensive Study …",
+ * 2011, specification 12.
  *
- * A removed element stays, as a tombstone, for ever: that *is* its promise (for ids that must never be used again). Where elements may return, use an OR-set.
- * An element that was removed is kept once only, as removed.
+ * A removed element is kept permanently as a tombstone, and only as that. This suits ids that must never be reused. Use
+ * an OR-set if elements may be added again.
  */
 import { assert } from '../base/index.ts';
 import type { Crdt } from './crdt.ts';
 import { type GSet, gSet } from './g-set.ts';
 
 export interface TwoPhaseSet {
-  /** Added and not removed. */
+  /** Elements that were added and not removed. */
   readonly present: GSet;
   readonly removed: GSet;
 }
 
 export interface TwoPhaseSetType extends Crdt<TwoPhaseSet> {
-  /** Delta: the element, unless it was or is ever removed. */
+  /** Returns a delta that adds the element. Any removal, earlier or later, overrides it. */
   add(element: string): TwoPhaseSet;
-  /** Delta: the element is removed for ever, also where it was never seen. */
+  /** Returns a delta that removes the element permanently, even if it has not been added yet. */
   remove(element: string): TwoPhaseSet;
   has(state: TwoPhaseSet, element: string): boolean;
   value(state: TwoPhaseSet): string[];

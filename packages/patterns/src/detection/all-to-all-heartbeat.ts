@@ -1,6 +1,7 @@
 /**
- * All-to-all topology: everybody sends to everybody and judges alone. N·(N - 1) messages per interval; all notice at once and nobody needs to be told.
- * For some dozens of members.
+ * All-to-all heartbeats: every member sends to and monitors every other member. All members detect a failure at the
+ * same time, so nothing needs to be disseminated. It takes N·(N - 1) messages per interval, which suits up to a few
+ * dozen members.
  *
  * Joshi, "Patterns of Distributed Systems", 2023, "HeartBeat". Pure.
  */

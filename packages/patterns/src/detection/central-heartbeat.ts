@@ -1,8 +1,9 @@
 /**
- * Central topology: everybody sends to one monitor, and only the monitor watches. N - 1 messages per interval; the monitor carries them all, and who
- * watches the monitor is another question.
+ * Centralised heartbeats: every member sends to one monitor, which receives all N - 1 messages per interval. A failure
+ * of the monitor itself is not detected.
  *
- * Joshi, "Patterns of Distributed Systems", 2023, "HeartBeat" (small clusters, or a consistent core as the monitor). Pure.
+ * Joshi, "Patterns of Distributed Systems", 2023, "HeartBeat" (for small clusters, or with a consistent core as the
+ * monitor). Pure.
  */
 import type { Instant } from '../base/index.ts';
 import { HeartbeatExchange, type HeartbeatOptions } from './heartbeat-exchange.ts';

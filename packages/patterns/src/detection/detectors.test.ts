@@ -26,7 +26,7 @@ const heard = (intervals: readonly number[], options: PhiAccrualOptions = {}): P
   return detector;
 };
 
-describe('phi, by the published test values of Akka (AccrualFailureDetectorSpec)', () => {
+describe('phi, with Akka’s test values (AccrualFailureDetectorSpec)', () => {
   test.each([
     [0, 0, 10, 0.5, 3],
     [6, 0, 10, 0.7257, 3],
@@ -37,7 +37,7 @@ describe('phi, by the published test values of Akka (AccrualFailureDetectorSpec)
     [40, 0, 10, 0.99997, 4],
     [22, 20, 3, 0.7475, 3],
   ])(
-    'a silence of %d ms, mean %d, deviation %d, is as late as %f of all heartbeats',
+    '%d ms of silence with mean %d and deviation %d has the cumulative probability %f',
     (t, mean, sd, expected, digits) => {
       expect(Math.abs(certainty(phiOf(t, mean, sd)) - expected)).toBeLessThan(10 ** -digits);
     },
@@ -63,8 +63,9 @@ describe('phi, by the published test values of Akka (AccrualFailureDetectorSpec)
 });
 
 describe('phi in the far tail', () => {
-  test('the normal curve is the normal distribution', () => {
-    // Abramowitz and Stegun, tables 26.1 and 26.2: Q(1), Q(2), Q(3), Q(5), and -log10 Q(x) for x = 10, 20, 50, 100, 500.
+  test('the normal curve matches tabulated values', () => {
+    // Abramowitz and Stegun, tables 26.1 and 26.2: Q(1), Q(2), Q(3), Q(5), and -log10 Q(x) for x = 10, 20, 50, 100,
+    // 500.
     for (const [y, tail] of [
       [1, 0.158655253931457],
       [2, 0.0227501319481792],
@@ -81,7 +82,7 @@ describe('phi in the far tail', () => {
     ] as const)
       expect(normalPhi(y)).toBeCloseTo(phi, 3);
   });
-  test('every curve stays finite, is not negative and never falls', () => {
+  test('every curve is finite, non-negative and non-decreasing', () => {
     for (const phi of [logisticPhi, normalPhi, exponentialPhi]) {
       let before = 0;
       for (let y = -60; y < 1e300; y = y < 60 ? y + 0.01 : y * 1.01) {
@@ -91,15 +92,15 @@ describe('phi in the far tail', () => {
       }
     }
   });
-  test('where Akka says infinity, the value is its formula’s limit', () => {
+  test('returns the formula’s limit where Akka returns infinity', () => {
     // y (1.5976 + 0.070566 y²) / ln 10 at y = 40.
     expect(phiOf(5000, 1000, 100)).toBeCloseTo((40 * (1.5976 + 0.070566 * 1600)) / Math.LN10, 9);
   });
-  test('both curves agree near the mean to the logistic approximation’s published error', () => {
+  test('the logistic and normal curves agree near the mean, within the published error', () => {
     for (let y = -4; y <= 4; y += 0.05)
       expect(Math.abs(10 ** -logisticPhi(y) - 10 ** -normalPhi(y))).toBeLessThan(1.5e-4);
   });
-  test('the deviations at a threshold are the first at which it is reached', () => {
+  test('deviationsAtPhi returns the smallest value that reaches the threshold', () => {
     for (const threshold of [0.01, 1, 8, 300, 100_000]) {
       const y = deviationsAtPhi('normal', threshold);
       expect(normalPhi(y)).toBeGreaterThanOrEqual(threshold);
@@ -108,7 +109,7 @@ describe('phi in the far tail', () => {
   });
 });
 
-describe('interval history, by the published test values of Akka', () => {
+describe('interval history, with Akka’s test values', () => {
   test('mean and variance', () => {
     const history = new IntervalHistory(20);
     for (const sample of [100, 200, 125, 340, 130]) history.add(sample);
@@ -117,7 +118,7 @@ describe('interval history, by the published test values of Akka', () => {
     one.add(1000);
     expect(one.variance).toBe(0);
   });
-  test('the oldest samples leave', () => {
+  test('evicts the oldest samples', () => {
     const history = new IntervalHistory(3);
     const seen: [number, number][] = [];
     for (const sample of [100, 110, 90, 140, 80]) {
@@ -133,7 +134,7 @@ describe('interval history, by the published test values of Akka', () => {
       expect(seen[index]![1]).toBeCloseTo(variance, 5);
     }
   });
-  test('its sums are those of the samples it holds, whatever came before', () => {
+  test('the statistics depend only on the samples in the window', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
@@ -153,11 +154,11 @@ describe('interval history, by the published test values of Akka', () => {
 });
 
 describe('phi accrual detector', () => {
-  test('it suspects nobody before the first heartbeat', () => {
+  test('does not suspect the peer before the first heartbeat', () => {
     const detector = new PhiAccrualDetector();
     expect([detector.suspicion(at(1e9)), detector.available(at(1e9)), detector.deadline]).toEqual([0, true, undefined]);
   });
-  test('Akka: with one heartbeat phi rests on the guess', () => {
+  test('Akka: after one heartbeat, phi uses the initial estimate', () => {
     const detector = heard([0]);
     expect(Math.abs(detector.suspicion(at(1000)) - 0.3)).toBeLessThan(0.2);
     expect(Math.abs(detector.suspicion(at(2000)) - 4.5)).toBeLessThan(0.3);
@@ -188,7 +189,7 @@ describe('phi accrual detector', () => {
     const later = heard([0, 100, 100, 100, 700, 500, 500, 500], { maxSamples: 3 });
     expect(later.suspicion(at(3000))).toBeCloseTo(fast.suspicion(at(400)), 3);
   });
-  test('an interval in which this process stood still is excused and not learned', () => {
+  test('a local pause does not count against the peer and is not recorded', () => {
     const detector = heard([0, 1000, 1000, 1000]);
     const mean = detector.meanMs;
     expect(detector.available(at(9000))).toBe(false);
@@ -199,7 +200,7 @@ describe('phi accrual detector', () => {
     detector.stalled(1e9, at(9500));
     expect(detector.suspicion(at(9500))).toBe(0 + logisticPhi(-mean / detector.deviationMs));
   });
-  test('options that make no sense are refused by name', () => {
+  test('rejects invalid options and names them', () => {
     expect(() => new PhiAccrualDetector({ threshold: 0 })).toThrow(/threshold/);
     expect(() => new PhiAccrualDetector({ minDeviationMs: 0 })).toThrow(/minDeviationMs/);
     expect(() => new PhiAccrualDetector({ acceptablePauseMs: -1 })).toThrow(/acceptablePauseMs/);
@@ -218,7 +219,7 @@ describe('every detector', () => {
     ]),
   ];
   test.each(makers)(
-    '%s: its deadline is the first instant at which it is unavailable, and suspicion never falls in silence',
+    '%s: becomes unavailable exactly at its deadline, and suspicion never decreases between heartbeats',
     (_name, make) => {
       fc.assert(
         fc.property(fc.array(fc.integer({ min: 1, max: 3000 }), { minLength: 1, maxLength: 12 }), (intervals) => {
@@ -243,7 +244,7 @@ describe('every detector', () => {
     },
   );
   test.each(makers)(
-    '%s: a stall moves the deadline by as much, but never beyond a silence that begins now',
+    '%s: a pause extends the deadline, at most to that of a heartbeat received now',
     (_name, make) => {
       const detector = make();
       detector.stalled(50, at(0));

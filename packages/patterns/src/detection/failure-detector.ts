@@ -1,20 +1,27 @@
 import type { Instant } from '../base/index.ts';
 
 /**
- * Tells from heartbeats whether one peer still lives. It can be wrong, either way: no detector of an asynchronous network is both complete and
- * accurate (Chandra and Toueg, "Unreliable Failure Detectors for Reliable Distributed Systems", JACM 1996).
+ * Estimates from heartbeats whether one peer is alive. It can err in both directions, because no detector in an
+ * asynchronous network is both complete and accurate (Chandra and Toueg, "Unreliable Failure Detectors for Reliable
+ * Distributed Systems", JACM 1996).
  *
- * Instants never go back. A detector that has heard nothing yet suspects nobody and has no deadline.
+ * Instants must be monotonic. Before the first heartbeat, a detector does not suspect the peer and has no deadline.
  */
 export interface FailureDetector {
-  /** A heartbeat was read. O(1). */
+  /** Records a heartbeat. O(1). */
   heartbeat(now: Instant): void;
-  /** This process stood still for `delayMs` until `now`: it could not have read a heartbeat, so that time does not count against the peer. O(1). */
+  /**
+   * Reports that this process was paused for `delayMs`, ending at `now`. That time does not count against the peer.
+   * O(1).
+   */
   stalled(delayMs: number, now: Instant): void;
-  /** How strongly the peer is suspected, on the detector's own scale: 0 or more, finite, never falling while nothing is heard. O(1). */
+  /**
+   * Returns the suspicion level on the detector's own scale. It is finite, non-negative, and never decreases between
+   * heartbeats. O(1).
+   */
   suspicion(now: Instant): number;
   /** False once the suspicion reaches the detector's threshold. O(1). */
   available(now: Instant): boolean;
-  /** The first instant at which `available` is false if nothing more is heard. */
+  /** The instant at which `available` becomes false unless another heartbeat arrives. */
   readonly deadline: Instant | undefined;
 }

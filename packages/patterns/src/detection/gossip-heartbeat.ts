@@ -1,13 +1,17 @@
 /**
- * Gossip topology: each counts its own heartbeats and sends the counters of all that it knows to `fanout` random members. Whose counter stands still for
- * `failMs` is judged dead; its entry is kept for as long again, because whoever has not judged yet would bring it back.
+ * Gossip-style heartbeats. Each member increments its own counter and sends all counters it knows to `fanout` random
+ * members. A member whose counter has not increased for `failMs` is declared dead. Its entry is kept for another
+ * `failMs`, so that gossip from slower members does not revive it.
  *
- * Van Renesse, Minsky, Hayden, "A Gossip-Style Failure Detection Service", Middleware 1998, section 3 (T_gossip, T_fail, T_cleanup = 2·T_fail).
- * Differs: a counter is a pair of boot epoch and beat, so that a restart is news; time in which this process stood still is excused. And, since members that
- * only talk to those whom they know would stay apart for ever after a partition: seeds and lost members are tried again, by a group of any size
- * with about one message per interval together.
+ * Van Renesse, Minsky, Hayden, "A Gossip-Style Failure Detection Service", Middleware 1998, section 3 (T_gossip,
+ * T_fail, T_cleanup = 2·T_fail). Differences from the paper:
+ * - A counter is a pair of boot epoch and beat, so a restart counts as an increase.
+ * - Local pauses do not count against other members.
+ * - Seeds and lost members are retried, so that network partitions heal. The whole group sends about one such message
+ *   per interval.
  *
- * fanout·N messages per interval, one more while somebody is missing, each with N counters. Pure; randomness is injected. A message and a tick are O(members).
+ * Sends fanout·N messages per interval, each with N counters. Pure, with injected randomness. Each message and tick is
+ * O(members).
  */
 
 import { assert, Instant, type RandomNumber, randomSample } from '../base/index.ts';
@@ -15,15 +19,18 @@ import { expectTime } from '../base/numbers.ts';
 
 export interface GossipHeartbeatOptions {
   readonly self: string;
-  /** Number of this run, from a durable counter. */
+  /** The boot epoch, from a durable counter that increases with every start. */
   readonly epoch: number;
   readonly random: RandomNumber;
   readonly intervalMs: number;
-  /** A counter that stands still for so long is of a dead member. Several times intervalMs·log2(members). */
+  /**
+   * A member is declared dead if its counter does not increase for this long. Use several times
+   * intervalMs·log2(members).
+   */
   readonly failMs: number;
-  /** 1 by default. */
+  /** The number of members to gossip to per interval. Default 1. */
   readonly fanout?: number;
-  /** 10,000 by default; whoever does not fit is not heard of. */
+  /** Maximum number of members tracked. Further members are ignored. Default 10,000. */
   readonly maxMembers?: number;
 }
 
@@ -34,7 +41,7 @@ export interface BeatCount {
 }
 
 export type GossipHeartbeatInput =
-  /** Whom to ask first. Those of them that are not seen alive are tried again from time to time. */
+  /** Sets the members to contact first. Seeds that are not known to be alive are retried periodically. */
   | { readonly kind: 'join'; readonly seeds: readonly string[] }
   | { readonly kind: 'gossip'; readonly counts: readonly BeatCount[] }
   | { readonly kind: 'stalled'; readonly delayMs: number }
@@ -49,11 +56,11 @@ interface Known {
   beat: number;
   grewAt: number;
   alive: boolean;
-  /** Stood still for too long when this process had stood still itself: judged in the next round. */
-  doubted: boolean;
+  /** The member timed out during a local pause, so the verdict is deferred to the next round. */
+  deferred: boolean;
 }
 
-/** Lost members that are tried again: the last ones only, for most that are lost never come back. */
+/** Only this many recently lost members are retried, because most never return. */
 const MAX_LOST = 100;
 
 export class GossipHeartbeat {
@@ -83,7 +90,7 @@ export class GossipHeartbeat {
     return this.#nextAt;
   }
 
-  /** Others that live, as far as is known here. */
+  /** The other members that are believed to be alive. */
   get alive(): readonly string[] {
     return [...this.#known].filter(([, { alive }]) => alive).map(([member]) => member);
   }
@@ -108,11 +115,11 @@ export class GossipHeartbeat {
 
   #merge({ member, epoch, beat }: BeatCount, now: Instant, out: GossipHeartbeatEffect[]): void {
     assert(Number.isSafeInteger(epoch) && Number.isSafeInteger(beat), 'epoch and beat must be safe integers');
-    if (member === this.#options.self) return this.#hearOfSelf(epoch, beat);
+    if (member === this.#options.self) return this.#adoptOwnCounter(epoch, beat);
     const known = this.#known.get(member);
     if (known === undefined) {
       if (this.#known.size >= (this.#options.maxMembers ?? 10_000)) return;
-      this.#known.set(member, { epoch, beat, grewAt: now, alive: true, doubted: false });
+      this.#known.set(member, { epoch, beat, grewAt: now, alive: true, deferred: false });
       this.#lost.delete(member);
       out.push({ kind: 'verdict', member, alive: true });
       return;
@@ -121,14 +128,17 @@ export class GossipHeartbeat {
     known.epoch = epoch;
     known.beat = beat;
     known.grewAt = now;
-    known.doubted = false;
+    known.deferred = false;
     if (known.alive) return;
     known.alive = true;
     out.push({ kind: 'verdict', member, alive: true });
   }
 
-  /** The epoch was not durable: a run that others know to be further would not be heard before they have forgotten it. So it goes on from there. */
-  #hearOfSelf(epoch: number, beat: number): void {
+  /**
+   * Adopts a higher counter that others hold for this member, which happens if the epoch was not durable. Otherwise
+   * they would ignore this member until its old entry expires.
+   */
+  #adoptOwnCounter(epoch: number, beat: number): void {
     if (epoch < this.#epoch || (epoch === this.#epoch && beat <= this.#beat)) return;
     this.#epoch = epoch;
     this.#beat = beat;
@@ -143,14 +153,14 @@ export class GossipHeartbeat {
     for (const [member, known] of this.#known) {
       const silentMs = now - known.grewAt;
       if (known.alive && silentMs >= failMs) {
-        // A round that comes late by more than an interval: what was sent to us meanwhile may wait unread behind it.
-        if (known.doubted || silentMs - failMs <= intervalMs) {
+        // More than an interval overdue means that this process was paused and may have unread gossip. Wait one round.
+        if (known.deferred || silentMs - failMs <= intervalMs) {
           known.alive = false;
           out.push({ kind: 'verdict', member, alive: false });
-        } else known.doubted = true;
+        } else known.deferred = true;
       }
       if (!known.alive && silentMs >= 2 * failMs) this.#lose(member);
-      // The dead are not passed on: their counters would only bring them back elsewhere.
+      // Do not gossip the counters of dead members, which would revive them elsewhere.
       if (!known.alive) continue;
       counts.push({ member, epoch: known.epoch, beat: known.beat });
       partners.push(member);
@@ -170,7 +180,7 @@ export class GossipHeartbeat {
     }
   }
 
-  /** Seeds and lost members in turn, so that neither keeps the other waiting. */
+  /** Picks members to retry, alternating between seeds and lost members so that neither group starves. */
   #missing(count: number): string[] {
     this.#tries += 1;
     const seeds = this.#seeds.filter((seed) => this.#known.get(seed)?.alive !== true);

@@ -1,11 +1,12 @@
 /**
- * What the heartbeat topologies share: send to some, watch others, give a verdict when it changes. Joshi, "Patterns of Distributed Systems", 2023,
- * chapter "HeartBeat". The topologies differ only in who sends to whom: `HeartbeatLinks`.
+ * The common part of the heartbeat topologies: sends heartbeats, monitors peers, and emits a verdict when a peer's
+ * status changes. A topology only defines its `HeartbeatLinks`. Joshi, "Patterns of Distributed Systems", 2023, chapter
+ * "HeartBeat".
  *
- * A turn that comes more than an interval late shows that this process stood still: the heartbeats of that time may wait unread behind it. Whoever is
- * silent for too long then has one interval more.
+ * A tick that is more than one interval late means that this process was paused and may have unread heartbeats. Overdue
+ * peers then get one more interval.
  *
- * Pure: time comes in, effects go out. A heartbeat is O(1); a tick O(sent + watched).
+ * Pure. A heartbeat is O(1), and a tick is O(recipients + monitored peers).
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -19,30 +20,30 @@ export interface HeartbeatLinks {
 
 export interface HeartbeatOptions {
   readonly self: string;
-  /** All members, `self` included, each once; in any order, but all must be told the same set. */
+  /** All distinct members, including `self`, in any order. Every member must be given the same set. */
   readonly members: readonly string[];
   readonly intervalMs: number;
-  /** A detector for one watched member. */
+  /** Creates the failure detector for a monitored member. */
   readonly detector: (member: string) => FailureDetector;
 }
 
 export type HeartbeatInput =
   | { readonly kind: 'heartbeat'; readonly from: string }
-  /** The membership changed. Detectors of those who stay watched are kept. */
+  /** The membership changed. Members that are still monitored keep their detectors. */
   | { readonly kind: 'members'; readonly members: readonly string[] }
-  /** The event loop was blocked for `delayMs` until now: that time counts against nobody. */
+  /** The event loop was blocked for the last `delayMs`. That time does not count against any peer. */
   | { readonly kind: 'stalled'; readonly delayMs: number }
   | { readonly kind: 'tick' };
 
 export type HeartbeatEffect =
   | { readonly kind: 'heartbeat'; readonly to: string }
-  /** The opinion of `member` changed. Everybody watched counts as alive at first. */
+  /** The status of `member` changed. Monitored members are initially considered alive. */
   | { readonly kind: 'verdict'; readonly member: string; readonly alive: boolean };
 
 interface Watched {
   readonly detector: FailureDetector;
   alive: boolean;
-  /** Silent for too long when this process had stood still: judged then, unless it is heard before. */
+  /** If the peer timed out during a local pause, the instant to which its verdict is deferred. */
   judgeAt: Instant | undefined;
 }
 
@@ -62,7 +63,7 @@ export class HeartbeatExchange {
     this.#relink(options.members, now);
   }
 
-  /** Members watched from here. */
+  /** The members that this member monitors. */
   get watching(): readonly string[] {
     return [...this.#watched.keys()];
   }
@@ -102,7 +103,7 @@ export class HeartbeatExchange {
   #tick(now: Instant, out: HeartbeatEffect[]): void {
     if (now >= this.#sendAt) {
       for (const to of this.#sendTo) out.push({ kind: 'heartbeat', to });
-      // From now, not from when it was due: after a pause there is no burst.
+      // Schedule from now rather than from the due time, to avoid a burst after a pause.
       this.#sendAt = Instant.add(now, this.#options.intervalMs);
     }
     for (const [member, watched] of this.#watched) {
@@ -129,7 +130,7 @@ export class HeartbeatExchange {
     for (const member of wanted) {
       if (this.#watched.has(member)) continue;
       const detector = this.#options.detector(member);
-      // Who never sends a heartbeat at all must be found out too.
+      // Start the detector now, so that a member that never sends a heartbeat also times out.
       detector.heartbeat(now);
       this.#watched.set(member, { detector, alive: true, judgeAt: undefined });
     }

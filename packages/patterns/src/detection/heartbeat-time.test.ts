@@ -1,4 +1,4 @@
-/** Heartbeats that are cut, healed, restarted and paused, peers slower than was guessed, and numbers that are none. */
+/** Heartbeats under network partitions, restarts and pauses, with unexpectedly slow peers, and with invalid numbers. */
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -15,24 +15,24 @@ import {
   RingHeartbeat,
   TimeoutDetector,
 } from './index.ts';
-import { Trouble } from './trouble.fixture.ts';
+import { Faults } from './faults.fixture.ts';
 import { World } from './world.fixture.ts';
 
 const at = Instant.of;
 const names = ['a', 'b', 'c', 'd', 'e'];
 const seeds = Array.from({ length: 20 }, (_, seed) => seed + 1);
 
-describe('cut, healed, restarted, paused, with losses, delays and repetitions', () => {
+describe('after partitions, restarts, pauses, message loss, delay and duplication', () => {
   const topologies = {
     central: (options: HeartbeatOptions, now: Instant) => new CentralHeartbeat({ ...options, monitor: 'c' }, now),
     ring: (options: HeartbeatOptions, now: Instant) => new RingHeartbeat(options, now),
     'all-to-all': (options: HeartbeatOptions, now: Instant) => new AllToAllHeartbeat(options, now),
   };
-  test.each(Object.entries(topologies))('%s: whoever is watched counts as alive afterwards', (_name, make) => {
+  test.each(Object.entries(topologies))('%s: all monitored members are alive', (_name, make) => {
     for (const seed of seeds) {
       const random = seeded(seed);
-      const trouble = new Trouble(random);
-      const world = new World<unknown>(trouble.network);
+      const faults = new Faults(random);
+      const world = new World<unknown>(faults.network);
       const verdicts = new Map<string, boolean>();
       const start = (self: string): void => {
         const detector = () => (random() < 0.5 ? new TimeoutDetector(3000) : new PhiAccrualDetector());
@@ -53,16 +53,16 @@ describe('cut, healed, restarted, paused, with losses, delays and repetitions', 
         world.revive(self);
       };
       for (const name of names) start(name);
-      trouble.play(world, names, 600_000, start);
+      faults.play(world, names, 600_000, start);
       world.run(world.now + 120_000);
       expect([seed, [...verdicts].filter(([, alive]) => !alive)]).toEqual([seed, []]);
     }
   });
-  test.each(['durable', 'lost'])('gossip: all know all as living afterwards; the epoch is %s', (epochs) => {
+  test.each(['durable', 'lost'])('gossip: all members see each other as alive; the epoch is %s', (epochs) => {
     for (const seed of seeds) {
       const random = seeded(seed);
-      const trouble = new Trouble(random);
-      const world = new World<never>(trouble.network);
+      const faults = new Faults(random);
+      const world = new World<never>(faults.network);
       const nodes = new Map<string, GossipHeartbeat>();
       let runs = 0;
       const start = (self: string): void => {
@@ -86,15 +86,15 @@ describe('cut, healed, restarted, paused, with losses, delays and repetitions', 
         world.revive(self);
       };
       for (const name of names) start(name);
-      trouble.play(world, names, 600_000, start);
+      faults.play(world, names, 600_000, start);
       world.run(world.now + 120_000);
       expect([seed, [...nodes.values()].map(({ alive }) => alive.length)]).toEqual([seed, [4, 4, 4, 4, 4]]);
     }
   });
 });
 
-describe('a process that stood still', () => {
-  test('reads what was sent to it before it gives anybody up, also when nobody measured the pause', () => {
+describe('a paused process', () => {
+  test('reads queued heartbeats before declaring a peer dead, even if the pause was not reported', () => {
     const options = {
       self: 'a',
       members: ['a', 'b', 'c'],
@@ -108,7 +108,7 @@ describe('a process that stood still', () => {
     node.step({ kind: 'tick' }, at(61_000), out);
     expect(out.filter(({ kind }) => kind === 'verdict')).toEqual([{ kind: 'verdict', member: 'c', alive: false }]);
   });
-  test('gossip: the same', () => {
+  test('gossip: reads queued gossip before declaring a peer dead', () => {
     const options = { self: 'a', epoch: 1, random: seeded(1), intervalMs: 1000, failMs: 5000 };
     const node = new GossipHeartbeat(options, at(0));
     const out: GossipHeartbeatEffect[] = [];
@@ -121,9 +121,9 @@ describe('a process that stood still', () => {
   });
 });
 
-describe('phi learns how the peer sends', () => {
-  /** How many of these heartbeats came after the peer had been given up. */
-  const lateOnes = (intervals: readonly number[], options: PhiAccrualOptions = {}): number => {
+describe('phi adapts to the peer’s heartbeat rate', () => {
+  /** Counts the heartbeats that arrived after the peer was considered unavailable. */
+  const countLate = (intervals: readonly number[], options: PhiAccrualOptions = {}): number => {
     const detector = new PhiAccrualDetector(options);
     let now = 0;
     let late = 0;
@@ -138,17 +138,17 @@ describe('phi learns how the peer sends', () => {
   const every = (count: number, ...intervals: number[]): number[] =>
     Array.from({ length: count }, (_, index) => intervals[index % intervals.length]!);
   test.each(['logistic', 'normal', 'exponential'] as const)(
-    '%s: also when it sends rarer than was guessed',
+    '%s: when the peer is slower than the initial estimate',
     (curve) => {
       for (const interval of [5000, 60_000, 86_400_000])
-        expect(lateOnes(every(100, interval), { curve })).toBeLessThan(4);
+        expect(countLate(every(100, interval), { curve })).toBeLessThan(4);
     },
   );
-  test('also when it becomes slower, or sends now soon, now late', () => {
-    expect(lateOnes([...every(1000, 1000), ...every(1000, 5000)])).toBeLessThan(4);
-    expect(lateOnes(every(1000, 1000, 60_000))).toBeLessThan(10);
+  test('when the peer slows down or alternates between short and long intervals', () => {
+    expect(countLate([...every(1000, 1000), ...every(1000, 5000)])).toBeLessThan(4);
+    expect(countLate(every(1000, 1000, 60_000))).toBeLessThan(10);
   });
-  test('an outage, however long, hardly moves what it tolerates', () => {
+  test('an outage of any length barely changes the tolerated silence', () => {
     const detector = new PhiAccrualDetector();
     let now = 0;
     for (const interval of [...every(100, 1000), 1e9, 1000]) {
@@ -159,7 +159,7 @@ describe('phi learns how the peer sends', () => {
   });
 });
 
-test('what is no number is refused by name', () => {
+test('rejects invalid numbers and names the parameter', () => {
   const none = at(Number.NaN);
   for (const detector of [new TimeoutDetector(1), new PhiAccrualDetector()]) {
     for (const call of ['heartbeat', 'available', 'suspicion'] as const)

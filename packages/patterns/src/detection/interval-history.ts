@@ -1,9 +1,9 @@
 /**
- * Mean and standard deviation of the last so many intervals between heartbeats: the sampling window of the φ accrual detector
+ * The sampling window of the φ accrual detector: the mean and standard deviation of the most recent heartbeat intervals
  * (Hayashibara et al., SRDS 2004, section 4.2).
  *
- * Sums are kept as intervals come and go, and taken anew once per turn of the window, so that rounding errors do not pile up. O(1) amortised
- * per interval, 8 bytes per sample.
+ * The sums are updated incrementally, and recomputed each time the window wraps so that rounding errors do not
+ * accumulate. O(1) amortised per interval, and 8 bytes per sample.
  */
 import { assert } from '../base/index.ts';
 
@@ -23,12 +23,12 @@ export class IntervalHistory {
     return this.#size;
   }
 
-  /** 0 when empty. */
+  /** The mean interval, or 0 if there are no samples. */
   get meanMs(): number {
     return this.#size === 0 ? 0 : this.#sum / this.#size;
   }
 
-  /** The population's variance, in square milliseconds. Never negative. */
+  /** The population variance, in square milliseconds. Never negative. */
   get variance(): number {
     const mean = this.meanMs;
     return this.#size === 0 ? 0 : Math.max(0, this.#squares / this.#size - mean * mean);
@@ -38,7 +38,7 @@ export class IntervalHistory {
     return Math.sqrt(this.variance);
   }
 
-  /** Forgets all. O(1). */
+  /** Removes all samples. O(1). */
   clear(): void {
     this.#next = 0;
     this.#size = 0;

@@ -14,8 +14,8 @@ import {
 
 const at = Instant.of;
 
-describe('local health, by the published test values of memberlist (awareness_test.go)', () => {
-  test('the score saturates at both ends, and scales a second', () => {
+describe('local health, with memberlist’s test values (awareness_test.go)', () => {
+  test('the score saturates at both ends and scales a timeout', () => {
     const health = new LocalHealth();
     const steps = [0, -1, -10, 1, -1, 10, -1, -1, -1, -1, -1, -1, -1, -1];
     const scores = steps.map((delta) => {
@@ -25,7 +25,7 @@ describe('local health, by the published test values of memberlist (awareness_te
     expect(scores.map(([score]) => score)).toEqual([0, 0, 0, 1, 0, 7, 6, 5, 4, 3, 2, 1, 0, 0]);
     for (const [score, scaled] of scores) expect(scaled).toBe(1000 * (score! + 1));
   });
-  test('standing still counts by its length', () => {
+  test('a pause raises the score in proportion to its length', () => {
     const health = new LocalHealth({ stallMs: 500 });
     health.stalled(499);
     expect(health.score).toBe(0);
@@ -36,7 +36,7 @@ describe('local health, by the published test values of memberlist (awareness_te
   });
 });
 
-describe('suspicion, by the published test values of memberlist', () => {
+describe('suspicion, with memberlist’s test values', () => {
   // util_test.go, TestSuspicionTimeout: a third of the timeout with multiplier 3 and a period of one second.
   test.each([
     [5, 1000],
@@ -67,7 +67,7 @@ describe('suspicion, by the published test values of memberlist', () => {
     [['me', 'foo', 'bar'], 2, 811],
     [['me', 'foo', 'bar', 'baz'], 3, 500],
     [['me', 'foo', 'bar', 'baz', 'zoo'], 3, 500],
-  ] as const)('accused by me and then by %j', (accusers, confirmed, expected) => {
+  ] as const)('raised locally and confirmed by %j', (accusers, confirmed, expected) => {
     const suspicion = new Suspicion('me', { minMs: 500, maxMs: 2000, confirmations: 3 }, at(100));
     const news = accusers.map((accuser) => suspicion.confirm(accuser));
     expect(news.filter(Boolean)).toHaveLength(confirmed);
@@ -81,12 +81,12 @@ describe('suspicion, by the published test values of memberlist', () => {
       confirmations: 2,
     });
   });
-  test('where nobody can confirm, the timeout is the short one', () => {
+  test('uses the minimum timeout if the cluster is too small for confirmations', () => {
     const limits = suspicionLimits({ members: 3, periodMs: 1000 });
     expect([limits.confirmations, suspicionTimeoutMs(limits, 0)]).toEqual([0, limits.minMs]);
     expect(suspicionLimits({ members: 4, periodMs: 1000 }).confirmations).toBe(2);
   });
-  test('time in which nothing could be heard is excused', () => {
+  test('a local pause extends the deadline', () => {
     const suspicion = new Suspicion('me', { minMs: 500, maxMs: 2000, confirmations: 3 }, at(0));
     suspicion.excuse(300);
     suspicion.excuse(-100);
@@ -102,16 +102,16 @@ describe('dissemination, SWIM section 4.1', () => {
   });
   const names = (updates: readonly MemberUpdate[]): string => updates.map(({ member }) => member).join('');
 
-  test('memberlist (util_test.go): how often a piece of news is sent', () => {
+  test('memberlist (util_test.go): the retransmit limit', () => {
     expect([0, 1, 99].map((members) => retransmitLimit(3, members))).toEqual([0, 3, 6]);
   });
-  test('those sent the fewest times go first, and leave when sent often enough', () => {
+  test('sends the least-sent updates first and drops them at the limit', () => {
     const queue = new UpdateQueue();
     for (const member of ['a', 'b', 'c']) queue.offer(alive(member));
     expect([names(queue.take(2, 2)), names(queue.take(2, 2))]).toEqual(['cb', 'ac']);
     expect([queue.size, names(queue.take(9, 2)), queue.size, names(queue.take(9, 2))]).toEqual([2, 'ab', 0, '']);
   });
-  test('newer news of a member replaces older; two accusers of one suspicion are two pieces of news', () => {
+  test('a newer update replaces an older one, but suspicions from two accusers are both kept', () => {
     const queue = new UpdateQueue();
     const suspect = { epoch: 1, sequence: 0, rank: 'suspect' } as const;
     queue.offer(alive('a'));
@@ -133,7 +133,7 @@ describe('round robin, SWIM section 4.3', () => {
     for (const pass of passes) expect([...pass].sort()).toEqual(members);
     expect(new Set(passes.map(String)).size).toBe(6);
   });
-  test('no two choices of a member are further apart than 2N - 1, while others come and go', () => {
+  test('a member is chosen at least every 2N - 1 probes, despite membership changes', () => {
     const random = seeded(2);
     const order = new ProbeOrder(random);
     for (const member of ['x', 'a', 'b', 'c']) order.add(member);
@@ -145,7 +145,7 @@ describe('round robin, SWIM section 4.3', () => {
       expect(since).toBeLessThan(2 * 4 - 1);
     }
   });
-  test('others are distinct, and never the one excepted', () => {
+  test('others returns distinct members without the excluded one', () => {
     const order = new ProbeOrder(seeded(3));
     expect([order.next(), order.others(2, 'a')]).toEqual([undefined, []]);
     for (const member of ['a', 'b', 'c', 'd']) order.add(member);

@@ -1,15 +1,20 @@
 /**
- * Lifeguard's local health: a node that misses answers of several peers, is accused, or stands still is probably itself the slow one. It then gives others more time.
+ * Lifeguard's local health multiplier. A node that misses acks from several peers, is suspected by others, or pauses is
+ * probably slow itself, so it lengthens its timeouts.
  *
- * Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", DSN-W 2018, section IV.A: a saturating
- * counter, 0 for healthy; intervals and timeouts are multiplied by counter + 1. Added: a blocked event loop counts too.
+ * Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", DSN-W 2018,
+ * section IV.A. The score is a saturating counter that is 0 when healthy. Intervals and timeouts are multiplied by
+ * score + 1. In addition to the paper's signals, a blocked event loop raises the score.
  */
 import { assert } from '../base/index.ts';
 
 export interface LocalHealthOptions {
-  /** Highest score: timeouts grow at most to `maxScore + 1` times. 7 by default, as in memberlist (where it is named as the multiplier 8). */
+  /**
+   * Maximum score. Timeouts grow by at most a factor of `maxScore + 1`. Default 7, which matches memberlist's
+   * multiplier of 8.
+   */
   readonly maxScore?: number;
-  /** Each such stretch of standing still adds 1. 500 by default. */
+  /** A pause adds 1 to the score for each multiple of this duration. Default 500. */
   readonly stallMs?: number;
 }
 
@@ -30,13 +35,13 @@ export class LocalHealth {
     return this.#score;
   }
 
-  /** Negative for good signs, positive for bad ones. */
+  /** Changes the score. Pass a negative value for a sign of health and a positive one for a sign of trouble. */
   adjust(delta: number): void {
     assert(!Number.isNaN(delta), 'delta must be a number');
     this.#score = Math.min(this.#maxScore, Math.max(0, this.#score + delta));
   }
 
-  /** The event loop was blocked for so long. */
+  /** Reports that the event loop was blocked for `delayMs`. */
   stalled(delayMs: number): void {
     if (delayMs > 0) this.adjust(Math.floor(delayMs / this.#stallMs));
   }

@@ -27,7 +27,7 @@ describe('laws of a join-semilattice', () => {
       runs,
     );
   });
-  test('tables that heard the same news, in whatever order and however often, are equal', () => {
+  test('tables that receive the same updates are equal, regardless of order and duplicates', () => {
     fc.assert(
       fc.property(news, fc.infiniteStream(fc.nat()), (all, order) => {
         const shuffled = [...all, ...all].map((one) => [order.next().value as number, one] as const);
@@ -37,7 +37,7 @@ describe('laws of a join-semilattice', () => {
       runs,
     );
   });
-  test('merging tables is observing all that both observed, and merging again changes nothing', () => {
+  test('merging tables equals observing the updates of both, and is idempotent', () => {
     fc.assert(
       fc.property(news, news, (mine, theirs) => {
         const merged = tableOf(mine);
@@ -50,9 +50,9 @@ describe('laws of a join-semilattice', () => {
   });
 });
 
-describe('who wins', () => {
+describe('precedence', () => {
   const of = (epoch: number, sequence: number, rank: MemberState['rank']): MemberState => ({ epoch, sequence, rank });
-  test('a restart wins over everything said of the run before', () => {
+  test('a restart overrides every state of the previous run', () => {
     fc.assert(
       fc.property(state, (said) => {
         const restarted = of(said.epoch + 1, 0, 'alive');
@@ -61,13 +61,13 @@ describe('who wins', () => {
       runs,
     );
   });
-  test('the dead do not rise by hearsay: a higher accusation of the dead is kept, so an older life is refused', () => {
+  test('a dead state with a higher sequence is kept, so a stale alive state cannot revive the member', () => {
     const table = new MembershipTable();
     const seen = [of(1, 1, 'alive'), of(1, 1, 'dead'), of(1, 10, 'dead'), of(1, 2, 'alive')];
     expect(seen.map((one) => table.observe('x', one))).toEqual(['changed', 'changed', 'changed', 'known']);
     expect(table.get('x')).toEqual(of(1, 10, 'dead'));
   });
-  test('a death of somebody unknown is remembered against the life that is heard later', () => {
+  test('the death of an unknown member overrides an alive state that arrives later', () => {
     expect(
       tableOf([
         ['x', of(1, 4, 'dead')],
@@ -75,7 +75,7 @@ describe('who wins', () => {
       ]).get('x'),
     ).toEqual(of(1, 4, 'dead'));
   });
-  test('an accused refutes with a sequence above the accusation; old accusations need no answer; a later run ends this one', () => {
+  test('refute raises the sequence, ignores stale suspicions, and reports a later epoch as superseded', () => {
     const self = of(2, 3, 'alive');
     expect(refute(self, of(2, 3, 'suspect'))).toEqual(of(2, 4, 'alive'));
     expect(refute(self, of(2, 9, 'dead'))).toEqual(of(2, 10, 'alive'));
@@ -83,7 +83,7 @@ describe('who wins', () => {
     expect(refute(self, of(1, 9, 'dead'))).toBeUndefined();
     expect(refute(self, of(3, 0, 'alive'))).toBe('superseded');
   });
-  test('a table is bounded, and only tombstones are forgotten', () => {
+  test('the table is bounded, and only tombstones can be forgotten', () => {
     const table = new MembershipTable(1);
     table.observe('a', of(1, 0, 'alive'));
     expect(table.observe('b', of(1, 0, 'alive'))).toBe('full');

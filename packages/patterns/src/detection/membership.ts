@@ -1,47 +1,51 @@
 /**
- * What is known of each member, as a join-semilattice: any two tables have a least upper bound, so news may come late, twice and in any order, and
- * all who have heard the same know the same.
+ * Membership state as a join semilattice. Updates may arrive late, twice or out of order, and members that have
+ * received the same updates have the same table.
  *
- * The order is lexicographic over (boot epoch, sequence, rank), with alive < suspect < dead < left:
- * - the epoch rises with every start of a member (a durable counter), so a restart wins over everything said of the run before;
- * - the sequence is raised by nobody but the member itself, when it refutes an accusation;
- * - so what says "alive" again and again, however often passed on, never outranks a "dead" of the same epoch and sequence.
+ * States are ordered lexicographically by (boot epoch, sequence, rank), with alive < suspect < dead < left:
+ * - The epoch is a durable counter that increases with every start, so a restart overrides all earlier states.
+ * - Only the member itself raises its sequence, when it refutes a suspicion.
+ * - A repeated "alive" therefore never overrides a "dead" with the same epoch and sequence.
  *
- * Das, Gupta, Motivala, SWIM, DSN 2002, section 4.2 (incarnation numbers; there the order is a table of cases). Differs: a `dead` with a higher
- * sequence replaces a `dead` with a lower one, and an accusation of somebody unknown is remembered; implementations that drop these revive the dead.
+ * Das, Gupta, Motivala, SWIM, DSN 2002, section 4.2, where the sequence is called the incarnation number. Unlike in the
+ * paper, a `dead` with a higher sequence replaces one with a lower sequence, and a suspicion of an unknown member is
+ * recorded. Dropping either can revive dead members.
  */
 import { assert } from '../base/index.ts';
 
 export type MemberRank = 'alive' | 'suspect' | 'dead' | 'left';
 
 export interface MemberState {
-  /** Number of this run of the member, 1 or more. */
+  /** The member's boot epoch, 1 or more. */
   readonly epoch: number;
-  /** Raised by the member itself, from 0. */
+  /** SWIM's incarnation number. It starts at 0, and only the member itself raises it. */
   readonly sequence: number;
   readonly rank: MemberRank;
 }
 
 const RANKS: Readonly<Record<MemberRank, number>> = { alive: 0, suspect: 1, dead: 2, left: 3 };
 
-/** Negative when `a` is older news than `b`, 0 when they are the same. A total order. */
+/** A total order on states. Negative if `a` is older than `b`, and 0 if they are equal. */
 export function compareMemberStates(a: MemberState, b: MemberState): number {
   return a.epoch - b.epoch || a.sequence - b.sequence || RANKS[a.rank] - RANKS[b.rank];
 }
 
-/** The newer of the two: associative, commutative, idempotent. */
+/** Returns the newer state. Associative, commutative and idempotent. */
 export function joinMemberStates(a: MemberState, b: MemberState): MemberState {
   return compareMemberStates(a, b) < 0 ? b : a;
 }
 
-/** A state whose numbers cannot be compared, or cannot be exceeded by a refutation, would stay in all tables for ever. */
+/** Rejects a state that cannot be compared or refuted, because it would stay in every table forever. */
 function expectState({ epoch, sequence, rank }: MemberState): void {
   assert(Number.isSafeInteger(epoch), 'epoch must be a safe integer');
   assert(Number.isSafeInteger(sequence) && sequence < Number.MAX_SAFE_INTEGER, 'sequence must be below 2^53 - 1');
   assert(typeof RANKS[rank] === 'number', 'rank must be alive, suspect, dead or left');
 }
 
-/** What a member says of itself when it hears `accusation`: undefined if that is no accusation of this run; `superseded` if a later run of the same name is known. */
+/**
+ * Returns the state with which a member refutes a claim about itself. Returns undefined if its current state already
+ * overrides the claim, and `superseded` if the claim has a later boot epoch.
+ */
 export function refute(self: MemberState, accusation: MemberState): MemberState | 'superseded' | undefined {
   expectState(accusation);
   if (accusation.epoch > self.epoch) return 'superseded';
@@ -55,13 +59,15 @@ export class MembershipTable {
   readonly #states = new Map<string, MemberState>();
   readonly #maxMembers: number;
 
-  /** `maxMembers` bounds the table, tombstones included; who does not fit is refused as `full`. */
+  /**
+   * @param maxMembers Maximum table size, including tombstones. Beyond it, `observe` returns `full` for new members.
+   */
   constructor(maxMembers: number = 100_000) {
     assert(Number.isInteger(maxMembers) && maxMembers >= 1, 'maxMembers must be an integer of 1 or more');
     this.#maxMembers = maxMembers;
   }
 
-  /** Members known, the dead and those who left included. */
+  /** The number of known members, including those that are dead or have left. */
   get size(): number {
     return this.#states.size;
   }
@@ -74,7 +80,7 @@ export class MembershipTable {
     return this.#states.entries();
   }
 
-  /** Joins one piece of news. O(1). */
+  /** Merges one update into the table. O(1). */
   observe(member: string, state: MemberState): Observation {
     expectState(state);
     const known = this.#states.get(member);
@@ -87,7 +93,7 @@ export class MembershipTable {
     return 'changed';
   }
 
-  /** Joins all that `other` knows. The number of members of whom there was news. O(other.size). */
+  /** Merges another table into this one. Returns the number of members whose state changed. O(other.size). */
   merge(other: MembershipTable): number {
     let news = 0;
     for (const [member, state] of other.#states) if (this.observe(member, state) === 'changed') news += 1;
@@ -104,14 +110,14 @@ export class MembershipTable {
   }
 
   /**
-   * Forgets a tombstone. Old news of the member can then come back as new: do it only when nobody can still hold any, that is after the longest
-   * partition and the longest pause of a member.
+   * Removes a tombstone. A stale update can then revive the member, so call this only after the longest possible
+   * network partition or process pause has passed.
    */
   forget(member: string): void {
     const state = this.#states.get(member);
     assert(
       state === undefined || RANKS[state.rank] >= RANKS.dead,
-      `${member} is ${state?.rank}: only the dead and those who left are forgotten`,
+      `${member} is ${state?.rank}: only a member that is dead or has left can be forgotten`,
     );
     this.#states.delete(member);
   }

@@ -1,16 +1,19 @@
 /**
- * The φ accrual failure detector: learns how heartbeats arrive and says how surprising the present silence is, so that one threshold fits fast
- * and slow links, and a caller may act at several levels.
+ * The φ accrual failure detector. It learns the distribution of heartbeat intervals and reports how unlikely the
+ * current silence is. One threshold therefore suits both fast and slow links, and callers can act at several levels.
  *
- * Hayashibara, Défago, Yared, Katayama, "The φ Accrual Failure Detector", SRDS 2004, section 4. As in Akka's implementation: the first
- * interval is guessed, the deviation has a floor, an acceptable pause is added to the mean, and the interval that ended an outage is not learned.
- * Differs: of such an interval as much is learned as would have been accepted, and three of them in a row are a new pace, from which all is learned
- * anew: else a peer that is slower than the guess, or becomes slower, would be suspected before each heartbeat for ever. An interval in which this
- * process itself stood still is not learned, and is excused (`stalled`); see `phi.ts` for the far tail.
+ * Hayashibara, Défago, Yared, Katayama, "The φ Accrual Failure Detector", SRDS 2004, section 4. As in Akka, the first
+ * interval is an estimate, the deviation has a minimum, and an acceptable pause is added to the mean. Differences from
+ * Akka:
+ * - Akka discards an interval that exceeded the threshold. Here it is recorded, capped at the threshold, and three in a
+ *   row reset the history. Otherwise a peer that is slower than estimated would be suspected before every heartbeat.
+ * - A local pause (`stalled`) does not count against the peer, and its interval is not recorded.
+ * - φ stays finite in the far tail. See `phi.ts`.
  *
- * When not: there is no published evidence that it beats a tuned timeout in one data centre; it earns its keep on links of unknown or drifting delay.
+ * Use it on links with unknown or drifting delay. There is no published evidence that it beats a tuned timeout within
+ * one data centre.
  *
- * O(1) per call, 8 bytes per sample.
+ * O(1) per call, and 8 bytes per sample.
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -20,22 +23,27 @@ import { IntervalHistory } from './interval-history.ts';
 import { deviationsAtPhi, exponentialPhi, logisticPhi, normalPhi, type PhiCurve } from './phi.ts';
 
 export interface PhiAccrualOptions {
-  /** φ at which the peer counts as unavailable. 8 by default: one mistake in 10^8 if intervals follow the curve. Lower: faster and wrong more often. */
+  /**
+   * The φ at which the peer is considered unavailable. Lower values detect faster but err more often. Default 8: one
+   * false positive in 10^8, if intervals follow the distribution.
+   */
   readonly threshold?: number;
-  /** Intervals remembered. 1000 by default. Fewer follow a change sooner. */
+  /** The number of intervals in the sampling window. A smaller window adapts faster. Default 1,000. */
   readonly maxSamples?: number;
-  /** Floor under the standard deviation, 100 by default: very regular heartbeats must not make a small delay a death. */
+  /** Minimum standard deviation, so that a small delay after very regular heartbeats is not a failure. Default 100. */
   readonly minDeviationMs?: number;
-  /** Silence that is normal besides the learned interval (collections, lost heartbeats). 0 by default. */
+  /** Extra silence to tolerate, for example for garbage collection or lost heartbeats. Default 0. */
   readonly acceptablePauseMs?: number;
-  /** Guess of the interval before one was seen. 1000 by default. Enters the history as two intervals a quarter below and above. */
+  /**
+   * The initial estimate of the interval. It seeds the history with two samples, 25% below and above it. Default 1,000.
+   */
   readonly firstIntervalMs?: number;
-  /** `logistic` by default. */
+  /** The distribution used to compute φ. Default `logistic`. */
   readonly curve?: PhiCurve;
 }
 
-/** So many heartbeats in a row, each after it was given up, are no outages: this is how the peer sends. */
-const LATE_FOR_NEW_PACE = 3;
+/** This many consecutive late heartbeats mean that the peer's rate has changed, rather than that it had outages. */
+const LATE_BEFORE_RESET = 3;
 
 export class PhiAccrualDetector implements FailureDetector {
   readonly #threshold: number;
@@ -44,10 +52,10 @@ export class PhiAccrualDetector implements FailureDetector {
   readonly #firstIntervalMs: number;
   readonly #curve: PhiCurve;
   readonly #history: IntervalHistory;
-  /** Deviations above the mean at which the threshold is reached. */
+  /** The number of standard deviations above the mean at which φ reaches the threshold. */
   readonly #limit: number;
   #heardAt: Instant | undefined;
-  #spoilt = false;
+  #pausedInInterval = false;
   #lateInRow = 0;
 
   constructor(options: PhiAccrualOptions = {}) {
@@ -79,7 +87,7 @@ export class PhiAccrualDetector implements FailureDetector {
     return this.#heardAt === undefined ? undefined : Instant.add(this.#heardAt, this.#pauseMs + this.#learnedMs);
   }
 
-  /** The silence that the history explains, at the threshold. */
+  /** The length of silence at which φ reaches the threshold, excluding the acceptable pause. */
   get #learnedMs(): number {
     const learnedMs =
       this.#curve === 'exponential'
@@ -93,9 +101,9 @@ export class PhiAccrualDetector implements FailureDetector {
     const heardAt = this.#heardAt;
     if (heardAt === undefined) this.#begin(this.#firstIntervalMs);
     else if (now < heardAt) return;
-    else if (!this.#spoilt) this.#learn(now - heardAt, this.available(now));
+    else if (!this.#pausedInInterval) this.#learn(now - heardAt, this.available(now));
     this.#heardAt = now;
-    this.#spoilt = false;
+    this.#pausedInInterval = false;
   }
 
   #begin(intervalMs: number): void {
@@ -107,7 +115,7 @@ export class PhiAccrualDetector implements FailureDetector {
 
   #learn(intervalMs: number, isInTime: boolean): void {
     this.#lateInRow = isInTime ? 0 : this.#lateInRow + 1;
-    if (this.#lateInRow >= LATE_FOR_NEW_PACE) this.#begin(intervalMs);
+    if (this.#lateInRow >= LATE_BEFORE_RESET) this.#begin(intervalMs);
     else this.#history.add(isInTime ? intervalMs : this.#learnedMs);
   }
 
@@ -115,10 +123,10 @@ export class PhiAccrualDetector implements FailureDetector {
     expectTime(now);
     if (this.#heardAt === undefined || !(delayMs > 0)) return;
     this.#heardAt = Instant.of(Math.min(now, this.#heardAt + delayMs));
-    this.#spoilt = true;
+    this.#pausedInInterval = true;
   }
 
-  /** φ, 0 while nothing was heard. */
+  /** Returns φ, or 0 before the first heartbeat. */
   suspicion(now: Instant): number {
     expectTime(now);
     if (this.#heardAt === undefined) return 0;

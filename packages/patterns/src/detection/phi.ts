@@ -1,18 +1,19 @@
 /**
- * The suspicion level φ: minus the decimal logarithm of the probability that a heartbeat comes even later than now.
+ * The suspicion level φ is −log10 of the probability that a heartbeat arrives even later than now.
  *
- * Hayashibara, Défago, Yared, Katayama, "The φ Accrual Failure Detector", SRDS 2004, section 4.2: φ = 1 means a mistake in 10 % of cases, φ = 2 in
- * 1 %, and so on. Three curves:
+ * Hayashibara, Défago, Yared, Katayama, "The φ Accrual Failure Detector", SRDS 2004, section 4.2. Suspecting at φ = 1
+ * is wrong in 10% of cases, at φ = 2 in 1%, and so on. Three distributions are available:
  *
- * - `logistic`: the approximation of the normal distribution by Bowling et al., "A Logistic Approximation to the Cumulative Normal
- *   Distribution", JIEM 2009, as Akka and Pekko use it. Right to 1.4e-4 in probability; beyond four deviations it overstates φ.
- * - `normal`: the paper's distribution, exact to about 1e-13 relative at every distance.
- * - `exponential`: Lakshman and Malik, "Cassandra", LADIS 2009, section 5.5: needs the mean only.
+ * - `logistic`: the approximation of the normal distribution used by Akka and Pekko (Bowling et al., "A Logistic
+ *   Approximation to the Cumulative Normal Distribution", JIEM 2009). The probability is accurate to 1.4e-4. Beyond
+ *   four deviations it overstates φ.
+ * - `normal`: the paper's distribution, with a relative error of about 1e-13 everywhere.
+ * - `exponential`: needs only the mean (Lakshman and Malik, "Cassandra", LADIS 2009, section 5.5).
  *
- * Implementations that take the logarithm of a probability reach infinity where that probability underflows (40 deviations and far fewer).
- * Here no probability is ever formed in the tail: all results are finite, not negative and do not fall as the silence grows.
+ * Taking the logarithm of the probability yields infinity once it underflows, at 40 deviations or much earlier. These
+ * functions compute the tail in log space, so φ is always finite, non-negative and non-decreasing.
  *
- * Pure, O(1): `normal` takes up to about 100 multiplications, the others a handful.
+ * Pure and O(1). `normal` takes up to about 100 multiplications, and the others only a few.
  */
 import { assert } from '../base/index.ts';
 
@@ -20,13 +21,19 @@ export type PhiCurve = 'logistic' | 'normal' | 'exponential';
 
 const HALF_LOG_TWO_PI = 0.5 * Math.log(2 * Math.PI);
 
-/** φ of a silence of `elapsedMs`, for heartbeats `meanMs` apart with a standard deviation of `deviationMs` above 0. `logistic`. */
+/**
+ * Returns φ by the logistic approximation after `elapsedMs` of silence, given the intervals' mean and positive standard
+ * deviation.
+ */
 export function phiOf(elapsedMs: number, meanMs: number, deviationMs: number): number {
   assert(deviationMs > 0, 'deviationMs must be above 0');
   return logisticPhi((elapsedMs - meanMs) / deviationMs);
 }
 
-/** φ of a silence `deviations` standard deviations above the mean (below it when negative), by the logistic approximation. */
+/**
+ * φ of a silence `deviations` standard deviations above the mean (below it when negative), by the logistic
+ * approximation.
+ */
 export function logisticPhi(deviations: number): number {
   const y = deviations;
   const exponent = y * (1.5976 + 0.070566 * y * y);
@@ -43,18 +50,21 @@ export function normalPhi(deviations: number): number {
   return finite((0.5 * y * y + HALF_LOG_TWO_PI - Math.log(millsRatio(y))) / Math.LN10);
 }
 
-/** φ of a silence of so many times the mean interval, by the exponential distribution. */
+/** Returns φ by the exponential distribution, for a silence of `means` times the mean interval. */
 export function exponentialPhi(means: number): number {
   return finite(Math.max(0, means) / Math.LN10);
 }
 
-/** The deviations above the mean at which `curve` reaches `threshold`: the inverse, by bisection. For construction, not for each message. */
+/**
+ * Returns the number of deviations above the mean at which `curve` reaches `threshold`. It uses bisection, so call it
+ * during setup rather than per message.
+ */
 export function deviationsAtPhi(curve: 'logistic' | 'normal', threshold: number): number {
   const phi = curve === 'logistic' ? logisticPhi : normalPhi;
   let low = -40;
   let high = 1;
   while (phi(high) < threshold) high *= 2;
-  // Ends when no number lies between: `high` is then the first at which the threshold is reached.
+  // Stop when `low` and `high` are adjacent doubles. `high` is then the smallest value that reaches the threshold.
   for (let middle = (low + high) / 2; middle > low && middle < high; middle = (low + high) / 2) {
     if (phi(middle) < threshold) low = middle;
     else high = middle;
@@ -89,7 +99,7 @@ function lowerSeries(y: number): number {
 function millsRatio(y: number): number {
   if (y > 1e8) return 1 / y;
   let inner = y;
-  // The nearer to 0, the slower it converges: about 100 terms at 2.5, 12 at 10.
+  // Convergence is slower near 0: it needs about 100 terms at y = 2.5, and 12 at y = 10.
   for (let depth = Math.ceil(10 + 600 / (y * y)); depth > 0; depth--) inner = y + depth / inner;
   return 1 / inner;
 }

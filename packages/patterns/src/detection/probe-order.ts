@@ -1,10 +1,10 @@
 /**
- * Whom to probe next: every member once per pass, in an order that is shuffled anew for each pass.
+ * Chooses probe targets: every member once per pass, reshuffled for each pass.
  *
- * SWIM (DSN 2002), section 4.3: round robin bounds the time to the first detection at 2N - 1 periods, where random choice only bounds its mean; who
- * joins is put at a random place of the list.
+ * SWIM (DSN 2002), section 4.3. Round robin bounds the time to first detection at 2N - 1 periods, whereas random
+ * selection bounds only its mean. A new member is inserted at a random position.
  *
- * Private mutable state, randomness injected. `next` is O(1) amortised, `add` and `remove` O(n).
+ * Randomness is injected. `next` is O(1) amortised, and `add` and `remove` are O(n).
  */
 import { type RandomNumber, randomBelow, randomSample } from '../base/index.ts';
 
@@ -45,7 +45,7 @@ export class ProbeOrder {
     return member;
   }
 
-  /** Up to `count` members other than `except`, at random. O(n). */
+  /** Returns up to `count` random members other than `except`. O(n). */
   others(count: number, except: string): string[] {
     const chosen = randomSample(this.#random, this.#members, count + 1).filter((member) => member !== except);
     return chosen.slice(0, count);

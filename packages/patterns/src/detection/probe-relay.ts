@@ -1,24 +1,29 @@
 /**
- * The other side of an indirect probe: pings a member for somebody else and says what came of it, `nack` if nothing.
+ * The relay side of an indirect probe. It pings a target on behalf of a requester and forwards the `ack`, or sends a
+ * `nack` on timeout.
  *
- * SWIM (DSN 2002), section 3.1 (ping-req); Lifeguard (DSN-W 2018), section IV.A: the nack is sent before the asker's round ends, so that the asker can
- * tell a silent target from its own deafness. Differs: at most `maxPending` at a time; beyond that a request gets its nack at once.
+ * SWIM (DSN 2002), section 3.1 (ping-req); Lifeguard (DSN-W 2018), section IV.A. The nack is sent before the
+ * requester's round ends, so the requester can tell a failed target from its own connectivity problem. Unlike in the
+ * papers, requests beyond `maxPending` get an immediate nack.
  *
- * Pure. O(1) per message; a tick is O(expired).
+ * Pure. O(1) per message, and O(expired requests) per tick.
  */
 
 import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface ProbeRelayOptions {
-  /** When to give up and nack. Well below the asker's indirect phase; Lifeguard: 80 % of the direct timeout. */
+  /**
+   * How long to wait for an ack before sending a nack. Keep it well below the requester's indirect phase. Lifeguard
+   * uses 80% of the direct timeout.
+   */
   readonly nackAfterMs: number;
-  /** Pings under way for others. 1024 by default. */
+  /** Maximum number of relayed pings in flight. Default 1,024. */
   readonly maxPending?: number;
 }
 
 export type ProbeRelayInput =
-  /** `askedSeq` is the asker's, `seq` our own for the ping; `seq` is never reused. */
+  /** `askedSeq` is the requester's sequence number. `seq` is the relay's own for the ping, and must never be reused. */
   | {
       readonly kind: 'ping-req';
       readonly from: string;
@@ -27,7 +32,9 @@ export type ProbeRelayInput =
       readonly seq: number;
     }
   | { readonly kind: 'ack'; readonly seq: number }
-  /** The event loop was blocked until now: acks may wait unread. All that is pending gets its time once more. */
+  /**
+   * The event loop was blocked, so acks may be unread. Each pending request has its timeout restarted, at most once.
+   */
   | { readonly kind: 'stalled' }
   | { readonly kind: 'tick' };
 
@@ -45,7 +52,7 @@ interface Pending {
 export class ProbeRelay {
   readonly #nackAfterMs: number;
   readonly #maxPending: number;
-  /** By our own seq, oldest first, so also by `endsAt`. */
+  /** Keyed by the relay's own `seq`. Insertion order is also the order of `endsAt`. */
   readonly #pending = new Map<number, Pending>();
 
   constructor(options: ProbeRelayOptions) {

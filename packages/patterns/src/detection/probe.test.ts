@@ -21,7 +21,7 @@ const stepAt = (machine: Probe, ms: number, input: ProbeInput): ProbeEffect[] =>
 const start = (relays: readonly string[] = [], seq = 1): ProbeInput => ({ kind: 'probe', seq, target: 'b', relays });
 
 describe('SWIM section 3.1', () => {
-  test('a direct ack gives alive and asks no relay', () => {
+  test('a direct ack yields alive without using relays', () => {
     const machine = new Probe(options);
     expect(stepAt(machine, 0, start(['c', 'd']))).toEqual([{ kind: 'ping', to: 'b', seq: 1 }]);
     expect(stepAt(machine, 50, { kind: 'ack', seq: 1 })).toEqual([
@@ -36,10 +36,10 @@ describe('SWIM section 3.1', () => {
     stepAt(machine, 1000, start([], 2));
     expect(stepAt(machine, 1001, { kind: 'ack', seq: 1 })).toEqual([]);
   });
-  test('one round at a time, with timeouts that make sense', () => {
+  test('rejects overlapping rounds and invalid timeouts', () => {
     const machine = new Probe(options);
     stepAt(machine, 0, start());
-    expect(() => stepAt(machine, 1, start())).toThrow(/no round is running/);
+    expect(() => stepAt(machine, 1, start())).toThrow(/while a round is running/);
     expect(() => new Probe({ directTimeoutMs: 0, periodMs: 1 })).toThrow(/directTimeoutMs/);
     expect(() => new Probe({ directTimeoutMs: 5, periodMs: 5 })).toThrow(/periodMs/);
   });
@@ -104,7 +104,8 @@ test('every round ends in exactly one verdict, and an ack that arrived while the
         while (machine.deadline !== undefined) {
           const late = stalls.shift() ?? 0;
           const turn = machine.deadline + late;
-          // Within a late turn the timer runs first and the ack, though long arrived, is read after it: the order of Node's event loop.
+          // In a late event-loop iteration, Node.js runs the timer before it reads the ack, although the ack arrived
+          // earlier.
           if (!acked && ackAt < machine.deadline) {
             acked = true;
             verdicts.push(...stepAt(machine, Math.max(now, ackAt), { kind: 'ack', seq: 1 }));
@@ -139,14 +140,14 @@ describe('relay', () => {
     seq,
   });
 
-  test('SWIM section 3.1: the ack of the target is passed on to who asked', () => {
+  test('SWIM section 3.1: forwards the target’s ack to the requester', () => {
     const relay = new ProbeRelay({ nackAfterMs: 160 });
     expect(relayAt(relay, 0, ask(7, 1))).toEqual([{ kind: 'ping', to: 'b', seq: 7 }]);
     expect(relayAt(relay, 20, { kind: 'ack', seq: 7 })).toEqual([{ kind: 'ack', to: 'a', seq: 1 }]);
     expect(relayAt(relay, 21, { kind: 'ack', seq: 7 })).toEqual([]);
     expect(relay.deadline).toBeUndefined();
   });
-  test('Lifeguard section IV.A: a nack when nothing was heard in time, and not before', () => {
+  test('Lifeguard section IV.A: sends a nack at the timeout, and not before', () => {
     const relay = new ProbeRelay({ nackAfterMs: 160 });
     relayAt(relay, 0, ask(7, 1));
     relayAt(relay, 50, ask(8, 2));
@@ -155,7 +156,7 @@ describe('relay', () => {
     expect(relayAt(relay, 160, { kind: 'tick' })).toEqual([{ kind: 'nack', to: 'a', seq: 1 }]);
     expect(relay.deadline).toBe(210);
   });
-  test('beyond its bound it says so at once', () => {
+  test('sends a nack immediately above maxPending', () => {
     const relay = new ProbeRelay({ nackAfterMs: 160, maxPending: 1 });
     relayAt(relay, 0, ask(7, 1));
     expect(relayAt(relay, 0, ask(8, 2))).toEqual([{ kind: 'nack', to: 'a', seq: 2 }]);

@@ -1,9 +1,12 @@
 /**
- * One SWIM probe round: ping a member, then ask relays to ping it, then a verdict, and what the round says of our own health.
+ * One SWIM probe round. It pings a member, asks relays to ping it if there is no ack, and then emits a verdict with an
+ * adjustment to the local health score.
  *
- * Das, Gupta, Motivala, SWIM, DSN 2002, section 3.1; Lifeguard (DSN-W 2018), section IV.A: relays answer `nack` when they hear nothing either,
- * and timeouts grow with local health. Differs: `alive` as soon as an ack arrives; and a phase in which this process stood still begins anew,
- * because the ack may wait unread behind the late timer. Once: whoever is always late must come to a verdict, too.
+ * Das, Gupta, Motivala, SWIM, DSN 2002, section 3.1. From Lifeguard (DSN-W 2018), section IV.A: relays send a `nack` if
+ * they get no ack either, and timeouts grow with the local health score. Differences from the papers:
+ * - The `alive` verdict is emitted as soon as an ack arrives.
+ * - A phase restarts after a local pause, because the ack may be unread. It restarts only once, so a process that is
+ *   always late still reaches a verdict.
  *
  *              probe             directTimeoutMs            periodMs
  *     idle ------------> direct -----------------> indirect ----------> idle (not alive)
@@ -11,7 +14,7 @@
  *      |             late +-+ |                late +-+ |
  *      +----------------------+-------------------------+  (alive)
  *
- * Pure: no clock, no timers, no randomness. O(relays).
+ * Pure: no clock, timers or randomness. O(relays).
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -20,14 +23,17 @@ import { expectTime } from '../base/numbers.ts';
 export interface ProbeOptions {
   /** How long to wait for a direct ack before asking relays. */
   readonly directTimeoutMs: number;
-  /** The whole round, direct and indirect. Must exceed `directTimeoutMs`. */
+  /** Duration of the whole round, both direct and indirect. Must exceed `directTimeoutMs`. */
   readonly periodMs: number;
-  /** A tick that comes later than this after `deadline` shows that this process stood still. `directTimeoutMs` by default. */
+  /** A tick more than this long after `deadline` indicates a local pause. Default `directTimeoutMs`. */
   readonly stallMs?: number;
 }
 
 export type ProbeInput =
-  /** `seq` tells this round from others. `health` is the local health score: both timeouts are multiplied by `health + 1`. */
+  /**
+   * Starts a round identified by `seq`. Both timeouts are multiplied by `health + 1`, where `health` is the local
+   * health score.
+   */
   | {
       readonly kind: 'probe';
       readonly seq: number;
@@ -36,7 +42,7 @@ export type ProbeInput =
       readonly health?: number;
     }
   | { readonly kind: 'ack'; readonly seq: number }
-  /** The relay `from` lives but hears nothing from the target. */
+  /** The relay `from` is alive but got no ack from the target. */
   | { readonly kind: 'nack'; readonly seq: number; readonly from: string }
   /** The event loop was blocked until now. */
   | { readonly kind: 'stalled' }
@@ -45,7 +51,10 @@ export type ProbeInput =
 export type ProbeEffect =
   | { readonly kind: 'ping'; readonly to: string; readonly seq: number }
   | { readonly kind: 'ping-req'; readonly via: string; readonly target: string; readonly seq: number }
-  /** `healthDelta` for `LocalHealth.adjust`: -1 for an ack; relays that were silent altogether, and a lost round without relays, speak against us. */
+  /**
+   * The result. Pass `healthDelta` to `LocalHealth.adjust`: it is -1 for an ack, and otherwise the number of relays
+   * that did not respond, or 1 if there were no relays.
+   */
   | { readonly kind: 'verdict'; readonly target: string; readonly alive: boolean; readonly healthDelta: number };
 
 interface Running {
@@ -54,7 +63,7 @@ interface Running {
   readonly relays: readonly string[];
   readonly scale: number;
   readonly endsAt: Instant;
-  /** This phase has begun anew already. */
+  /** This phase has already been restarted once. */
   readonly renewed: boolean;
 }
 
@@ -83,19 +92,19 @@ export class Probe {
     return this.#round.phase === 'idle';
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When to send the next `tick`, or undefined if no round is running. */
   get deadline(): Instant | undefined {
     return this.#round.phase === 'idle' ? undefined : this.#round.endsAt;
   }
 
-  /** Advances the machine. Effects are appended to `out`, in the order they must run. */
+  /** Handles one input. Effects are appended to `out` in the order in which they must run. */
   step(input: ProbeInput, now: Instant, out: ProbeEffect[]): void {
     expectTime(now);
     switch (input.kind) {
       case 'probe':
         return this.#start(input, now, out);
       case 'ack':
-        // A late ack from an earlier round says nothing about this round's target.
+        // Ignore a late ack from an earlier round, which may have had another target.
         if (this.#round.phase !== 'idle' && input.seq === this.#round.seq) this.#finish(true, -1, out);
         return;
       case 'nack':
@@ -108,7 +117,7 @@ export class Probe {
   }
 
   #start(input: ProbeInput & { kind: 'probe' }, now: Instant, out: ProbeEffect[]): void {
-    assert(this.#round.phase === 'idle', 'a probe starts when no round is running');
+    assert(this.#round.phase === 'idle', 'cannot start a probe while a round is running');
     const { seq, target, relays } = input;
     const scale = (input.health ?? 0) + 1;
     assert(scale >= 1 && Number.isFinite(scale), 'health must be a finite number of 0 or more');
@@ -143,7 +152,7 @@ export class Probe {
   }
 
   #finish(alive: boolean, healthDelta: number, out: ProbeEffect[]): void {
-    assert(this.#round.phase !== 'idle', 'only a running round ends');
+    assert(this.#round.phase !== 'idle', 'cannot finish a probe: no round is running');
     const { target } = this.#round;
     this.#round = { phase: 'idle' };
     out.push({ kind: 'verdict', target, alive, healthDelta });

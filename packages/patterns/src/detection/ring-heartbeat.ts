@@ -1,14 +1,15 @@
 /**
- * Ring topology: each sends to its next `successors` in the order of names, and watches as many before it. k·N messages per interval, k per member;
- * a member is lost unseen only when all k that watch it are lost with it, until the membership is changed.
+ * Ring heartbeats: each member sends to its k successors in name order and monitors its k predecessors. It takes k·N
+ * messages per interval. A failure goes undetected only if all k monitors fail too, and then only until the membership
+ * changes.
  *
- * Akka and Pekko watch so, with 9 (cluster specification, "Failure Detector"). Pure.
+ * Akka and Pekko use this topology with k = 9 (cluster specification, "Failure Detector"). Pure.
  */
 import { assert, type Instant } from '../base/index.ts';
 import { HeartbeatExchange, type HeartbeatOptions } from './heartbeat-exchange.ts';
 
 export interface RingHeartbeatOptions extends HeartbeatOptions {
-  /** By how many each member is watched. 2 by default. */
+  /** The number of members that monitor each member. Default 2. */
   readonly successors?: number;
 }
 

@@ -1,10 +1,11 @@
 /**
- * A suspicion: how long a member may take to refute before it is declared dead. Long while one node suspects, shorter with each node that does so too.
+ * The suspicion timeout: how long a suspected member has to refute before it is declared dead. It shrinks as more
+ * members confirm the suspicion.
  *
- * SWIM (DSN 2002), section 4.2: suspicion before death. Lifeguard (DSN-W 2018), section IV.B ("dogpile"): the timeout falls from `maxMs` to
- * `minMs` with the logarithm of the independent confirmations. Formulas and defaults as in memberlist.
+ * SWIM (DSN 2002), section 4.2; Lifeguard (DSN-W 2018), section IV.B ("dogpile"). The timeout falls from `maxMs` to
+ * `minMs` with the logarithm of the number of independent confirmations. Formulas and defaults follow memberlist.
  *
- * No clock: time comes in. O(1).
+ * Pure: the time is an argument. O(1).
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -13,21 +14,24 @@ import { expectTime } from '../base/numbers.ts';
 export interface SuspicionLimits {
   readonly minMs: number;
   readonly maxMs: number;
-  /** Confirmations that bring the timeout down to `minMs`. 0: it is `minMs` from the start. */
+  /** The number of confirmations that reduces the timeout to `minMs`. With 0, it starts at `minMs`. */
   readonly confirmations: number;
 }
 
 export interface SuspicionScale {
-  /** Members of the cluster, this one included. */
+  /** The cluster size, including this member. */
   readonly members: number;
   readonly periodMs: number;
-  /** Probe periods, times log10 of the cluster, that a lone member has. 4 by default. */
+  /** The minimum timeout, in probe periods, before scaling by log10 of the cluster size. Default 4. */
   readonly multiplier?: number;
   /** Ratio of the longest to the shortest timeout. 6 by default. */
   readonly maxMultiplier?: number;
 }
 
-/** Limits for a cluster of that size: multiplier × max(1, log10 members) × period, to whole milliseconds per multiplier of a second's period. */
+/**
+ * Returns the limits for a cluster. `minMs` is multiplier × max(1, log10 members) × period, with the logarithm
+ * truncated to three decimals.
+ */
 export function suspicionLimits(scale: SuspicionScale): SuspicionLimits {
   const { multiplier = 4, maxMultiplier = 6 } = scale;
   assert(scale.members >= 0 && Number.isFinite(scale.members), 'members must be a finite number, not negative');
@@ -36,13 +40,13 @@ export function suspicionLimits(scale: SuspicionScale): SuspicionLimits {
   assert(maxMultiplier >= 1 && Number.isFinite(maxMultiplier), 'maxMultiplier must be finite and 1 or more');
   const nodeScale = Math.floor(Math.max(1, Math.log10(Math.max(1, scale.members))) * 1000) / 1000;
   const minMs = multiplier * nodeScale * scale.periodMs;
-  // Without enough members besides the suspect and the accuser, confirmations would never come.
+  // Expect no confirmations if there are too few members besides the suspect and the accuser.
   const wanted = Math.max(0, Math.floor(multiplier) - 2);
   const confirmations = scale.members - 2 < wanted ? 0 : wanted;
   return { minMs, maxMs: minMs * maxMultiplier, confirmations };
 }
 
-/** Whole length of a suspicion that `confirmed` others share. Whole milliseconds. */
+/** Returns the total timeout, in whole milliseconds, after `confirmed` confirmations. */
 export function suspicionTimeoutMs(limits: SuspicionLimits, confirmed: number): number {
   if (limits.confirmations < 1) return limits.minMs;
   const share = Math.log(confirmed + 1) / Math.log(limits.confirmations + 1);
@@ -54,7 +58,7 @@ export class Suspicion {
   readonly #accusers = new Set<string>();
   #startedAt: Instant;
 
-  /** `accuser`: who suspected first. Its own repetitions confirm nothing. */
+  /** @param accuser The member that raised the suspicion. Its repeated reports do not count as confirmations. */
   constructor(accuser: string, limits: SuspicionLimits, now: Instant) {
     assert(limits.minMs > 0 && limits.maxMs >= limits.minMs, 'a suspicion needs 0 < minMs <= maxMs');
     assert(
@@ -76,14 +80,17 @@ export class Suspicion {
     return Instant.add(this.#startedAt, suspicionTimeoutMs(this.#limits, this.confirmed));
   }
 
-  /** Whether that is news worth passing on: an accuser not yet counted, and not more than are needed. */
+  /**
+   * Counts a confirmation. Returns true if it should be gossiped: the accuser is new, and confirmations were still
+   * needed.
+   */
   confirm(accuser: string): boolean {
     if (this.confirmed >= this.#limits.confirmations || this.#accusers.has(accuser)) return false;
     this.#accusers.add(accuser);
     return true;
   }
 
-  /** Time in which this process could not have heard a refutation. */
+  /** Extends the deadline by a local pause, during which a refutation could not have been received. */
   excuse(durationMs: number): void {
     if (durationMs > 0 && Number.isFinite(durationMs)) this.#startedAt = Instant.add(this.#startedAt, durationMs);
   }

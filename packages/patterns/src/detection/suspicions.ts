@@ -11,18 +11,18 @@ interface SuspicionsOptions {
 interface Running {
   readonly state: MemberState;
   readonly suspicion: Suspicion;
-  /** Has had its time to read what was sent to us while we stood still. */
+  /** The deadline was already extended once to allow for reading the messages queued during a local pause. */
   excused: boolean;
 }
 
-/** The suspicions that run at present, at most one per member. O(running) to find the next deadline. */
+/** The active suspicions, at most one per member. Finding the next deadline is O(suspicions). */
 export class Suspicions {
   readonly #options: SuspicionsOptions;
   readonly #running = new Map<string, Running>();
 
   constructor(options: SuspicionsOptions) {
     this.#options = options;
-    // Refuses by name what would only show with the first suspicion.
+    // Validate the options now rather than at the first suspicion.
     suspicionLimits({ ...options, members: 1 });
   }
 
@@ -33,13 +33,16 @@ export class Suspicions {
     return first;
   }
 
-  /** Begins anew if the member is already suspected: the accusation is another one. */
+  /** Starts a suspicion. It replaces any active one for the member, which concerned an older state. */
   start(member: string, state: MemberState, accuser: string, members: number, now: Instant): void {
     const limits = suspicionLimits({ ...this.#options, members });
     this.#running.set(member, { state, suspicion: new Suspicion(accuser, limits, now), excused: false });
   }
 
-  /** Whether `accuser` is news for the suspicion that runs. An accusation of an older state confirms nothing. */
+  /**
+   * Returns whether `accuser` is a new confirmation of the active suspicion. A suspicion of another state does not
+   * count.
+   */
   confirm(member: string, state: MemberState, accuser: string): boolean {
     const running = this.#running.get(member);
     return (
@@ -51,7 +54,10 @@ export class Suspicions {
     this.#running.delete(member);
   }
 
-  /** We stood still for `delayMs`, and need `readMs` to read what was sent meanwhile: that once, or who is always late would never judge. */
+  /**
+   * Extends all deadlines by a local pause of `delayMs`, plus `readMs` to read the queued messages. `readMs` is added
+   * only once per suspicion, or a process that is always late would never declare a member dead.
+   */
   excuse(delayMs: number, readMs: number): void {
     for (const running of this.#running.values()) {
       running.suspicion.excuse(delayMs + (running.excused ? 0 : readMs));
@@ -59,7 +65,7 @@ export class Suspicions {
     }
   }
 
-  /** Members whose time to refute is over; their suspicions end. */
+  /** Removes the expired suspicions and returns their members. */
   takeExpired(now: Instant): string[] {
     const expired: string[] = [];
     for (const [member, { suspicion }] of this.#running) if (now >= suspicion.deadline) expired.push(member);

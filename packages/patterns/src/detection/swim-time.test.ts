@@ -1,4 +1,4 @@
-/** SWIM when time jumps, members come and go for good, halves meet again, and numbers are none. */
+/** SWIM under pauses, membership churn and healed network partitions, and with invalid numbers. */
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -10,7 +10,7 @@ import {
   type SwimInput,
   type SwimOptions,
 } from './index.ts';
-import { Trouble } from './trouble.fixture.ts';
+import { Faults } from './faults.fixture.ts';
 import { World } from './world.fixture.ts';
 
 const HOUR = 3_600_000;
@@ -30,18 +30,18 @@ const of = (rank: MemberState['rank'], sequence = 0): MemberState => ({ epoch: 1
 const kinds = (effects: readonly SwimEffect[]): string[] =>
   effects.map((effect) => (effect.kind === 'send' ? `${effect.message.kind} ${effect.to}` : effect.kind));
 
-describe('time that jumps', () => {
-  test('a pause while somebody else waits for a probe of ours ends neither that probe nor our own', () => {
+describe('local pauses', () => {
+  test('a pause fails neither a relayed probe nor the member’s own', () => {
     const { step, hear, swim } = one();
     hear(0, { member: 'b', state: of('alive') }, { member: 'c', state: of('alive') });
     step(10, { kind: 'message', from: 'b', message: { kind: 'ping-req', seq: 4, target: 'c', updates: [] } });
     step(5000, { kind: 'tick' });
     expect(swim.deadline).toBeGreaterThanOrEqual(5000);
-    // The ack of c had come long ago, and is read only now. 1 was our own number for it.
+    // c's ack arrived long ago but is read only now. 1 is the relay's sequence number for that ping.
     const ack = step(5001, { kind: 'message', from: 'c', message: { kind: 'ack', seq: 1, updates: [] } });
     expect(kinds(ack)).toEqual(['ack b']);
   });
-  test.each([700, 2000, 60_000])('whoever gets a turn only every %d ms finds out who is dead all the same', (turn) => {
+  test.each([700, 2000, 60_000])('a member that runs only every %d ms still detects a failure', (turn) => {
     const { step, hear, swim } = one();
     hear(0, { member: 'b', state: of('alive') });
     let now = 0;
@@ -53,8 +53,8 @@ describe('time that jumps', () => {
   });
 });
 
-describe('a table that many pass through', () => {
-  test('the oldest tombstone makes room for who is new, never one who lives', () => {
+describe('membership churn', () => {
+  test('a new member evicts the oldest tombstone, never a live member', () => {
     const { hear, swim } = one({ maxMembers: 4 });
     hear(0, { member: 'b', state: of('alive') });
     for (let pod = 0; pod < 10; pod++) {
@@ -69,7 +69,7 @@ describe('a table that many pass through', () => {
     );
     expect([...swim.members.entries()].map(([member]) => member).sort()).toEqual(['a', 'b', 'c', 'd']);
   });
-  test('a tombstone is forgotten by all after a day, and does not go around for ever', () => {
+  test('all members forget a tombstone after a day and stop gossiping it', () => {
     const nodes = new Map(['a', 'b', 'c'].map((self, index) => [self, one({ self, random: seeded(index + 1) })]));
     for (const { hear } of nodes.values())
       hear(0, ...['a', 'b', 'c', 'x'].map((member) => ({ member, state: of('alive') })));
@@ -95,8 +95,8 @@ describe('a table that many pass through', () => {
   });
 });
 
-describe('deaths that others report', () => {
-  test('are suspicions here, and the accused is asked at once', () => {
+describe('deaths reported by other members', () => {
+  test('become suspicions, and the suspect is pinged immediately', () => {
     const { hear, swim } = one();
     hear(0, { member: 'c', state: of('alive') });
     expect(kinds(hear(1, { member: 'c', state: of('dead') }))).toEqual(['member', 'ping c']);
@@ -105,7 +105,7 @@ describe('deaths that others report', () => {
     hear(3, { member: 'c', state: of('alive', 1) });
     expect(swim.members.get('c')).toEqual(of('alive', 1));
   });
-  test('whoever repeats an accusation that was refuted long ago hears of it with the next message', () => {
+  test('a member that repeats a refuted suspicion gets the refutation with the next message', () => {
     const { step, hear } = one();
     hear(0, { member: 'b', state: of('alive') }, { member: 'c', state: of('alive', 1) });
     hear(1, { member: 'a', state: of('suspect') });
@@ -119,21 +119,21 @@ describe('deaths that others report', () => {
     expect(ping([{ member: 'c', state: of('suspect') }])).toEqual([{ member: 'c', state: of('alive', 1) }, own]);
     expect(ping([{ member: 'a', state: of('dead') }])[0]).toEqual(own);
   });
-  test('who left has said so himself', () => {
+  test('a report that a member left is accepted directly', () => {
     const { hear, swim } = one();
     hear(0, { member: 'c', state: of('alive') }, { member: 'c', state: of('left') });
     expect(swim.members.get('c')?.rank).toBe('left');
   });
 });
 
-test('seeds that were never seen are asked again, so that two groups that began apart meet', () => {
+test('unseen seeds are retried, so that separately started groups merge', () => {
   const { step } = one({ syncMs: 1000 });
   step(0, { kind: 'join', seeds: ['a', 'b'] });
   const asked = [2000, 4000].flatMap((ms) => kinds(step(ms, { kind: 'tick' })));
   expect(asked).toContain('sync b');
 });
 
-test('a seed that has left is asked again, for it may be back and know of nobody; another member is not', () => {
+test('a seed that has left is retried, but another member that has left is not', () => {
   const { step, hear } = one({ syncMs: 1000 });
   step(0, { kind: 'join', seeds: ['c'] });
   hear(0, { member: 'c', state: of('left') }, { member: 'd', state: of('left') });
@@ -141,7 +141,7 @@ test('a seed that has left is asked again, for it may be back and know of nobody
   expect([asked.includes('sync c'), asked.includes('sync d')]).toEqual([true, false]);
 });
 
-test('what is no number is refused by name, and changes nothing', () => {
+test('rejects invalid numbers by name and changes nothing', () => {
   const { step, hear, swim } = one();
   expect(() => step(Number.NaN, { kind: 'tick' })).toThrow(/now must be/);
   const epoch = Number.NaN;
@@ -173,12 +173,12 @@ test('what is no number is refused by name, and changes nothing', () => {
     expect(() => one(wrong)).toThrow(Object.keys(wrong)[0] === 'maxHealthScore' ? /maxScore/ : Object.keys(wrong)[0]);
 });
 
-describe('cut, healed, restarted, paused, with losses, delays and repetitions', () => {
+describe('after partitions, restarts, pauses, message loss, delay and duplication', () => {
   const names = ['a', 'b', 'c', 'd', 'e'];
-  test.each(Array.from({ length: 20 }, (_, seed) => seed + 1))('all know all as living afterwards: seed %d', (seed) => {
+  test.each(Array.from({ length: 20 }, (_, seed) => seed + 1))('all members see each other as alive: seed %d', (seed) => {
     const random = seeded(seed);
-    const trouble = new Trouble(random);
-    const world = new World<never>(trouble.network);
+    const faults = new Faults(random);
+    const world = new World<never>(faults.network);
     const nodes = new Map<string, Swim>();
     const epochs = new Map<string, number>();
     const start = (self: string): void => {
@@ -202,7 +202,7 @@ describe('cut, healed, restarted, paused, with losses, delays and repetitions', 
       world.deliver(self, step({ kind: 'join', seeds: ['a', 'b'] }));
     };
     for (const name of names) start(name);
-    trouble.play(world, names, 20 * 60_000, start);
+    faults.play(world, names, 20 * 60_000, start);
     world.run(world.now + 5 * 60_000);
     for (const swim of nodes.values())
       expect([...swim.members.entries()].map(([name, { rank }]) => `${name} ${rank}`).sort()).toEqual(
@@ -211,7 +211,7 @@ describe('cut, healed, restarted, paused, with losses, delays and repetitions', 
   });
 });
 
-test('whatever order the news comes in, nobody comes back by an older one than was heard', () => {
+test('a stale update never revives a member, in any delivery order', () => {
   const { hear, swim } = one();
   const said = (epoch: number, rank: MemberState['rank']) => ({ member: 'b', state: { epoch, sequence: 0, rank } });
   hear(0, said(1, 'alive'), said(1, 'left'), said(10, 'left'), said(2, 'alive'));
@@ -220,7 +220,7 @@ test('whatever order the news comes in, nobody comes back by an older one than w
   expect(swim.members.get('b')?.rank).toBe('alive');
 });
 
-test('news goes out by itself where that is asked for, and nothing does without news', () => {
+test('with gossipMs, sends queued updates on their own, and nothing while the queue is empty', () => {
   const { step, hear, swim } = one({ gossipMs: 200, periodMs: 600_000, syncMs: 6_000_000 });
   hear(0, { member: 'b', state: of('alive') });
   let now = 0;

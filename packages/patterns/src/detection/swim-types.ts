@@ -2,72 +2,82 @@ import type { RandomNumber } from '../base/index.ts';
 import type { MemberState } from './membership.ts';
 import type { MemberUpdate } from './update-queue.ts';
 
-/** Defaults are memberlist's for a local network. */
+/** Options for `Swim`. The defaults match memberlist's LAN configuration. */
 export interface SwimOptions {
-  /** Name and address in one: where messages for this member are sent. */
+  /** This member's id, which is also the address to which its messages are sent. */
   readonly self: string;
-  /** Number of this run of the member, from a durable counter: higher than that of any run before. */
+  /** The boot epoch, from a durable counter. It must be higher than in any earlier run of this member. */
   readonly epoch: number;
   readonly random: RandomNumber;
-  /** One probe each. 1000 by default. */
+  /** The protocol period. One member is probed per period. Default 1,000. */
   readonly periodMs?: number;
-  /** 500 by default. */
+  /** How long to wait for a direct ack before probing indirectly. Default 500. */
   readonly directTimeoutMs?: number;
-  /** A turn later than this shows that this process stood still. `directTimeoutMs` by default. */
+  /** A tick that is later than this indicates a local pause. Default `directTimeoutMs`. */
   readonly stallMs?: number;
-  /** Members asked to probe indirectly. 3 by default. */
+  /** The number of members asked to probe indirectly. Default 3. */
   readonly relays?: number;
-  /** Of the suspicion timeout; 4 by default. */
+  /** Multiplier of the suspicion timeout. See `suspicionLimits`. Default 4. */
   readonly multiplier?: number;
-  /** Longest to shortest suspicion timeout; 6 by default. 1 turns Lifeguard's shortening off. */
+  /** Ratio of the longest to the shortest suspicion timeout. 1 disables Lifeguard's dynamic timeout. Default 6. */
   readonly maxMultiplier?: number;
-  /** Highest local health score; 7 by default. 0 turns local health off. */
+  /** Maximum local health score. 0 disables local health awareness. Default 7. */
   readonly maxHealthScore?: number;
-  /** How often news is sent, times log10 of the cluster. 4 by default. */
+  /** Each update is sent this many times, multiplied by log10 of the cluster size. Default 4. */
   readonly retransmitMultiplier?: number;
-  /** Pieces of news on one message, beside what it says of its sender and its receiver. 8 by default. */
+  /** Maximum number of piggybacked updates per message, besides those about its sender and receiver. Default 8. */
   readonly maxUpdates?: number;
   /**
-   * So often news that waits goes to `relays` members by itself: then it is with all within a second or two, and without news nothing is sent. By default it only goes with
-   * probes and their answers.
+   * If set, queued updates are also sent to `relays` members at this interval, and reach the whole cluster in a second
+   * or two. Nothing is sent while the queue is empty. By default, updates are only piggybacked on probes and their
+   * responses.
    */
   readonly gossipMs?: number;
-  /** Exchange of whole tables. 30,000 by default. */
+  /** Interval between full-state syncs. Default 30,000. */
   readonly syncMs?: number;
-  /** Members told directly on leaving. 4 by default. */
+  /** The number of members notified directly when this member leaves. Default 4. */
   readonly farewells?: number;
-  /** Bound of the table, tombstones included. 100,000 by default. In a full table the oldest tombstone makes room for who is new. */
+  /**
+   * Maximum table size, including tombstones. When it is full, a new member evicts the oldest tombstone. Default
+   * 100,000.
+   */
   readonly maxMembers?: number;
-  /** How long the dead and those who left are remembered: longer than the longest partition. A day by default. */
+  /** How long to remember members that died or left. It must exceed the longest network partition. Default one day. */
   readonly tombstoneMs?: number;
 }
 
 export type SwimMessage = { readonly updates: readonly MemberUpdate[] } & (
   | { readonly kind: 'ping' | 'ping-req'; readonly seq: number; readonly target: string }
   | { readonly kind: 'ack' | 'nack'; readonly seq: number }
-  /** The sender's whole table; answered by `synced` with the receiver's. */
+  /** The sender's full table. The receiver of `sync` responds with `synced` and its own table. */
   | { readonly kind: 'sync' | 'synced' }
   | { readonly kind: 'news' }
 );
 
 export type SwimInput =
-  /** Ask these for what they know. Those of them that are not seen alive are asked again from time to time. */
+  /** Syncs with these seeds. Seeds that are not known to be alive are retried periodically. */
   | { readonly kind: 'join'; readonly seeds: readonly string[] }
-  /** Say goodbye: others then see `left`, not `dead`. */
+  /** Leaves gracefully, so that other members see `left` rather than `dead`. */
   | { readonly kind: 'leave' }
-  /** The event loop was blocked for `delayMs` until now, as an event-loop monitor measured it. Late ticks are noticed without. */
+  /**
+   * An event-loop monitor measured a pause of `delayMs` that has just ended. Late ticks are detected without this
+   * input.
+   */
   | { readonly kind: 'stalled'; readonly delayMs: number }
   | { readonly kind: 'message'; readonly from: string; readonly message: SwimMessage }
   | { readonly kind: 'tick' };
 
 export type SwimEffect =
   | { readonly kind: 'send'; readonly to: string; readonly message: SwimMessage }
-  /** There is news of another member. */
+  /** Another member's state changed. */
   | {
       readonly kind: 'member';
       readonly member: string;
       readonly state: MemberState;
       readonly before: MemberState | undefined;
     }
-  /** A later run of this member's name is known: this run is over, or the epoch was not durable. Emitted once. */
+  /**
+   * A higher epoch exists for this member's id: another process has replaced it, or the epoch was not durable. Emitted
+   * once.
+   */
   | { readonly kind: 'superseded'; readonly epoch: number };

@@ -68,13 +68,13 @@ class Cluster {
 const only = (rank: string, count: number): string[] => Array<string>(count).fill(rank);
 
 describe('a cluster', () => {
-  test('all come to know all, and nobody is accused while nothing fails', () => {
+  test('converges on the full membership, with no suspicions while nothing fails', () => {
     const cluster = new Cluster(20, 1);
     cluster.world.run(60_000);
     for (const node of cluster.nodes.values()) expect(node.members.size).toBe(20);
     expect(cluster.news.filter(({ rank }) => rank !== 'alive')).toEqual([]);
   });
-  test('a crash is suspected by somebody, then known to all as a death', () => {
+  test('suspects a crashed member, then declares it dead everywhere', () => {
     const cluster = new Cluster(16, 2);
     cluster.world.run(20_000);
     cluster.world.crash('n5');
@@ -111,7 +111,7 @@ describe('a cluster', () => {
     });
     for (const messages of perMember) expect(Math.abs(messages - 2)).toBeLessThan(0.2);
   });
-  test('who leaves is seen as having left, not as dead', () => {
+  test('sees a departing member as left, not dead', () => {
     const cluster = new Cluster(10, 4);
     cluster.world.run(10_000);
     const out: SwimEffect[] = [];
@@ -125,7 +125,7 @@ describe('a cluster', () => {
     cluster.world.run(90_000);
     expect(cluster.rankOf('n3')).toEqual(only('left', 9));
   });
-  test('a restart with the next epoch is alive again for all, also for who still held the last run for dead', () => {
+  test('sees a member as alive after a restart with a higher epoch, even where it was declared dead', () => {
     const cluster = new Cluster(10, 5);
     cluster.world.run(10_000);
     cluster.world.crash('n4');
@@ -135,7 +135,7 @@ describe('a cluster', () => {
     expect(cluster.rankOf('n4')).toEqual(only('alive', 9));
     expect(cluster.nodes.get('n0')!.members.get('n4')!.epoch).toBe(2);
   });
-  test('a restart that lost its epoch is told so', () => {
+  test('tells a member that restarted with a lost epoch that it is superseded', () => {
     const cluster = new Cluster(6, 6);
     cluster.start('n4', 7);
     cluster.world.run(10_000);
@@ -155,13 +155,13 @@ describe('a cluster', () => {
     cluster.world.run(260_000);
     for (const [name] of cluster.nodes) expect(cluster.rankOf(name)).toEqual(only('alive', 7));
   });
-  test('indirect probes: a lost link between two members accuses nobody', () => {
+  test('indirect probes: a broken link between two members causes no suspicion', () => {
     const cluster = new Cluster(10, 8);
     cluster.lost = (from, to) => (from === 'n2' && to === 'n3') || (from === 'n3' && to === 'n2');
     cluster.world.run(120_000);
     expect(cluster.news.filter(({ rank }) => rank !== 'alive')).toEqual([]);
   });
-  test('the same seed gives the same run', () => {
+  test('is deterministic for a given seed', () => {
     const runOf = (seed: number): string => {
       const cluster = new Cluster(8, seed);
       cluster.world.run(8000);
@@ -174,9 +174,9 @@ describe('a cluster', () => {
   });
 });
 
-describe('Lifeguard: a node that hears everything four seconds late', () => {
-  /** Accusations and deaths of members that were well, in all tables. */
-  const wronged = (options: Partial<SwimOptions>): { suspected: number; dead: number } => {
+describe('Lifeguard: a node that receives every message four seconds late', () => {
+  /** Counts false suspicions and false deaths across all tables. */
+  const falsePositives = (options: Partial<SwimOptions>): { suspected: number; dead: number } => {
     const total = { suspected: 0, dead: 0 };
     for (let seed = 0; seed < 4; seed++) {
       const cluster = new Cluster(12, 20 + seed, { multiplier: 3, ...options });
@@ -189,14 +189,14 @@ describe('Lifeguard: a node that hears everything four seconds late', () => {
     }
     return total;
   };
-  test('wrongs many without local health, and few with it', () => {
-    const without = wronged({ maxHealthScore: 0, maxMultiplier: 1 });
-    const aware = wronged({});
+  test('causes many false positives without local health, and few with it', () => {
+    const without = falsePositives({ maxHealthScore: 0, maxMultiplier: 1 });
+    const aware = falsePositives({});
     expect(without.dead).toBeGreaterThan(100);
     expect(aware.dead * 50).toBeLessThan(without.dead);
     expect(aware.suspected * 5).toBeLessThan(without.suspected);
   });
-  test('a blocked event loop accuses nobody: a late turn is noticed before anybody is judged', () => {
+  test('a blocked event loop causes no suspicion, because the late tick is detected first', () => {
     const cluster = new Cluster(12, 29);
     cluster.world.run(15_000);
     for (let from = 15_000; from < 90_000; from += 1700) {
@@ -205,7 +205,7 @@ describe('Lifeguard: a node that hears everything four seconds late', () => {
     }
     expect(cluster.news.filter(({ rank, member }) => rank !== 'alive' && member !== 'n1')).toEqual([]);
   });
-  test('its health score rises, and falls when it runs well', () => {
+  test('its health score rises, and falls again when it recovers', () => {
     const cluster = new Cluster(6, 30);
     cluster.world.run(10_000);
     cluster.world.stall('n1', 13_000);
@@ -227,7 +227,7 @@ describe('single steps', () => {
       return out;
     };
   };
-  test('the buddy system: whoever is suspected hears of it first, in whatever is sent to it', () => {
+  test('buddy system: every message to a suspect carries the suspicion first', () => {
     const step = one();
     const state = { epoch: 1, sequence: 0, rank: 'suspect' } as const;
     step(0, 'c', { kind: 'news', updates: [{ member: 'b', state, accuser: 'c' }] });
@@ -237,16 +237,16 @@ describe('single steps', () => {
       message: { kind: 'ack', updates: [{ member: 'b', state }, { member: 'a' }] },
     });
   });
-  test('the accused refutes with a higher sequence', () => {
+  test('a suspect refutes with a higher sequence', () => {
     const state = { epoch: 2, sequence: 3, rank: 'suspect' } as const;
     const [ack] = one()(0, 'c', { kind: 'ping', seq: 1, target: 'a', updates: [{ member: 'a', state, accuser: 'c' }] });
     const refuted = { member: 'a', state: { epoch: 2, sequence: 4, rank: 'alive' } };
     expect(ack).toMatchObject({ message: { kind: 'ack', updates: [refuted] } });
   });
-  test('a ping for somebody else at this address is not answered', () => {
+  test('ignores a ping meant for another member', () => {
     expect(one()(0, 'c', { kind: 'ping', seq: 1, target: 'old', updates: [] })).toEqual([]);
   });
-  test('a full table takes nobody more', () => {
+  test('a full table ignores new members', () => {
     const state = { epoch: 1, sequence: 0, rank: 'alive' } as const;
     expect(one({ maxMembers: 1 })(0, 'b', { kind: 'news', updates: [{ member: 'b', state }] })).toEqual([]);
     expect(() => one({ epoch: 0 })).toThrow(/epoch/);

@@ -1,17 +1,20 @@
 /**
- * SWIM with Lifeguard: membership and failure detection at a constant load per member, put together from the parts beside it (probe, relay,
- * suspicion, round-robin order, update queue, local health, membership table).
+ * SWIM with Lifeguard: membership and failure detection with a constant load per member. It combines the probe, relay,
+ * suspicion, probe order, update queue, local health and membership table modules.
  *
- * Das, Gupta, Motivala, SWIM, DSN 2002; Dadgar, Phillips, Currey, "Lifeguard", DSN-W 2018, sections IV.A (local health), IV.B (suspicion
- * timeouts), IV.C (buddy system: whoever we talk to hears first what we hold against it). Differs:
- * - a turn that comes late shows that *we* stood still: probes begin anew, suspicions are prolonged, local health falls;
- * - a death is judged by each member for itself: of others it is taken as a suspicion, and the accused is asked. Else two halves that meet again would
- *   bring each other the verdicts that they gave while they were cut off;
- * - whole tables are exchanged from time to time, with a living member and with one that should live, dead or seed: that heals partitions;
- * - a ping and its answer say which run sends them: who has missed the news of a restart would else take the new run's answers for the old one's;
- * - a run of a member is numbered by its boot epoch; who hears of a later run of its own name reports `superseded`.
+ * Das, Gupta, Motivala, SWIM, DSN 2002; Dadgar, Phillips, Currey, "Lifeguard", DSN-W 2018, sections IV.A (local
+ * health), IV.B (suspicion timeouts) and IV.C (buddy system: a message to a suspected member carries that suspicion
+ * first). Differences from the papers:
+ * - A late tick indicates a local pause. Probes restart, suspicions are extended, and local health worsens.
+ * - A death reported by another member is treated as a suspicion, and the suspect is pinged. Otherwise the two sides of
+ *   a healed network partition would declare each other's members dead.
+ * - Full tables are exchanged periodically with a live member, and with a dead member or missing seed. This heals
+ *   partitions.
+ * - Pings and acks carry the sender's state. Otherwise a member that missed a restart would attribute the new process's
+ *   acks to the old one.
+ * - Each run of a member has a boot epoch. A member that sees a higher epoch for its own id emits `superseded`.
  *
- * Pure: no clock, no timers; randomness is injected. O(1) messages per period; O(members) per start of a probe.
+ * Pure: no clock or timers, and randomness is injected. O(1) messages per period. Starting a probe is O(members).
  */
 
 import { assert, Instant, randomSample } from '../base/index.ts';
@@ -77,7 +80,7 @@ export class Swim {
     this.#gossipAt = options.gossipMs === undefined ? Instant.of(Number.POSITIVE_INFINITY) : now;
   }
 
-  /** What is known of everybody. Not to be changed by the caller. */
+  /** The membership table. The caller must not modify it. */
   get members(): MembershipTable {
     return this.#table;
   }
@@ -94,15 +97,15 @@ export class Swim {
     return Instant.of(next);
   }
 
-  /** Advances the machine. Effects are appended to `out`, in the order they must run. */
+  /** Handles one input. Effects are appended to `out` in the order in which they must run. */
   step(input: SwimInput, now: Instant, out: SwimEffect[]): void {
     expectTime(now);
-    this.#take(input, now, out);
-    // Without news there was nothing to be late for.
+    this.#dispatch(input, now, out);
+    // Keep the gossip timer current while the queue is empty, so that the next update does not look like a late tick.
     this.#gossipAt = Instant.of(Math.max(now, this.#gossipAt));
   }
 
-  #take(input: SwimInput, now: Instant, out: SwimEffect[]): void {
+  #dispatch(input: SwimInput, now: Instant, out: SwimEffect[]): void {
     switch (input.kind) {
       case 'join':
         this.#seeds = input.seeds.filter((seed) => seed !== this.#options.self);
@@ -129,12 +132,12 @@ export class Swim {
 
   #tick(now: Instant, out: SwimEffect[]): void {
     const lateMs = now - this.deadline;
-    // Goes on below: who is late at every turn must still ask, and answer.
+    // Continue after handling the pause, so that a process that is always late still probes and responds.
     if (lateMs > this.#stallMs) this.#stalled(lateMs, now);
     this.#probe.step({ kind: 'tick' }, now, this.#probeOut);
     this.#relay.step({ kind: 'tick' }, now, this.#relayOut);
-    this.#runParts(now, out);
-    this.#judge(now, out);
+    this.#drainEffects(now, out);
+    this.#expireSuspicions(now, out);
     if (now >= this.#probeAt && this.#probe.idle) this.#startProbe(now, out);
     if (now >= this.#gossipAt && this.#queue.size > 0) this.#gossip(now, out);
     if (now < this.#syncAt) return;
@@ -142,32 +145,36 @@ export class Swim {
     for (const member of this.#tombstones.takeOlder(this.#tombstoneMs, now)) this.#table.forget(member);
     const partners = [...this.#order.others(1, this.#options.self), ...this.#missing()];
     for (const partner of partners) this.#send(partner, this.#sync('sync', now), out);
-    this.#callLatelyDead(partners, now, out);
+    this.#contactRecentlyDead(partners, now, out);
   }
 
-  /** Those beyond a cut would seldom be drawn from among all who have died in a day. A few words are enough for them to answer with all that they know. */
-  #callLatelyDead(called: readonly string[], now: Instant, out: SwimEffect[]): void {
+  /**
+   * Contacts the most recently declared dead members and dead seeds. Random sampling from a whole day's tombstones
+   * would rarely reach the other side of a network partition. A short `sync` is enough to make them respond with their
+   * full table.
+   */
+  #contactRecentlyDead(called: readonly string[], now: Instant, out: SwimEffect[]): void {
     const dead = [...this.#table.entries()].filter(([member, { rank }]) => rank === 'dead' && !called.includes(member));
     const ageOf = (member: string): number => this.#tombstones.ageMs(member, now) ?? 0;
     const self = { member: this.#options.self, state: this.#self };
     dead.sort(([a], [b]) => ageOf(a) - ageOf(b));
-    const seeds = dead.slice(LATELY_DEAD).filter(([member]) => this.#seeds.includes(member));
-    for (const [member, state] of [...dead.slice(0, LATELY_DEAD), ...seeds.slice(0, LATELY_DEAD)])
+    const seeds = dead.slice(RECENTLY_DEAD_MAX).filter(([member]) => this.#seeds.includes(member));
+    for (const [member, state] of [...dead.slice(0, RECENTLY_DEAD_MAX), ...seeds.slice(0, RECENTLY_DEAD_MAX)])
       this.#send(member, { kind: 'sync', updates: [self, { member, state }] }, out);
   }
 
   #gossip(now: Instant, out: SwimEffect[]): void {
     const { relays = 3, gossipMs = 0, self } = this.#options;
     this.#gossipAt = Instant.add(now, gossipMs);
-    for (const to of this.#order.others(relays, self)) this.#send(to, { kind: 'news', updates: this.#news(to) }, out);
+    for (const to of this.#order.others(relays, self)) this.#send(to, { kind: 'news', updates: this.#piggyback(to) }, out);
   }
 
-  #judge(now: Instant, out: SwimEffect[]): void {
+  #expireSuspicions(now: Instant, out: SwimEffect[]): void {
     for (const member of this.#suspicions.takeExpired(now)) {
       const state = this.#table.get(member);
-      // Others take it for one more who suspects.
+      // Other members count this verdict as one more confirmation of their suspicion.
       const judged = { member, accuser: this.#options.self };
-      if (state?.rank === 'suspect') this.#learn({ ...judged, state: { ...state, rank: 'dead' } }, now, out);
+      if (state?.rank === 'suspect') this.#applyUpdate({ ...judged, state: { ...state, rank: 'dead' } }, now, out);
     }
   }
 
@@ -179,7 +186,7 @@ export class Swim {
     this.#seq += 1;
     const health = this.#health.score;
     this.#probe.step({ kind: 'probe', seq: this.#seq, target, relays, health }, now, this.#probeOut);
-    this.#runParts(now, out);
+    this.#drainEffects(now, out);
   }
 
   #stalled(delayMs: number, now: Instant): void {
@@ -203,12 +210,12 @@ export class Swim {
   }
 
   #message(from: string, message: SwimMessage, now: Instant, out: SwimEffect[]): void {
-    for (const update of message.updates) this.#hear(update, now, out);
+    for (const update of message.updates) this.#receiveUpdate(update, now, out);
     switch (message.kind) {
       case 'ping':
-        // An address that was somebody else's: silence, so that the prober finds out.
+        // Do not ack a ping meant for a previous owner of this address, so that the prober detects its failure.
         if (message.target === this.#options.self)
-          this.#send(from, { kind: 'ack', seq: message.seq, updates: this.#greeting(from) }, out);
+          this.#send(from, { kind: 'ack', seq: message.seq, updates: this.#piggybackWithSelf(from) }, out);
         return;
       case 'ping-req': {
         this.#seq += 1;
@@ -230,25 +237,25 @@ export class Swim {
       case 'news':
         return;
     }
-    this.#runParts(now, out);
+    this.#drainEffects(now, out);
   }
 
-  #runParts(now: Instant, out: SwimEffect[]): void {
+  #drainEffects(now: Instant, out: SwimEffect[]): void {
     for (const effect of this.#probeOut.splice(0)) {
       if (effect.kind === 'ping') this.#ping(effect.to, effect.seq, out);
       else if (effect.kind === 'ping-req') {
         const { seq, target, via } = effect;
-        this.#send(via, { kind: 'ping-req', seq, target, updates: this.#news(via) }, out);
+        this.#send(via, { kind: 'ping-req', seq, target, updates: this.#piggyback(via) }, out);
       } else this.#verdict(effect, now, out);
     }
     for (const effect of this.#relayOut.splice(0)) {
       if (effect.kind === 'ping') this.#ping(effect.to, effect.seq, out);
-      else this.#send(effect.to, { kind: effect.kind, seq: effect.seq, updates: this.#news(effect.to) }, out);
+      else this.#send(effect.to, { kind: effect.kind, seq: effect.seq, updates: this.#piggyback(effect.to) }, out);
     }
   }
 
   #ping(to: string, seq: number, out: SwimEffect[]): void {
-    this.#send(to, { kind: 'ping', seq, target: to, updates: this.#greeting(to) }, out);
+    this.#send(to, { kind: 'ping', seq, target: to, updates: this.#piggybackWithSelf(to) }, out);
   }
 
   #verdict({ target, alive, healthDelta }: ProbeEffect & { kind: 'verdict' }, now: Instant, out: SwimEffect[]): void {
@@ -256,45 +263,48 @@ export class Swim {
     const state = this.#table.get(target);
     if (alive || state === undefined || (state.rank !== 'alive' && state.rank !== 'suspect')) return;
     const update = { member: target, state: { ...state, rank: 'suspect' }, accuser: this.#options.self } as const;
-    this.#learn(update, now, out);
+    this.#applyUpdate(update, now, out);
   }
 
-  /** What others say. That a member is dead, of whom we hold that it lives, is not believed before it had its time to answer. */
-  #hear(update: MemberUpdate, now: Instant, out: SwimEffect[]): void {
+  /**
+   * Handles an update from another member. A reported death of a member that is not yet dead here is downgraded to a
+   * suspicion, so that it can refute.
+   */
+  #receiveUpdate(update: MemberUpdate, now: Instant, out: SwimEffect[]): void {
     const { member, state, accuser, goneMs = 0 } = update;
     assert(goneMs >= 0, 'goneMs must not be negative');
     const held = this.#table.get(member);
-    // Most of what goes around has been heard before.
+    // Fast path: most updates are already known.
     if (state.rank === 'alive' && held !== undefined && compareMemberStates(state, held) <= 0) return;
-    const isJudged = state.rank === 'dead' && held !== undefined && isThere(held) && member !== this.#options.self;
-    if (!isJudged || compareMemberStates(state, held) <= 0) return this.#learn(update, now, out);
+    const isReportedDead = state.rank === 'dead' && held !== undefined && isLive(held) && member !== this.#options.self;
+    if (!isReportedDead || compareMemberStates(state, held) <= 0) return this.#applyUpdate(update, now, out);
     const suspicion = { member, state: { ...state, rank: 'suspect' } } as const;
-    this.#learn(accuser === undefined ? suspicion : { ...suspicion, accuser }, now, out);
+    this.#applyUpdate(accuser === undefined ? suspicion : { ...suspicion, accuser }, now, out);
     if (held.rank !== 'alive') return;
     this.#seq += 1;
     this.#ping(member, this.#seq, out);
   }
 
-  /** Joins one piece of news and passes on what is new. */
-  #learn(update: MemberUpdate, now: Instant, out: SwimEffect[]): void {
+  /** Merges an update into the table, and queues it for gossip if it is new. */
+  #applyUpdate(update: MemberUpdate, now: Instant, out: SwimEffect[]): void {
     const { member, state, accuser, goneMs = 0 } = update;
-    if (member === this.#options.self) return this.#answer(state, out);
+    if (member === this.#options.self) return this.#refute(state, out);
     const before = this.#table.get(member);
-    // Told by somebody who will soon forget it himself: it would go around for ever.
+    // Ignore an expired tombstone for an unknown member, or members would pass it back and forth forever.
     if (before === undefined && goneMs >= this.#tombstoneMs) return;
     const observed = this.#observe(member, state, now, out);
     if (observed === 'full') return;
     if (observed === 'known') {
-      const isNews =
+      const isNewConfirmation =
         state.rank === 'suspect' && accuser !== undefined && this.#suspicions.confirm(member, state, accuser);
-      if (isNews) this.#queue.offer(update);
-      else this.#repeat(member, state, before);
+      if (isNewConfirmation) this.#queue.offer(update);
+      else this.#regossipRefutation(member, state, before);
       return;
     }
     this.#queue.offer(update);
     if (state.rank === 'suspect') this.#suspicions.start(member, state, accuser ?? '', this.#order.size + 1, now);
     else this.#suspicions.end(member);
-    if (isThere(state)) {
+    if (isLive(state)) {
       this.#order.add(member);
       this.#tombstones.remove(member);
     } else {
@@ -304,20 +314,20 @@ export class Swim {
     out.push({ kind: 'member', member, state, before });
   }
 
-  /** A full table takes whoever is there in the place of the oldest who is not. */
+  /** Records a state. If the table is full, a live member evicts the oldest tombstone. */
   #observe(member: string, state: MemberState, now: Instant, out: SwimEffect[]): Observation {
     const observed = this.#table.observe(member, state);
-    if (observed !== 'full' || !isThere(state)) return observed;
-    this.#judge(now, out);
+    if (observed !== 'full' || !isLive(state)) return observed;
+    this.#expireSuspicions(now, out);
     const oldest = this.#tombstones.takeFirst();
     if (oldest === undefined) return 'full';
     this.#table.forget(oldest);
     return this.#table.observe(member, state);
   }
 
-  #answer(accusation: MemberState, out: SwimEffect[]): void {
+  #refute(accusation: MemberState, out: SwimEffect[]): void {
     const answer = refute(this.#self, accusation);
-    if (answer === undefined) return this.#repeat(this.#options.self, accusation, this.#self);
+    if (answer === undefined) return this.#regossipRefutation(this.#options.self, accusation, this.#self);
     if (answer === 'superseded') {
       if (!this.#superseded) out.push({ kind: 'superseded', epoch: accusation.epoch });
       this.#superseded = true;
@@ -329,14 +339,17 @@ export class Swim {
     this.#health.adjust(1);
   }
 
-  /** An accusation that `held` has refuted: whoever says it has not heard that, and does so with the next message. */
-  #repeat(member: string, accusation: MemberState, held: MemberState | undefined): void {
+  /** Gossips the refutation `held` again if the sender of `accusation` has evidently missed it. */
+  #regossipRefutation(member: string, accusation: MemberState, held: MemberState | undefined): void {
     const isAccused = accusation.rank === 'suspect' || accusation.rank === 'dead';
     if (isAccused && held?.rank === 'alive') this.#queue.offer({ member, state: held });
   }
 
-  /** News to go with a message to `peer`; first of all what we hold against it, so that it can refute. */
-  #news(peer: string): readonly MemberUpdate[] {
+  /**
+   * Returns the updates to piggyback on a message to `peer`. Any suspicion of the peer comes first, so that it can
+   * refute.
+   */
+  #piggyback(peer: string): readonly MemberUpdate[] {
     const limit = retransmitLimit(this.#options.retransmitMultiplier ?? 4, this.#order.size + 1);
     const updates = this.#queue.take(this.#options.maxUpdates ?? 8, Math.max(1, limit));
     const held = this.#table.get(peer);
@@ -345,14 +358,16 @@ export class Swim {
     return [{ member: peer, state: held, accuser }, ...updates.filter(({ member }) => member !== peer)];
   }
 
-  /** The same, and who says it. */
-  #greeting(peer: string): readonly MemberUpdate[] {
+  /** Returns the updates to piggyback on a ping or ack, which also include this member's own state. */
+  #piggybackWithSelf(peer: string): readonly MemberUpdate[] {
     const { self } = this.#options;
-    const news = this.#news(peer);
+    const news = this.#piggyback(peer);
     return news.some(({ member }) => member === self) ? news : [...news, { member: self, state: this.#self }];
   }
 
-  /** No accuser: most of it we only heard, and only who has noticed something himself may confirm a suspicion. */
+  /**
+   * Builds a full-state message. It names no accusers, because only a first-hand observation may confirm a suspicion.
+   */
   #sync(kind: 'sync' | 'synced', now: Instant): SwimMessage {
     const updates: MemberUpdate[] = [];
     for (const [member, state] of this.#table.entries()) {
@@ -362,7 +377,10 @@ export class Swim {
     return { kind, updates };
   }
 
-  /** One of those who should be there and are not: taken for dead, or a seed that was never seen. And a seed that has left: it may be back, and know of nobody. */
+  /**
+   * Picks sync partners that should be alive: one dead member or unseen seed, and one seed that has left. The latter
+   * may have restarted without knowing any member.
+   */
   #missing(): string[] {
     const missing = new Set<string>();
     for (const [member, { rank }] of this.#table.entries()) if (rank === 'dead') missing.add(member);
@@ -376,9 +394,9 @@ export class Swim {
   }
 }
 
-const LATELY_DEAD = 8;
+const RECENTLY_DEAD_MAX = 8;
 
-/** Neither dead nor gone. */
-function isThere({ rank }: MemberState): boolean {
+/** Returns whether a member is alive or suspect, as opposed to dead or left. */
+function isLive({ rank }: MemberState): boolean {
   return rank === 'alive' || rank === 'suspect';
 }

@@ -1,10 +1,11 @@
 /**
- * The plain detector: silent for longer than `timeoutMs` means unavailable.
+ * A fixed-timeout failure detector: a peer is unavailable after `timeoutMs` without a heartbeat.
  *
- * Chandra and Toueg, JACM 1996, section 3, with a fixed timeout. Joshi, "Patterns of Distributed Systems", 2023, chapter "HeartBeat": the timeout
- * should be well above the heartbeat interval plus the worst round trip. Differs in one point: time in which this process stood still is excused.
+ * Chandra and Toueg, JACM 1996, section 3; Joshi, "Patterns of Distributed Systems", 2023, chapter "HeartBeat". Set the
+ * timeout well above the heartbeat interval plus the worst round-trip time. Unlike in these sources, local pauses do
+ * not count against the peer.
  *
- * No clock: time comes in. O(1) in time and memory.
+ * Pure: the time is an argument. O(1) time and memory.
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -35,7 +36,7 @@ export class TimeoutDetector implements FailureDetector {
     this.#heardAt = Instant.of(Math.min(now, this.#heardAt + delayMs));
   }
 
-  /** Silence in timeouts: 1 is the threshold. */
+  /** Returns the time since the last heartbeat as a multiple of the timeout. The threshold is 1. */
   suspicion(now: Instant): number {
     expectTime(now);
     return this.#heardAt === undefined ? 0 : Math.max(0, (now - this.#heardAt) / this.#timeoutMs);

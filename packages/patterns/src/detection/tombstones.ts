@@ -1,6 +1,6 @@
-/** Since when each member that died or left is gone. Says whose row of a table can be given up. */
+/** Records when each member died or left, to decide which entries of the membership table can be removed. */
 export class Tombstones {
-  /** In the order in which they were learnt. */
+  /** In insertion order. */
   readonly #goneAt = new Map<string, number>();
 
   add(member: string, goneAt: number): void {
@@ -12,13 +12,13 @@ export class Tombstones {
     this.#goneAt.delete(member);
   }
 
-  /** For how long `member` is gone; undefined for who is not. */
+  /** Returns how long ago `member` died or left, or undefined if it has no tombstone. */
   ageMs(member: string, now: number): number | undefined {
     const goneAt = this.#goneAt.get(member);
     return goneAt === undefined ? undefined : Math.max(0, now - goneAt);
   }
 
-  /** Takes out whoever is gone for `keepMs`. O(tombstones). */
+  /** Removes and returns the members whose tombstones are at least `keepMs` old. O(tombstones). */
   takeOlder(keepMs: number, now: number): string[] {
     const old: string[] = [];
     for (const [member, goneAt] of this.#goneAt) if (now - goneAt >= keepMs) old.push(member);
@@ -26,7 +26,7 @@ export class Tombstones {
     return old;
   }
 
-  /** Takes out the one that was learnt first. O(1). */
+  /** Removes and returns the member whose tombstone was added first. O(1). */
   takeFirst(): string | undefined {
     for (const member of this.#goneAt.keys()) {
       this.#goneAt.delete(member);

@@ -21,7 +21,7 @@ const timeoutMs = 3000;
 interface Measured {
   /** Messages per interval, counted over 20 intervals. */
   readonly messages: number;
-  /** From a crash to the first and the last verdict of a survivor that gives one. */
+  /** Time from a crash to the first and to the last verdict among the survivors. */
   readonly firstMs: number;
   readonly lastMs: number;
   readonly judges: number;
@@ -30,7 +30,7 @@ interface Measured {
 
 type Verdicts = { at: number; by: string; member: string; alive: boolean }[];
 
-/** Runs `size` members, counts, crashes one in the middle and waits for the verdicts. */
+/** Runs `size` members, counts their messages, crashes one and waits for the verdicts. */
 function measure(
   size: number,
   build: (name: string, names: readonly string[], world: World<unknown>, verdicts: Verdicts) => void,
@@ -103,7 +103,7 @@ const central = exchange((options, now) => new CentralHeartbeat({ ...options, mo
 const ring = exchange((options, now) => new RingHeartbeat({ ...options, successors: 2 }, now));
 const allToAll = exchange((options, now) => new AllToAllHeartbeat(options, now));
 
-describe('measured: messages per interval, judges, and time from a crash to the verdicts', () => {
+describe('messages per interval, number of monitors and detection time', () => {
   test.each([10, 50])('%d members', (size) => {
     const rows = { central: measure(size, central), ring: measure(size, ring), allToAll: measure(size, allToAll) };
     expect(rows.central.messages).toBe(size - 1);
@@ -120,7 +120,7 @@ describe('measured: messages per interval, judges, and time from a crash to the 
     expect(table.messages).toBe(size);
     expect([table.judges, table.wrong]).toEqual([size - 1, 0]);
     expect(table.firstMs).toBeGreaterThan(failMs - intervalMs);
-    // The last counter reached everybody within some log2 N rounds.
+    // The last counter reached every member within about log2 N rounds.
     expect(table.lastMs).toBeLessThan(failMs + 1000 * (2 + 2 * Math.log2(size)));
   });
 });
@@ -140,7 +140,7 @@ describe('single steps', () => {
     detector: () => new TimeoutDetector(timeoutMs),
   };
 
-  test('a ring watches the two before and sends to the two after, around the end', () => {
+  test('a ring member monitors its two predecessors and sends to its two successors, wrapping around', () => {
     const node = new RingHeartbeat({ ...options, self: 'e' }, at(0));
     expect([...node.watching].sort()).toEqual(['c', 'd']);
     expect(stepOf(node)(0, { kind: 'tick' })).toEqual([
@@ -152,7 +152,7 @@ describe('single steps', () => {
     stepOf(node)(2, { kind: 'members', members: ['e'] });
     expect([node.watching, node.deadline]).toEqual([[], undefined]);
   });
-  test('who never sends is found out, and is alive again with its first heartbeat', () => {
+  test('a member that never sends is declared dead, and is alive again after its first heartbeat', () => {
     const node = new CentralHeartbeat({ ...options, monitor: 'c', members: ['c', 'a'] }, at(0));
     const step = stepOf(node);
     expect(step(timeoutMs, { kind: 'tick' })).toEqual([{ kind: 'verdict', member: 'a', alive: false }]);
@@ -161,7 +161,7 @@ describe('single steps', () => {
     expect(step(9002, { kind: 'heartbeat', from: 'a' })).toEqual([]);
     expect(step(9003, { kind: 'heartbeat', from: 'stranger' })).toEqual([]);
   });
-  test('a change of members keeps what is known of those who stay', () => {
+  test('a membership change keeps the state of the remaining members', () => {
     const node = new AllToAllHeartbeat({ ...options, members: ['c', 'a'] }, at(0));
     const step = stepOf(node);
     step(2000, { kind: 'members', members: ['c', 'a', 'b'] });
@@ -169,7 +169,7 @@ describe('single steps', () => {
     expect(verdicts(3000)).toEqual([{ kind: 'verdict', member: 'a', alive: false }]);
     expect(verdicts(5000)).toEqual([{ kind: 'verdict', member: 'b', alive: false }]);
   });
-  test('a stall is excused; after it there is one heartbeat, not a burst', () => {
+  test('a pause does not count against peers, and is followed by one heartbeat rather than a burst', () => {
     const node = new AllToAllHeartbeat({ ...options, members: ['c', 'a'] }, at(0));
     const step = stepOf(node);
     step(0, { kind: 'tick' });
@@ -179,7 +179,7 @@ describe('single steps', () => {
     expect(() => new AllToAllHeartbeat({ ...options, intervalMs: 0 }, at(0))).toThrow(/intervalMs/);
     expect(() => new RingHeartbeat({ ...options, successors: 0 }, at(0))).toThrow(/successors/);
   });
-  test('gossip: an old counter does not bring the dead back before the entry is gone; a restart does', () => {
+  test('gossip: a stale counter does not revive a dead member whose entry is kept, but a restart does', () => {
     const node = new GossipHeartbeat(
       { self: 'a', epoch: 1, random: seeded(1), intervalMs: 1000, failMs: 4000, maxMembers: 1 },
       at(0),

@@ -1,23 +1,24 @@
 /**
- * News of members on its way out, a few pieces on every message that is sent anyway.
+ * A queue of membership updates to piggyback on outgoing messages.
  *
- * SWIM (DSN 2002), section 4.1 (infection-style dissemination): each piece is sent λ·log n times, those sent the fewest times first.
- * λ = `multiplier`, log to base 10 rounded up, as in memberlist.
+ * SWIM (DSN 2002), section 4.1 (infection-style dissemination). Each update is sent λ·log n times, and the least-sent
+ * updates go first. As in memberlist, λ is `multiplier`, and the logarithm is base 10, rounded up.
  *
- * At most one piece per member, or per member and accuser for suspicions: newer news of a member replaces older. `take` is O(queued).
+ * A newer update replaces an older one, so there is at most one per member, or one per member and accuser for
+ * suspicions. `take` is O(queued updates).
  */
 import { compareMemberStates, type MemberState } from './membership.ts';
 
 export interface MemberUpdate {
   readonly member: string;
   readonly state: MemberState;
-  /** Who suspects, when the rank is `suspect`. */
+  /** The member that raised the suspicion, if the rank is `suspect`. */
   readonly accuser?: string;
-  /** For how long the sender has known that the member is dead or has left. 0 when missing. */
+  /** How long the sender has known that the member is dead or has left. Default 0. */
   readonly goneMs?: number;
 }
 
-/** How often a piece of news is sent in a cluster of `members`. */
+/** Returns how many times an update is sent in a cluster of `members`. */
 export function retransmitLimit(multiplier: number, members: number): number {
   return multiplier * Math.ceil(Math.log10(members + 1));
 }
@@ -34,22 +35,22 @@ export class UpdateQueue {
     return this.#queued.length;
   }
 
-  /** Queues news; what it makes old is dropped. */
+  /** Queues an update and drops those that it supersedes. */
   offer(update: MemberUpdate): void {
     this.#queued = this.#queued.filter(
       ({ update: old }) =>
         old.member !== update.member ||
         (old.accuser !== update.accuser && compareMemberStates(old.state, update.state) >= 0),
     );
-    // Newest first among those sent equally often.
+    // Among updates sent equally often, the newest goes first.
     this.#queued.unshift({ update, sent: 0 });
   }
 
-  /** Up to `count` pieces for one message. Those that have now been sent `limit` times leave. */
+  /** Returns up to `count` updates for one message. Updates that have now been sent `limit` times are removed. */
   take(count: number, limit: number): MemberUpdate[] {
     const taken = this.#queued.splice(0, count);
     for (const queued of taken) queued.sent += 1;
-    // Both parts are in order: those that were taken come before others that were sent equally often.
+    // Merge the two lists, which are both sorted by send count. On a tie, the updates just taken go first.
     let at = 0;
     for (const queued of taken) {
       if (queued.sent >= limit) continue;

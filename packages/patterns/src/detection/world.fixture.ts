@@ -1,6 +1,6 @@
 import { Instant, type RandomNumber } from '../base/index.ts';
 
-/** A machine in a simulated world: `step` gets a message or `undefined` for a tick and gives back what it sends. */
+/** A simulated node. `step` takes a message, or `undefined` for a tick, and returns the messages to send. */
 interface Station<Message> {
   readonly deadline: Instant | undefined;
   step(
@@ -22,11 +22,13 @@ export interface WorldOptions {
   readonly random: RandomNumber;
   readonly latencyMs?: (from: string, to: string) => number | undefined;
   readonly lost?: (from: string, to: string) => boolean;
-  /** Whether a message arrives twice, each time after a latency of its own. */
+  /** Whether to deliver a message twice, with independent latencies. */
   readonly repeated?: () => boolean;
 }
 
-/** A network and a clock for some machines; the same seed gives the same run. Messages to a stalled machine wait, and are read after its late timer. */
+/**
+ * A deterministic simulated network and clock. Messages to a paused node are queued and delivered after its late timer.
+ */
 export class World<Message> {
   readonly stations = new Map<string, Station<Message>>();
   readonly #options: WorldOptions;
@@ -51,14 +53,14 @@ export class World<Message> {
     this.#down.add(name);
   }
 
-  /** Back in the world, as the machine that `add` gives it next, or as it was. */
+  /** Reconnects a crashed node. It keeps its old state unless `add` replaces it. */
   revive(name: string): void {
     this.#down.delete(name);
     this.#armed.delete(name);
     this.#arm(name);
   }
 
-  /** Blocks the event loop of a machine until then. */
+  /** Blocks a node's event loop until `until`. */
   stall(name: string, until: number): void {
     this.#stalledUntil.set(name, until);
   }
@@ -75,7 +77,7 @@ export class World<Message> {
     this.#arm(from);
   }
 
-  /** Runs until then, or until `done` says so after an event. */
+  /** Runs until `until`, or until `done` returns true after an event. */
   run(until: number, done?: () => boolean): void {
     while (this.#heap.length > 0 && this.#heap[0]!.at <= until) {
       const event = this.#pop();

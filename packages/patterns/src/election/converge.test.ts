@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { assert, Instant, randomBelow } from '../base/index.ts';
-import { Trouble } from '../detection/trouble.fixture.ts';
+import { Trouble } from '../detection/faults.fixture.ts';
 import { World } from '../detection/world.fixture.ts';
 import { seeded } from '../testing/random.fixture.ts';
 import {

@@ -1,7 +1,7 @@
 /** Gossip among members that are cut, healed, restarted and paused, with losses, delays and repetitions. */
 import { describe, expect, test } from 'vitest';
 import { Instant, randomSample } from '../base/index.ts';
-import { Trouble } from '../detection/trouble.fixture.ts';
+import { Trouble } from '../detection/faults.fixture.ts';
 import { World } from '../detection/world.fixture.ts';
 import { seeded } from '../testing/random.fixture.ts';
 import {

@@ -10,7 +10,7 @@ import { longCrc } from './long-crc.ts';
 const IEEE = { polynomial: 0xedb88320, distances: [117, 121, 138, 146, 157, 173, 190] };
 const CASTAGNOLI = { polynomial: 0x82f63b78, distances: [120, 121, 134, 142, 144, 176, 180] };
 
-/** One bit at a time, straight from the definition, without the ones at start and end. */
+/** The bitwise reference implementation, without the initial and final XOR. */
 function remainder(polynomial: number, bytes: Uint8Array, start = 0): number {
   let c = start;
   for (const byte of bytes) {
@@ -22,7 +22,7 @@ function remainder(polynomial: number, bytes: Uint8Array, start = 0): number {
 const oracle = (polynomial: number, crc: number, bytes: Uint8Array): number =>
   ~remainder(polynomial, bytes, ~crc) >>> 0;
 
-/** Numbers in no order, the same in every run. */
+/** Deterministic pseudo-random bytes. */
 function noise(length: number, seed: number): Uint8Array {
   const bytes = new Uint8Array(length);
   new SeededRandom(seed).fill(bytes);
@@ -36,7 +36,7 @@ describe.each([
   const table = slicingTable(polynomial, 8);
   const folding = (): NonNullable<ReturnType<typeof foldingCrc>> => foldingCrc(polynomial, distances)!;
 
-  test('a byte and its copies at the distances have no remainder', () => {
+  test('the distances describe a multiple of the polynomial', () => {
     const bytes = new Uint8Array(distances.at(-1)! + 1);
     for (const at of [0, ...distances]) bytes[at] = 1;
     expect(remainder(polynomial, bytes)).toBe(0);
@@ -44,7 +44,7 @@ describe.each([
     expect(remainder(polynomial, bytes)).not.toBe(0);
   });
 
-  test('folding agrees with the definition for every length up to several times its reach, whatever was before', () => {
+  test('folding matches the reference for every length up to several times its reach, regardless of earlier calls', () => {
     const fold = folding();
     for (let length = LEAST_BYTES; length <= 700; length++) {
       const bytes = noise(length, length);
@@ -58,18 +58,18 @@ describe.each([
     }
   });
 
-  test('folding agrees with the definition for a whole piece', () => {
+  test('folding matches the reference for a full piece', () => {
     const bytes = noise(PIECE_BYTES, 3);
     expect(folding()(0x1234_5678, bytes, 0, PIECE_BYTES)).toBe(oracle(polynomial, 0x1234_5678, bytes));
   });
 
-  test.each([-1, 0, 1, 3, 4, 16, 255, 256, 300])('agrees with the definition %i bytes past two pieces', (more) => {
+  test.each([-1, 0, 1, 3, 4, 16, 255, 256, 300])('matches the reference at %i bytes past two pieces', (more) => {
     const length = 2 * PIECE_BYTES + more;
     const bytes = noise(length + 5, 5);
     expect(crc(0x1234_5678, bytes, 5)).toBe(oracle(polynomial, 0x1234_5678, bytes.subarray(5)));
   });
 
-  test('folding agrees with tables at any place, continuing from anything', () => {
+  test('folding matches the tables at any offset and initial value', () => {
     const fold = folding();
     const bytes = noise(3_000, 7);
     fc.assert(
@@ -108,7 +108,7 @@ describe.each([
         },
       },
     ],
-  ])('where WebAssembly is %s, tables do all', (_why, present) => {
+  ])('falls back to tables when WebAssembly is %s', (_why, present) => {
     const without = longCrc(table, polynomial, distances);
     const bytes = noise(1_000, 13);
     const { WebAssembly: real } = globalThis;

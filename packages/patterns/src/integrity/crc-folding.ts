@@ -1,30 +1,31 @@
 /**
- * Reflected 32-bit CRCs of long inputs without a look-up per byte, sixteen bytes at a time in WebAssembly: Russell, "Chorba: A novel CRC32
- * implementation", 2024 (arXiv 2412.16398).
+ * Computes reflected 32-bit CRCs of long inputs in WebAssembly, sixteen bytes at a time and without a table lookup per
+ * byte. Russell, "Chorba: A novel CRC32 implementation", 2024 (arXiv 2412.16398).
  *
- * A CRC is a remainder modulo a polynomial P, so multiples of P may be added at will. Take one with few terms. Its eighth power has as many, each
- * eight times as far from the first: whole bytes. So a byte can be taken out of the input if it is added (xor) at these distances after it,
- * and when all but the last few bytes are gone, tables do the rest.
+ * A CRC is a remainder modulo a polynomial P, so adding a multiple of P does not change it. Take a multiple with few
+ * terms. Its eighth power has the same number of terms, spaced by whole bytes. An input byte can therefore be
+ * eliminated by XORing it into the bytes at those distances after it. Lookup tables process the few bytes that remain.
  */
 import { slicingTable } from './crc-slicing.ts';
 import { type Code, code, I32, i32, instantiate, local, loopWhile, V128, v128 } from './wasm-code.ts';
 
-/** The CRC of `bytes[from, to)` continuing from `crc`, as `slicedCrc` gives it. */
+/** Computes the CRC of `bytes[from, to)`, continuing from `crc`. The result equals that of `slicedCrc`. */
 export type Crc = (crc: number, bytes: Uint8Array, from: number, to: number) => number;
 
-/** The most that is taken at once: with the tables it fits where the processor is fastest. */
+/** Maximum input per call, chosen so that the input and the tables fit in the processor's fastest cache. */
 export const PIECE_BYTES: number = 32 * 1024;
-/** The least: `crc` is added to the first four bytes. */
+/** Minimum input per call, because `crc` is XORed into the first four bytes. */
 export const LEAST_BYTES: number = 4;
 const VECTOR_BYTES = 16;
-/** Sixteen rows of 256 words. What is left is taken sixteen bytes at a time too. */
+/** Sixteen rows of 256 words, so that the remaining bytes are also processed sixteen at a time. */
 const TABLE_BYTES = 16 * 1024;
 /**
- * The CRC of `LEAST_BYTES` to `PIECE_BYTES` bytes.
+ * Creates a CRC function for inputs of `LEAST_BYTES` to `PIECE_BYTES` bytes. Returns undefined if WebAssembly is
+ * unavailable.
  *
- * `distancesBytes` ascends: for last distance d, P divides xᵈ + Σ xᵈ⁻ᵉ over all distances e. The smallest is at least 16, so that no byte of a
- * vector changes another one of it; that of some vectors is faster, since what was just stored is slow to load from another place.
- * `undefined` where there is no WebAssembly.
+ * `distancesBytes` must be ascending. With d the last distance, P must divide xᵈ + Σ xᵈ⁻ᵉ over all distances e. The
+ * smallest distance must be at least 16, so that bytes within a vector are independent. A minimum of several vectors is
+ * faster, because a load that overlaps a recent store is slow.
  */
 export function foldingCrc(polynomial: number, distancesBytes: readonly number[]): Crc | undefined {
   const reach = distancesBytes.at(-1)!;
@@ -48,14 +49,14 @@ export function foldingCrc(polynomial: number, distancesBytes: readonly number[]
 }
 
 /**
- * In memory: the tables, then `reach` zeroes, then the input, after zeroes that make it whole vectors: zeroes in front change no remainder.
- * Invariant, between runs: the vector where the input begins is zero.
+ * Generates the kernel. Its memory holds the tables, then `reach` zero bytes, then the input, left-padded with zeros to
+ * whole vectors. Leading zeros do not change the remainder. Invariant: the first input vector is zero between runs.
  */
 function kernelBody(distancesBytes: readonly number[], reach: number): Code {
   const [crc, padding, length, at, word, vector] = [local(0), local(1), local(2), local(3), local(4), local(5)];
   const input = TABLE_BYTES + reach;
   const next = code(at.get, i32.constant(VECTOR_BYTES), i32.add, at.set);
-  // Whatever was taken out before `at` comes back here: of what lies before the input nothing, as it is zero.
+  // XOR in the bytes that were eliminated before `at`. Positions before the input are zero and contribute nothing.
   const gathered = code(
     code(at.get, v128.load(input)),
     ...distancesBytes.map((distance) => code(at.get, v128.load(input - distance), v128.xor)),
@@ -64,12 +65,12 @@ function kernelBody(distancesBytes: readonly number[], reach: number): Code {
   return code(
     code(padding.get, padding.get, i32.load(input), crc.get, i32.xor, i32.store(input)),
     code(i32.constant(0), crc.set),
-    // All but the last vectors: taken out.
+    // Eliminate all but the last vectors by folding.
     loopWhile(
       code(at.get, i32.constant(lastVectors), i32.add, length.get, i32.lessUnsigned),
       code(at.get, gathered, v128.store(input), next),
     ),
-    // The last ones stay as they are, so they must not come back: zero from here on.
+    // Process the last vectors by table lookup. Zero each one, so that it is not also folded into later ones.
     loopWhile(
       code(at.get, length.get, i32.lessUnsigned),
       code(
@@ -85,7 +86,7 @@ function kernelBody(distancesBytes: readonly number[], reach: number): Code {
   );
 }
 
-/** What the four bytes of a word come to, the last of them at `row` of the tables. */
+/** Generates the XOR of the table entries for a word's four bytes. The last byte uses table row `row`. */
 function lookUp(word: Code, row: number): Code {
   const looked = [0, 1, 2, 3].map((byte) =>
     code(

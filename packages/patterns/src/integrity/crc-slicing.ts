@@ -1,6 +1,8 @@
 /**
- * Reflected 32-bit CRCs, eight table look-ups per eight bytes: Kounavis and Berry, "Novel Table Lookup-Based Algorithms for
- * High-Performance CRC Generation", 2008 ("slicing by 8"). About 1.9 GB/s on one core where a byte-wise table gives 0.55.
+ * Reflected 32-bit CRCs, eight table look-ups per eight bytes: Kounavis and Berry, "Novel Table Lookup-Based Algorithms
+ * for
+ * High-Performance CRC Generation", 2008 ("slicing by 8"). About 1.9 GB/s on one core where a byte-wise table gives
+ * 0.55.
  */
 
 /** Row k holds the remainder of each byte followed by k zero bytes. `polynomial` has its bits reversed. */
@@ -19,7 +21,8 @@ export function slicingTable(polynomial: number, rows: number): Int32Array {
 }
 
 /**
- * The CRC of `bytes[from, to)` continuing from `crc`, with all ones as initial value and final XOR. O(to − from). The table has at least eight
+ * The CRC of `bytes[from, to)` continuing from `crc`, with all ones as initial value and final XOR. O(to − from). The
+ * table has at least eight
  * rows.
  */
 export function slicedCrc(table: Int32Array, crc: number, bytes: Uint8Array, from: number, to: number): number {

@@ -4,7 +4,7 @@ import { crc32c } from './index.ts';
 
 const filled = (value: (i: number) => number, length = 32) => Uint8Array.from({ length }, (_, i) => value(i));
 
-/** One bit at a time, straight from the definition. */
+/** The bitwise reference implementation. */
 function oracle(bytes: Uint8Array): number {
   let remainder = 0xffffffff;
   for (const byte of bytes) {
@@ -33,7 +33,7 @@ describe('published values', () => {
   });
 });
 
-test('agrees with the definition, whole and in pieces, at any alignment', () => {
+test('matches the reference, in one call and incrementally, at any alignment', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), fc.nat(200), (bytes, a, b) => {
       const from = Math.min(a, b, bytes.length);

@@ -1,10 +1,11 @@
 /**
- * One interface for every checksum, hash and digest, that says in its type what it is good for:
+ * The threat that a {@link Digest} protects against.
  *
- *   'errors'       what disks, memory and cables do by chance; anybody can make two inputs that agree.
- *   'adversaries'  also what somebody does on purpose: nobody can make two inputs that agree.
+ * - `errors`: accidental corruption on disk, in memory or on the network. Collisions are easy to construct.
+ * - `adversaries`: also deliberate tampering. The digest is collision-resistant.
  *
- * What compares data with somebody it does not trust asks for `Digest<'adversaries'>`, and the compiler refuses a CRC.
+ * Code that compares data with an untrusted peer can require `Digest<'adversaries'>`, so that the compiler rejects a
+ * CRC.
  */
 import { crc32 } from './crc32.ts';
 import { crc32c } from './crc32c.ts';
@@ -20,7 +21,7 @@ export type Threat = 'errors' | 'adversaries';
 export interface Digest<Guards extends Threat = Threat> {
   readonly name: string;
   readonly guardsAgainst: Guards;
-  /** Length of what `of` returns. */
+  /** The length of the digest in bytes. */
   readonly sizeBytes: number;
   /** The digest of `bytes`, most significant byte first. O(bytes). */
   of(bytes: Uint8Array): Uint8Array;
@@ -67,8 +68,8 @@ export const SHA256: Digest<'adversaries'> = /* @__PURE__ */ digest(
 );
 
 /**
- * The same digest, computed by the platform (for Node.js, `@quorate/env/node` has done this). It is tried on one input first: `RangeError` when it does
- * not agree.
+ * Wraps a native implementation of the digest `like`. For Node.js, `@quorate/env/node` already provides these. Throws
+ * `RangeError` if the two implementations disagree on a test input.
  */
 export function platformDigest<Guards extends Threat>(
   like: Digest<Guards>,
@@ -80,7 +81,7 @@ export function platformDigest<Guards extends Threat>(
   return digest(like.name, like.guardsAgainst, like.sizeBytes, of);
 }
 
-/** Whether two byte strings are the same. Takes as long wherever they differ. */
+/** Compares two byte strings. The time taken does not depend on where they differ. */
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   let difference = 0;

@@ -30,7 +30,7 @@ const xxh = (bytes: Uint8Array, seed = 0) => {
   return hex64(out);
 };
 
-test('xxHash64 refuses a seed that is no integer', () => {
+test('xxHash64 rejects a non-integer seed', () => {
   for (const seed of [Number.NaN, 1.5, Number.POSITIVE_INFINITY])
     expect(() => xxh(text('a'), seed)).toThrow(/seed must/);
 });
@@ -117,7 +117,7 @@ describe('xxHash64 of long inputs', () => {
   const PIECE_BYTES = 32 * 1024;
   const long = Uint8Array.from({ length: 2 * PIECE_BYTES + 200 }, (_, i) => (i * i * 31 + i * 7) >>> 3);
 
-  test('agrees with its specification, whatever was hashed before', () => {
+  test('matches the specification regardless of earlier calls', () => {
     fc.assert(
       fc.property(fc.nat(600), fc.nat(600), fc.maxSafeNat(), (a, b, seed) => {
         const [from, to] = [Math.min(a, b), Math.max(a, b)];
@@ -131,14 +131,14 @@ describe('xxHash64 of long inputs', () => {
   });
 
   test.each([PIECE_BYTES - 1, PIECE_BYTES, PIECE_BYTES + 31, PIECE_BYTES + 32, 2 * PIECE_BYTES, 2 * PIECE_BYTES + 61])(
-    'agrees with its specification where %i bytes go piece by piece',
+    'matches the specification for %i bytes, processed in pieces',
     (length) => {
       xxHash64(long, out, 9, 3, 3 + length);
       expect(hex64(out)).toBe(xxhOracle(long.subarray(3, 3 + length), 9n));
     },
   );
 
-  test('are taken in the same way by 32-bit arithmetic, which does it all where WebAssembly is forbidden', () => {
+  test('the 32-bit fallback matches the WebAssembly kernel', () => {
     const own = new Int32Array(10);
     const kernel = stripesKernelOr(() => expect.unreachable('WebAssembly is there'), own);
     const without = stripesKernelOr(plainStripes, lanes);
@@ -226,7 +226,7 @@ test('every digest agrees with the platform’s at every length up to three bloc
   }
 });
 
-test('only SHA-256 is said to withstand adversaries', () => {
+test('only SHA-256 is marked as resisting adversaries', () => {
   const guards = [CRC32, CRC32C, XXH64, MD5, SHA1, SHA256].map((d): [string, string] => [d.name, d.guardsAgainst]);
   expect(guards.filter(([, against]) => against === 'adversaries')).toEqual([['sha256', 'adversaries']]);
   // @ts-expect-error: and the compiler knows it.
@@ -234,7 +234,7 @@ test('only SHA-256 is said to withstand adversaries', () => {
   expect(refused.guardsAgainst).toBe('errors');
 });
 
-test('a platform’s digest is taken when it is the one it is said to be, and refused when it is another', () => {
+test('platformDigest accepts a matching implementation and rejects a different one', () => {
   const node = (name: string) => (bytes: Uint8Array) => createHash(name).update(bytes).digest();
   const fast = platformDigest(SHA256, node('sha256'));
   expect(fast).toMatchObject({ name: 'sha256', guardsAgainst: 'adversaries', sizeBytes: 32 });
@@ -242,7 +242,7 @@ test('a platform’s digest is taken when it is the one it is said to be, and re
   expect(() => platformDigest(SHA256, node('sha3-256'))).toThrow('must be sha256');
 });
 
-test('byte strings are the same only when all bytes are', () => {
+test('sameBytes is true only if all bytes match', () => {
   expect(sameBytes(text('ab'), text('ab'))).toBe(true);
   expect(sameBytes(text('ab'), text('ac'))).toBe(false);
   expect(sameBytes(text('ab'), text('b'))).toBe(false);

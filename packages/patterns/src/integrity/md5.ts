@@ -1,7 +1,13 @@
-/** MD5, RFC 1321: 16 bytes. Collisions take seconds to make: only against errors, and only where a format asks for it. */
+/**
+ * MD5 (RFC 1321), a 16-byte digest. Collisions take seconds to find, so use it only to detect errors in formats that
+ * require it.
+ */
 import type { Compression } from './merkle-damgard.ts';
 
-/** T[i] = ⌊2^32 · |sin(i + 1)|⌋ (section 3.4). Written out, because `Math.sin` may differ in its last bit from one engine to another. */
+/**
+ * T[i] = ⌊2^32 · |sin(i + 1)|⌋ (section 3.4). Written out, because `Math.sin` may differ in its last bit from one
+ * engine to another.
+ */
 const T: Int32Array = Int32Array.of(
   0xd76aa478,
   0xe8c7b756,
@@ -68,7 +74,7 @@ const T: Int32Array = Int32Array.of(
   0x2ad7d2bb,
   0xeb86d391,
 );
-const TURNS: readonly (readonly number[])[] = [
+const ROTATIONS: readonly (readonly number[])[] = [
   [7, 12, 17, 22],
   [5, 9, 14, 20],
   [4, 11, 16, 23],
@@ -84,16 +90,16 @@ export const md5: Compression = {
     let c = state[2]!;
     let d = state[3]!;
     for (let i = 0; i < 64; i++) {
-      const turn = i >> 4;
+      const round = i >> 4;
       let mixed: number;
       let word: number;
-      if (turn === 0) {
+      if (round === 0) {
         mixed = (b & c) | (~b & d);
         word = i;
-      } else if (turn === 1) {
+      } else if (round === 1) {
         mixed = (b & d) | (c & ~d);
         word = 5 * i + 1;
-      } else if (turn === 2) {
+      } else if (round === 2) {
         mixed = b ^ c ^ d;
         word = 3 * i + 5;
       } else {
@@ -101,7 +107,7 @@ export const md5: Compression = {
         word = 7 * i;
       }
       const sum = (a + mixed + words[word & 15]! + T[i]!) | 0;
-      const by = TURNS[turn]![i & 3]!;
+      const by = ROTATIONS[round]![i & 3]!;
       a = d;
       d = c;
       c = b;

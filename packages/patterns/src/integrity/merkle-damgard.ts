@@ -1,6 +1,6 @@
 /**
- * What MD5, SHA-1 and SHA-256 share (Merkle and Damgård): the input in blocks of 64 bytes, padded with a one bit, zeros and its length in bits,
- * each block compressed into a state of 32-bit words.
+ * The Merkle–Damgård construction shared by MD5, SHA-1 and SHA-256. The input is padded with a one bit, zeros and its
+ * length in bits. Each 64-byte block is then compressed into a state of 32-bit words.
  */
 export interface Compression {
   /** The state before the first block. */
@@ -11,9 +11,11 @@ export interface Compression {
 }
 
 const BLOCK_BYTES = 64;
-/** Of the last block: the one bit, at least, and the length take nine. */
+/** Offset of the 8-byte length in the last block. The padding byte must fit before it. */
 const LENGTH_AT = 56;
-/** Reused, so that a short input costs its blocks and nothing else: nobody is called while they are in use but `compress`. */
+/**
+ * Scratch buffers, reused to avoid allocation. This is safe because only `compress` is called while they are in use.
+ */
 const words: Int32Array = new Int32Array(16);
 const tail: Uint8Array = new Uint8Array(2 * BLOCK_BYTES);
 const states: ReadonlyMap<number, Int32Array> = new Map([4, 5, 8].map((length) => [length, new Int32Array(length)]));
@@ -41,7 +43,10 @@ function compressAll(compression: Compression, state: Int32Array, bytes: Uint8Ar
   }
 }
 
-/** What is left from `from` on, padded to one block, or to two when the length no longer fits into the first. How many bytes that are. */
+/**
+ * Copies `bytes[from…]` into `tail` and pads it to one block, or to two if the length does not fit. Returns the padded
+ * size.
+ */
 function fillTail(bytes: Uint8Array, from: number, byteOrder: 'little' | 'big'): number {
   const rest = bytes.length - from;
   const end = rest < LENGTH_AT ? BLOCK_BYTES : 2 * BLOCK_BYTES;

@@ -1,14 +1,14 @@
 /**
- * Finds the buckets in which two Merkle trees differ, level by level: one round per level, and sixteen hashes per node that differs. So a
- * single difference costs O(log n) bytes and rounds, and none costs one hash.
+ * Finds the buckets in which two Merkle trees differ. It takes one round trip per level and sixteen hashes per
+ * differing node. A single difference costs O(log n) bytes and round trips, and equal trees cost one hash.
  *
- *   asker: MerkleDiff                                  answerer: answerMerkle(tree, question)
- *     question {level, parents}  ------------------->
- *                                <-------------------  the hashes of the parents' children, in order
- *     accept(answer): the children that differ are the next parents, or, at the last level, the result
+ *     initiator: MerkleDiff                              responder: answerMerkle(tree, question)
+ *       question {level, parents}  ------------------->
+ *                                  <-------------------  the hashes of the parents' children, in order
+ *       accept(answer): the differing children are the next parents or, at the last level, the result
  *
- * Pure. Both trees must have as many levels and the same digest; the tree may change meanwhile: then buckets are missed or named for nothing, which
- * the next comparison puts right.
+ * Pure. Both trees must have the same number of levels and the same digest. If a tree changes during a comparison,
+ * buckets may be missed or reported needlessly. The next comparison corrects that.
  */
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import { MERKLE_HASH_BYTES, type MerkleTree } from './merkle-tree.ts';
@@ -18,16 +18,21 @@ const FANOUT = 16;
 export class MerkleDiff {
   readonly #tree: MerkleTree;
   readonly #bucketsMax: number;
-  /** The level whose nodes the next answer holds. */
+  /** The level of the hashes in the next response. */
   #level = 0;
-  /** The nodes above them that differ; at the last, the buckets. The root has none above it, and counts as its own. */
+  /**
+   * The differing nodes of the previous level, or the differing buckets once done. The root counts as its own parent.
+   */
   #differing: readonly number[] = [0];
   readonly #from: number;
   #next: number | undefined;
 
   /**
-   * `bucketsMax` bounds what one comparison follows, and so its messages. Default 65,536. What is beyond is left for the next one, which goes on `from` the `next` of this:
-   * while trees change, some of the first buckets always differ, and who began anew each time would never come to the last.
+   * Starts a comparison. `bucketsMax` (default 65,536) limits the number of differing nodes followed, and thus the
+   * message size.
+   *
+   * To continue a capped comparison, pass its `next` as `from`. Under continuous writes some early buckets always
+   * differ, so restarting from 0 would never reach the last ones.
    */
   constructor(tree: MerkleTree, options: { readonly bucketsMax?: number; readonly from?: number } = {}) {
     this.#tree = tree;
@@ -36,7 +41,7 @@ export class MerkleDiff {
     if (!(this.#bucketsMax >= 1)) throw new RangeError(`bucketsMax must be at least 1, not ${this.#bucketsMax}`);
   }
 
-  /** What to ask the other side, or undefined when it is done. */
+  /** The next request to send to the peer, or undefined if the comparison is complete. */
   get question(): Uint8Array | undefined {
     if (this.#isDone) return undefined;
     const parents = this.#differing;
@@ -60,17 +65,20 @@ export class MerkleDiff {
     return this.#level > this.#tree.levels ? this.#differing : [];
   }
 
-  /** Whether there were more than `bucketsMax`. */
+  /** Whether more than `bucketsMax` nodes differed, so that some were skipped. */
   get capped(): boolean {
     return this.#next !== undefined;
   }
 
-  /** The first bucket that was left out for that reason. */
+  /** The first bucket that was skipped because of `bucketsMax`. */
   get next(): number | undefined {
     return this.#next;
   }
 
-  /** Takes the answer to `question`. Throws `RangeError` when it has not the length that was asked for. What comes when nothing is asked any more changes nothing. */
+  /**
+   * Processes the response to `question`. Throws `RangeError` if its length is wrong. Does nothing once the comparison
+   * is complete.
+   */
   accept(answer: Uint8Array): void {
     if (this.#isDone) return;
     const perParent = childrenAt(this.#level);
@@ -91,19 +99,22 @@ export class MerkleDiff {
   }
 }
 
-/** How many nodes of a level have the same one above them. */
+/** Returns the number of nodes per parent at a level. */
 function childrenAt(level: number): number {
   return level === 0 ? 1 : FANOUT;
 }
 
-/** The answer to a `MerkleDiff`'s question. Throws `BytesError` or `RangeError` when it is not one that fits this tree. */
+/**
+ * Returns the response to a `MerkleDiff` request. Throws `BytesError` or `RangeError` if the request is invalid for
+ * this tree.
+ */
 export function answerMerkle(tree: MerkleTree, question: Uint8Array): Uint8Array {
   const reader = new ByteReader(question);
   const level = reader.uint(tree.levels);
   const count = reader.count();
   const perParent = childrenAt(level);
   const parents = FANOUT ** Math.max(0, level - 1);
-  // Node numbers ascend, so that nobody makes this side repeat itself: an answer is at most a whole level.
+  // Node numbers are strictly ascending, so a request cannot repeat nodes and a response is at most one full level.
   if (count > parents) throw new RangeError(`level ${level} has ${parents} parents, but ${count} were asked for`);
   const answer = new Uint8Array(count * perParent * MERKLE_HASH_BYTES);
   let parent = -1;

@@ -1,35 +1,38 @@
 /**
- * A hash tree over a fixed number of buckets, for replicas that compare large key spaces: Merkle, "A Digital Signature Based on a Conventional
- * Encryption Function", 1987; as anti-entropy in DeCandia et al., "Dynamo", SOSP 2007, section 4.7.
+ * A hash tree over a fixed number of buckets, for comparing large key spaces between replicas. Merkle, "A Digital
+ * Signature Based on a Conventional Encryption Function", 1987; used for anti-entropy in DeCandia et al., "Dynamo",
+ * SOSP 2007, section 4.7.
  *
- * A key belongs to the bucket its hash says. A bucket holds the sum, modulo 2^128, of the fingerprints of the items in it: so that an item comes and
- * goes in O(1) and nothing else in the bucket is read. A node above holds the digest of its sixteen children, and is computed when it is asked for.
+ * A key's hash selects its bucket. A bucket stores the sum of its items' fingerprints modulo 2^128, so adding or
+ * removing an item is O(1) and reads no other items. An inner node stores the digest of its sixteen children and is
+ * computed lazily.
  *
- *   level 0            root
- *   level 1      0  1  …  15               16^level nodes
- *   …
- *   level L   the 16^L buckets
+ *     level 0            root
+ *     level 1      0  1  …  15               16^level nodes
+ *     …
+ *     level L   the 16^L buckets
  *
- * Two trees of the same shape are compared from the root down, only where they differ: see `MerkleDiff`. What is compared is hashes of buckets,
- * so a difference ends in a list of buckets whose items both sides then list (n / 16^L of them each: choose L by `levelsFor`).
+ * `MerkleDiff` compares two trees of the same shape and returns the differing buckets. Both sides then exchange the
+ * items in those buckets, about n / 16^L each. Choose L with `levelsFor`.
  *
- * Sums can be forged by who may choose many items at will; against such, give fingerprints that are keyed (`sipHash`, or an HMAC of both sides' secret).
+ * An attacker who can choose many items can forge a sum. To prevent this, use keyed fingerprints (`sipHash`, or an HMAC
+ * with a shared secret).
  */
 import type { Digest } from './digest.ts';
 
 const FANOUT = 16;
 const LEVELS_MAX = 6;
-/** What a node's hash has. */
+/** The size of a node's hash, in bytes. */
 export const MERKLE_HASH_BYTES: number = 16;
 
 export interface MerkleTreeOptions {
-  /** 1 to 6: 16^levels buckets. Memory: about 17 bytes per bucket. */
+  /** The depth, from 1 to 6. The tree has 16^levels buckets and uses about 17 bytes per bucket. */
   readonly levels: number;
-  /** Makes a node's hash out of its children's. At least 16 bytes; the first 16 are taken. */
+  /** Hashes a node's children. It must produce at least 16 bytes, of which the first 16 are used. */
   readonly digest: Digest<'adversaries'>;
 }
 
-/** How many levels give about one to sixteen items per bucket, when there are `items`. */
+/** Returns the number of levels at which a bucket holds about one to sixteen of `items` items. */
 export function levelsFor(items: number): number {
   let levels = 1;
   while (levels < LEVELS_MAX && FANOUT ** (levels + 1) <= items) levels += 1;
@@ -39,9 +42,9 @@ export function levelsFor(items: number): number {
 export class MerkleTree {
   readonly levels: number;
   readonly #digest: Digest<'adversaries'>;
-  /** Per level, one node's hash after the other's. Those of a node's children are next to each other. */
+  /** The node hashes of each level, concatenated. A node's children are adjacent. */
   readonly #hashes: readonly DataView<ArrayBuffer>[];
-  /** Per level but the last, 1 for a node below which something has changed since its hash was computed. */
+  /** For each inner level, 1 for every node whose hash must be recomputed. */
   readonly #stale: readonly Uint8Array[];
 
   constructor(options: MerkleTreeOptions) {
@@ -65,17 +68,19 @@ export class MerkleTree {
     return FANOUT ** this.levels;
   }
 
-  /** The bucket of a key with this hash, an unsigned 32-bit integer: its highest bits. */
+  /** Returns the bucket for an unsigned 32-bit key hash, taken from its highest bits. */
   bucketOf(keyHash: number): number {
     return (keyHash >>> 0) >>> (32 - 4 * this.levels);
   }
 
-  /** An item with this fingerprint (16 bytes) has come. O(levels), and less when its neighbours have changed too. */
+  /** Adds an item's 16-byte fingerprint. O(levels), or less if the ancestors are already stale. */
   add(bucket: number, fingerprint: Uint8Array): void {
     this.#change(bucket, fingerprint, 1);
   }
 
-  /** An item with this fingerprint has gone. It must have been added. An item that changes goes as it was and comes as it is. */
+  /**
+   * Removes a fingerprint that was added earlier. To update an item, remove its old fingerprint and add the new one.
+   */
   remove(bucket: number, fingerprint: Uint8Array): void {
     this.#change(bucket, fingerprint, -1);
   }
@@ -85,7 +90,7 @@ export class MerkleTree {
     return this.#fresh(level, index, 1).slice();
   }
 
-  /** Puts the hashes of `count` nodes from `first` on at `offset` of `into`. */
+  /** Copies the hashes of `count` nodes, starting at `first`, into `into` at `offset`. */
   writeHashes(level: number, first: number, count: number, into: Uint8Array, offset: number): void {
     into.set(this.#fresh(level, first, count), offset);
   }
@@ -100,7 +105,7 @@ export class MerkleTree {
     return true;
   }
 
-  /** The very bytes, not a copy. */
+  /** Brings the nodes' hashes up to date and returns a view of them, not a copy. */
   #fresh(level: number, first: number, count: number): Uint8Array {
     for (let i = first; i < first + count; i++) this.#refresh(level, i);
     return this.#stored(level, first, count);
@@ -123,7 +128,7 @@ export class MerkleTree {
       sums.setInt32(at, sum | 0, true);
       carry = Math.floor(sum / 0x1_0000_0000);
     }
-    // A node that is stale has only stale ones above it.
+    // The ancestors of a stale node are already stale, so stop at the first one.
     for (let level = this.levels - 1, at = bucket >>> 4; level >= 0; level--, at >>>= 4) {
       if (this.#stale[level]![at] === 1) return;
       this.#stale[level]![at] = 1;
@@ -138,7 +143,7 @@ export class MerkleTree {
   }
 }
 
-/** Four bytes, low byte first. */
+/** Reads a little-endian 32-bit word. */
 function wordAt(bytes: Uint8Array, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }

@@ -26,7 +26,7 @@ const item = (key: number, version: number) =>
   SHA256.of(Uint8Array.of(key, key >> 8, version)).subarray(0, MERKLE_HASH_BYTES);
 const bucketOf = (tree: MerkleTree, key: number) => tree.bucketOf(Math.imul(key, 0x9e3779b1));
 
-/** Runs a comparison to its end; a round is a question and its answer. */
+/** Runs a comparison to completion. A round is one request and its response. */
 function compare(asker: MerkleTree, answerer: MerkleTree, bucketsMax?: number) {
   const diff = new MerkleDiff(asker, bucketsMax === undefined ? {} : { bucketsMax });
   let rounds = 0;
@@ -49,7 +49,7 @@ const treeOf = (levels: number, items: Iterable<readonly [number, number]>, dige
 
 const versions = fc.array(fc.tuple(fc.nat(40), fc.nat(2)), { maxLength: 30 }).map((pairs) => new Map(pairs));
 
-test('names exactly the buckets in which something differs', () => {
+test('finds exactly the buckets that differ', () => {
   fc.assert(
     fc.property(versions, versions, fc.integer({ min: 1, max: 3 }), (a, b, levels) => {
       const [left, right] = [treeOf(levels, a), treeOf(levels, b)];
@@ -61,7 +61,7 @@ test('names exactly the buckets in which something differs', () => {
   );
 });
 
-test('what came and went leaves no trace, in whatever order, and however often the root was looked at', () => {
+test('adding and removing items restores the root, in any order and with any intermediate reads', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(20), fc.nat(2), fc.boolean())), (changes) => {
       const tree = new MerkleTree({ levels: 2, digest: SHA256 });
@@ -81,7 +81,7 @@ test('what came and went leaves no trace, in whatever order, and however often t
   );
 });
 
-test('every byte of a fingerprint counts', () => {
+test('every byte of a fingerprint affects the root', () => {
   const rootOf = (fingerprint: Uint8Array) => {
     const tree = new MerkleTree({ levels: 1, digest: SHA256 });
     tree.add(3, fingerprint);
@@ -107,7 +107,7 @@ describe('cost', () => {
     expect({ buckets: buckets.length, rounds }).toEqual({ buckets: 1, rounds: 4 });
     expect(bytes).toBeLessThan(16 + 3 * 16 * 16 + 4 * 6);
   });
-  test('an update computes one hash per level anew, when it is looked at', () => {
+  test('an update lazily recomputes one hash per level', () => {
     const digest = counted();
     const tree = treeOf(3, items, digest);
     tree.hash(0, 0);
@@ -120,12 +120,12 @@ describe('cost', () => {
     tree.hash(0, 0);
     expect(digest.calls).toBe(3);
   });
-  test('levels follow the number of items: 1 to 16 in a bucket', () => {
+  test('levelsFor yields 1 to 16 items per bucket', () => {
     expect([0, 255, 256, 4095, 4096, 1e6, 1e9].map(levelsFor)).toEqual([1, 1, 2, 2, 3, 4, 6]);
   });
 });
 
-test('a comparison follows at most as many buckets as it is told, and says when there were more', () => {
+test('a comparison follows at most bucketsMax buckets and reports that it was capped', () => {
   const items = Array.from({ length: 200 }, (_, key): [number, number] => [key, 0]);
   const [left, right] = [treeOf(2, items), treeOf(2, [])];
   const all = compare(left, right);
@@ -133,7 +133,7 @@ test('a comparison follows at most as many buckets as it is told, and says when 
   expect(compare(left, right, 5)).toMatchObject({ buckets: all.buckets.slice(0, 5), capped: true });
 });
 
-test('the last answer may come twice', () => {
+test('ignores a duplicate of the last response', () => {
   const [asker, answerer] = [1, 2].map(() => new MerkleTree({ levels: 2, digest: SHA256 })) as [MerkleTree, MerkleTree];
   asker.add(7, item(1, 1));
   const diff = new MerkleDiff(asker);
@@ -145,7 +145,7 @@ test('the last answer may come twice', () => {
   expect(diff.buckets).toEqual([7]);
 });
 
-test('nonsense is refused: questions of another shape, answers of another length, digests that are too short', () => {
+test('rejects malformed requests, responses of the wrong length and short digests', () => {
   const tree = treeOf(1, [[1, 1]]);
   expect(() => answerMerkle(tree, Uint8Array.of(2, 0))).toThrow('2 exceeds the bound of 1');
   expect(() => answerMerkle(tree, Uint8Array.of(1, 2, 0, 0))).toThrow('level 1 has 1 parents, but 2 were asked for');
@@ -159,7 +159,7 @@ test('nonsense is refused: questions of another shape, answers of another length
 });
 
 test.each([1, 3, 20, 5000])(
-  'comparisons of %i buckets that go on from each other name all that differ, once',
+  'resumed comparisons of %i buckets find every differing bucket once',
   (bucketsMax) => {
     const [asker, answerer] = [1, 2].map(() => new MerkleTree({ levels: 3, digest: SHA256 })) as [
       MerkleTree,
@@ -179,7 +179,7 @@ test.each([1, 3, 20, 5000])(
   },
 );
 
-test('a bucket between two buckets and a bound that is none are refused', () => {
+test('rejects a fractional bucket and an invalid bucketsMax', () => {
   const tree = new MerkleTree({ levels: 1, digest: SHA256 });
   expect(() => tree.add(1.5, item(1, 1))).toThrow(/bucket must be from 0 to 15, not 1.5/);
   for (const bucketsMax of [0, Number.NaN])

@@ -28,12 +28,12 @@ function exchange(a: RangeSet, b: RangeSet, options: Partial<RangeReconciliation
 }
 
 describe('a range set', () => {
-  /** Few short items, so that they meet again. */
+  /** Use few, short items, so that they recur. */
   const steps = fc.array(
     fc.record({ add: fc.boolean(), item: fc.uint8Array({ minLength: 2, maxLength: 2, max: 3 }) }),
     { maxLength: 60 },
   );
-  test('behaves as a sorted list does, and its sums as the list’s', () => {
+  test('matches a sorted array, including its range sums', () => {
     const bound = fc.option(fc.uint8Array({ maxLength: 3, max: 3 }), { nil: undefined });
     fc.assert(
       fc.property(steps, bound, fc.nat(16), fc.nat(16), (changes, upper, x, y) => {
@@ -62,7 +62,7 @@ describe('a range set', () => {
       { numRuns: 300 },
     );
   });
-  test('refuses items of another length, ranks that are not there and digests that are too short', () => {
+  test('rejects items of the wrong length, ranks out of range and short digests', () => {
     const set = setOf([item(1)]);
     expect(() => set.add(new Uint8Array(2))).toThrow('an item must have 3 bytes, not 2');
     expect(() => set.remove(new Uint8Array(4))).toThrow('an item must have 3 bytes, not 4');
@@ -71,7 +71,7 @@ describe('a range set', () => {
   });
 });
 
-test('both sides learn exactly what each lacks, also when messages are short', () => {
+test('both sides find exactly the symmetric difference, even with small messages', () => {
   const subset = fc.uniqueArray(fc.nat(200), { maxLength: 120 });
   const options = fc.record({
     parts: fc.constantFrom(2, 4),
@@ -101,27 +101,27 @@ describe('cost', () => {
     expect(messages).toBe(5);
     expect(bytes).toBeLessThan(18 + 2 * 16 * 21 + 33 * 16 + 64);
   });
-  test('differences that lie together cost a fraction of those that are scattered', () => {
+  test('clustered differences cost a fraction of scattered ones', () => {
     const inOrder = [...many].sort(Buffer.compare);
     const together = exchange(setOf(many, 16), setOf([...inOrder.slice(0, 2000), ...inOrder.slice(2100)], 16));
     const scattered = exchange(setOf(many, 16), setOf(many.slice(100), 16));
     expect(together.asker.surplus.length).toBe(100);
     expect(together.bytes * 5).toBeLessThan(scattered.bytes);
   });
-  test('messages keep to their bound, but for one range', () => {
+  test('messages exceed their size limit by at most one range', () => {
     const half = many.filter((_, n) => n % 2 === 0);
     const { longest, asker } = exchange(setOf(many, 16), setOf(half, 16), { messageBytesMax: 4000 });
     expect(asker.surplus.length).toBe(2000);
     expect(longest).toBeLessThan(4000 + 16 * 33 * 16);
   });
-  test('a side that has nothing gets the other’s items in parts', () => {
+  test('an empty side receives the peer’s items in several messages', () => {
     const { longest, asker } = exchange(setOf([], 16), setOf(many, 16), { messageBytesMax: 4000 });
     expect(hex(asker.missing)).toEqual(hex(many));
     expect(longest).toBeLessThan(4000 + 16 * 33 * 16);
   });
 });
 
-test('items that come while the exchange runs do no harm: the next exchange finds them', () => {
+test('items added during an exchange are found by the next one', () => {
   const [a, b] = [
     setOf(Array.from({ length: 300 }, (_, n) => item(n))),
     setOf(Array.from({ length: 299 }, (_, n) => item(n))),
@@ -144,7 +144,7 @@ test('items that come while the exchange runs do no harm: the next exchange find
   expect(a.size).toBe(302);
 });
 
-test('what is not a message is refused', () => {
+test('rejects malformed messages', () => {
   const side = () => new RangeReconciliation(setOf([item(1)]), { digest: SHA256 });
   const bytes = (...values: number[]) => {
     const writer = new ByteWriter();
@@ -163,11 +163,11 @@ test('what is not a message is refused', () => {
   );
 });
 
-describe('range reconciliation over a network that loses answers', () => {
+describe('range reconciliation over a network that loses responses', () => {
   const items = Array.from({ length: 600 }, (_, n) => item(n));
   const sides = (): [RangeSet, RangeSet] => [setOf(items.slice(20)), setOf(items.slice(0, 550))];
 
-  test('finds each difference once, though every message is sent again', () => {
+  test('finds each difference once although every message is retransmitted', () => {
     const [left, right] = sides();
     const asker = new RangeReconciliation(left, { digest: SHA256 });
     const other = new RangeReconciliation(right, { digest: SHA256 });
@@ -181,7 +181,7 @@ describe('range reconciliation over a network that loses answers', () => {
     for (const found of [asker.surplus, other.missing]) expect(hex(found)).toEqual(hex(items.slice(550)));
   });
 
-  test('goes on after bytes that were no message', () => {
+  test('continues after a malformed message', () => {
     const [left, right] = [setOf([item(1)]), setOf([item(2)])];
     const asker = new RangeReconciliation(left, { digest: SHA256 });
     const answer = new RangeReconciliation(right, { digest: SHA256 }).receive(asker.start());
@@ -190,7 +190,7 @@ describe('range reconciliation over a network that loses answers', () => {
     expect([hex(asker.missing), hex(asker.surplus)]).toEqual([hex([item(2)]), hex([item(1)])]);
   });
 
-  test('forgets what it found when it starts again', () => {
+  test('clears its results on restart', () => {
     const [left, right] = sides();
     const asker = new RangeReconciliation(left, { digest: SHA256 });
     for (const expected of [20, 0]) {

@@ -1,19 +1,21 @@
 /**
- * Range-based set reconciliation: Meyer, "Range-Based Set Reconciliation", SRDS 2023, section 3. Two peers compare fingerprints of ranges of
- * their sorted sets, split the ranges that differ, and list the items of the small ones.
+ * Range-based set reconciliation (Meyer, "Range-Based Set Reconciliation", SRDS 2023, section 3). Two peers compare
+ * fingerprints of ranges of their sorted sets, split the ranges that differ, and exchange the items of small ranges.
  *
- *   one side                                        other side
- *     start() ---------- whole range: fingerprint ----->
- *     receive(…) <------ 16 ranges: fingerprints ------ receive(…)
- *     receive(…) ------- …, small ranges: items ------->
- *     receive(…) <------ what you lack, what I lack ---- receive(…)
- *     undefined: done
+ *     initiator                                       responder
+ *       start() ---------- whole range: fingerprint ----->
+ *       receive(…) <------ 16 ranges: fingerprints ------ receive(…)
+ *       receive(…) ------- …, small ranges: items ------->
+ *       receive(…) <------ items missing on each side ---- receive(…)
+ *       undefined: done
  *
- * Costs O(d · log n) bytes and O(log n) rounds for d differences anywhere, and far less when they lie together: give items that sort by time, when
- * the recent ones differ. The state between messages is only the last one sent and the last one heard, so that either side's set may change meanwhile,
- * and a message that is sent again, because its answer was lost, is answered again.
+ * It takes O(d · log n) bytes and O(log n) round trips for d differences, and far less if they are clustered. If mostly
+ * recent items differ, use items that sort by time.
  *
- * A fingerprint is the first 16 bytes of the digest of the sum of the items' digests and of their number. Pure.
+ * Only the last message sent and received are remembered. Either set may change during an exchange, and a retransmitted
+ * message gets a response again.
+ *
+ * A fingerprint is the first 16 bytes of the digest over the sum of the items' digests and the item count. Pure.
  */
 import { ByteReader, ByteWriter, binaryFromBytes } from '../base/index.ts';
 import { type Digest, sameBytes } from './digest.ts';
@@ -21,11 +23,11 @@ import { type RangeSet, SUM_BYTES } from './range-set.ts';
 
 export interface RangeReconciliationOptions {
   readonly digest: Digest<'adversaries'>;
-  /** Into how many parts a range is split that differs. Default 16. */
+  /** The number of parts into which a differing range is split. Default 16. */
   readonly parts?: number;
-  /** A range of at most as many items is listed, not split. Default 32. */
+  /** A range with at most this many items is sent as a list rather than split. Default 32. */
   readonly listedMax?: number;
-  /** About how long a message may be; what does not fit is left for the next one. Default 1 MiB. */
+  /** Approximate maximum message size. The remaining ranges are deferred to the next message. Default 1 MiB. */
   readonly messageBytesMax?: number;
 }
 
@@ -47,10 +49,10 @@ export class RangeReconciliation {
   readonly #messageBytesMax: number;
   #missing = new DistinctItems();
   #surplus = new DistinctItems();
-  /** What was listed in the last message, by the range's lower bound. */
+  /** The items listed in the last message sent, keyed by their range. */
   #listed = new Map<string, readonly Uint8Array[]>();
-  /** The last message that was received, and what had been listed before it. */
-  #heard: Uint8Array = EMPTY;
+  /** The last message received. `#listedBefore` holds the lists that it responded to. */
+  #lastReceived: Uint8Array = EMPTY;
   #listedBefore = this.#listed;
 
   constructor(set: RangeSet, options: RangeReconciliationOptions) {
@@ -64,46 +66,49 @@ export class RangeReconciliation {
       throw new RangeError(`listedMax must be at least parts (${this.#parts}), not ${this.#listedMax}`);
   }
 
-  /** Items the other side has and this one had not when it heard of them. All of them when the exchange has ended. */
+  /** The items that the peer has and this side lacked. Complete once the exchange has ended. */
   get missing(): readonly Uint8Array[] {
     return this.#missing.items;
   }
 
-  /** Items this side has and the other has not. */
+  /** The items that this side has and the peer lacks. */
   get surplus(): readonly Uint8Array[] {
     return this.#surplus.items;
   }
 
-  /** The first message. Only one side starts. It may do so again, for another exchange: what it found before is forgotten. The other side makes a new object for each. */
+  /**
+   * Returns the first message. Only one side calls this. Calling it again clears the results and starts a new exchange,
+   * for which the peer must create a new instance.
+   */
   start(): Uint8Array {
     const message = new RangeMessage();
     const { size } = this.#set;
     this.#listed = new Map();
-    this.#heard = EMPTY;
+    this.#lastReceived = EMPTY;
     this.#missing = new DistinctItems();
     this.#surplus = new DistinctItems();
-    // One fingerprint before anything is split: mostly, nothing differs.
+    // Start with a single fingerprint, because the sets are usually equal.
     if (size > this.#listedMax) this.#fingerprint(message, undefined, 0, size);
     else this.#describe(message, EMPTY, undefined, 0, size);
     return message.take();
   }
 
   /**
-   * Takes a message and returns the one to answer with, or undefined when nothing is left to say. Throws `BytesError` or `RangeError` when
-   * the bytes are not a message of this protocol.
+   * Processes a message and returns the response, or undefined if the exchange is complete. Throws `BytesError` or
+   * `RangeError` if the message is malformed.
    */
   receive(bytes: Uint8Array): Uint8Array | undefined {
     const before = this.#listed;
-    // Heard again, it answers what was listed before it, not what was listed in reply to it.
-    const listed = sameBytes(bytes, this.#heard) ? this.#listedBefore : before;
+    // A retransmitted message refers to the lists sent before its first delivery, not to those in the response to it.
+    const listed = sameBytes(bytes, this.#lastReceived) ? this.#listedBefore : before;
     this.#listed = new Map();
     try {
       const reply = this.#reply(bytes, listed);
-      this.#heard = bytes.slice();
+      this.#lastReceived = bytes.slice();
       this.#listedBefore = listed;
       return reply;
     } catch (error) {
-      // Whatever that was, the message that is waited for may still come.
+      // Restore the state, because the expected message may still arrive after this malformed one.
       this.#listed = before;
       throw error;
     }
@@ -120,7 +125,7 @@ export class RangeReconciliation {
         throw new RangeError('the bounds of ranges must ascend');
       const to = this.#set.rank(upper);
       if (reply.length > this.#messageBytesMax) {
-        // The message is full: whatever is left is one range to compare again.
+        // The message is full, so send the remainder as one range to be compared again.
         this.#fingerprint(reply, undefined, from, this.#set.size);
         return reply.take();
       }
@@ -158,7 +163,7 @@ export class RangeReconciliation {
     }
   }
 
-  /** Says what is in a range: its items when they are few, else the fingerprints of its parts. */
+  /** Appends a range's items if there are few, and otherwise the fingerprints of its parts. */
   #describe(message: RangeMessage, lower: Uint8Array, upper: Bound, from: number, to: number): void {
     if (to - from <= this.#listedMax) {
       const items = this.#itemsOf(from, to);
@@ -196,7 +201,7 @@ export class RangeReconciliation {
     return Array.from({ length: count }, () => reader.raw(this.#set.itemBytes).slice());
   }
 
-  /** The other side has listed its items of a range: both learn what differs. */
+  /** Compares the peer's item list for a range with the local items, and responds with the difference. */
   #answerItems(
     reply: RangeMessage,
     lower: Uint8Array,
@@ -205,7 +210,7 @@ export class RangeReconciliation {
     from: number,
     to: number,
   ): void {
-    // They have few items where there are many: those are not all sent at once.
+    // This side has many more items in the range than the peer, so split it rather than sending them all.
     if (to - from > this.#parts * this.#listedMax) return this.#describe(reply, lower, upper, from, to);
     const mine = this.#itemsOf(from, to);
     const names = new Set(theirs.map((item) => binaryFromBytes(item)));
@@ -226,7 +231,7 @@ export class RangeReconciliation {
   }
 }
 
-/** In the order in which they were met, each once: also what a repeated message tells again. */
+/** A list of items in insertion order that ignores duplicates, such as those from a retransmitted message. */
 class DistinctItems {
   readonly items: Uint8Array[] = [];
   readonly #names = new Set<string>();
@@ -241,7 +246,7 @@ class DistinctItems {
   }
 }
 
-/** Ranges one after another; those that need nothing are joined with the next, and left out at the end. */
+/** Builds a message from consecutive ranges. Adjacent skipped ranges are merged, and trailing ones are omitted. */
 class RangeMessage {
   readonly #writer = new ByteWriter(1024);
   #skipped: { readonly upper: Bound } | undefined;
@@ -290,7 +295,7 @@ class RangeMessage {
   }
 }
 
-/** 0 stands for no bound. */
+/** Writes a bound as its length plus 1 and its bytes, or as 0 if it is unbounded. */
 function writeBound(writer: ByteWriter, bound: Bound): void {
   writer.uint(bound === undefined ? 0 : bound.length + 1);
   if (bound !== undefined) writer.raw(bound);
@@ -301,7 +306,7 @@ function readBound(reader: ByteReader, itemBytes: number): Bound {
   return length === 0 ? undefined : reader.raw(length - 1).slice();
 }
 
-/** The shortest byte string above `low` and not above `high`, where low < high and both have one length. */
+/** Returns the shortest byte string in (low, high]. Requires low < high and equal lengths. */
 function shortestBetween(low: Uint8Array, high: Uint8Array): Uint8Array {
   let same = 0;
   while (low[same] === high[same]) same += 1;
@@ -313,7 +318,7 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** An upper bound is never empty, so that the three parts can be told apart. */
+/** Returns a map key for a range. It is unambiguous because an upper bound is never empty. */
 function keyOf(lower: Uint8Array, upper: Bound): string {
   return `${lower.length}:${binaryFromBytes(lower)}${upper === undefined ? '' : binaryFromBytes(upper)}`;
 }

@@ -1,9 +1,11 @@
 /**
- * A sorted set of byte strings of one length that knows, for any range, how many items it holds and the sum of their digests: the storage of range-based
- * set reconciliation (Meyer, "Range-Based Set Reconciliation", SRDS 2023, section 4: a tree over a monoid).
+ * A sorted set of fixed-length byte strings that can return the item count and digest sum of any range. It is the
+ * storage for range-based set reconciliation (Meyer, "Range-Based Set Reconciliation", SRDS 2023, section 4: a monoid
+ * tree).
  *
- * A treap (Seidel and Aragon, "Randomized Search Trees", 1996) whose priorities are the items' own digests, so that it needs no randomness.
- * Insert, remove, rank and range sum in expected O(log n). About 80 bytes per item besides the item.
+ * Implemented as a treap (Seidel and Aragon, "Randomized Search Trees", 1996) that uses the items' digests as
+ * priorities, so it needs no randomness. Insert, remove, rank and range sum take expected O(log n). The overhead is
+ * about 80 bytes per item.
  */
 import type { Digest } from './digest.ts';
 
@@ -26,7 +28,7 @@ export class RangeSet {
   #own = new Uint32Array(0);
   #sums = new Uint32Array(0);
 
-  /** `digest` has 32 bytes; two sets are comparable when both use the same. */
+  /** `digest` must produce 32 bytes. Two sets can be reconciled only if they use the same digest. */
   constructor(itemBytes: number, digest: Digest<'adversaries'>) {
     if (!Number.isInteger(itemBytes) || itemBytes < 1)
       throw new RangeError(`itemBytes must be a positive integer, not ${itemBytes}`);
@@ -40,7 +42,7 @@ export class RangeSet {
     return this.#root === NONE ? 0 : this.#sizes[this.#root]!;
   }
 
-  /** False when it is in already. */
+  /** Adds an item. Returns false if it was already present. */
   add(item: Uint8Array): boolean {
     this.#expectLength(item);
     if (this.has(item)) return false;
@@ -48,7 +50,7 @@ export class RangeSet {
     return true;
   }
 
-  /** False when it is not in. */
+  /** Removes an item. Returns false if it was absent. */
   remove(item: Uint8Array): boolean {
     this.#expectLength(item);
     if (!this.has(item)) return false;
@@ -66,7 +68,7 @@ export class RangeSet {
     return false;
   }
 
-  /** How many items are below `bound`, a byte string of any length; undefined stands above all. */
+  /** Returns the number of items below `bound`, a byte string of any length. Undefined is above all items. */
   rank(bound: Uint8Array | undefined): number {
     if (bound === undefined) return this.size;
     let rank = 0;
@@ -80,7 +82,7 @@ export class RangeSet {
     return rank;
   }
 
-  /** The item of that rank, 0 to size − 1. */
+  /** Returns the item with the given rank, from 0 to size − 1. */
   at(rank: number): Uint8Array {
     if (!(rank >= 0 && rank < this.size)) throw new RangeError(`rank must be from 0 to ${this.size - 1}, not ${rank}`);
     let at = this.#root;
@@ -95,7 +97,7 @@ export class RangeSet {
     }
   }
 
-  /** Puts the sum, modulo 2^256 and little-endian, of the digests of the items of ranks [from, to) into `into`. */
+  /** Writes the sum of the digests of the items with ranks [from, to) into `into`, modulo 2^256 and little-endian. */
   sum(from: number, to: number, into: Uint8Array): void {
     const total = new Uint32Array(WORDS);
     this.#addPrefix(to, total, 1);
@@ -104,7 +106,7 @@ export class RangeSet {
     for (let i = 0; i < WORDS; i++) view.setUint32(4 * i, total[i]!, true);
   }
 
-  /** Adds to `total`, or takes from it, the digests of the first `count` items. */
+  /** Adds the digests of the first `count` items to `total`, or subtracts them if `sign` is −1. */
   #addPrefix(count: number, total: Uint32Array, sign: 1 | -1): void {
     let left = count;
     for (let at = this.#root; at !== NONE && left > 0; ) {
@@ -133,7 +135,7 @@ export class RangeSet {
     return at;
   }
 
-  /** Divides the subtree `at` by the item of `node` into the subtrees of `node`. */
+  /** Splits the subtree `at` around the item of `node`, and makes the two parts the children of `node`. */
   #split(at: number, node: number): void {
     const item = this.#items.subarray(node * this.itemBytes, (node + 1) * this.itemBytes);
     const cut = (tree: number): readonly [number, number] => {
@@ -168,7 +170,7 @@ export class RangeSet {
     return at;
   }
 
-  /** One tree of two, all of whose items are in order. */
+  /** Joins two subtrees, where every item of `below` precedes every item of `above`. */
   #join(below: number, above: number): number {
     if (below === NONE) return above;
     if (above === NONE) return below;
@@ -195,7 +197,9 @@ export class RangeSet {
     return at === NONE ? 0 : this.#sizes[at]!;
   }
 
-  /** Negative when the node's item is below `bound`, 0 when it is `bound`; what `bound` is a beginning of is above it. */
+  /**
+   * Compares a node's item with `bound`. Negative if the item is lower. An item is higher than its own proper prefix.
+   */
   #compare(at: number, bound: Uint8Array): number {
     const start = at * this.itemBytes;
     const length = Math.min(this.itemBytes, bound.length);

@@ -1,13 +1,15 @@
 /**
- * The cells of a rateless invertible Bloom lookup table: Yang, Gilad and Alizadeh, "Practical Rateless Set Reconciliation", SIGCOMM 2024, section 4.
+ * The cells of a rateless invertible Bloom lookup table. Yang, Gilad and Alizadeh, "Practical Rateless Set
+ * Reconciliation", SIGCOMM 2024, section 4.
  *
- * Cell i holds the sum (XOR) of the items mapped to it, the XOR of their hashes and their number. An item is in cell 0, and in cell i with
- * probability 1 / (1 + i/2), independently of all else: its cells are drawn from its own hash by jumping from one to the next (section 4.2),
+ * Cell i holds the XOR of the items mapped to it, the XOR of their hashes, and their count. An item maps to cell i
+ * independently with probability 1 / (1 + i/2), so it is always in cell 0. Its cells are generated from its hash by
+ * jumping from one to the next (section 4.2):
  *
- *   gap = ⌈(i + 3/2) · (1/√r − 1)⌉, r uniform in (0, 1),
+ *     gap = ⌈(i + 3/2) · (1/√r − 1)⌉, r uniform in (0, 1)
  *
- * so that it is in about 2 ln(i) of the first i cells. The sequence of cells has no end; only as many are computed as were asked for, in growing steps, so that
- * the mean cost of a cell is O(n/i · log): no heap of next cells is needed.
+ * An item is thus in about 2 ln(i) of the first i cells. The sequence is infinite, and cells are computed on demand in
+ * geometrically growing batches. A cell costs O(n/i · log) on average, and the paper's heap is not needed.
  */
 import { assert } from '../base/index.ts';
 import type { Hash64 } from './hash64.ts';
@@ -21,7 +23,7 @@ export class RatelessCells {
   readonly #key: SipKey;
   readonly #words: number;
 
-  // Items: bytes as words, hash (high, low), the next cell that it has not been put into, the state of its jumps, and +1 or −1.
+  // Per item: its bytes as words, its hash (high, low), its next cell, its generator state, and its sign.
   #items = 0;
   #itemWords = new Int32Array(0);
   #itemHashes = new Int32Array(0);
@@ -29,7 +31,7 @@ export class RatelessCells {
   #jumpState = new Int32Array(0);
   #signs = new Int8Array(0);
 
-  // Cells: sum, hash (high, low), number.
+  // Per cell: the XOR of the items, the XOR of their hashes (high, low), and their count.
   #cells = 0;
   #sums = new Int32Array(0);
   #hashes = new Int32Array(0);
@@ -47,13 +49,13 @@ export class RatelessCells {
     return this.#items;
   }
 
-  /** Cells from 0 up to here have been computed. */
+  /** The number of cells computed so far. */
   get computed(): number {
     return this.#cells;
   }
 
   /**
-   * Puts an item into all its cells, `sign` times. `touch` hears of each cell computed already that has changed.
+   * Adds an item to all its cells, or subtracts it if `sign` is −1. Calls `touch` for each computed cell that changes.
    * Expected O(log cells).
    */
   add(item: Uint8Array, sign: 1 | -1, touch?: (cell: number) => void): void {
@@ -71,7 +73,7 @@ export class RatelessCells {
     this.#advance(at, this.#cells, touch);
   }
 
-  /** Computes the cells below `cells`, and some more. */
+  /** Ensures that at least `cells` cells are computed. */
   extend(cells: number): void {
     if (cells <= this.#cells) return;
     const grown = Math.max(cells, CELLS_FIRST, Math.ceil(this.#cells * 1.5));
@@ -82,7 +84,7 @@ export class RatelessCells {
     for (let item = 0; item < this.#items; item++) this.#advance(item, grown, undefined);
   }
 
-  /** Adds to a cell what the other side says of it. `sum` has `itemBytes` bytes. */
+  /** Adds a coded symbol from the peer to a cell. `sum` must have `itemBytes` bytes. */
   combine(cell: number, sum: Uint8Array, high: number, low: number, count: number): void {
     assert(cell < this.#cells, 'a cell must be computed before something is added to it');
     for (let i = 0; i < this.itemBytes; i++) this.#sums[cell * this.#words + (i >> 2)]! ^= sum[i]! << (8 * (i & 3));
@@ -95,13 +97,13 @@ export class RatelessCells {
     return this.#counts[cell]!;
   }
 
-  /** Puts the cell's hash into `out`. */
+  /** Copies the cell's hash into `out`. */
   hash(cell: number, out: Hash64): void {
     out.high = this.#hashes[2 * cell]! >>> 0;
     out.low = this.#hashes[2 * cell + 1]! >>> 0;
   }
 
-  /** Puts the cell's sum into `into`. */
+  /** Copies the cell's sum into `into`. */
   sum(cell: number, into: Uint8Array): void {
     for (let i = 0; i < this.itemBytes; i++) into[i] = this.#sums[cell * this.#words + (i >> 2)]! >> (8 * (i & 3));
   }
@@ -112,7 +114,10 @@ export class RatelessCells {
     return true;
   }
 
-  /** The one item that the cell holds, with its sign, into `into`; 0 when it holds none or several. */
+  /**
+   * If the cell is pure (holds exactly one item), copies that item into `into` and returns its sign. Otherwise returns
+   * 0.
+   */
   only(cell: number, into: Uint8Array): 1 | -1 | 0 {
     const count = this.#counts[cell]!;
     if (count !== 1 && count !== -1) return 0;
@@ -121,7 +126,7 @@ export class RatelessCells {
     return this.#hashes[2 * cell] === (hash.high | 0) && this.#hashes[2 * cell + 1] === (hash.low | 0) ? count : 0;
   }
 
-  /** Puts an item into its cells below `limit`. */
+  /** Adds an item to its remaining cells below `limit`. */
   #advance(item: number, limit: number, touch: ((cell: number) => void) | undefined): void {
     const words = this.#words;
     const high = this.#itemHashes[2 * item]!;

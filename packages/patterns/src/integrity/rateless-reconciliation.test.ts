@@ -22,7 +22,7 @@ function reconcile(theirs: readonly Uint8Array[], mine: readonly Uint8Array[], i
   return { missing: decoder.missing, surplus: decoder.surplus, symbols: decoder.received, bytes };
 }
 
-test('the receiver learns exactly what each side lacks', () => {
+test('the receiver finds exactly the symmetric difference', () => {
   const set = fc.uniqueArray(fc.nat(60), { maxLength: 40 });
   fc.assert(
     fc.property(
@@ -31,7 +31,7 @@ test('the receiver learns exactly what each side lacks', () => {
       fc.constantFrom(1, 3, 8, 33),
       fc.integer({ min: 1, max: 9 }),
       (theirs, mine, itemBytes, batch) => {
-        // Distinct at any length: the number itself comes first.
+        // Put the number first, so that items are distinct at any length.
         const of = (n: number) => Uint8Array.of(n, ...item(n, 32), 0).subarray(0, itemBytes);
         const found = reconcile(theirs.map(of), mine.map(of), itemBytes, batch);
         expect(sorted(found.missing)).toEqual(sorted(theirs.filter((n) => !mine.includes(n)).map(of)));
@@ -46,7 +46,7 @@ test('section 4.2: an item is in cell i with probability 1 / (1 + i/2)', () => {
   for (let n = 0; n < 4000; n++) cells.add(item(n), 1);
   cells.extend(400);
   expect(cells.count(0)).toBe(4000);
-  /** Cells from `first` on, as a share of what is expected of them. */
+  /** Returns the actual count of the cells from `first`, relative to the expected count. */
   const share = (first: number, length: number) => {
     let [held, expected] = [0, 0];
     for (let i = first; i < first + length; i++) {
@@ -78,7 +78,7 @@ describe('section 5.2: the symbols needed per difference', () => {
   test('one difference: one symbol', () => {
     expect(mean(1, 20)).toBe(1);
   });
-  test('a few differences: at most 1.72 or so on average, the worst of all sizes', () => {
+  test('a few differences: about 1.72 on average, which is the worst case', () => {
     for (const difference of [4, 8, 16]) expect(mean(difference, 150)).toBeLessThan(1.9);
   });
   test('many differences: 1.35 to 1.4', () => {
@@ -88,19 +88,19 @@ describe('section 5.2: the symbols needed per difference', () => {
   });
 });
 
-test('what both sides have costs nothing: the same stream whatever is common', () => {
+test('shared items do not affect the cost', () => {
   const common = Array.from({ length: 5000 }, (_, i) => item(1_000_000 + i));
   const [a, b] = [Array.from({ length: 20 }, (_, i) => item(i)), Array.from({ length: 20 }, (_, i) => item(100 + i))];
   expect(reconcile([...common, ...a], [...common, ...b], 8, 1).symbols).toBe(reconcile(a, b, 8, 1).symbols);
 });
 
-describe('refuses', () => {
+describe('rejects', () => {
   const encoder = () => {
     const one = new RatelessEncoder({ itemBytes: 8, key });
     for (let n = 0; n < 100; n++) one.add(item(n));
     return one;
   };
-  test('symbols out of order, cut short or too many', () => {
+  test('out-of-order, truncated or excess symbols', () => {
     const source = encoder();
     const [first, second] = [source.produce(4), source.produce(4)];
     const decoder = new RatelessDecoder({ itemBytes: 8, key, symbolsMax: 6 });
@@ -110,8 +110,8 @@ describe('refuses', () => {
     expect(new RatelessDecoder({ itemBytes: 8, key, symbolsMax: 4 }).receive(first)).toBe('more');
     expect(() => decoder.receive(second)).toThrow('more than 6 symbols: the sets differ too much');
   });
-  test('a stream that would give the same item again and again', () => {
-    // A single item's sum, hash and count in every cell: also in those that are not its own.
+  test('a stream that would yield the same item repeatedly', () => {
+    // Put one item's sum, hash and count into every cell, including those that it does not map to.
     const honest = new RatelessEncoder({ itemBytes: 8, key });
     honest.add(item(1));
     const symbol = honest.produce(1).subarray(3);
@@ -121,14 +121,14 @@ describe('refuses', () => {
       writer.raw(symbol.subarray(0, 16));
       writer.int(1);
     }
-    expect(() => new RatelessDecoder({ itemBytes: 8, key }).receive(writer.take())).toThrow('not of a set');
+    expect(() => new RatelessDecoder({ itemBytes: 8, key }).receive(writer.take())).toThrow('symbols are inconsistent');
   });
-  test('another key: nothing is found, rather than something wrong', () => {
+  test('symbols made with another key, by decoding nothing', () => {
     const decoder = new RatelessDecoder({ itemBytes: 8, key: sipKey(new Uint8Array(16)) });
     expect(decoder.receive(encoder().produce(300))).toBe('more');
     expect(decoder.missing).toEqual([]);
   });
-  test('items of another length, and items that come too late', () => {
+  test('items of the wrong length, and items added after the first symbol', () => {
     const source = encoder();
     expect(() => source.add(item(1, 4))).toThrow('an item must have 8 bytes, not 4');
     const decoder = new RatelessDecoder({ itemBytes: 8, key });

@@ -1,13 +1,16 @@
 /**
- * Rateless set reconciliation: Yang, Gilad and Alizadeh, "Practical Rateless Set Reconciliation", SIGCOMM 2024, sections 3 to 5.
+ * Rateless set reconciliation. Yang, Gilad and Alizadeh, "Practical Rateless Set Reconciliation", SIGCOMM 2024,
+ * sections 3 to 5.
  *
- * One side streams coded symbols of its set, without knowing the other's; the other subtracts its own and has the difference of both sets as soon as it has
- * about 1.35 symbols per differing item (1.7 at worst on average, for some ten of them), whatever the size of the sets. One direction, no rounds.
+ * The sender streams coded symbols of its set without knowing the receiver's. The receiver subtracts its own set and
+ * decodes the symmetric difference. This takes about 1.35 symbols per differing item (on average up to 1.7, for about
+ * ten differences), regardless of the set sizes. There are no round trips.
  *
- *   sender:   RatelessEncoder.add(item) …  produce(k) --->  …  until told to stop
- *   receiver: RatelessDecoder.add(item) …  receive(bytes): 'more' | 'done'
+ *     sender:   RatelessEncoder.add(item) …  produce(k) --->  …  until told to stop
+ *     receiver: RatelessDecoder.add(item) …  receive(bytes): 'more' | 'done'
  *
- * Items are distinct and of one length: an id, a digest, or a small record. Both sides share a key: who does not know it cannot choose items that collide.
+ * Items must be distinct and of equal length, such as ids, digests or small records. Both sides share a secret key,
+ * which prevents an attacker from choosing colliding items.
  */
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import type { Hash64 } from './hash64.ts';
@@ -15,17 +18,17 @@ import { RatelessCells } from './rateless-cells.ts';
 import type { SipKey } from './siphash.ts';
 
 export interface RatelessOptions {
-  /** Length of every item: 1 to 4,096. */
+  /** The length of every item, from 1 to 4,096 bytes. */
   readonly itemBytes: number;
   readonly key: SipKey;
-  /** The decoder gives up beyond as many symbols. Default 2^20: differences of about 775,000. */
+  /** The decoder fails after this many symbols. Default 2^20, enough for about 775,000 differences. */
   readonly symbolsMax?: number;
 }
 
 const HASH_BYTES = 8;
 const hash: Hash64 = { high: 0, low: 0 };
 
-/** How many of `items` a cell holds on average: what it really holds is sent as the difference from that, which is small. */
+/** Returns a cell's expected item count. The actual count is encoded as the difference from this, which is small. */
 function expectedCount(items: number, cell: number): number {
   return Math.round(items / (1 + cell / 2));
 }
@@ -38,18 +41,18 @@ export class RatelessEncoder {
     this.#cells = new RatelessCells(options.itemBytes, options.key);
   }
 
-  /** Symbols handed out. */
+  /** The number of symbols produced so far. */
   get produced(): number {
     return this.#produced;
   }
 
-  /** Adds an item that is not in yet. Throws when symbols have been produced: they would be of another set. */
+  /** Adds an item, which must not already be in the set. Throws once symbols have been produced. */
   add(item: Uint8Array): void {
     if (this.#produced > 0) throw new Error('the set is fixed once symbols of it were produced; start another encoder');
     this.#cells.add(item, 1);
   }
 
-  /** The next `count` symbols: itemBytes + 8 bytes each, and one or two for the number. */
+  /** Returns the next `count` symbols. Each takes itemBytes + 8 bytes, plus one or two for its count. */
   produce(count: number): Uint8Array {
     const cells = this.#cells;
     cells.extend(this.#produced + count);
@@ -72,7 +75,7 @@ export class RatelessEncoder {
 }
 
 export class RatelessDecoder {
-  /** What was received less what is known: cells not received yet hold only the latter. */
+  /** The received symbols minus the known items. Cells not yet received hold only the negated known items. */
   readonly #cells: RatelessCells;
   readonly #symbolsMax: number;
   readonly #missing: Uint8Array[] = [];
@@ -84,30 +87,32 @@ export class RatelessDecoder {
     this.#symbolsMax = options.symbolsMax ?? 2 ** 20;
   }
 
-  /** Symbols taken. */
+  /** The number of symbols received so far. */
   get received(): number {
     return this.#received;
   }
 
-  /** Items found so far that the sender has and this side has not. All of them once `receive` said done. */
+  /** The items found so far that only the sender has. Complete once `receive` returns `done`. */
   get missing(): readonly Uint8Array[] {
     return this.#missing;
   }
 
-  /** Items found so far that this side has and the sender has not. */
+  /** The items found so far that only this side has. */
   get surplus(): readonly Uint8Array[] {
     return this.#surplus;
   }
 
-  /** Adds an item of this side that is not in yet, before the first symbol. */
+  /** Adds a local item, which must not already be in the set. Throws once symbols have been received. */
   add(item: Uint8Array): void {
     if (this.#received > 0) throw new Error('the set is fixed once symbols were received; start another decoder');
     this.#cells.add(item, -1);
   }
 
   /**
-   * Takes what the encoder produced next. `done`: the difference is known, send no more. Throws `BytesError` or `RangeError` when the bytes are
-   * not symbols, do not follow those before, lead to nothing that a set could have produced, or are more than `symbolsMax`: start anew then.
+   * Processes the encoder's next symbols. Returns `done` once the difference is fully decoded.
+   *
+   * @throws `BytesError` or `RangeError` if the symbols are malformed, out of order, inconsistent, or more than
+   * `symbolsMax`. Restart the reconciliation in that case.
    */
   receive(bytes: Uint8Array): 'more' | 'done' {
     const reader = new ByteReader(bytes);
@@ -129,11 +134,14 @@ export class RatelessDecoder {
     reader.expectEnd();
     this.#received = first + count;
     this.#peel(pure);
-    // Every item is in cell 0.
+    // Every item maps to cell 0, so decoding is complete when that cell is empty.
     return this.#received > 0 && this.#cells.isEmpty(0) ? 'done' : 'more';
   }
 
-  /** A cell with a single item gives it away; taken out of its other cells, it may leave some of them with a single one. */
+  /**
+   * The peeling decoder. It recovers the item of each pure cell and subtracts it from its other cells, which may become
+   * pure in turn.
+   */
   #peel(candidates: number[]): void {
     const item = new Uint8Array(this.#cells.itemBytes);
     const touch = (cell: number): void => {
@@ -142,9 +150,9 @@ export class RatelessDecoder {
     for (let cell = candidates.pop(); cell !== undefined; cell = candidates.pop()) {
       const sign = this.#cells.only(cell, item);
       if (sign === 0) continue;
-      // A cell gives away one item at most, so more items than cells come only from symbols that no set has.
+      // Each cell yields at most one item, so more items than cells means that the symbols are invalid.
       if (this.#missing.length + this.#surplus.length >= this.#received)
-        throw new RangeError('these symbols are not of a set, or of one with another key');
+        throw new RangeError('the symbols are inconsistent: they are corrupt or use another key');
       const found = item.slice();
       (sign === 1 ? this.#missing : this.#surplus).push(found);
       this.#cells.add(found, sign === 1 ? -1 : 1, touch);

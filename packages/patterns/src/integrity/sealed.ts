@@ -1,10 +1,10 @@
 /**
- * Bytes that carry their own digest at the end: Saltzer, Reed and Clark, "End-to-End Arguments in System Design", 1984: what checks is who uses the
- * data, not each link it came over.
+ * Appends a digest to bytes for end-to-end verification, in which the final consumer checks the data rather than each
+ * hop. Saltzer, Reed and Clark, "End-to-End Arguments in System Design", 1984.
  */
 import { type Digest, sameBytes } from './digest.ts';
 
-/** `bytes`, and behind them their digest. O(bytes), copies. */
+/** Returns a copy of `bytes` followed by their digest. O(bytes). */
 export function seal(digest: Digest, bytes: Uint8Array): Uint8Array {
   const sealed = new Uint8Array(bytes.length + digest.sizeBytes);
   sealed.set(bytes);
@@ -12,7 +12,7 @@ export function seal(digest: Digest, bytes: Uint8Array): Uint8Array {
   return sealed;
 }
 
-/** The bytes that were sealed, as a view; undefined when they, their digest or their length have changed. O(bytes). */
+/** Verifies the trailing digest and returns a view of the payload, or undefined if verification fails. O(bytes). */
 export function unseal(digest: Digest, sealed: Uint8Array): Uint8Array | undefined {
   const length = sealed.length - digest.sizeBytes;
   if (length < 0) return undefined;

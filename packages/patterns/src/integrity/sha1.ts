@@ -1,4 +1,7 @@
-/** SHA-1, FIPS 180-4 section 6.1: 20 bytes. Collisions have been made (2017): only against errors, and only where a format asks for it. */
+/**
+ * SHA-1 (FIPS 180-4, section 6.1), a 20-byte digest. Collisions have been known since 2017, so use it only to detect
+ * errors in formats that require it.
+ */
 import type { Compression } from './merkle-damgard.ts';
 
 const schedule: Int32Array = new Int32Array(80);

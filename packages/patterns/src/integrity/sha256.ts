@@ -1,4 +1,4 @@
-/** SHA-256, FIPS 180-4 section 6.2: 32 bytes. Nobody can make two inputs with one digest: safe against adversaries. */
+/** SHA-256 (FIPS 180-4, section 6.2), a collision-resistant 32-byte digest. */
 import type { Compression } from './merkle-damgard.ts';
 
 /** The first 32 bits of the fractions of the cube roots of the first 64 primes (section 4.2.2). */
@@ -85,10 +85,10 @@ export const sha256: Compression = {
     let g = state[6]!;
     let h = state[7]!;
     for (let i = 0; i < 64; i++) {
-      const turnedE = ((e >>> 6) | (e << 26)) ^ ((e >>> 11) | (e << 21)) ^ ((e >>> 25) | (e << 7));
-      const first = (h + turnedE + (g ^ (e & (f ^ g))) + K[i]! + w[i]!) | 0;
-      const turnedA = ((a >>> 2) | (a << 30)) ^ ((a >>> 13) | (a << 19)) ^ ((a >>> 22) | (a << 10));
-      const second = (turnedA + ((a & b) ^ (c & (a ^ b)))) | 0;
+      const rotatedE = ((e >>> 6) | (e << 26)) ^ ((e >>> 11) | (e << 21)) ^ ((e >>> 25) | (e << 7));
+      const first = (h + rotatedE + (g ^ (e & (f ^ g))) + K[i]! + w[i]!) | 0;
+      const rotatedA = ((a >>> 2) | (a << 30)) ^ ((a >>> 13) | (a << 19)) ^ ((a >>> 22) | (a << 10));
+      const second = (rotatedA + ((a & b) ^ (c & (a ^ b)))) | 0;
       h = g;
       g = f;
       f = e;

@@ -1,25 +1,26 @@
 /**
- * SipHash-2-4: a 64-bit keyed hash of short inputs. Aumasson and Bernstein, "SipHash: a fast short-input PRF", INDOCRYPT 2012, section 2.
+ * SipHash-2-4: a 64-bit keyed hash for short inputs. Aumasson and Bernstein, "SipHash: a fast short-input PRF",
+ * INDOCRYPT 2012, section 2.
  *
- * Who does not know the key can neither predict nor collide it, even when choosing the inputs: for hash tables and sketches of what strangers send.
- * In 32-bit arithmetic; allocates nothing.
+ * Without the key, an attacker can neither predict hashes nor find collisions. Use it for hash tables and sketches of
+ * untrusted input. It uses 32-bit arithmetic and does not allocate.
  */
 import type { Hash64 } from './hash64.ts';
 
 /** v0 to v3 as (low, high). */
 const state: Int32Array = new Int32Array(8);
 
-/** 128 bits of secret, as four 32-bit integers: words of the key in little-endian order. */
+/** A 128-bit secret key, as four little-endian 32-bit words. */
 export type SipKey = Readonly<[number, number, number, number]>;
 
-/** Throws `RangeError` unless `bytes` are 16. */
+/** Creates a key from 16 bytes. Throws `RangeError` for any other length. */
 export function sipKey(bytes: Uint8Array): SipKey {
   if (bytes.length !== 16) throw new RangeError(`a SipHash key must have 16 bytes, not ${bytes.length}`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, 16);
   return [view.getInt32(0, true), view.getInt32(4, true), view.getInt32(8, true), view.getInt32(12, true)];
 }
 
-/** The hash of `bytes[from, to)` into `out`. O(to − from). */
+/** Writes the hash of `bytes[from, to)` into `out`. O(to − from). */
 export function sipHash(
   key: SipKey,
   bytes: Uint8Array,
@@ -64,7 +65,7 @@ function absorb(low: number, high: number): void {
   state[1]! ^= high;
 }
 
-/** Letters are v0 to v3; L and H their halves. */
+/** Runs `count` SipRounds. a to d are the paper's v0 to v3, and L and H are their low and high halves. */
 function rounds(count: number): void {
   let aL = state[0]!;
   let aH = state[1]!;

@@ -41,7 +41,7 @@ const start = { kind: 'start' } as const;
 const tick = { kind: 'tick' } as const;
 
 describe('a verified read', () => {
-  test('asks one source, and believes a copy that verifies', () => {
+  test('reads one source and accepts a valid copy', () => {
     const { step, copy, read } = reader();
     expect(step(0, start)).toEqual(['read a']);
     expect(read.deadline).toBe(100);
@@ -49,7 +49,7 @@ describe('a verified read', () => {
     expect(read.deadline).toBeUndefined();
     expect(step(100, tick)).toEqual([]);
   });
-  test('falls back to the next source at once when a copy is damaged, absent or unreadable, and repairs the first two', () => {
+  test('tries the next source immediately after a corrupt copy, a missing copy or an error, and repairs the first two', () => {
     const { step, copy } = reader();
     step(0, start);
     expect(copy(1, 'a', bad)).toEqual(['read b']);
@@ -60,7 +60,7 @@ describe('a verified read', () => {
     expect(other.step(1, { kind: 'error', source: 'a' })).toEqual(['read b']);
     expect(other.copy(2, 'b', good)).toEqual(['done b']);
   });
-  test('asks the next source when one is silent, and still takes its copy when that comes first', () => {
+  test('tries the next source on timeout, but accepts a late valid copy that arrives first', () => {
     const { step, copy } = reader();
     step(0, start);
     expect(step(99, tick)).toEqual([]);
@@ -69,7 +69,7 @@ describe('a verified read', () => {
     expect(copy(130, 'b', bad)).toEqual(['repair b (damaged)']);
     expect(copy(140, 'b', good)).toEqual([]);
   });
-  test('an earlier source’s late bad copy does not hurry the one asked now', () => {
+  test('a late corrupt copy from an earlier source does not end the wait for the current one', () => {
     const { step, copy } = reader();
     step(0, start);
     step(100, tick);
@@ -77,7 +77,7 @@ describe('a verified read', () => {
     expect(step(150, { kind: 'error', source: 'a' })).toEqual([]);
     expect(copy(160, 'b', good)).toEqual(['done b', 'repair a (damaged)']);
   });
-  test('fails when no copy is good, as soon as all have answered', () => {
+  test('fails as soon as all sources have responded without a valid copy', () => {
     const { step, copy } = reader();
     step(0, start);
     copy(1, 'a', bad);
@@ -85,7 +85,7 @@ describe('a verified read', () => {
     expect(copy(3, 'c', bad)).toEqual(['failed: 2 damaged, 1 absent, 0 silent']);
     expect(copy(4, 'c', good)).toEqual([]);
   });
-  test('fails when the last one’s time is up, and counts who was silent', () => {
+  test('fails at the last source’s timeout and counts the silent sources', () => {
     const { step, copy, read } = reader();
     step(0, start);
     step(100, tick);
@@ -94,17 +94,17 @@ describe('a verified read', () => {
     expect(read.deadline).toBe(300);
     expect(step(300, tick)).toEqual(['failed: 1 damaged, 0 absent, 2 silent']);
   });
-  test('refuses to start twice, and options without meaning', () => {
+  test('rejects a second start and invalid options', () => {
     const { step } = reader();
     step(0, start);
-    expect(() => step(1, start)).toThrow('starts once');
+    expect(() => step(1, start)).toThrow('started only once');
     expect(() => new VerifiedRead({ ...options, sources: [] })).toThrow('at least one source');
     expect(() => new VerifiedRead({ ...options, sources: ['a', 'a'] })).toThrow('distinct');
     expect(() => new VerifiedRead({ ...options, timeoutMs: 0 })).toThrow('timeoutMs must be positive, not 0');
   });
 });
 
-test('ends once, with a good copy if anybody has one and answers in time, and repairs nobody whose copy is good', () => {
+test('ends once, succeeds if a valid copy arrives in time, and never repairs a valid copy', () => {
   const answer = fc.record({
     at: fc.constantFrom(0, 50, 99, 150),
     what: fc.constantFrom(good, bad, undefined, 'error' as const),
@@ -138,7 +138,7 @@ test('ends once, with a good copy if anybody has one and answers in time, and re
   );
 });
 
-test('what was sealed is unsealed; what was changed, cut or lengthened is not', () => {
+test('unseal accepts sealed bytes and rejects modified, truncated or extended ones', () => {
   const text = new TextEncoder().encode('truth');
   for (const digest of [CRC32C, SHA256]) {
     const sealed = seal(digest, text);
@@ -155,7 +155,7 @@ test('what was sealed is unsealed; what was changed, cut or lengthened is not', 
   }
 });
 
-test('a time that is none is refused: the next source would never be asked', () => {
+test('rejects a non-finite time', () => {
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => reader().step(now, start)).toThrow('now must be a finite number of milliseconds');
 });

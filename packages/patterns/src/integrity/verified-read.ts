@@ -1,35 +1,37 @@
 /**
- * A read that believes no copy it has not verified: it asks one source after the other until a copy is good, and then mends those that were not.
- * Ghemawat, Gobioff and Leung, "The Google File System", SOSP 2003, section 5.2; Bairavasundaram et al., "An Analysis of Data Corruption in the
- * Storage Stack", FAST 2008, for how often it is needed.
+ * A verified read with read repair. It tries each source in turn until a copy passes verification, then repairs the
+ * sources whose copies were corrupt or missing. Ghemawat, Gobioff and Leung, "The Google File System", SOSP 2003,
+ * section 5.2. For corruption rates, see Bairavasundaram et al., "An Analysis of Data Corruption in the Storage Stack",
+ * FAST 2008.
  *
- *            start              bad, absent, failed, or time is up (and sources are left)
+ *            start             corrupt, missing, error or timeout (sources remain)
  *     idle --------> reading(i) ------------------------------------> reading(i + 1)
- *                       | good, also from an earlier source             | none is left
+ *                       | valid copy from any source                    | no sources remain
  *                       v                                               v
- *                     done: repair those that were bad or absent      waiting --(all have answered, or time is up)--> failed
+ *                     done: repair corrupt and missing copies         waiting --(all responded, or timeout)--> failed
  *
- * A bad copy that arrives after the end is mended too. A repair says what it saw, and must be carried out only while that is still so: else it
- * could undo a newer write. Whether absent means lost or deleted only the caller knows. A source that did not answer is not repaired.
+ * A corrupt copy that arrives after `done` is also repaired, but a source that never responds is not. Apply a repair
+ * only if the source still holds `found`, or it could undo a newer write. The caller must decide whether a missing copy
+ * was lost or deleted.
  *
- * Pure: no clock, no timers. The caller passes `now` and runs the effects.
+ * Pure: no clock or timers. The caller passes `now` and runs the effects.
  */
 
 import { Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface VerifiedReadOptions<Source> {
-  /** In the order in which they are asked. At least one; all distinct. */
+  /** The sources in the order in which to try them. There must be at least one, and no duplicates. */
   readonly sources: readonly Source[];
-  /** When a source has not answered for so long, the next one is asked. */
+  /** How long to wait for a source before trying the next one. */
   readonly timeoutMs: number;
-  /** Whether a copy is good: by the digest in the manifest, or by `unseal`. */
+  /** Returns whether a copy is valid, for example by checking a manifest's digest or calling `unseal`. */
   readonly verify: (bytes: Uint8Array) => boolean;
 }
 
 export type VerifiedReadInput<Source> =
   | { readonly kind: 'start' }
-  /** `bytes` is undefined: the source has no copy. */
+  /** A source responded. `bytes` is undefined if it has no copy. */
   | { readonly kind: 'copy'; readonly source: Source; readonly bytes: Uint8Array | undefined }
   /** The source could not be read. */
   | { readonly kind: 'error'; readonly source: Source }
@@ -37,7 +39,7 @@ export type VerifiedReadInput<Source> =
 
 export type VerifiedReadEffect<Source> =
   | { readonly kind: 'read'; readonly source: Source }
-  /** Replace what was `found` there, undefined meaning nothing, by `bytes`, if it is still there. */
+  /** Write `bytes` to the source if it still holds `found`. Undefined means that it had no copy. */
   | {
       readonly kind: 'repair';
       readonly source: Source;
@@ -45,7 +47,7 @@ export type VerifiedReadEffect<Source> =
       readonly bytes: Uint8Array;
     }
   | { readonly kind: 'done'; readonly source: Source; readonly bytes: Uint8Array }
-  /** No source has a good copy. When `silent` is 0 and `damaged` is not, the data is lost. */
+  /** No source returned a valid copy. If `silent` is 0 and `damaged` is not, the data is lost. */
   | { readonly kind: 'failed'; readonly damaged: number; readonly absent: number; readonly silent: number };
 
 type Phase =
@@ -56,7 +58,7 @@ type Phase =
 
 export class VerifiedRead<Source> {
   readonly #options: VerifiedReadOptions<Source>;
-  /** What each source has answered: a bad copy, undefined for none, or 'error'. */
+  /** Each source's failed response: a corrupt copy, undefined if it had none, or 'error'. */
   readonly #answers = new Map<Source, Uint8Array | undefined | 'error'>();
   #phase: Phase = { kind: 'idle' };
 
@@ -67,17 +69,17 @@ export class VerifiedRead<Source> {
     this.#options = options;
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing is pending. */
+  /** When to send the next `tick`, or undefined if no read is pending. */
   get deadline(): Instant | undefined {
     return this.#phase.kind === 'reading' ? Instant.add(this.#phase.since, this.#options.timeoutMs) : undefined;
   }
 
-  /** Advances the machine. Effects are appended to `out`, in the order they must run. */
+  /** Handles one input. Effects are appended to `out` in the order in which they must run. */
   step(input: VerifiedReadInput<Source>, now: Instant, out: VerifiedReadEffect<Source>[]): void {
     expectTime(now);
     switch (input.kind) {
       case 'start':
-        if (this.#phase.kind !== 'idle') throw new Error('a verified read starts once');
+        if (this.#phase.kind !== 'idle') throw new Error('a verified read can be started only once');
         return this.#ask(0, now, out);
       case 'copy':
         return this.#copy(input.source, input.bytes, now, out);
@@ -120,17 +122,17 @@ export class VerifiedRead<Source> {
       out.push({ kind: 'repair', source, found: answer, bytes: phase.bytes });
     if (phase.kind !== 'reading') return;
     const { sources } = this.#options;
-    // An earlier source that answers late, and badly, changes nothing: the one asked last is still awaited.
+    // A late failure from an earlier source does not end the wait for the current one.
     if (source === sources[phase.asked - 1] || this.#answers.size === sources.length) this.#moveOn(now, out);
   }
 
-  /** Asks the next source, or ends when there is none and nothing is awaited any more. */
+  /** Tries the next source, or fails if none remains and no response is awaited. */
   #moveOn(now: Instant, out: VerifiedReadEffect<Source>[]): void {
     const { sources, timeoutMs } = this.#options;
     if (this.#phase.kind !== 'reading') return;
     const { asked, since } = this.#phase;
     if (asked < sources.length) return this.#ask(asked, now, out);
-    // All have been asked; those who are late have until the last one's time is up.
+    // All sources have been tried. Wait for outstanding responses until the last source's timeout.
     if (this.#answers.size < sources.length && now < since + timeoutMs) return;
     const answers = [...this.#answers.values()];
     const absent = answers.filter((answer) => answer === undefined).length;

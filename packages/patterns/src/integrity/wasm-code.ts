@@ -1,12 +1,12 @@
 /**
- * As much of WebAssembly's binary format as the kernels of this family need: WebAssembly core specification 2.0, chapter 5.
+ * A minimal WebAssembly assembler for the hash and CRC kernels. See the WebAssembly core specification 2.0, chapter 5.
  *
- * An instruction is its bytes, and code is bytes one after the other; operands come before what takes them. What is made here has one
- * function and one memory of its own, so the format's indices are all 0.
+ * Code is a sequence of bytes in stack-machine order, with operands before their instruction. Each module has one
+ * function and one memory, so both have the index 0.
  */
 export type Code = readonly number[];
 
-/** LEB128, as the format writes whole numbers. */
+/** Encodes an unsigned integer as LEB128. */
 function unsigned(value: number): Code {
   return value < 128 ? [value] : [(value & 127) | 128, ...unsigned(value >>> 7)];
 }
@@ -17,14 +17,14 @@ function signed(value: bigint): Code {
 }
 
 type AtOffset = (offsetBytes: number) => Code;
-/** Memory is little-endian, and needs no alignment. */
+/** Builds a load or store instruction. Memory is little-endian, and accesses need no alignment. */
 const inMemory =
   (...opcode: Code): AtOffset =>
   (offsetBytes) => [...opcode, 0, ...unsigned(offsetBytes)];
 
 export const code = (...parts: readonly Code[]): Code => parts.flat();
 
-/** A variable of the function, its parameters first. */
+/** Returns the instructions that access a local variable. Parameters have the lowest indexes. */
 export const local = (index: number): { readonly get: Code; readonly set: Code } => ({
   get: [0x20, index],
   set: [0x21, index],
@@ -79,7 +79,7 @@ export const v128: {
   readonly load: AtOffset;
   readonly store: AtOffset;
   readonly xor: Code;
-  /** One of its four 32-bit words. */
+  /** Extracts one of the vector's four 32-bit lanes. */
   readonly word: (index: number) => Code;
 } = {
   zero: [0xfd, 12, ...new Array<number>(16).fill(0)],
@@ -89,7 +89,7 @@ export const v128: {
   word: (index) => [0xfd, 27, index],
 };
 
-/** `body` again and again, while `condition` leaves a number other than 0. */
+/** Builds a loop that runs `body` while `condition` is non-zero. */
 export const loopWhile = (condition: Code, body: Code): Code => [
   ...[0x02, 0x40, 0x03, 0x40],
   ...[...condition, 0x45, 0x0d, 1],
@@ -99,21 +99,24 @@ export const loopWhile = (condition: Code, body: Code): Code => [
 
 interface Kernel {
   readonly memory: Uint8Array<ArrayBuffer>;
-  /** Calls nobody, and remembers what it leaves in memory. */
+  /** Runs the function. It makes no calls out, and memory persists between runs. */
   readonly run: (...parameters: number[]) => number;
 }
 
 interface KernelOptions {
-  /** It takes these and gives an `i32`. */
+  /** The parameter types. The result is always an `i32`. */
   readonly parameters: readonly number[];
   readonly locals: readonly number[];
   readonly body: Code;
 }
 
-/** A kernel with a memory of 64 KiB, all zero. `undefined` where WebAssembly or these instructions are missing or not allowed. */
+/**
+ * Compiles a kernel with 64 KiB of zeroed memory. Returns undefined if WebAssembly or these instructions are
+ * unavailable or forbidden.
+ */
 export function instantiate(options: KernelOptions): Kernel | undefined {
   try {
-    // Where a content security policy forbids it, this throws; so does a process whose address space is limited.
+    // This throws if a content security policy forbids WebAssembly, or if the process's address space is limited.
     const { exports } = new WebAssembly.Instance(new WebAssembly.Module(moduleOf(options)));
     const { run, memory } = exports as { run: Kernel['run']; memory: WebAssembly.Memory };
     return { run, memory: new Uint8Array(memory.buffer) };
@@ -133,7 +136,7 @@ function moduleOf({ parameters, locals, body }: KernelOptions): Uint8Array<Array
     ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
     ...section(1, [0x60, ...sized(parameters), 1, I32]),
     ...section(3, [0]),
-    // One page, and never more: its size does not change under the view of it.
+    // Fix the memory at one page, because growing it would detach the view.
     ...section(5, [1, 1, 1]),
     ...section(7, [...named('run'), 0, 0], [...named('memory'), 2, 0]),
     ...section(10, sized([...declared, ...body, 0x0b])),

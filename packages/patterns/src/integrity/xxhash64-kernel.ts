@@ -1,4 +1,4 @@
-/** The part of xxHash64 that takes 32 bytes at a time, in WebAssembly, which multiplies 64-bit numbers in one instruction. */
+/** The 32-byte stripe loop of xxHash64 in WebAssembly, which has a native 64-bit multiplication. */
 import { type Code, code, I32, I64, i32, i64, instantiate, local, loopWhile } from './wasm-code.ts';
 
 const P1 = 0x9e3779b185ebca87n;
@@ -6,20 +6,25 @@ const P2 = 0xc2b2ae3d27d4eb4fn;
 const P4 = 0x85ebca77c2b2ae63n;
 const STRIPE_BYTES = 32;
 const LANES = [0, 1, 2, 3] as const;
-/** In memory: four accumulators, what they become, and from here on the input. */
+/** Memory layout: the four accumulators at 0, the result at `RESULT`, and the input from `INPUT`. */
 const RESULT = 32;
 const INPUT = 64;
-/** So much of the input is in the kernel's memory at once. */
+/** The number of input bytes copied into the kernel's memory at a time. */
 const PIECE_BYTES = 32 * 1024;
 
-/** Takes `bytes[from, end)`, whole stripes and not none, into four accumulators, and makes their result of them. */
+/**
+ * Processes `bytes[from, end)`, one or more whole stripes, into the four accumulators, and merges them into the result.
+ */
 export type Stripes = (bytes: Uint8Array, from: number, end: number) => void;
 
-/** In WebAssembly where there is any, else `plain`. Accumulators and result are in `lanes`, in halves, the low ones first. */
+/**
+ * Returns the WebAssembly implementation, with `plain` as the fallback. `lanes` holds the accumulators and the result
+ * as (low, high) pairs.
+ */
 export function stripesKernelOr(plain: Stripes, lanes: Int32Array): Stripes {
   let stripes: Stripes | undefined;
   return (bytes, from, end) => {
-    // Compiled when it is first needed: many programs hash short keys only.
+    // Compile on first use, because many programs hash only short keys.
     stripes ??= stripesKernel(lanes) ?? plain;
     stripes(bytes, from, end);
   };
@@ -41,12 +46,12 @@ function stripesKernel(lanes: Int32Array): Stripes | undefined {
   };
 }
 
-/** Takes the input's length. The accumulators go on from where memory has them. */
+/** Generates the kernel. Its parameter is the input length, and it resumes from the accumulators in memory. */
 function kernelBody(): Code {
   const [length, at] = [local(0), local(1)];
   const lanes = [local(2), local(3), local(4), local(5)] as const;
   const none = i32.constant(0);
-  const turns = [1, 7, 12, 18] as const;
+  const rotations = [1, 7, 12, 18] as const;
   const times = (prime: bigint): Code => code(i64.constant(prime), i64.multiply);
   const rotated = (by: number): Code => code(i64.constant(BigInt(by)), i64.rotateLeft);
   return code(
@@ -65,7 +70,7 @@ function kernelBody(): Code {
     ),
     ...LANES.map((i) => code(none, lanes[i].get, i64.store(8 * i))),
     none,
-    ...LANES.map((i) => code(lanes[i].get, rotated(turns[i]))),
+    ...LANES.map((i) => code(lanes[i].get, rotated(rotations[i]))),
     code(i64.add, i64.add, i64.add),
     ...LANES.map((i) =>
       code(lanes[i].get, times(P2), rotated(31), times(P1), i64.xor, times(P1), i64.constant(P4), i64.add),

@@ -1,9 +1,9 @@
 /**
- * xxHash64 (XXH64): 64 bits, fast, well mixed, the hash of Parquet's Bloom filters. Yann Collet, "xxHash fast digest algorithm",
+ * xxHash64 (XXH64): a fast 64-bit hash, used by Parquet's Bloom filters. Yann Collet, "xxHash fast digest algorithm",
  * specification 0.1.1, section "XXH64 algorithm description".
  *
- * Against errors and for hash tables only: it has no key, and whoever chooses the input also chooses the hash.
- * In 32-bit arithmetic: a 64-bit number is two halves, so that nothing is allocated.
+ * It is not keyed and an attacker can construct collisions, so use it only for error detection and hash tables. 64-bit
+ * values are represented as two 32-bit halves to avoid allocation.
  */
 import { type Hash64, multiplyHigh } from './hash64.ts';
 import type { Stripes } from './xxhash64-kernel.ts';
@@ -20,10 +20,12 @@ const P4_LOW = 0xc2b2ae63;
 const P5_HIGH = 0x27d4eb2f;
 const P5_LOW = 0x165667c5;
 
-/** Four accumulators of (low, high), and at 8 and 9 the result. */
+/** The four accumulators as (low, high) pairs, followed by the result at indexes 8 and 9. */
 export const lanes: Int32Array = new Int32Array(10);
 const RESULT = 8;
-/** `xxHash64` without a kernel for long inputs: half the bytes to load, for those who hash keys. */
+/**
+ * `xxHash64` without the WebAssembly kernel for long inputs. It halves the bundle size for code that hashes only keys.
+ */
 export function xxHash64Plain(
   bytes: Uint8Array,
   out: Hash64,
@@ -34,7 +36,9 @@ export function xxHash64Plain(
   xxHash64By(plainStripes, bytes, out, seed, from, to);
 }
 
-/** Takes the stripes, if there are any, by `stripes`. Not re-entrant, which cannot matter as that calls nobody. */
+/**
+ * Computes the hash, using `stripes` for the whole 32-byte stripes. It is not re-entrant, but it never calls user code.
+ */
 export function xxHash64By(
   stripes: Stripes,
   bytes: Uint8Array,
@@ -59,7 +63,7 @@ export function xxHash64By(
   out.high = lanes[RESULT + 1]! >>> 0;
 }
 
-/** In 32-bit arithmetic, one lane after the other. */
+/** Processes stripes in 32-bit arithmetic, one lane at a time. */
 export const plainStripes: Stripes = (bytes, from, end) => {
   for (let lane = 0; lane < 4; lane++) consume(bytes, lane, from, end);
   converge();
@@ -92,8 +96,8 @@ function start(seedLow: number, seedHigh: number): void {
 }
 
 /**
- * One accumulator over its eight bytes of every 32: acc = rotate(acc + input · P2, 31) · P1. The hot loop: its state is in local variables, which
- * is worth more than reading the input in one go.
+ * Updates one accumulator with its eight bytes of every stripe: acc = rotate(acc + input · P2, 31) · P1. In this hot
+ * loop, keeping the state in local variables gains more than reading the input in a single pass would.
  */
 function consume(bytes: Uint8Array, lane: number, from: number, end: number): void {
   let accLow = lanes[2 * lane]!;
@@ -105,10 +109,10 @@ function consume(bytes: Uint8Array, lane: number, from: number, end: number): vo
     const inputHigh = (multiplyHigh(inLow, P2_LOW) + Math.imul(inHigh, P2_LOW) + Math.imul(inLow, P2_HIGH)) | 0;
     const low = (accLow + productLow) | 0;
     const high = (accHigh + inputHigh + (low >>> 0 < productLow >>> 0 ? 1 : 0)) | 0;
-    const turnedLow = (low << 31) | (high >>> 1);
-    const turnedHigh = (high << 31) | (low >>> 1);
-    accLow = Math.imul(turnedLow, P1_LOW);
-    accHigh = (multiplyHigh(turnedLow, P1_LOW) + Math.imul(turnedHigh, P1_LOW) + Math.imul(turnedLow, P1_HIGH)) | 0;
+    const rotatedLow = (low << 31) | (high >>> 1);
+    const rotatedHigh = (high << 31) | (low >>> 1);
+    accLow = Math.imul(rotatedLow, P1_LOW);
+    accHigh = (multiplyHigh(rotatedLow, P1_LOW) + Math.imul(rotatedHigh, P1_LOW) + Math.imul(rotatedLow, P1_HIGH)) | 0;
   }
   lanes[2 * lane] = accLow;
   lanes[2 * lane + 1] = accHigh;
@@ -120,7 +124,7 @@ function rotate(at: number, low: number, high: number, by: number): void {
   lanes[at + 1] = (high << by) | (low >>> (32 - by));
 }
 
-/** The accumulators become one: their rotated sum, into which each is then folded once more. */
+/** Merges the accumulators: sums their rotations, then folds each one into the sum. */
 function converge(): void {
   const [aLow, aHigh, bLow, bHigh] = [lanes[0]!, lanes[1]!, lanes[2]!, lanes[3]!];
   const [cLow, cHigh, dLow, dHigh] = [lanes[4]!, lanes[5]!, lanes[6]!, lanes[7]!];
@@ -141,16 +145,16 @@ function converge(): void {
 function fold(inLow: number, inHigh: number): void {
   const secondLow = Math.imul(inLow, P2_LOW);
   const secondHigh = productHigh(inLow, inHigh, P2_LOW, P2_HIGH);
-  const turnedLow = (secondLow << 31) | (secondHigh >>> 1);
-  const turnedHigh = (secondHigh << 31) | (secondLow >>> 1);
-  const low = lanes[RESULT]! ^ Math.imul(turnedLow, P1_LOW);
-  const high = lanes[RESULT + 1]! ^ productHigh(turnedLow, turnedHigh, P1_LOW, P1_HIGH);
+  const rotatedLow = (secondLow << 31) | (secondHigh >>> 1);
+  const rotatedHigh = (secondHigh << 31) | (secondLow >>> 1);
+  const low = lanes[RESULT]! ^ Math.imul(rotatedLow, P1_LOW);
+  const high = lanes[RESULT + 1]! ^ productHigh(rotatedLow, rotatedHigh, P1_LOW, P1_HIGH);
   add(RESULT, Math.imul(low, P1_LOW), productHigh(low, high, P1_LOW, P1_HIGH), P4_LOW, P4_HIGH);
 }
 
 /**
- * The last 0 to 31 bytes, then the avalanche: all that there is of a short key. Each step has its state in local variables while it runs; they are
- * functions of their own because the compiler puts only so much of what they call in one place.
+ * Processes the last 0 to 31 bytes and applies the avalanche. For a short key, this is all the work. The steps are
+ * separate functions because the JIT compiler limits how much it inlines into one function.
  */
 function finish(bytes: Uint8Array, from: number, to: number): void {
   const fours = to - ((to - from) & 7);
@@ -170,10 +174,10 @@ function takeEights(bytes: Uint8Array, from: number, to: number): void {
     const inHigh = word(bytes, at + 4);
     const secondLow = Math.imul(inLow, P2_LOW);
     const secondHigh = productHigh(inLow, inHigh, P2_LOW, P2_HIGH);
-    const turnedLow = (secondLow << 31) | (secondHigh >>> 1);
-    const turnedHigh = (secondHigh << 31) | (secondLow >>> 1);
-    const mixedLow = low ^ Math.imul(turnedLow, P1_LOW);
-    const mixedHigh = high ^ productHigh(turnedLow, turnedHigh, P1_LOW, P1_HIGH);
+    const rotatedLow = (secondLow << 31) | (secondHigh >>> 1);
+    const rotatedHigh = (secondHigh << 31) | (secondLow >>> 1);
+    const mixedLow = low ^ Math.imul(rotatedLow, P1_LOW);
+    const mixedHigh = high ^ productHigh(rotatedLow, rotatedHigh, P1_LOW, P1_HIGH);
     low = (mixedLow << 27) | (mixedHigh >>> 5);
     high = (mixedHigh << 27) | (mixedLow >>> 5);
     const productLow = Math.imul(low, P1_LOW);

@@ -2,7 +2,7 @@ import type { Hash64 } from './hash64.ts';
 import { type Stripes, stripesKernelOr } from './xxhash64-kernel.ts';
 import { lanes, plainStripes, xxHash64By } from './xxhash64-plain.ts';
 
-/** From here on a copy into the memory of a kernel is worth it. */
+/** The input size from which WebAssembly is faster despite the copy into its memory. */
 const LONG_BYTES = 128;
 
 const longStripes: Stripes = /* @__PURE__ */ stripesKernelOr(plainStripes, lanes);
@@ -10,8 +10,8 @@ const stripes: Stripes = (bytes, from, end) =>
   end - from < LONG_BYTES ? plainStripes(bytes, from, end) : longStripes(bytes, from, end);
 
 /**
- * The hash of `bytes[from, to)` into `out`. `seed` is an integer from 0 to 2^53 − 1. O(to − from); allocates nothing. Most of a long input is taken
- * by `xxhash64-kernel.ts`, the rest as `xxhash64-plain.ts` has it.
+ * Writes the xxHash64 of `bytes[from, to)` into `out`. `seed` is an integer from 0 to 2^53 − 1. O(to − from), with no
+ * allocation. Long inputs use WebAssembly if it is available.
  */
 export function xxHash64(
   bytes: Uint8Array,
@@ -20,7 +20,7 @@ export function xxHash64(
   from: number = 0,
   to: number = bytes.length,
 ): void {
-  // One comparison for the usual seed. A part of a number would be dropped, and the hash be that of another seed.
+  // Reject a fractional seed, which would be silently truncated. The usual seed of 0 costs only one comparison.
   if (seed !== 0 && !Number.isInteger(seed)) throw new RangeError(`seed must be an integer, not ${seed}`);
   xxHash64By(stripes, bytes, out, seed, from, to);
 }

@@ -1,12 +1,14 @@
 /**
- * Which nodes hold which partitions, such that every partition has its replicas, no zone and no node has more or fewer than its quota, and as few
- * replicas as possible are new: a flow of least cost. Each unit flows from a partition through one of its zones to a node:
+ * Assigns partitions to nodes by minimum-cost flow. Every partition gets its replicas, every zone and node stays within
+ * its quota, and the number of new replicas is minimal. Each unit flows from a partition through a zone to a node:
  *
- *     partition ──(≤ zoneMax)──> partition in zone ──(≤ 1, costs 1 if the node did not hold it)──> node ──(least … most)──> sink
+ *     partition ─(≤ zoneMax)─> partition in zone ─(≤ 1, cost 1 if new on the node)─> node ─(least … most)─> sink
  *
- * What may stay stays (it costs nothing, so the beginning is optimal), then one replica after the other is placed along a path of least cost, which
- * may push others aside. Successive shortest paths with potentials: Ahuja, Magnanti and Orlin, "Network Flows", 1993, section 9.7; lower bounds:
- * section 6.7. Quotas from a fractional solution are always reachable, because flows with integral bounds are integral.
+ * The initial flow keeps every existing replica that fits, which costs nothing and is therefore optimal. Each remaining
+ * replica is then placed along a cheapest path, which may displace others.
+ *
+ * Successive shortest paths with potentials: Ahuja, Magnanti and Orlin, "Network Flows", 1993, section 9.7, and section
+ * 6.7 for lower bounds. Quotas rounded from a fractional solution are always feasible, by the integrality theorem.
  */
 import { assert } from '../base/index.ts';
 import { mix32 } from './key-hash.ts';
@@ -19,16 +21,19 @@ export class AssignmentFlow {
   readonly #zones: number;
   readonly #quotas: Quotas;
   readonly #nodesIn: readonly Int32Array[];
-  /** Whether a node (column) held a partition (row) before, and holds it now. */
+  /** Partition-by-node matrices: whether the node held the partition before, and whether it holds it now. */
   readonly #had: Uint8Array;
   readonly #has: Uint8Array;
-  /** Replicas of a partition (row) in a zone (column), of a node, of a partition. */
+  /** Replica counts. `#inZone` is a partition-by-zone matrix, and the others are per node, zone or partition. */
   readonly #inZone: Int32Array;
   readonly #load: Int32Array;
   readonly #zoneLoad: Int32Array;
   readonly #zoneShare: Float64Array;
   readonly #placed: Int32Array;
-  /** The graph's vertices are numbers: partitions, then partitions in zones, then nodes, then the sink, then whoever still lacks replicas. */
+  /**
+   * Vertices are numbered in this order: partitions, (partition, zone) pairs, nodes, the sink, and a second sink for
+   * nodes below their minimum.
+   */
   readonly #firstZone: number;
   readonly #firstNode: number;
   readonly #sink: number;
@@ -37,12 +42,12 @@ export class AssignmentFlow {
   readonly #distance: Int32Array;
   readonly #cameFrom: Int32Array;
   readonly #touched: number[] = [];
-  /** Vertices by distance. */
+  /** The priority queue of the search: vertices bucketed by distance. */
   readonly #buckets: number[][] = [];
-  /** Where the search that is going on ends: the sink, or who lacks replicas. */
+  /** The target of the current search: `#sink` or `#lacking`. */
   #end = 0;
 
-  /** `current[p]` are the nodes (numbers) that hold partition p. */
+  /** `current[p]` lists the indexes of the nodes that hold partition p. */
   constructor(current: readonly (readonly number[])[], nodes: number, replicas: number, quotas: Quotas) {
     this.#partitions = current.length;
     this.#replicas = replicas;
@@ -81,12 +86,12 @@ export class AssignmentFlow {
     return this.#load[node]!;
   }
 
-  /** O(replicas that are new · (partitions · nodes)) at worst, far less as a rule. */
+  /** Computes the assignment. O(new replicas · partitions · nodes) at worst, and usually far less. */
   solve(): void {
     this.#end = this.#sink;
     for (let partition = 0; partition < this.#partitions; partition++)
       for (; this.#placed[partition]! < this.#replicas; this.#placed[partition]! += 1) this.#augment(partition);
-    // From here on nodes that lack something take it from those that have more than their least.
+    // Second phase: nodes below their minimum take replicas from nodes above theirs.
     this.#end = this.#lacking;
     const { least } = this.#quotas;
     for (;;) {
@@ -117,12 +122,12 @@ export class AssignmentFlow {
     }
   }
 
-  /** One more unit along a path of least cost from `source` to the end. */
+  /** Sends one more unit along a cheapest path from `source` to `#end`. */
   #augment(source: number): void {
     const length = this.#search(source);
     assert(length >= 0, 'a placement within the quotas always exists');
     for (let to = this.#end; to !== source; to = this.#cameFrom[to]!) this.#flip(this.#cameFrom[to]!, to);
-    // Distances up to the end become part of the potentials, so that no arc that is left costs less than nothing.
+    // Update the potentials, so that no residual arc has a negative reduced cost.
     for (const vertex of this.#touched) {
       const distance = this.#distance[vertex]!;
       if (distance < length) this.#potential[vertex]! += distance - length;
@@ -132,13 +137,16 @@ export class AssignmentFlow {
     for (const bucket of this.#buckets) bucket.length = 0;
   }
 
-  /** The length of the shortest path, in reduced costs; −1 when there is none. Dial's algorithm: costs are small whole numbers. */
+  /**
+   * Returns the shortest path's reduced cost, or −1 if there is no path. Uses Dial's algorithm, since costs are small
+   * integers.
+   */
   #search(source: number): number {
     this.#reach(source, source, 0);
     for (let length = 0; length < this.#buckets.length; length++) {
       const bucket = this.#buckets[length]!;
       while (bucket.length > 0) {
-        // Once the end is this near, nothing that has not been looked at can be nearer.
+        // The target is in the current bucket, so no unexplored vertex can give a shorter path.
         if (this.#distance[this.#end] === length) return length;
         const vertex = bucket.pop()!;
         if (this.#distance[vertex] === length) this.#expand(vertex);
@@ -195,7 +203,10 @@ export class AssignmentFlow {
     if (emptiest >= 0) this.#lookAtNext(vertex, this.#firstNode + emptiest);
   }
 
-  /** Last in, first out: of what costs the same, the emptiest is looked at first, so that little is left to even out. */
+  /**
+   * Pushes a vertex again so that it is expanded first (buckets are LIFO). Preferring the emptiest of equally cheap
+   * choices leaves less to rebalance.
+   */
   #lookAtNext(from: number, to: number): void {
     if (this.#cameFrom[to] === from) this.#buckets[this.#distance[to]!]!.push(to);
   }
@@ -220,7 +231,7 @@ export class AssignmentFlow {
       if (this.#load[node]! > this.#quotas.least[node]!) this.#arc(this.#sink, this.#firstNode + node, 0);
   }
 
-  /** Sends one unit along an arc, or takes one back from its opposite. */
+  /** Sends one unit along an arc, or cancels one on its reverse arc. */
   #flip(from: number, to: number): void {
     if (to >= this.#sink) this.#addLoad(from - this.#firstNode, 1);
     else if (from === this.#sink) this.#addLoad(to - this.#firstNode, -1);
@@ -242,8 +253,9 @@ export class AssignmentFlow {
 }
 
 /**
- * Whether a partition should rather go to one node (or zone) than to another: the emptier one, and of equals another one for each partition. Were it
- * always the first, the same nodes would share all their partitions, and when one fails, only its few companions could help to copy.
+ * Returns whether a partition should prefer node (or zone) `one` to `other`. The emptier one wins, and ties are broken
+ * by a per-partition hash. With a fixed order, the same few nodes would share all their partitions, and only they could
+ * help to re-replicate after a failure.
  */
 function isBetter(partition: number, one: number, other: number, loads: Int32Array, shares: Float64Array): boolean {
   const difference = loads[one]! * shares[other]! - loads[other]! * shares[one]!;

@@ -6,7 +6,7 @@ import { BoundedLoads, HashRing } from './index.ts';
 const ring = HashRing.of([{ id: 'a' }, { id: 'b' }, { id: 'c', weight: 2 }], { pointsPerWeight: 16 });
 
 describe('bounded loads', () => {
-  test('no node ever has more than ⌈(1 + ε) · total · share⌉ when something is placed on it', () => {
+  test('an assignment never takes a node above ⌈(1 + ε) · total · share⌉', () => {
     fc.assert(
       fc.property(
         fc.array(
@@ -32,7 +32,7 @@ describe('bounded loads', () => {
     );
   });
 
-  test('a key goes to its owner while there is room, then to the next on the ring', () => {
+  test('a key goes to its owner until that is full, then to the next node on the ring', () => {
     const loads = new BoundedLoads({ ring, epsilon: 0.25 });
     const order = [...ring.walk(123_456)];
     expect(loads.acquireHash(123_456)).toBe(order[0]);
@@ -41,14 +41,14 @@ describe('bounded loads', () => {
     expect(placed.indexOf(order[1]!)).toBeLessThan(placed.indexOf(order[2]!));
   });
 
-  test('shares out by weight', () => {
+  test('distributes load by weight', () => {
     const loads = new BoundedLoads({ ring, epsilon: 0.25 });
     expect([loads.capacityOf('a', 100), loads.capacityOf('c', 100), loads.capacityOf('gone', 100)]).toEqual([
       32, 63, 0,
     ]);
   });
 
-  test('a node that left keeps its load until that is released, and gets no more', () => {
+  test('a removed node keeps its load until it is released, and gets no more', () => {
     const loads = new BoundedLoads({ ring });
     for (let i = 0; i < 100; i++) loads.acquire(`key ${i}`);
     const left = loads.loadOf('c');
@@ -60,7 +60,7 @@ describe('bounded loads', () => {
     expect(loads.total).toBe(150 - left);
   });
 
-  test('refuses an ε that bounds nothing', () => {
+  test('rejects an invalid ε', () => {
     for (const epsilon of [0, -1, Number.NaN, Number.POSITIVE_INFINITY])
       expect(() => new BoundedLoads({ ring, epsilon })).toThrow(/epsilon/);
   });

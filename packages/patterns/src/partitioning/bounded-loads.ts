@@ -1,10 +1,11 @@
 /**
- * Consistent hashing with bounded loads: no node has more than (1 + ε) times its share; a key whose node is full goes on to the next node of the
- * ring that is not. Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads", SODA 2018. For requests in flight (HAProxy's
- * `hash-balance-factor`) as well as for keys that stay.
+ * Consistent hashing with bounded loads. No node gets more than (1 + ε) times its share, and a key whose node is full
+ * goes to the next node on the ring with spare capacity. It suits both in-flight requests (like HAProxy's
+ * `hash-balance-factor`) and stored keys. Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads",
+ * SODA 2018.
  *
- * A smaller ε balances better and moves more: expect O(1/ε²) keys to move for each that comes or goes. The kernel of whoever counts the loads:
- * state, not a value.
+ * A smaller ε balances better but moves more keys: an expected O(1/ε²) per key added or removed. Unlike the other
+ * placements, this one is mutable, because it tracks the loads.
  */
 import { InvariantError } from '../base/index.ts';
 import type { HashRing } from './hash-ring.ts';
@@ -13,7 +14,7 @@ import { weightOf } from './nodes.ts';
 
 export interface BoundedLoadsOptions {
   readonly ring: HashRing;
-  /** By how much a node may exceed its share: 0.25 when absent. Greater than 0. */
+  /** The fraction by which a node may exceed its share. Must be greater than 0. Default 0.25. */
   readonly epsilon?: number;
 }
 
@@ -25,7 +26,7 @@ export class BoundedLoads {
   readonly #loads = new Map<string, number>();
   #total = 0;
 
-  /** `RangeError` when `epsilon` is not greater than 0. */
+  /** @throws `RangeError` if `epsilon` is not greater than 0. */
   constructor(options: BoundedLoadsOptions) {
     const { ring, epsilon = 0.25 } = options;
     if (!(epsilon > 0 && epsilon < Number.POSITIVE_INFINITY))
@@ -35,27 +36,30 @@ export class BoundedLoads {
     this.#adopt(ring);
   }
 
-  /** What is placed at present. */
+  /** The current total load. */
   get total(): number {
     return this.#total;
   }
 
-  /** What a node has; also a node that left the ring, until all is released. */
+  /** Returns a node's load. A node removed from the ring keeps its load until that is released. */
   loadOf(id: string): number {
     return this.#loads.get(id) ?? 0;
   }
 
-  /** What a node may have if `total` is placed: ⌈(1 + ε) · total · share⌉. 0 for a node that is not on the ring. */
+  /** Returns a node's capacity at a total load: ⌈(1 + ε) · total · share⌉, or 0 if the node is not on the ring. */
   capacityOf(id: string, total: number = this.#total): number {
     return Math.ceil(((1 + this.epsilon) * total * (this.#weights.get(id) ?? 0)) / this.#totalWeight);
   }
 
-  /** Places one unit of load and says where. The capacities together exceed the load, so there is always a place. */
+  /**
+   * Assigns one unit of load and returns the node's id. It always succeeds, because the total capacity exceeds the
+   * load.
+   */
   acquire(key: string): string {
     return this.acquireHash(hashKey(key));
   }
 
-  /** The same for a key that was hashed elsewhere. Expected O(1/ε²) nodes are tried. */
+  /** Like `acquire`, for a precomputed hash. Tries an expected O(1/ε²) nodes. */
   acquireHash(hash: number): string {
     const owner = this.#ring.ownerOfHash(hash);
     const id = this.#hasRoom(owner) ? owner : this.#nextWithRoom(hash);
@@ -64,7 +68,7 @@ export class BoundedLoads {
     return id;
   }
 
-  /** Gives back one unit of a node's load. `RangeError` when it has none. */
+  /** Releases one unit of a node's load. Throws `RangeError` if it has none. */
   release(id: string): void {
     const load = this.loadOf(id);
     if (load === 0) throw new RangeError(`release of ${JSON.stringify(id)}, which has no load`);
@@ -73,7 +77,7 @@ export class BoundedLoads {
     this.#total -= 1;
   }
 
-  /** Goes on with another ring. What is placed stays where it is until it is released. */
+  /** Switches to another ring. Existing load stays on its nodes until it is released. */
   moveTo(ring: HashRing): void {
     this.#ring = ring;
     this.#adopt(ring);

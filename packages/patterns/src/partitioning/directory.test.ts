@@ -7,7 +7,7 @@ const versionOf = (change: DirectoryChange): number => {
 };
 
 describe('a directory', () => {
-  test('serves a key from its old home until the move is committed', () => {
+  test('serves a key from its old node until the move is committed', () => {
     const directory = new Directory({ keysMax: 10 });
     const added = versionOf(directory.add('tenant', 'a'));
     const moving = versionOf(directory.beginMove('tenant', 'b', added));
@@ -18,7 +18,7 @@ describe('a directory', () => {
     expect([directory.servedBy('a'), directory.servedBy('b')]).toEqual([[], ['tenant']]);
   });
 
-  test('lets the second of two movers know', () => {
+  test('reports a conflict for the second of two concurrent moves', () => {
     const directory = new Directory({ keysMax: 10 });
     const added = versionOf(directory.add('tenant', 'a'));
     const moving = versionOf(directory.beginMove('tenant', 'b', added));
@@ -37,7 +37,7 @@ describe('a directory', () => {
     expect(directory.lookup('tenant')).toMatchObject({ home: 'a', movingTo: undefined });
   });
 
-  test('never uses a version twice, also not for a key that was removed', () => {
+  test('never reuses a version, even for a removed key', () => {
     const directory = new Directory({ keysMax: 10 });
     const first = versionOf(directory.add('tenant', 'a'));
     expect(directory.remove('tenant', first + 1).kind).toBe('conflict');
@@ -52,7 +52,7 @@ describe('a directory', () => {
     expect(directory.beginMove('nobody', 'c', first)).toEqual({ kind: 'conflict', entry: undefined });
   });
 
-  test('is bounded', () => {
+  test('holds at most keysMax keys', () => {
     const directory = new Directory({ keysMax: 1 });
     directory.add('one', 'a');
     expect(directory.add('two', 'a')).toEqual({ kind: 'full' });

@@ -1,43 +1,43 @@
 /**
- * Directory partitioning: a table says where each key (a tenant, an account, a bucket of keys) lives, and a key goes anywhere it is told to. The most
- * freedom, for the price of the table, which all must ask. Kept by one owner, or replicated as the state of a log.
+ * Directory partitioning: a lookup table maps each key (such as a tenant, account or bucket) to a node. Any key can be
+ * placed anywhere, but every client must consult the table. Keep it on one node, or replicate it as a state machine.
  *
- * A move has two steps, so that no write is lost between two homes: `beginMove` (the old home still serves, the new one copies), then `commitMove`.
- * Each entry has a version that grows with every change of it; a change says which version it saw, and is refused when that is not the latest, so
- * that of two who move the same key one learns that it came second.
+ * A move has two steps, so that no write is lost. After `beginMove`, the old node still serves the key while the new
+ * one copies it. `commitMove` then switches over. Changes use optimistic concurrency: each passes the entry version it
+ * has read, and gets a conflict if that is stale.
  */
 import { textKey } from '../base/index.ts';
 
 export interface DirectoryEntry {
-  /** Who serves the key. */
+  /** The node that serves the key. */
   readonly home: string;
-  /** Who is about to. */
+  /** The destination of a move in progress. */
   readonly movingTo: string | undefined;
   readonly version: number;
 }
 
 export interface DirectoryOptions {
-  /** How many keys it holds at most. */
+  /** Maximum number of keys. */
   readonly keysMax: number;
 }
 
 export type DirectoryChange =
   | { readonly kind: 'done'; readonly entry: DirectoryEntry }
-  /** Somebody else changed the key; this is how it stands. Nothing when it is not there. */
+  /** The key was changed concurrently. `entry` is its current state, or undefined if it does not exist. */
   | { readonly kind: 'conflict'; readonly entry: DirectoryEntry | undefined }
-  /** There are `keysMax` keys already. */
+  /** The directory already holds `keysMax` keys. */
   | { readonly kind: 'full' };
 
 export class Directory {
   readonly #keysMax: number;
   readonly #entries = new Map<string, DirectoryEntry>();
-  /** Versions are never used twice, also not after a key was removed and added again. */
+  /** One counter for all keys, so that a version is never reused, even if a key is removed and added again. */
   #version = 0;
 
-  /** `RangeError` unless `keysMax` is a whole number from 1 on. */
+  /** @throws `RangeError` unless `keysMax` is a positive integer. */
   constructor(options: DirectoryOptions) {
     if (!Number.isInteger(options.keysMax) || options.keysMax < 1)
-      throw new RangeError(`keysMax must be a whole number from 1 on, got ${options.keysMax}`);
+      throw new RangeError(`keysMax must be a positive integer, got ${options.keysMax}`);
     this.#keysMax = options.keysMax;
   }
 
@@ -45,12 +45,12 @@ export class Directory {
     return this.#entries.size;
   }
 
-  /** O(1). */
+  /** Returns a key's entry, or undefined if it has none. O(1). */
   lookup(key: string): DirectoryEntry | undefined {
     return this.#entries.get(textKey(key));
   }
 
-  /** Gives a new key a home. A conflict when it has one. */
+  /** Assigns a new key to a node. Returns a conflict if the key already exists. */
   add(key: string, home: string): DirectoryChange {
     const entry = this.lookup(key);
     if (entry !== undefined) return { kind: 'conflict', entry };
@@ -58,28 +58,30 @@ export class Directory {
     return this.#put(key, home, undefined);
   }
 
-  /** Announces where a key will go. A conflict when the version is not the latest, also when somebody moves it already. */
+  /** Starts moving a key. Returns a conflict if the version is stale or a move is already in progress. */
   beginMove(key: string, to: string, seenVersion: number): DirectoryChange {
     const entry = this.lookup(key);
     if (entry?.version !== seenVersion || entry.movingTo !== undefined) return { kind: 'conflict', entry };
     return this.#put(key, entry.home, to);
   }
 
-  /** The new home has everything and serves from now on. `seenVersion` is what `beginMove` gave. */
+  /**
+   * Completes a move, once the destination has all the data. `seenVersion` is the version that `beginMove` returned.
+   */
   commitMove(key: string, seenVersion: number): DirectoryChange {
     const entry = this.lookup(key);
     if (entry?.version !== seenVersion || entry.movingTo === undefined) return { kind: 'conflict', entry };
     return this.#put(key, entry.movingTo, undefined);
   }
 
-  /** The key stays where it is. `seenVersion` is what `beginMove` gave; a later commit of that move is then a conflict. */
+  /** Cancels a move, so that a later commit conflicts. `seenVersion` is the version that `beginMove` returned. */
   abortMove(key: string, seenVersion: number): DirectoryChange {
     const entry = this.lookup(key);
     if (entry?.version !== seenVersion || entry.movingTo === undefined) return { kind: 'conflict', entry };
     return this.#put(key, entry.home, undefined);
   }
 
-  /** Forgets a key. Gives the entry that it had. */
+  /** Removes a key and returns its last entry. */
   remove(key: string, seenVersion: number): DirectoryChange {
     const entry = this.lookup(key);
     if (entry?.version !== seenVersion) return { kind: 'conflict', entry };

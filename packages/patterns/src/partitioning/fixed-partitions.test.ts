@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { hashKey, PartitionTable, partitionOf } from './index.ts';
 
 describe('fixed partitions', () => {
-  test('a key’s partition is its hash modulo their number, whoever holds it', () => {
+  test('a key’s partition is its hash modulo the partition count', () => {
     const table = PartitionTable.empty(12);
     const later = table.change([[3, ['a']]]);
     for (let i = 0; i < 200; i++) {
@@ -11,7 +11,7 @@ describe('fixed partitions', () => {
     }
   });
 
-  test('a change makes another table of the next epoch and leaves the old one as it was', () => {
+  test('change returns a table with the next epoch and leaves the old one unchanged', () => {
     const table = PartitionTable.of(4, [['a', 'b'], ['b'], []]);
     const next = table.change([[2, ['c', 'a']]]);
     expect([table.epoch, next.epoch]).toEqual([4, 5]);
@@ -20,7 +20,7 @@ describe('fixed partitions', () => {
     expect([next.heldBy('a'), next.heldBy('c'), next.heldBy('x')]).toEqual([[0, 2], [2], []]);
   });
 
-  test('a key is served by those who hold its partition, the leader first', () => {
+  test('returns a key’s replicas, leader first', () => {
     const table = PartitionTable.of(0, [['a', 'b'], []]);
     const [first, second] = [0, 1].map(
       (wanted) => [...Array(20).keys()].map(String).find((key) => partitionOf(key, 2) === wanted)!,
@@ -29,23 +29,23 @@ describe('fixed partitions', () => {
     expect(table.ownerOf(second!)).toBeUndefined();
   });
 
-  test('tells who is behind: the table or the request', () => {
+  test('reports whether the table or the request is stale', () => {
     const table = PartitionTable.of(5, [[]]);
     expect([4, 5, 6].map((epoch) => table.standing(epoch))).toEqual(['ahead', 'current', 'behind']);
   });
 
-  test('refuses tables that are none', () => {
+  test('rejects invalid tables', () => {
     expect(() => PartitionTable.empty(0)).toThrow(/1 to 65536 partitions/);
     expect(() => PartitionTable.empty(65_537)).toThrow(RangeError);
     expect(() => PartitionTable.empty(1.5)).toThrow(/1 to 65536 partitions, got 1.5/);
     for (const count of [0, -1, 1.5, Number.NaN]) expect(() => partitionOf('key', count)).toThrow(RangeError);
-    expect(() => PartitionTable.of(Number.NaN, [[]])).toThrow(/epoch of a table must be a whole number/);
+    expect(() => PartitionTable.of(Number.NaN, [[]])).toThrow(/epoch of a table must be a non-negative integer/);
     expect(() => PartitionTable.empty(2).change([[2, ['a']]])).toThrow(/no partition 2/);
     expect(() => PartitionTable.empty(2).change([[1, ['a', 'a']]])).toThrow(/partition 1 must be distinct/);
   });
 });
 
-test('tables that have adopted the same entries, in any order, are the same', () => {
+test('tables that adopt the same entries in any order are equal', () => {
   const entries = [
     { epoch: 1, by: 'z', nodes: ['a'] },
     { epoch: 2, by: 'a', nodes: ['b'] },

@@ -1,21 +1,25 @@
 /**
- * Fixed partitions: keys are hashed to one of a number of partitions that never changes, and a table says which nodes hold each. Nodes come and go
- * by changing the table, whole partitions at a time; a key never changes its partition. Dynamo, SOSP 2007, section 6.2 (strategy 3); Joshi,
- * "Patterns of Distributed Systems": Fixed Partitions. Who makes the table: `planPlacement`.
+ * Fixed partitions: keys are hashed to a fixed number of partitions, and a table maps each partition to its nodes.
+ * Rebalancing moves whole partitions, and a key never changes partition. Use `planPlacement` to compute the table.
+ * Dynamo, SOSP 2007, section 6.2 (strategy 3); Joshi, "Patterns of Distributed Systems", "Fixed Partitions".
  *
- * Immutable. Each table has an epoch; a request that was sent by an older or a newer table says so, and is answered accordingly. Where partitions move each by itself, and
- * news of that comes in any order, each has an entry with an epoch of its own (`adopt`): tables that have heard the same are the same.
+ * Immutable. Each table has an epoch, which requests carry so that stale routing can be detected. If partitions move
+ * independently and updates arrive in any order, use `adopt` with per-partition epochs. Tables that have adopted the
+ * same entries then agree.
  */
 import { hashKey } from './key-hash.ts';
 
 export const PARTITIONS_MAX = 65_536;
 
-/** How a table stands to the epoch in a request: `behind`: its owner must fetch a newer one before it answers; `ahead`: the sender must. */
+/**
+ * A table's epoch relative to a request's. If `behind`, the receiver must fetch a newer table before responding. If
+ * `ahead`, the sender must.
+ */
 export type EpochStanding = 'current' | 'behind' | 'ahead';
 
 /**
- * The partition, from 0 to `count` − 1, of a key. For all time the same: MurmurHash3 of the key, modulo `count`. `RangeError` unless 1 to
- * 65,536. O(length).
+ * Returns a key's partition, from 0 to `count` − 1: its MurmurHash3 modulo `count`. This mapping will never change.
+ * Throws `RangeError` unless `count` is from 1 to 65,536. O(key length).
  */
 export function partitionOf(key: string, count: number): number {
   expectCount(count);
@@ -27,21 +31,21 @@ function expectCount(count: number): void {
     throw new RangeError(`a table has 1 to ${PARTITIONS_MAX} partitions, got ${count}`);
 }
 
-/** What is said of one partition. */
+/** A versioned assignment of one partition. */
 export interface PartitionEntry {
   readonly epoch: number;
-  /** Who has made it. Of two of the same epoch that of the greater name counts. */
+  /** The entry's author. Between entries with the same epoch, the greater name wins. */
   readonly by: string;
-  /** Distinct. */
+  /** The distinct nodes that hold the partition. */
   readonly nodes: readonly string[];
 }
 
 export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
-  /** Grows by one with each change. */
+  /** Increases by one with each change. */
   readonly epoch: number;
-  /** The nodes that hold each partition, the leader first. None while a partition has not been placed. */
+  /** The nodes that hold each partition, leader first. Empty for an unassigned partition. */
   readonly replicas: readonly (readonly string[])[];
-  /** By partition, what was adopted last. None in a table that `of` or `change` has made. */
+  /** The last adopted entry of each partition. All are undefined in a table created by `of` or `change`. */
   readonly entries: readonly (Entry | undefined)[];
 
   private constructor(
@@ -54,7 +58,10 @@ export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
     this.replicas = replicas;
   }
 
-  /** A table of `count` partitions that nobody holds yet, at epoch 0. Ten or more per node that there will ever be. `RangeError` unless 1 to 65,536. */
+  /**
+   * Creates a table of `count` unassigned partitions at epoch 0. Choose at least ten per node for the largest expected
+   * cluster. Throws `RangeError` unless `count` is from 1 to 65,536.
+   */
   static empty<Entry extends PartitionEntry = PartitionEntry>(count: number): PartitionTable<Entry> {
     expectCount(count);
     return new PartitionTable<Entry>(
@@ -63,11 +70,11 @@ export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
     );
   }
 
-  /** A table as it was stored. `RangeError` for a wrong number of partitions, an epoch that is none, and for a node that holds one twice. */
+  /** Restores a stored table. Throws `RangeError` for an invalid partition count or epoch, or a duplicate replica. */
   static of(epoch: number, replicas: readonly (readonly string[])[]): PartitionTable {
     expectCount(replicas.length);
     if (!Number.isSafeInteger(epoch) || epoch < 0)
-      throw new RangeError(`the epoch of a table must be a whole number from 0 on, got ${epoch}`);
+      throw new RangeError(`the epoch of a table must be a non-negative integer, got ${epoch}`);
     replicas.forEach((nodes, partition) => {
       if (new Set(nodes).size < nodes.length)
         throw new RangeError(`the replicas of partition ${partition} must be distinct nodes, got ${nodes.join(', ')}`);
@@ -88,7 +95,7 @@ export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
     return this.replicas[this.partitionOf(key)]!;
   }
 
-  /** The leader of a key's partition, or nothing while nobody holds it. */
+  /** Returns the leader of a key's partition, or undefined if it is unassigned. */
   ownerOf(key: string): string | undefined {
     return this.replicasOf(key)[0];
   }
@@ -98,7 +105,10 @@ export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
     return this.replicas.flatMap((nodes, partition) => (nodes.includes(node) ? [partition] : []));
   }
 
-  /** The next table, in which some partitions are held by others. `RangeError` for a partition that there is not. O(partitions). */
+  /**
+   * Returns the next table, with the given partitions reassigned. Throws `RangeError` for an unknown partition.
+   * O(partitions).
+   */
   change(changes: Iterable<readonly [partition: number, nodes: readonly string[]]>): PartitionTable {
     const replicas = [...this.replicas];
     for (const [partition, nodes] of changes) {
@@ -108,7 +118,10 @@ export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
     return PartitionTable.of(this.epoch + 1, replicas);
   }
 
-  /** The next table, with that entry; this very one when it has the same or a later one. `RangeError` for a partition that there is not. O(partitions). */
+  /**
+   * Returns the next table with this entry, or this table if its entry is the same or newer. Throws `RangeError` for an
+   * unknown partition. O(partitions).
+   */
   adopt(partition: number, entry: Entry): PartitionTable<Entry> {
     this.#expectPartition(partition);
     if (!isLater(entry, this.entries[partition])) return this;
@@ -118,7 +131,7 @@ export class PartitionTable<Entry extends PartitionEntry = PartitionEntry> {
     return new PartitionTable(this.epoch + 1, replicas, entries);
   }
 
-  /** How this table stands to a request's epoch. */
+  /** Compares this table's epoch with a request's. */
   standing(requestEpoch: number): EpochStanding {
     if (requestEpoch === this.epoch) return 'current';
     return requestEpoch > this.epoch ? 'behind' : 'ahead';

@@ -5,7 +5,10 @@ import { HashRing, hashKey, type PlacementNode } from './index.ts';
 const named = (count: number): PlacementNode[] => Array.from({ length: count }, (_, i) => ({ id: `n${i}` }));
 const keys = Array.from({ length: 20_000 }, (_, i) => `key ${i}`);
 
-/** Published results of MurmurHash3_x86_32 (SMHasher and its ports), for inputs of an even number of bytes: two bytes are one code unit. */
+/**
+ * Published results of MurmurHash3_x86_32 (SMHasher and its ports), for inputs of an even number of bytes: two bytes
+ * are one code unit.
+ */
 describe('the hash of a key', () => {
   const ofBytes = (bytes: readonly number[], seed: number): number =>
     hashKey(
@@ -30,14 +33,14 @@ describe('the hash of a key', () => {
 });
 
 describe('a hash ring', () => {
-  test('does not depend on the order in which its nodes were learned', () => {
+  test('does not depend on the order of its nodes', () => {
     const nodes = named(7);
     const ring = HashRing.of(nodes);
     const other = HashRing.of([...nodes].reverse());
     for (const key of keys.slice(0, 1000)) expect(other.ownerOf(key)).toBe(ring.ownerOf(key));
   });
 
-  test('gives the owner that a walk over all points gives, at every edge', () => {
+  test('matches a linear search at every point boundary', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
@@ -52,7 +55,7 @@ describe('a hash ring', () => {
     );
   });
 
-  test('owns what its shares say', () => {
+  test('assigns keys according to shares()', () => {
     const ring = HashRing.of([{ id: 'a' }, { id: 'b', weight: 2 }], { pointsPerWeight: 3 });
     const shares = ring.shares();
     expect((shares.get('a') ?? 0) + (shares.get('b') ?? 0)).toBeCloseTo(1, 12);
@@ -72,7 +75,7 @@ describe('a hash ring', () => {
     expect(heavy.get('heavy')).toBeCloseTo(3 / 12, 1);
   });
 
-  test('moves keys only to a node that comes, and only from a node that goes', () => {
+  test('moves keys only to an added node or from a removed one', () => {
     const ring = HashRing.of(named(10));
     const grown = ring.with({ id: 'new' });
     let moved = 0;
@@ -88,7 +91,7 @@ describe('a hash ring', () => {
     expect(ring.without('nobody')).toBe(ring);
   });
 
-  test('gives a node that grows heavier only keys, and takes none from it', () => {
+  test('moves keys only to a node whose weight increases', () => {
     const ring = HashRing.of(named(5));
     const heavier = ring.with({ id: 'n2', weight: 1.5 });
     let gained = 0;
@@ -100,7 +103,7 @@ describe('a hash ring', () => {
     expect(gained).toBeGreaterThan(0);
   });
 
-  test('lists distinct nodes, the owner first, and drops a node that goes without disturbing the rest', () => {
+  test('lists distinct nodes, owner first, and keeps their order when one is removed', () => {
     const ring = HashRing.of(named(8));
     for (const key of keys.slice(0, 500)) {
       const list = ring.preferenceList(key, 3);
@@ -112,7 +115,7 @@ describe('a hash ring', () => {
     expect(ring.preferenceList('key', 20)).toHaveLength(8);
   });
 
-  test('puts the replicas of a key into as many zones as there are', () => {
+  test('spreads a key’s replicas over all zones', () => {
     const zoned = named(9).map((node, i) => ({ ...node, zone: `z${i % 3}` }));
     const zoneOf = new Map(zoned.map(({ id, zone }) => [id, zone]));
     const ring = HashRing.of(zoned);
@@ -129,7 +132,7 @@ describe('a hash ring', () => {
     }
   });
 
-  test('fills up from a zone that has more when the others have no more nodes', () => {
+  test('takes more replicas from a large zone when the others run out of nodes', () => {
     const ring = HashRing.of([
       { id: 'a', zone: 'x' },
       { id: 'b', zone: 'x' },
@@ -140,7 +143,7 @@ describe('a hash ring', () => {
     expect(ring.preferenceList('key', 4).sort()).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  test('refuses nodes that are none', () => {
+  test('rejects invalid nodes', () => {
     expect(() => HashRing.of([])).toThrow(/1 to 65535 nodes/);
     expect(() => HashRing.of([{ id: 'a' }, { id: 'a' }])).toThrow(/"a" twice/);
     for (const weight of [0, -1, Number.NaN, Number.POSITIVE_INFINITY])
@@ -151,7 +154,7 @@ describe('a hash ring', () => {
   });
 });
 
-test('a hash that came as a signed integer is taken for the unsigned one', () => {
+test('treats a signed hash as unsigned', () => {
   const ring = HashRing.of(Array.from({ length: 20 }, (_, i) => ({ id: `n${i}` })));
   for (let i = 0; i < 500; i++) {
     const hash = Math.imul(i, 0x9e3779b1);

@@ -1,16 +1,19 @@
 /**
- * The hash ring with virtual nodes: each node stands at many points of a circle of 32-bit integers, a key belongs to the first point at or after
- * its hash. A node that comes takes its share from all others, a node that goes leaves its share to all others; nothing else moves. Karger et al.,
- * "Consistent Hashing and Random Trees", STOC 1997; virtual nodes: Stoica et al., "Chord", SIGCOMM 2001, section 6.1, and Dynamo, SOSP 2007, 4.2.
+ * Consistent hashing with virtual nodes. Each node has many points on a ring of 32-bit integers, and a key belongs to
+ * the first point at or after its hash. Adding or removing a node moves only that node's share of the keys, evenly from
+ * or to the others.
  *
- * With v points per node the loads of nodes differ by about 1/√v of the mean: v = 256 gives ±6 %. Immutable.
+ * Karger et al., "Consistent Hashing and Random Trees", STOC 1997. Virtual nodes: Stoica et al., "Chord", SIGCOMM 2001,
+ * section 6.1, and Dynamo, SOSP 2007, section 4.2.
+ *
+ * With v points per node, loads deviate by about 1/√v of the mean, or ±6% for v = 256. Immutable.
  */
 import { hashKey, mix32 } from './key-hash.ts';
 import { nodesWithout, type Placement, type PlacementNode, sortedNodes, weightOf } from './nodes.ts';
 import { type CandidateWalk, ZoneSpread } from './preference-list.ts';
 
 export interface HashRingOptions {
-  /** Points of a node of weight 1; a node of weight w has about w times as many, at least one. 256 when absent. */
+  /** Virtual nodes per unit of weight. Every node gets at least one. Default 256. */
   readonly pointsPerWeight?: number;
 }
 
@@ -20,10 +23,12 @@ export class HashRing implements Placement {
   /** Sorted by id. */
   readonly nodes: readonly PlacementNode[];
   readonly pointsPerWeight: number;
-  /** Where the points are, ascending, and the node (its place in `nodes`) of each. */
+  /** The points in ascending order, and the owner of each as an index into `nodes`. */
   readonly #points: Uint32Array;
   readonly #owners: Uint16Array;
-  /** The first point of each of 2^k equal arcs, so that a lookup begins where it ends, nearly: O(1) instead of O(log points). */
+  /**
+   * The first point in each of 2^k equal arcs. A lookup starts there, which makes it O(1) rather than O(log points).
+   */
   readonly #firstOfArc: Uint32Array;
   readonly #arcShift: number;
   readonly #spread: ZoneSpread;
@@ -38,20 +43,23 @@ export class HashRing implements Placement {
     this.#spread = new ZoneSpread(nodes.map(({ zone }) => zone));
   }
 
-  /** O(points · log points). `RangeError` for wrong nodes (see `sortedNodes`), a wrong `pointsPerWeight`, and more than 2^24 points. */
+  /**
+   * Builds a ring in O(points · log points). Throws `RangeError` for invalid nodes (see `sortedNodes`), an invalid
+   * `pointsPerWeight`, or more than 2^24 points.
+   */
   static of(nodes: readonly PlacementNode[], options: HashRingOptions = {}): HashRing {
     const { pointsPerWeight = 256 } = options;
     if (!Number.isInteger(pointsPerWeight) || pointsPerWeight < 1)
-      throw new RangeError(`pointsPerWeight must be a whole number from 1 on, got ${pointsPerWeight}`);
+      throw new RangeError(`pointsPerWeight must be a positive integer, got ${pointsPerWeight}`);
     return new HashRing(sortedNodes(nodes), pointsPerWeight);
   }
 
-  /** The ring with one more node, or with another weight or zone for one that it has. */
+  /** Returns a ring with the node added, or with its weight and zone updated. */
   with(node: PlacementNode): HashRing {
     return HashRing.of([...nodesWithout(this.nodes, node.id), node], this);
   }
 
-  /** The ring without a node. `RangeError` when it is the last one; the same ring when it has no such node. */
+  /** Returns a ring without the node, or this ring if it is absent. Throws `RangeError` if it is the last node. */
   without(id: string): HashRing {
     const rest = nodesWithout(this.nodes, id);
     return rest.length === this.nodes.length ? this : HashRing.of(rest, this);
@@ -71,21 +79,21 @@ export class HashRing implements Placement {
   }
 
   /**
-   * Where the replicas of a key go: `count` distinct nodes, the owner first, spread over zones (see `ZoneSpread`). Fewer when there are fewer nodes.
-   * When a node goes, those that stay in the list keep their order.
+   * Returns up to `count` distinct nodes for a key's replicas, owner first and spread over zones (see `ZoneSpread`).
+   * Removing a node does not reorder the others.
    */
   preferenceList(key: string, count: number): string[] {
     const walk = new RingWalk(this.#owners, this.#pointAt(hashKey(key)), this.nodes.length);
     return this.#spread.pick(walk, count).map((place) => this.nodes[place]!.id);
   }
 
-  /** All nodes, in the order in which a walk from `hash` around the ring meets them. */
+  /** Yields each node once, in ring order starting at `hash`. */
   *walk(hash: number): Generator<string, void, undefined> {
     const walk = new RingWalk(this.#owners, this.#pointAt(hash), this.nodes.length);
     for (let place = walk.next(); place >= 0; place = walk.next()) yield this.nodes[place]!.id;
   }
 
-  /** The part of the circle that each node owns, by id. They sum to 1. O(points). */
+  /** Returns the fraction of the ring that each node owns, by id. The fractions sum to 1. O(points). */
   shares(): Map<string, number> {
     const owned = new Float64Array(this.nodes.length);
     for (let i = 0; i < this.#points.length; i++) {
@@ -96,7 +104,7 @@ export class HashRing implements Placement {
   }
 
   #pointAt(hash: number): number {
-    // As unsigned, whichever way it came: else a point would be found that is not the first one.
+    // Convert a signed hash to unsigned, or the search would find the wrong point.
     const from = hash >>> 0;
     let at = this.#firstOfArc[from >>> this.#arcShift]!;
     while (at < this.#points.length && this.#points[at]! < from) at += 1;
@@ -104,7 +112,7 @@ export class HashRing implements Placement {
   }
 }
 
-/** The distinct owners of the points from one on, once around. */
+/** Walks once around the ring from a point, returning each distinct owner. */
 class RingWalk implements CandidateWalk {
   readonly #owners: Uint16Array;
   readonly #seen: Uint8Array;
@@ -131,7 +139,10 @@ class RingWalk implements CandidateWalk {
   }
 }
 
-/** The points of all nodes in ascending order; where two fall together, the node whose id is first stands first and owns the keys. */
+/**
+ * Returns all points in ascending order, with their owners. If points collide, the node with the lower id owns the
+ * keys.
+ */
 function pointsOf(
   nodes: readonly PlacementNode[],
   pointsPerWeight: number,
@@ -140,13 +151,13 @@ function pointsOf(
   const total = counts.reduce((sum, count) => sum + count, 0);
   if (total > RING_POINTS_MAX)
     throw new RangeError(`a ring has at most ${RING_POINTS_MAX} points, got ${total}: use smaller weights`);
-  // A point and its owner in one number, so that a typed array can sort them: 32 + 16 bits.
+  // Pack each point (32 bits) and its owner (16 bits) into one number, so that a typed array can sort them.
   const packed = new Float64Array(total);
   let at = 0;
   nodes.forEach(({ id }, owner) => {
     const start = hashKey(id);
     const stride = hashKey(id, 1);
-    // A node's points depend on its id alone, and more weight only adds to them: that is what keeps everything else in place.
+    // A node's points depend only on its id, and a higher weight only appends points, so no other keys move.
     for (let i = 0; i < counts[owner]!; i++)
       packed[at++] = mix32(mix32(start + Math.imul(i, 0x9e3779b9)) ^ stride) * 65_536 + owner;
   });
@@ -160,7 +171,10 @@ function pointsOf(
   return [points, owners];
 }
 
-/** Per arc (the hashes with the same first `bits` bits) the first point at or after its start; `points.length` when there is none. */
+/**
+ * For each arc (hashes with the same top `bits` bits), returns the index of the first point at or after its start, or
+ * `points.length` if there is none.
+ */
 function arcsOf(points: Uint32Array, bits: number): Uint32Array {
   const first = new Uint32Array(2 ** bits);
   const width = 2 ** (32 - bits);

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { HotPartitions, type HotPartitionsOptions, saltedKey, saltedKeys, unsaltedKey } from './index.ts';
 
-/** Keys are "p-name": of partition p. */
+/** A key "p-name" belongs to partition p. */
 const options: HotPartitionsOptions = {
   partitions: 4,
   partitionOf: (key) => Number(key[0]),
@@ -21,7 +21,7 @@ const background: Flow = { kind: 'read', keys: ['0-x', '1-x', '2-x', '3-x'], per
 const reads = (keys: readonly string[], perSecond: number): Flow => ({ kind: 'read', keys, perSecond });
 const writes = (keys: readonly string[], perSecond: number): Flow => ({ kind: 'write', keys, perSecond });
 
-/** So many operations per second on each key of each flow, evenly over the time. */
+/** Records each flow's operations on each of its keys, at a steady rate. */
 function load(detector: HotPartitions, from: number, to: number, ...flows: readonly Flow[]): void {
   for (let ms = from; ms < to; ms += 100)
     for (const { kind, keys, perSecond } of flows)
@@ -29,7 +29,7 @@ function load(detector: HotPartitions, from: number, to: number, ...flows: reado
 }
 
 describe('hot partitions', () => {
-  test('a steady rate is measured as it is, and is forgotten by half in each half-life', () => {
+  test('measures a steady rate, which then halves in each half-life', () => {
     const detector = new HotPartitions(options, at(0));
     load(detector, 0, 20_000, reads(['1-a'], 500));
     const rate = detector.ratePerSecond(1, at(20_000));
@@ -39,7 +39,7 @@ describe('hot partitions', () => {
     expect(detector.ratePerSecond(0, at(22_000))).toBe(0);
   });
 
-  test('a rate is right from the first second on', () => {
+  test('measures a rate correctly from the first second', () => {
     const detector = new HotPartitions(options, at(0));
     load(detector, 0, 1000, reads(['1-a'], 500));
     expect(Math.abs(detector.ratePerSecond(1, at(1000)) / 500 - 1)).toBeLessThan(0.05);
@@ -48,7 +48,7 @@ describe('hot partitions', () => {
     expect(just.ratePerSecond(1, at(1))).toBeLessThan(10);
   });
 
-  test('an even load is not hot, and neither is an uneven one that is small', () => {
+  test('neither an even load nor a small uneven one is hot', () => {
     const detector = new HotPartitions(options, at(0));
     load(detector, 0, 5000, background);
     expect(detector.advise(at(5000))).toEqual([]);
@@ -57,7 +57,7 @@ describe('hot partitions', () => {
     expect(idle.advise(at(5000))).toEqual([]);
   });
 
-  test('one key that is read is to be cached', () => {
+  test('recommends caching a read-heavy key', () => {
     const detector = new HotPartitions(options, at(0));
     load(detector, 0, 5000, background, reads(['2-hot'], 2000), writes(['2-hot'], 20));
     const advice = detector.advise(at(5000));
@@ -65,14 +65,14 @@ describe('hot partitions', () => {
     expect(Math.abs(advice[0]!.perSecond / 2020 - 1)).toBeLessThan(0.05);
   });
 
-  test('one key that is written is to be salted, so that each part is no hotter than the mean', () => {
+  test('recommends salting a write-heavy key down to the mean rate', () => {
     const detector = new HotPartitions(options, at(0));
     load(detector, 0, 5000, background, writes(['2-hot'], 2000));
     // The mean is (4 · 100 + 2000) / 4 = 600.
     expect(detector.advise(at(5000))).toMatchObject([{ kind: 'salt', partition: 2, key: '2-hot', ways: 4 }]);
   });
 
-  test('many warm keys make a partition to be split', () => {
+  test('recommends splitting a partition with many warm keys', () => {
     const detector = new HotPartitions(options, at(0));
     load(
       detector,
@@ -87,7 +87,7 @@ describe('hot partitions', () => {
     expect(detector.advise(at(5000))).toMatchObject([{ kind: 'split', partition: 3 }]);
   });
 
-  test('a key that was hot is forgotten after two windows', () => {
+  test('forgets a hot key after two windows', () => {
     const detector = new HotPartitions(options, at(0));
     load(detector, 0, 5000, reads(['2-old'], 5000));
     load(detector, 5000, 26_000, background);
@@ -95,7 +95,7 @@ describe('hot partitions', () => {
     expect(detector.advise(at(31_000))).toMatchObject([{ kind: 'cache', key: '2-new' }]);
   });
 
-  test('the most frequent keys are told with their rates, hot or not', () => {
+  test('reports the most frequent keys and their rates, even if they are not hot', () => {
     const detector = new HotPartitions(options, at(0));
     load(detector, 0, 15_000, reads(['1-a'], 60), writes(['1-a'], 20), writes(['2-b'], 40));
     const { perSecond, keys } = detector.frequent(at(15_000), 1);
@@ -104,7 +104,7 @@ describe('hot partitions', () => {
     expect(detector.frequent(at(100_000), 9)).toEqual({ perSecond: 0, keys: [] });
   });
 
-  test('is refused without partitions and with limits of nothing', () => {
+  test('rejects zero partitions and zero limits', () => {
     expect(() => new HotPartitions({ ...options, partitions: 0 }, at(0))).toThrow(/partitions/);
     for (const name of ['halfLifeMs', 'windowMs', 'hotFactor', 'keyShare'])
       expect(() => new HotPartitions({ ...options, [name]: 0 }, at(0))).toThrow(new RegExp(name));
@@ -112,7 +112,7 @@ describe('hot partitions', () => {
 });
 
 describe('salting', () => {
-  test('spreads a key over its sub-keys and finds its way back', () => {
+  test('maps a key to its sub-keys and back', () => {
     expect(saltedKeys('k', 3)).toEqual(['k', 'k\u0000salt:1', 'k\u0000salt:2']);
     for (let salt = 0; salt < 10; salt++) {
       expect(saltedKeys('k', 3)).toContain(saltedKey('k', 3, salt));
@@ -121,19 +121,19 @@ describe('salting', () => {
     expect(saltedKeys('k', 5).slice(0, 3)).toEqual(saltedKeys('k', 3));
   });
 
-  test('refuses numbers of ways that are none', () => {
+  test('rejects an invalid number of ways', () => {
     for (const ways of [0, 1.5, 1025]) expect(() => saltedKeys('k', ways)).toThrow(/ways/);
     expect(() => saltedKey('k', 2, -1)).toThrow(/salt/);
   });
 });
 
-test('a key that looks salted already is refused: its sub-keys could be those of another key', () => {
+test('rejects an already salted key, whose sub-keys could collide with another key’s', () => {
   const looksSalted = saltedKey('a', 4, 1);
-  expect(() => saltedKey(looksSalted, 4, 2)).toThrow(/must not contain the mark of a salt/);
+  expect(() => saltedKey(looksSalted, 4, 2)).toThrow(/must not contain the salt marker/);
   expect(unsaltedKey(looksSalted)).toBe('a');
 });
 
-test('a count or a partition that is none is refused and leaves no trace', () => {
+test('rejects an invalid count or partition and records nothing', () => {
   const detector = new HotPartitions(options, at(0));
   for (const count of [-5, 0, Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => detector.record('read', '1-a', at(1), count)).toThrow(/count must be greater than 0/);
@@ -141,7 +141,7 @@ test('a count or a partition that is none is refused and leaves no trace', () =>
   expect(() => detector.record('read', '9-a', at(1))).toThrow(/a number from 0 to 3, got 9 for "9-a"/);
 });
 
-test('a time that is none is refused: all rates would be none from then on', () => {
+test('rejects a non-finite time', () => {
   for (const now of [at(Number.NaN), at(Number.POSITIVE_INFINITY)]) {
     const detector = new HotPartitions(options, at(0));
     for (const call of [

@@ -1,15 +1,16 @@
 /**
- * Which partitions are hot, why, and what helps. Per partition a rate of reads and writes that forgets exponentially; over all partitions the most
- * frequent keys, by Space-Saving (see `sketches`), of the last one to two windows. Memory does not grow with the number of keys.
+ * Detects hot partitions, finds the cause, and recommends a remedy. It tracks an exponentially decaying operation rate
+ * per partition, and the most frequent keys of the last one to two windows by Space-Saving (see `sketches`). Memory use
+ * is independent of the number of keys.
  *
- *   one key, mostly read       cache it near the readers, and let concurrent reads of it share one request
- *   one key, mostly written    salt it (see `salting.ts`), if its value can be merged
- *   many keys                  split the partition (see `range-advice.ts`), or move it to a node of its own
+ *     one key, mostly read       cache it near the readers, and coalesce concurrent reads
+ *     one key, mostly written    salt it (see `salting.ts`), if its value can be merged
+ *     many keys                  split the partition (see `range-advice.ts`), or move it to a dedicated node
  *
- * After DynamoDB's adaptive capacity (isolation of hot items, split for heat), and Fan et al., "Small Cache, Big Effect", SoCC 2011: to even out n
- * nodes it is enough to cache some n · log n keys.
+ * Based on DynamoDB's adaptive capacity (isolation of hot items, split for heat). Fan et al., "Small Cache, Big
+ * Effect", SoCC 2011, shows that caching about n · log n keys balances n nodes.
  *
- * Time is an input. One detector sees what one node serves, or what many report to it.
+ * The time is an argument. A detector can observe one node's traffic or aggregate reports from many.
  */
 
 import { type Instant, textKey } from '../base/index.ts';
@@ -19,17 +20,20 @@ import { SpaceSaving } from '../sketches/space-saving.ts';
 export interface HotPartitionsOptions {
   readonly partitions: number;
   readonly partitionOf: (key: string) => number;
-  /** After how long an operation counts half in the rates: 10,000 ms when absent. */
+  /** The half-life of an operation's contribution to the rates. Default 10,000. */
   readonly halfLifeMs?: number;
-  /** For how long keys are counted; what is reported is one to two windows long. 60,000 ms when absent. */
+  /** The window for counting keys. Reports cover one to two windows. Default 60,000. */
   readonly windowMs?: number;
-  /** Keys counted at a time, of reads and of writes: any key with more than one in so many of the operations is among them. 512 when absent. */
+  /**
+   * Space-Saving counters, for reads and for writes each. Any key with more than 1/counters of the operations is
+   * tracked. Default 512.
+   */
   readonly counters?: number;
-  /** A partition is hot at so many times the mean rate: 2 when absent. */
+  /** A partition is hot above this multiple of the mean rate. Default 2. */
   readonly hotFactor?: number;
-  /** No partition is hot below this rate: 100 operations per second when absent. */
+  /** Minimum rate of a hot partition, in operations per second. Default 100. */
   readonly hotFromPerSecond?: number;
-  /** One key is the reason when at least this part of the partition's operations are its own: 0.3 when absent. */
+  /** A key is considered the cause if it has at least this fraction of its partition's operations. Default 0.3. */
   readonly keyShare?: number;
 }
 
@@ -40,12 +44,12 @@ export type HotAdvice =
       readonly partition: number;
       readonly key: string;
       readonly perSecond: number;
-      /** So many that each sub-key has no more than the mean rate of a partition. */
+      /** The number of sub-keys needed to keep each one at or below the mean partition rate. */
       readonly ways: number;
     }
   | { readonly kind: 'split'; readonly partition: number; readonly perSecond: number };
 
-/** Over the last one to two windows. */
+/** A key's mean rates over the last one to two windows. */
 export interface KeyRates {
   readonly key: string;
   readonly readsPerSecond: number;
@@ -54,10 +58,10 @@ export interface KeyRates {
 
 const SALT_WAYS_ADVISED_MAX = 64;
 
-/** Rates of the first moments are too low rather than wild. */
+/** The minimum elapsed time assumed, in half-lives, so that early rates are underestimated rather than erratic. */
 const SETTLING_HALF_LIVES = 0.125;
 
-/** What happened since `startedAt`: operations by partition, and the most frequent keys. */
+/** The operation counts per partition and the most frequent keys since `startedAt`. */
 class Window {
   readonly startedAt: Instant;
   readonly reads: SpaceSaving<string>;
@@ -74,14 +78,14 @@ class Window {
 
 export class HotPartitions {
   readonly #options: Required<HotPartitionsOptions>;
-  /** Operations, each of which counts 2^(−age / halfLifeMs), as of `#asOf`. */
+  /** Decayed operation counts as of `#asOf`. Each operation contributes 2^(−age / halfLifeMs). */
   readonly #weights: Float64Array;
   readonly #asOf: Float64Array;
   readonly #startedAt: Instant;
   #current: Window;
   #previous: Window | undefined;
 
-  /** `RangeError` for options that are not greater than 0, `partitions` and `counters` that are not whole. */
+  /** @throws `RangeError` if an option is not greater than 0, or if `partitions` or `counters` is not an integer. */
   constructor(options: HotPartitionsOptions, now: Instant) {
     expectTime(now);
     this.#options = {
@@ -95,7 +99,7 @@ export class HotPartitions {
     };
     const { partitions, partitionOf: _, ...limits } = this.#options;
     if (!Number.isInteger(partitions) || partitions < 1)
-      throw new RangeError(`partitions must be a whole number from 1 on, got ${partitions}`);
+      throw new RangeError(`partitions must be a positive integer, got ${partitions}`);
     for (const [name, value] of Object.entries(limits))
       if (!(value > 0)) throw new RangeError(`${name} must be greater than 0, got ${value}`);
     this.#weights = new Float64Array(partitions);
@@ -104,7 +108,7 @@ export class HotPartitions {
     this.#current = new Window(now, this.#options.partitions, this.#options.counters);
   }
 
-  /** Notes one operation, or `count` at once. `RangeError` for a count or a partition that is none. O(log counters) with the key that it is about. */
+  /** Records `count` operations on a key. Throws `RangeError` for an invalid count or partition. O(log counters). */
   record(kind: 'read' | 'write', key: string, now: Instant, count: number = 1): void {
     expectTime(now);
     const text = textKey(key);
@@ -117,7 +121,7 @@ export class HotPartitions {
       );
     this.#decay(partition, now);
     this.#weights[partition]! += count;
-    this.#turn(now);
+    this.#rotateWindow(now);
     this.#current.byPartition[partition]! += count;
     (kind === 'read' ? this.#current.reads : this.#current.writes).add(text, count);
   }
@@ -127,15 +131,18 @@ export class HotPartitions {
     expectTime(now);
     this.#decay(partition, now);
     const { halfLifeMs } = this.#options;
-    // What a detector that has always run would have seen of it, so that rates are not too low at first.
+    // Correct for the detector's short history, which would otherwise make early rates too low.
     const halfLives = Math.max(SETTLING_HALF_LIVES, (now - this.#startedAt) / halfLifeMs);
     return (this.#weights[partition]! * Math.LN2 * 1000) / halfLifeMs / (1 - 2 ** -halfLives);
   }
 
-  /** What would help now, the hottest partition first; its hottest keys before the rest. Empty when no partition is hot. O(partitions + counters · log counters). */
+  /**
+   * Returns recommendations, ordered by hottest partition and then by hottest key. Empty if no partition is hot.
+   * O(partitions + counters · log counters).
+   */
   advise(now: Instant): HotAdvice[] {
     expectTime(now);
-    this.#turn(now);
+    this.#rotateWindow(now);
     const { partitions, hotFactor, hotFromPerSecond } = this.#options;
     const rates = Array.from({ length: partitions }, (_, partition) => this.ratePerSecond(partition, now));
     const mean = rates.reduce((sum, rate) => sum + rate, 0) / partitions;
@@ -150,10 +157,13 @@ export class HotPartitions {
       .flatMap((partition) => this.#adviseOne(partition, rates[partition]!, mean, keys));
   }
 
-  /** The most frequent keys, hot or not, by what is certain of their rates; and the rate of all operations. Means of the last one to two windows. O(counters · log counters). */
+  /**
+   * Returns the overall rate and the `length` most frequent keys with lower bounds of their rates, averaged over the
+   * last one to two windows. O(counters · log counters).
+   */
   frequent(now: Instant, length: number): { readonly perSecond: number; readonly keys: readonly KeyRates[] } {
     expectTime(now);
-    this.#turn(now);
+    this.#rotateWindow(now);
     const settlingMs = SETTLING_HALF_LIVES * this.#options.halfLifeMs;
     const seconds = Math.max(settlingMs, now - (this.#previous ?? this.#current).startedAt) / 1000;
     const { reads, writes } = this.#bothWindows();
@@ -181,7 +191,7 @@ export class HotPartitions {
     });
   }
 
-  /** Keys by what is certain of their counts (the count less its error), highest first. */
+  /** Returns the tracked keys in descending order of their guaranteed count (count minus error). */
   #frequentKeys(): FrequentKey[] {
     const { reads, writes } = this.#bothWindows();
     const counts = new Map<string, { reads: number; writes: number }>();
@@ -199,10 +209,10 @@ export class HotPartitions {
     return { reads: this.#current.reads.merged(reads), writes: this.#current.writes.merged(writes) };
   }
 
-  #turn(now: Instant): void {
+  #rotateWindow(now: Instant): void {
     const age = now - this.#current.startedAt;
     if (age < this.#options.windowMs) return;
-    // After a window in which nothing happened there is nothing to keep.
+    // If a whole window has passed without activity, the current one is too old to keep.
     this.#previous = age < 2 * this.#options.windowMs ? this.#current : undefined;
     this.#current = new Window(now, this.#options.partitions, this.#options.counters);
   }

@@ -1,5 +1,6 @@
 /**
- * Vectors: google/guava, HashingTest.testConsistentHash_linearCongruentialGeneratorCompatibility; the table that dgryski/go-jump and its ports
+ * Vectors: google/guava, HashingTest.testConsistentHash_linearCongruentialGeneratorCompatibility; the table that
+ * dgryski/go-jump and its ports
  * to other languages share; ClickHouse, 00580_consistent_hashing_functions.
  */
 import { describe, expect, test } from 'vitest';
@@ -22,7 +23,7 @@ describe('jump', () => {
     expect([jump(0, 1, 1), jump(0, 42, 57), jump(0, 256, 1024), jump(0, 3735883980, 666)]).toEqual([0, 43, 520, 361]);
   });
 
-  test('follows a key through growing numbers of buckets as go-jump does', () => {
+  test('matches go-jump for a key as the number of buckets grows', () => {
     const follow = (key: bigint, most: number): number[] => Array.from({ length: most }, (_, i) => jump64(key, i + 1));
     expect(follow(1n, 19)).toEqual([0, 0, 0, 0, 0, 0, 6, 6, 6, 6, 6, 6, 6, 6, 6, 6, 6, 17, 17]);
     expect(follow(0xdeadbeefn, 19)).toEqual([0, 1, 2, 3, 3, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 16, 16, 16]);
@@ -40,7 +41,7 @@ describe('jump', () => {
       }
       return bucket;
     };
-    // One step from this key is zero, so that the lower half carries: the inverse of the factor, negated.
+    // The generator maps this key to zero, so the low half carries. It is the negated inverse of the factor.
     let inverse = 1n;
     for (let i = 0; i < 6; i++) inverse = BigInt.asUintN(64, inverse * (2n - 2862933555777941757n * inverse));
     const beforeZero = BigInt.asUintN(64, -inverse);
@@ -61,7 +62,7 @@ describe('jump', () => {
     expect(moved / 20_000).toBeCloseTo(1 / 11, 2);
   });
 
-  test('refuses numbers of buckets that are none', () => {
+  test('rejects an invalid number of buckets', () => {
     for (const buckets of [0, -1, 1.5, Number.NaN, 2 ** 31]) expect(() => jump(0, 1, buckets)).toThrow(RangeError);
   });
 });

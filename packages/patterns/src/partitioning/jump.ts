@@ -1,9 +1,10 @@
 /**
- * Jump consistent hash: a key's bucket among `buckets`, with no table at all. When buckets are added, keys move only to the new ones, and only
- * as many as must. Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014, figure 1: the same linear congruential
- * generator, hence the same buckets as every other implementation, in 32-bit arithmetic.
+ * Jump consistent hash: maps a key to one of `buckets` buckets without a table. Adding buckets moves the minimum number
+ * of keys, and only to the new buckets. Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014,
+ * figure 1. It uses the paper's linear congruential generator in 32-bit arithmetic, so results match other
+ * implementations.
  *
- * Buckets are numbered and only the last can go away: right for shards that are appended, wrong for nodes that fail.
+ * Only the last bucket can be removed. It suits numbered shards that are appended, but not nodes that can fail.
  */
 import { multiplyHigh } from '../integrity/hash64.ts';
 import { hashKey } from './key-hash.ts';
@@ -14,7 +15,8 @@ const FACTOR_LOW = 0x87b0b0fd;
 const SECOND_SEED = 0x9e3779b9;
 
 /**
- * The bucket, from 0 to `buckets` − 1, of a 64-bit key given as two 32-bit halves. `buckets` is an integer from 1 to 2^31 − 1, else
+ * The bucket, from 0 to `buckets` − 1, of a 64-bit key given as two 32-bit halves. `buckets` is an integer from 1 to
+ * 2^31 − 1, else
  * `RangeError`. Expected O(log buckets); allocates nothing.
  */
 export function jump(keyHigh: number, keyLow: number, buckets: number): number {
@@ -34,7 +36,7 @@ export function jump(keyHigh: number, keyLow: number, buckets: number): number {
   return bucket;
 }
 
-/** The bucket of a string, by two hashes of it. `RangeError` as `jump`. */
+/** Returns the bucket of a string key, using two 32-bit hashes of it. Throws like {@link jump}. */
 export function jumpKey(key: string, buckets: number): number {
   return jump(hashKey(key), hashKey(key, SECOND_SEED), buckets);
 }

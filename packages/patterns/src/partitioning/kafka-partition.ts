@@ -1,9 +1,12 @@
 /**
- * Where Kafka's Java client puts a key, for programs that write beside it or look for what it has written: MurmurHash2 of the key's bytes without its sign,
- * modulo the number of partitions (`BuiltInPartitioner.partitionForKey`, Kafka 3.3 and later; the same hash since 0.8). Other clients have other defaults:
- * librdkafka takes CRC-32, and some of those in JavaScript keep the sign, which shows where the number of partitions is no power of two.
+ * The default partitioner of Kafka's Java client, for programs that must agree with it. It takes the MurmurHash2 of the
+ * key's bytes, clears the sign bit, and reduces it modulo the partition count (`BuiltInPartitioner.partitionForKey` in
+ * Kafka 3.3 and later; the hash is unchanged since 0.8).
  *
- * For placing keys of your own take `partitionOf`, whose hash mixes better.
+ * Other clients differ. librdkafka uses CRC-32, and some JavaScript clients keep the sign bit, which matters if the
+ * partition count is not a power of two.
+ *
+ * For your own keys, prefer `partitionOf`, whose hash mixes better.
  */
 import { isBytes, textKey } from '../base/index.ts';
 
@@ -12,7 +15,10 @@ const M = 0x5bd1e995;
 
 const encoder: TextEncoder = new TextEncoder();
 
-/** From 0 to 2^31 − 1; the partition is that modulo the number of partitions. Text is hashed as UTF-8, as `StringSerializer` writes it. O(length). */
+/**
+ * Returns Kafka's hash of a key, from 0 to 2^31 − 1. Strings are hashed as UTF-8, as by `StringSerializer`. O(key
+ * length).
+ */
 export function kafkaHash(key: string | Uint8Array): number {
   const bytes = isBytes(key) ? key : encoder.encode(textKey(key));
   const { length } = bytes;
@@ -31,7 +37,10 @@ export function kafkaHash(key: string | Uint8Array): number {
   return (h ^ (h >>> 15)) & 0x7fffffff;
 }
 
-/** The partition of a key in a topic with `count` of them. `RangeError` unless that is a whole number from 1 on. */
+/**
+ * Returns a key's partition in a topic with `count` partitions. Throws `RangeError` unless `count` is a positive
+ * integer.
+ */
 export function kafkaPartitionOf(key: string | Uint8Array, count: number): number {
   if (!Number.isSafeInteger(count) || count < 1) throw new RangeError(`a topic has 1 partition or more, got ${count}`);
   return kafkaHash(key) % count;

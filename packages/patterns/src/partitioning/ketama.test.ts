@@ -1,5 +1,6 @@
 /**
- * Vectors: libmemcached 1.1, test/fixtures/ketama.hpp and test/tests/memcached/ketama.cpp: 99 keys, their hashes, points and servers, in two modes.
+ * Vectors: libmemcached 1.1, test/fixtures/ketama.hpp and test/tests/memcached/ketama.cpp: 99 keys, their hashes,
+ * points and servers, in two modes.
  * spymemcached 2.12, KetamaNodeLocatorTest and KetamaNodeKeyFormatterTest.
  */
 import { createHash } from 'node:crypto';
@@ -13,7 +14,7 @@ const servers = WEIGHTS.map((weight, i): KetamaServer => ({ host: `10.0.1.${i + 
 interface Vector {
   readonly key: string;
   readonly hash: number;
-  /** Only for libmemcached: of spymemcached's the file has none. */
+  /** Only in the libmemcached vectors. The spymemcached file has no points. */
   readonly point: number | undefined;
   readonly host: string;
 }
@@ -46,7 +47,7 @@ describe('ketama', () => {
       }
     });
 
-    test(`in the mode ${mode} a key that is hashed behind the last point belongs to the first one`, () => {
+    test(`in the mode ${mode} a hash after the last point wraps around to the first`, () => {
       const ketama = Ketama.of(servers, mode);
       expect(Ketama.hashOf('VDEAAAAA')).toBe(0xfffcd1b5);
       expect(ketama.serverOf('VDEAAAAA')).toBe(ketama.continuum()[0]!.server);
@@ -69,7 +70,7 @@ describe('ketama', () => {
       'spymemcached',
     );
     expect(placed(eight, ['137470', '137703', '137936', '138169', '138402'])).toEqual([1, 2, 0, 5, 7]);
-    // Behind the last point the circle begins again.
+    // After the last point, the ring wraps around.
     expect(local(4).continuum().at(-1)!.point).toBe(4_294_887_009);
     expect(placed(local(4), ['V5XS8C8N', '8KR2DKR2', 'L9KH6X4X'])).toEqual([3, 3, 3]);
   });
@@ -81,7 +82,7 @@ describe('ketama', () => {
     expect(Ketama.of(weighted, 'spymemcached').continuum()).toHaveLength(25 * 156);
   });
 
-  test('where points fall together, the earlier server has the keys in libmemcached, the later one in spymemcached', () => {
+  test('for colliding points, the earlier server wins in libmemcached and the later one in spymemcached', () => {
     const twice = [{ host: 'a' }, { host: 'a' }];
     expect(Ketama.of(twice).serverOf('k')).toBe(twice[0]);
     expect(Ketama.of(twice, 'libmemcached-spy').serverOf('k')).toBe(twice[0]);
@@ -94,7 +95,7 @@ describe('ketama', () => {
         .continuum()
         .filter(({ server }) => server === of[i]).length;
     expect(servers.map((_, i) => pointsOf(servers, i))).toEqual([176, 88, 56, 104, 296, 236, 280, 28]);
-    // What C makes of n equal servers: a twenty-fifth, times 160 / 4 · 25, is a little less than 40 in single precision.
+    // In C's single precision, 1/25 · 160 / 4 · 25 is slightly less than 40.
     const equal = (n: number): number =>
       pointsOf(
         Array.from({ length: n }, (_, i): KetamaServer => ({ host: `h${i}` })),
@@ -119,7 +120,7 @@ describe('ketama', () => {
     expect(has(unweighted, word('a-99', 0))).toBe(true);
   });
 
-  test('hashes keys of every length, also such as are not ASCII, as MD5 does', () => {
+  test('matches MD5 for keys of every length, including non-ASCII keys', () => {
     const reference = (key: string): number => createHash('md5').update(key).digest().readUInt32LE(0);
     for (let length = 0; length < 140; length++) {
       expect(Ketama.hashOf('k'.repeat(length))).toBe(reference('k'.repeat(length)));
@@ -128,7 +129,7 @@ describe('ketama', () => {
     }
   });
 
-  test('finds the owner that a search of the whole continuum finds', () => {
+  test('matches a linear search of the continuum', () => {
     const ketama = Ketama.of(servers);
     const continuum = ketama.continuum();
     for (const { point } of continuum.slice(0, 50))
@@ -138,7 +139,7 @@ describe('ketama', () => {
       }
   });
 
-  test('refuses servers that are none', () => {
+  test('rejects invalid servers', () => {
     expect(() => Ketama.of([])).toThrow(/1 to 65535 servers/);
     expect(() => Ketama.of([{ host: 'a', weight: 0 }])).toThrow(/weight of "a"/);
     expect(() => Ketama.of([{ host: 'a', port: -1 }])).toThrow(/port of "a"/);

@@ -1,24 +1,30 @@
 /**
- * Ketama: the hash ring of memcached's clients, placed exactly as they place it, so that caches that other clients filled are found. Rules: libmemcached
- * 1.1, `update_continuum` (libmemcached/hosts.cc) and `dispatch_host` (hash.cc); spymemcached 2.12, `KetamaNodeLocator` and `KetamaNodeKeyFormatter`.
+ * Ketama: the hash ring of memcached clients, reproduced exactly so that caches can be shared with them. It follows
+ * libmemcached 1.1, `update_continuum` (libmemcached/hosts.cc) and `dispatch_host` (hash.cc), and spymemcached 2.12,
+ * `KetamaNodeLocator` and `KetamaNodeKeyFormatter`. The modes are:
  *
- *   'weighted'          libmemcached, MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED: 160 points per server on average, by weight; four from each MD5 of "host-i",
- *                       or of "host:port-i" when the port is not 11211. Also spymemcached's with `Format.LIBMEMCACHED`.
- *   'spymemcached'      spymemcached as it is: the same from "host:port-i", whatever the port. A node that it knows by name is called "name/address"
- *                       there: give that as `host`. When no server has a weight, all have 160 points.
- *   'libmemcached-spy'  what libmemcached takes for that, MEMCACHED_DISTRIBUTION_CONSISTENT_KETAMA_SPY: from "/host:port-i".
- *   'unweighted'        libmemcached, MEMCACHED_BEHAVIOR_KETAMA with MEMCACHED_HASH_MD5: 100 points per server, one from each MD5. Weights are not looked at.
+ * - `weighted`: libmemcached with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED, and spymemcached with `Format.LIBMEMCACHED`.
+ *   Servers get 160 points on average, by weight. Each MD5 of "host-i" yields four points, or of "host:port-i" if the
+ *   port is not 11211.
+ * - `spymemcached`: spymemcached's default, which always hashes "host:port-i". It calls a node configured by name
+ *   "name/address", so pass that as `host`. If no server has a weight, each gets 160 points.
+ * - `libmemcached-spy`: libmemcached's MEMCACHED_DISTRIBUTION_CONSISTENT_KETAMA_SPY, which hashes "/host:port-i".
+ * - `unweighted`: libmemcached with MEMCACHED_BEHAVIOR_KETAMA and MEMCACHED_HASH_MD5. Each server gets 100 points, one
+ *   per MD5. Weights are ignored.
  *
- * For a ring of your own use `HashRing`: MD5 costs more than the lookup. Immutable.
+ * If you do not need this compatibility, use `HashRing`, because MD5 costs more than the lookup itself. Immutable.
  */
 import { textKey } from '../base/index.ts';
 import { md5 } from '../integrity/md5.ts';
 
 export interface KetamaServer {
   readonly host: string;
-  /** 11211 when absent; it is then not part of the hashed name, but in the modes of spymemcached. 0 of a Unix socket, whose path is the host: it is part of the name. */
+  /**
+   * Default 11211, which only the two spymemcached modes include in the hashed name. For a Unix socket, pass its path
+   * as `host` and 0 as the port, which is hashed too.
+   */
   readonly port?: number;
-  /** A whole number from 1 on; 1 when absent. */
+  /** A positive integer. Default 1. */
   readonly weight?: number;
 }
 
@@ -27,7 +33,7 @@ export type KetamaMode = 'weighted' | 'spymemcached' | 'libmemcached-spy' | 'unw
 const MODES: readonly KetamaMode[] = ['weighted', 'spymemcached', 'libmemcached-spy', 'unweighted'];
 
 export interface KetamaPoint {
-  /** Where on the circle: an unsigned 32-bit integer. */
+  /** The position on the ring, an unsigned 32-bit integer. */
   readonly point: number;
   readonly server: KetamaServer;
 }
@@ -40,7 +46,7 @@ const POINTS_UNWEIGHTED = 100;
 const POINTS_PER_DIGEST = 4;
 
 export class Ketama {
-  /** As given: the order decides between servers whose points fall together. */
+  /** The servers in the given order, which breaks ties between colliding points. */
   readonly servers: readonly KetamaServer[];
   readonly mode: KetamaMode;
   readonly #points: Uint32Array;
@@ -49,8 +55,9 @@ export class Ketama {
   private constructor(servers: readonly KetamaServer[], mode: KetamaMode) {
     this.servers = servers;
     this.mode = mode;
-    // A point and its owner in one number, so that a typed array can sort them: 32 + 16 bits. Where two fall together the earlier server owns the
-    // keys in libmemcached, which sorts them, and the later one in spymemcached, which puts them into a map.
+    // Pack each point (32 bits) and its owner (16 bits) into one number, so that a typed array can sort them. If points
+    // collide, the earlier server wins in libmemcached, which sorts them. The later one wins in spymemcached, which
+    // stores them in a map.
     const packed: number[] = [];
     const last = mode === 'spymemcached' ? servers.length - 1 : 0;
     const digests = digestCounts(servers, mode);
@@ -68,21 +75,27 @@ export class Ketama {
     this.#owners = Uint16Array.from(sorted, (entry) => Math.abs(last - (entry % 65_536)));
   }
 
-  /** O(points · log points). `RangeError` without servers, with more than 65,535, and for a port, weight or mode that is none. */
+  /**
+   * Builds the ring in O(points · log points). Throws `RangeError` unless there are 1 to 65,535 servers, or for an
+   * invalid port, weight or mode.
+   */
   static of(servers: readonly KetamaServer[], mode: KetamaMode = 'weighted'): Ketama {
     if (servers.length === 0 || servers.length > KETAMA_SERVERS_MAX)
       throw new RangeError(`ketama needs 1 to ${KETAMA_SERVERS_MAX} servers, got ${servers.length}`);
     if (!MODES.includes(mode)) throw new RangeError(`mode must be one of ${MODES.join(', ')}, got ${mode}`);
     for (const { host, port = DEFAULT_PORT, weight = 1 } of servers) {
       if (!Number.isInteger(weight) || weight < 1)
-        throw new RangeError(`the weight of ${JSON.stringify(host)} must be a whole number from 1 on, got ${weight}`);
+        throw new RangeError(`the weight of ${JSON.stringify(host)} must be a positive integer, got ${weight}`);
       if (!Number.isInteger(port) || port < 0 || port > 65_535)
         throw new RangeError(`the port of ${JSON.stringify(host)} must be a whole number from 0 to 65535, got ${port}`);
     }
     return new Ketama([...servers], mode);
   }
 
-  /** Where a key is hashed to: the first four bytes of its MD5, low byte first, as an unsigned integer. Keys are hashed as UTF-8. */
+  /**
+   * Returns a key's position on the ring: the first four bytes of the MD5 of its UTF-8, as a little-endian unsigned
+   * integer.
+   */
   static hashOf(key: string): number {
     md5Into(textKey(key));
     return digest[0]! >>> 0;
@@ -123,7 +136,10 @@ function nameOf({ host, port = DEFAULT_PORT }: KetamaServer, mode: KetamaMode): 
   return port === DEFAULT_PORT ? host : `${host}:${port}`;
 }
 
-/** How many names of each server are hashed. In single precision, as there: in double precision some servers would have four points more. */
+/**
+ * Returns the number of MD5 digests for each server. It uses single precision like the original clients, because double
+ * precision would give some servers four more points.
+ */
 function digestCounts(servers: readonly KetamaServer[], mode: KetamaMode): number[] {
   if (mode === 'unweighted') return servers.map(() => POINTS_UNWEIGHTED);
   const isPlain = mode === 'spymemcached' && servers.every(({ weight }) => weight === undefined);
@@ -141,7 +157,7 @@ function digestCounts(servers: readonly KetamaServer[], mode: KetamaMode): numbe
 const digest = new Int32Array(4);
 const block = new Int32Array(16);
 const BLOCK_BYTES = 64;
-/** Of the last block: the one bit, at least, and the length take nine. */
+/** The word index of the 8-byte length in the last MD5 block. The padding byte must fit before it. */
 const LENGTH_WORD = 14;
 
 function md5Into(text: string): void {
@@ -156,7 +172,7 @@ function md5Into(text: string): void {
   finish(bytes.length);
 }
 
-/** Feeds all characters; −1 as soon as one is not ASCII. */
+/** Feeds an ASCII string to MD5 and returns its length, or −1 at the first non-ASCII character. */
 function feedAscii(text: string): number {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);

@@ -1,16 +1,19 @@
 /**
- * A key as 32 well-mixed bits: MurmurHash3 (x86, 32 bits) over the key's UTF-16 code units, low byte first. Austin Appleby, "MurmurHash3",
- * 2011, public domain. Read from the string without encoding it, so that nothing is allocated.
+ * Hashes keys with MurmurHash3 (x86, 32-bit) over their little-endian UTF-16 code units. Austin Appleby, "MurmurHash3",
+ * 2011, public domain. The string is read directly, without encoding or allocation.
  *
- * For placement only: it has no key, and whoever chooses the keys also chooses where they go. Where clients cannot be trusted, hash with
- * `sipHash` from `integrity` and use the `…OfHash` methods.
+ * The hash is not keyed, so a client that chooses keys can target one node. For untrusted clients, hash with `sipHash`
+ * from `integrity` and use the `…OfHash` methods.
  */
 import { textKey } from '../base/index.ts';
 
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
 
-/** The final mixer of MurmurHash3: a bijection of 32-bit integers in which each bit of the input changes each of the result half of the time. */
+/**
+ * The MurmurHash3 finalizer: a bijection on 32-bit integers in which each input bit flips each output bit half the
+ * time.
+ */
 export function mix32(value: number): number {
   let h = value;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
@@ -18,7 +21,10 @@ export function mix32(value: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** The hash of a key, an unsigned 32-bit integer. A number has that of its text (see `textKey`). Other seeds give independent hashes. O(length), allocates nothing. */
+/**
+ * Returns a key's hash as an unsigned 32-bit integer. A number is hashed as its string form (see `textKey`). Different
+ * seeds give independent hashes. O(key length), with no allocation.
+ */
 export function hashKey(key: string, seed: number = 0): number {
   const text = textKey(key);
   const length = text.length;

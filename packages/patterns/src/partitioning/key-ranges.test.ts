@@ -5,7 +5,7 @@ import { adviseRanges, type KeyRange, KeyRanges, type RangeLoad, splitPoint } fr
 const shape = (ranges: KeyRanges): string[] => ranges.ranges.map(({ id, start, end }) => `${id}:${start}-${end ?? ''}`);
 
 describe('key ranges', () => {
-  test('are one at first, and are cut without moving anything', () => {
+  test('start as one range and split without moving data', () => {
     const ranges = KeyRanges.whole(['a', 'b']).split('m').split('f');
     expect(shape(ranges)).toEqual(['4:-f', '5:f-m', '3:m-']);
     expect(ranges.ranges.every(({ replicas }) => replicas.join() === 'a,b')).toBe(true);
@@ -14,7 +14,7 @@ describe('key ranges', () => {
     expect(() => ranges.split('')).toThrow(RangeError);
   });
 
-  test('are joined with the one behind, under a new name, when the same nodes hold both', () => {
+  test('merge with their successor under a new id if both have the same replicas', () => {
     const ranges = KeyRanges.whole(['a', 'b']).split('m');
     expect(shape(ranges.merge(2))).toEqual(['4:-']);
     expect(() => ranges.merge(3)).toThrow(/is the last one/);
@@ -24,7 +24,7 @@ describe('key ranges', () => {
     expect(shape(ranges.move(3, ['b', 'a']).merge(2))).toEqual(['4:-']);
   });
 
-  test('keep their names and their neighbours when they are given to others', () => {
+  test('keep their ids and neighbours when they are moved', () => {
     const ranges = KeyRanges.whole(['a']).split('m').split('s').move(2, ['b', 'c']);
     expect(shape(ranges)).toEqual(['2:-m', '4:m-s', '5:s-']);
     expect(ranges.ranges.map(({ replicas }) => replicas.join())).toEqual(['b,c', 'a', 'a']);
@@ -55,7 +55,7 @@ describe('key ranges', () => {
     );
   });
 
-  test('that leave gaps, overlap or do not end are refused', () => {
+  test('are rejected if they have gaps, overlap or do not cover all keys', () => {
     const range = (id: number, start: string, end: string | undefined): KeyRange => ({ id, start, end, replicas: [] });
     const refused = [
       [],
@@ -82,7 +82,7 @@ describe('advice on key ranges', () => {
       limits,
     );
 
-  test('cuts what is too large or too hot at the median of its samples', () => {
+  test('splits a large or hot range at the median of its samples', () => {
     const ranges = KeyRanges.whole(['a']).split('m');
     expect(advise(ranges, { 2: { sizeBytes: 101, sampleKeys: ['a', 'b', 'c', 'd'] } })).toEqual([
       { kind: 'split', range: ranges.ranges[0], at: 'c', because: 'size' },
@@ -93,7 +93,7 @@ describe('advice on key ranges', () => {
     expect(advise(ranges, { 2: { sizeBytes: 100 }, 3: { operationsPerSecond: 1000 } })).toEqual([]);
   });
 
-  test('does not cut one hot key', () => {
+  test('does not split a single hot key', () => {
     const ranges = KeyRanges.whole(['a']);
     expect(advise(ranges, { 1: { operationsPerSecond: 5000, sampleKeys: ['k', 'k'] } })).toEqual([
       { kind: 'one-hot-key', range: ranges.ranges[0], key: 'k' },
@@ -101,7 +101,7 @@ describe('advice on key ranges', () => {
     expect(advise(ranges, { 1: { operationsPerSecond: 5000 } })).toEqual([]);
   });
 
-  test('joins neighbours only when both together are far below the limits, and each once', () => {
+  test('merges adjacent ranges only if they are well below the limits, and each range at most once', () => {
     const ranges = KeyRanges.whole(['a']).split('m').split('s').move(5, ['b']);
     const [first, second] = ranges.ranges;
     const small = { sizeBytes: 20 };
@@ -120,7 +120,7 @@ describe('advice on key ranges', () => {
       );
   });
 
-  test('finds the cut nearest to the middle that leaves something on both sides', () => {
+  test('finds the split point nearest the middle that leaves both halves non-empty', () => {
     expect(splitPoint(['a', 'b', 'b', 'b', 'c'], '')).toBe('b');
     expect(splitPoint(['b', 'b', 'b', 'c'], '')).toBe('c');
     expect(splitPoint(['a', 'a', 'a', 'a', 'b', 'c'], '')).toBe('b');
@@ -129,8 +129,8 @@ describe('advice on key ranges', () => {
   });
 });
 
-test('an epoch or a next id that is none is refused', () => {
+test('rejects an invalid epoch or nextId', () => {
   const { ranges } = KeyRanges.whole(['a']);
-  expect(() => KeyRanges.of(Number.NaN, ranges, 2)).toThrow(/epoch of ranges must be a whole number/);
+  expect(() => KeyRanges.of(Number.NaN, ranges, 2)).toThrow(/epoch of ranges must be a non-negative integer/);
   expect(() => KeyRanges.of(0, ranges, 2.5)).toThrow(/nextId must be a whole number, got 2.5/);
 });

@@ -1,19 +1,21 @@
 /**
- * Key-range partitions: the ordered key space is cut into ranges that split when they grow and merge when they shrink, so that scans stay local and
- * partitions stay equal whatever the keys look like. Chang et al., "Bigtable", OSDI 2006, section 5.1 (tablets); Joshi, "Patterns of Distributed
- * Systems": Key-Range Partitions.
+ * Key-range partitions: the ordered key space is divided into ranges that split as they grow and merge as they shrink.
+ * Scans stay local, and partitions stay balanced for any key distribution. Chang et al., "Bigtable", OSDI 2006, section
+ * 5.1 (tablets); Joshi, "Patterns of Distributed Systems", "Key-Range Partitions".
  *
- * Keys are compared by code unit (as `<` does), numbers as their text (see `textKey`); bytes are kept as binary strings (`binaryFromBytes` of `base`).
- * Immutable.
+ * Keys are compared by code unit, like `<`. Numbers are compared as strings (see `textKey`). Convert binary keys with
+ * `binaryFromBytes` from `base`. Immutable.
  */
 import { textKey } from '../base/index.ts';
 
 export interface KeyRange {
-  /** Never used again: a split gives both parts new ids, so that a message to the old range cannot be mistaken for one to its part. */
+  /**
+   * Never reused. A split gives both halves new ids, so that a message for the old range is not applied to one of them.
+   */
   readonly id: number;
-  /** The first key. '' for the first range. */
+  /** The inclusive lower bound, or '' for the first range. */
   readonly start: string;
-  /** The first key that is not in it any more; none for the last range. */
+  /** The exclusive upper bound, or undefined for the last range. */
   readonly end: string | undefined;
   /** The nodes that hold it, the leader first. */
   readonly replicas: readonly string[];
@@ -22,11 +24,11 @@ export interface KeyRange {
 export const KEY_RANGES_MAX = 1_000_000;
 
 export class KeyRanges {
-  /** Grows by one with each change. */
+  /** Increases by one with each change. */
   readonly epoch: number;
-  /** Ascending; together they are all keys, and none is in two. */
+  /** The ranges in ascending order. They cover the key space without overlap. */
   readonly ranges: readonly KeyRange[];
-  /** What the next range will be called. */
+  /** The id of the next range to be created. */
   readonly nextId: number;
 
   private constructor(epoch: number, ranges: readonly KeyRange[], nextId: number) {
@@ -35,17 +37,17 @@ export class KeyRanges {
     this.nextId = nextId;
   }
 
-  /** One range of all keys, number 1. */
+  /** Creates a table with a single range, with id 1, that covers all keys. */
   static whole(replicas: readonly string[]): KeyRanges {
     return new KeyRanges(0, [{ id: 1, start: '', end: undefined, replicas }], 2);
   }
 
-  /** Ranges as they were stored. `RangeError` when they leave a gap, overlap, or have an id that is not below `nextId`. */
+  /** Restores stored ranges. Throws `RangeError` if they have a gap or overlap, or if an id is not below `nextId`. */
   static of(epoch: number, ranges: readonly KeyRange[], nextId: number): KeyRanges {
     if (ranges.length < 1 || ranges.length > KEY_RANGES_MAX)
       throw new RangeError(`there must be 1 to ${KEY_RANGES_MAX} ranges, got ${ranges.length}`);
     if (!Number.isSafeInteger(epoch) || epoch < 0)
-      throw new RangeError(`the epoch of ranges must be a whole number from 0 on, got ${epoch}`);
+      throw new RangeError(`the epoch of ranges must be a non-negative integer, got ${epoch}`);
     if (!Number.isSafeInteger(nextId)) throw new RangeError(`nextId must be a whole number, got ${nextId}`);
     ranges.forEach((range, i) => {
       const start = i === 0 ? '' : ranges[i - 1]!.end;
@@ -62,20 +64,23 @@ export class KeyRanges {
 
   /** The range of a key. O(log ranges) comparisons; allocates nothing. */
   rangeOf(key: string): KeyRange {
-    return this.ranges[this.#placeOf(key)]!;
+    return this.ranges[this.#indexOf(key)]!;
   }
 
-  /** The leader of a key's range, or nothing while nobody holds it. */
+  /** Returns the leader of a key's range, or undefined if the range is unassigned. */
   ownerOf(key: string): string | undefined {
     return this.rangeOf(key).replicas[0];
   }
 
-  /** The ranges that hold keys from `start` on and before `end` (to the last key, when absent), ascending. O(log ranges + result). */
+  /**
+   * Returns the ranges that overlap `[start, end)`, in ascending order. Omit `end` for no upper bound. O(log ranges +
+   * result).
+   */
   overlapping(start: string, end?: string): KeyRange[] {
     const until = end === undefined ? undefined : textKey(end);
     if (until !== undefined && until <= textKey(start)) return [];
     const found: KeyRange[] = [];
-    for (let i = this.#placeOf(start); i < this.ranges.length; i++) {
+    for (let i = this.#indexOf(start); i < this.ranges.length; i++) {
       const range = this.ranges[i]!;
       if (until !== undefined && range.start >= until) break;
       found.push(range);
@@ -84,50 +89,50 @@ export class KeyRanges {
   }
 
   /**
-   * Cuts the range of `at` in two, of which the second begins with `at`. Both are held by those who held the whole: nothing moves. `RangeError` when
-   * a range begins there already, or there are too many.
+   * Splits the range that contains `at`, so that the second half starts at `at`. Both halves keep the replicas, so no
+   * data moves. Throws `RangeError` if a range already starts there, or if there are too many ranges.
    */
   split(at: string): KeyRanges {
     const cut = textKey(at);
-    const place = this.#placeOf(cut);
-    const { id, start, end, replicas } = this.ranges[place]!;
+    const index = this.#indexOf(cut);
+    const { id, start, end, replicas } = this.ranges[index]!;
     if (start === cut)
       throw new RangeError(`range ${id} begins at ${JSON.stringify(cut)} already: split it at a later key`);
     const parts: KeyRange[] = [
       { id: this.nextId, start, end: cut, replicas },
       { id: this.nextId + 1, start: cut, end, replicas },
     ];
-    return this.#with(place, 1, parts, this.nextId + 2);
+    return this.#with(index, 1, parts, this.nextId + 2);
   }
 
   /**
-   * Joins a range with the one behind it. `RangeError` when it is the last one or unknown, or when the two are not held by the same nodes: move one
-   * first, so that joining moves nothing.
+   * Merges a range with its successor. Throws `RangeError` if the range is unknown or the last one, or if the two have
+   * different replicas. In that case, move one of them first.
    */
   merge(id: number): KeyRanges {
-    const place = this.#placeOfId(id);
-    const [left, right] = [this.ranges[place]!, this.ranges[place + 1]];
-    if (right === undefined) throw new RangeError(`range ${id} is the last one: there is none behind it to join`);
+    const index = this.#indexOfId(id);
+    const [left, right] = [this.ranges[index]!, this.ranges[index + 1]];
+    if (right === undefined) throw new RangeError(`range ${id} is the last one: it has no successor to merge with`);
     const held = new Set(left.replicas);
     if (left.replicas.length !== right.replicas.length || !right.replicas.every((node) => held.has(node)))
       throw new RangeError(`ranges ${id} and ${right.id} must be held by the same nodes before they are joined`);
     const joined: KeyRange = { id: this.nextId, start: left.start, end: right.end, replicas: left.replicas };
-    return this.#with(place, 2, [joined], this.nextId + 1);
+    return this.#with(index, 2, [joined], this.nextId + 1);
   }
 
-  /** Gives a range to other nodes; it keeps its id. `RangeError` when there is no such range. */
+  /** Assigns a range to other nodes. It keeps its id. Throws `RangeError` if the range is unknown. */
   move(id: number, replicas: readonly string[]): KeyRanges {
-    const place = this.#placeOfId(id);
-    return this.#with(place, 1, [{ ...this.ranges[place]!, replicas }], this.nextId);
+    const index = this.#indexOfId(id);
+    return this.#with(index, 1, [{ ...this.ranges[index]!, replicas }], this.nextId);
   }
 
-  #with(place: number, count: number, ranges: readonly KeyRange[], nextId: number): KeyRanges {
+  #with(index: number, count: number, ranges: readonly KeyRange[], nextId: number): KeyRanges {
     if (this.ranges.length - count + ranges.length > KEY_RANGES_MAX)
       throw new RangeError(`there are ${KEY_RANGES_MAX} ranges already: join some first`);
-    return new KeyRanges(this.epoch + 1, this.ranges.toSpliced(place, count, ...ranges), nextId);
+    return new KeyRanges(this.epoch + 1, this.ranges.toSpliced(index, count, ...ranges), nextId);
   }
 
-  #placeOf(key: string): number {
+  #indexOf(key: string): number {
     const { ranges } = this;
     const text = textKey(key);
     let low = 0;
@@ -140,9 +145,9 @@ export class KeyRanges {
     return low;
   }
 
-  #placeOfId(id: number): number {
-    const place = this.ranges.findIndex((range) => range.id === id);
-    if (place < 0) throw new RangeError(`there is no range ${id} (any more): look its keys up again`);
-    return place;
+  #indexOfId(id: number): number {
+    const index = this.ranges.findIndex((range) => range.id === id);
+    if (index < 0) throw new RangeError(`there is no range ${id} (any more): look its keys up again`);
+    return index;
   }
 }

@@ -1,4 +1,7 @@
-/** Vectors: Envoy, test/extensions/load_balancing_policies/maglev (Basic, BasicWithHostName, Weighted, LocalityWeighted…). */
+/**
+ * Vectors: Envoy, test/extensions/load_balancing_policies/maglev (Basic, BasicWithHostName, Weighted,
+ * LocalityWeighted…).
+ */
 import { describe, expect, test } from 'vitest';
 import { type Hash64, xxHash64 } from '../integrity/index.ts';
 import { Maglev, type PlacementNode } from './index.ts';
@@ -9,7 +12,7 @@ const named = (count: number): PlacementNode[] => Array.from({ length: count }, 
 const weighted = (...weights: number[]): PlacementNode[] =>
   weights.map((weight, i) => ({ id: `127.0.0.1:9${i}`, weight }));
 
-/** The rule of Envoy's `normalizeHostWeights` and `constructImplementationInternals`, in whole 64-bit numbers and without a thought for speed. */
+/** A direct port of Envoy's `normalizeHostWeights` and `constructImplementationInternals`, with 64-bit integers. */
 function envoyTable(nodes: readonly PlacementNode[], size: number): number[] {
   const hashOf = (id: string, seed: number): bigint => {
     const hash: Hash64 = { high: 0, low: 0 };
@@ -60,7 +63,7 @@ describe('maglev', () => {
     }
   });
 
-  test('gives nodes of the same weight the same number of places, within one', () => {
+  test('gives nodes of equal weight the same number of slots, within one', () => {
     const counts = [...Maglev.of(named(30), { tableSize: 1009 }).shares().values()].map((share) =>
       Math.round(share * 1009),
     );
@@ -68,7 +71,7 @@ describe('maglev', () => {
     expect(counts.reduce((sum, count) => sum + count, 0)).toBe(1009);
   });
 
-  test('moves little else when a node comes or goes', () => {
+  test('moves few other keys when a node is added or removed', () => {
     const before = Maglev.of(named(20), { tableSize: 10_007 });
     const after = before.without('n3');
     let unnecessary = 0;
@@ -80,14 +83,14 @@ describe('maglev', () => {
     expect(before.without('nobody')).toBe(before);
   });
 
-  test('refuses tables that no node can fill', () => {
+  test('rejects invalid table sizes', () => {
     for (const tableSize of [8, 1, 0, 3, 9.5, 5_000_039])
       expect(() => Maglev.of(named(5), { tableSize })).toThrow(/prime/);
     expect(tableOf(Maglev.of(named(1), { tableSize: 2 }))).toEqual([0, 0]);
   });
 });
 
-test('a hash that came as a signed integer is taken for the unsigned one', () => {
+test('treats a signed hash as unsigned', () => {
   const maglev = Maglev.of([{ id: 'a' }, { id: 'b' }, { id: 'c' }]);
   for (let i = 0; i < 50; i++) {
     const hash = Math.imul(i, 0x9e3779b1);

@@ -1,10 +1,13 @@
 /**
- * Maglev hashing: a table of M places that the nodes fill in turn, each in an order of its own. A lookup is one division; every node of the same
- * weight has the same number of places, within one; when nodes change, nearly only their places change. Eisenbud et al., "Maglev: A Fast and
- * Reliable Software Network Load Balancer", NSDI 2016, section 3.4. Orders (xxHash64 of the id with the seeds 0 and 1) and weights (a node takes a
- * turn in w of w_max rounds) as in Envoy, so that both build the same table from the same names.
+ * Maglev hashing: nodes take turns filling a lookup table of M slots, each in its own permutation. A lookup is one
+ * modulo operation. Nodes of equal weight differ by at most one slot, and a membership change affects few slots of
+ * other nodes. Eisenbud et al., "Maglev: A Fast and Reliable Software Network Load Balancer", NSDI 2016, section 3.4.
  *
- * Some keys of nodes that stay do move: about 0.6 % of them with M = 65,537 and a hundred nodes. For connections and caches, not for data. Immutable.
+ * Permutations (xxHash64 of the id with seeds 0 and 1) and weights (a node takes a turn in w of w_max rounds) follow
+ * Envoy, so both build the same table from the same names.
+ *
+ * Some keys of unchanged nodes do move: about 0.6% with M = 65,537 and 100 nodes. Use it for connections and caches,
+ * not for stored data. Immutable.
  */
 import type { Hash64 } from '../integrity/hash64.ts';
 import { xxHash64Plain } from '../integrity/xxhash64-plain.ts';
@@ -12,7 +15,10 @@ import { hashKey } from './key-hash.ts';
 import { nodesWithout, type Placement, type PlacementNode, sortedNodes, weightOf } from './nodes.ts';
 
 export interface MaglevOptions {
-  /** M: a prime, at most 5,000,011, at least the number of nodes; a hundred times their number for loads within one percent. 65,537 when absent. */
+  /**
+   * The table size M: a prime from the number of nodes to 5,000,011. Use 100 times the number of nodes to balance
+   * within 1%. Default 65,537.
+   */
   readonly tableSize?: number;
 }
 
@@ -24,7 +30,7 @@ export class Maglev implements Placement {
   /** Sorted by id. */
   readonly nodes: readonly PlacementNode[];
   readonly tableSize: number;
-  /** The node (its place in `nodes`) of each place. */
+  /** The owner of each slot, as an index into `nodes`. */
   readonly #table: Uint16Array;
 
   private constructor(nodes: readonly PlacementNode[], tableSize: number) {
@@ -33,7 +39,10 @@ export class Maglev implements Placement {
     this.#table = fill(nodes, tableSize);
   }
 
-  /** Expected O(M · log M). `RangeError` for wrong nodes (see `sortedNodes`) and for a table size that is not a prime of the right size. */
+  /**
+   * Builds the table in expected O(M · log M). Throws `RangeError` for invalid nodes (see `sortedNodes`) or an invalid
+   * `tableSize`.
+   */
   static of(nodes: readonly PlacementNode[], options: MaglevOptions = {}): Maglev {
     const { tableSize = TABLE_SIZE_DEFAULT } = options;
     if (!isPrime(tableSize) || tableSize > TABLE_SIZE_MAX || tableSize < nodes.length)
@@ -43,12 +52,12 @@ export class Maglev implements Placement {
     return new Maglev(sortedNodes(nodes), tableSize);
   }
 
-  /** With one more node, or with another weight for one that is there. */
+  /** Returns a table with the node added, or with its weight updated. */
   with(node: PlacementNode): Maglev {
     return Maglev.of([...nodesWithout(this.nodes, node.id), node], this);
   }
 
-  /** Without a node. `RangeError` when it is the last one; the same value when there is no such node. */
+  /** Returns a table without the node, or this table if it is absent. Throws `RangeError` if it is the last node. */
   without(id: string): Maglev {
     const rest = nodesWithout(this.nodes, id);
     return rest.length === this.nodes.length ? this : Maglev.of(rest, this);
@@ -82,7 +91,7 @@ function fill(nodes: readonly PlacementNode[], tableSize: number): Uint16Array {
     xxHash64Plain(name, hash, 1);
     skips[i] = remainder(hash, Math.max(1, tableSize - 1)) + 1;
   });
-  // Parts of the sum, as there: how these are rounded decides who takes a turn when two are due at once.
+  // Normalise the weights as Envoy does, because rounding decides which node goes first when two are due together.
   const sum = nodes.reduce((total, node) => total + weightOf(node), 0);
   const weights = Float64Array.from(nodes, (node) => weightOf(node) / sum);
   const heaviest = weights.reduce((most, weight) => Math.max(most, weight), 0);

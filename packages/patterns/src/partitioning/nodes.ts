@@ -1,34 +1,35 @@
-/** What all placements know of a node, and how they check it. */
+/** A node on which keys can be placed. */
 import { textKey } from '../base/index.ts';
 
 export interface PlacementNode {
-  /** Unique among the nodes. Decides where the node stands: a node that is renamed is another node. */
+  /** A unique id. Placement depends on it, so renaming a node moves its keys. */
   readonly id: string;
-  /** Its share of the keys, against the weights of the others. Greater than 0 (from 1e-100 to 1e100), 1 when absent. */
+  /** The node's relative share of the keys, from 1e-100 to 1e100. Default 1. */
   readonly weight?: number;
-  /** What fails together: a rack, an availability zone. Nodes without one share one. */
+  /** The failure domain, such as a rack or availability zone. All nodes without a zone count as one zone. */
   readonly zone?: string;
 }
 
-/** Where keys go. Immutable: who adds or removes a node gets another placement. */
+/** An immutable mapping from keys to nodes. Adding or removing a node returns a new placement. */
 export interface Placement {
   readonly nodes: readonly PlacementNode[];
   /** The id of the node that owns a key. */
   ownerOf(key: string): string;
-  /** The same for a key that was hashed elsewhere, to an unsigned 32-bit integer. */
+  /** Like `ownerOf`, for a precomputed unsigned 32-bit hash. */
   ownerOfHash(hash: number): string;
 }
 
-/** Beyond these, sums of weights overflow, and what is divided by them vanishes. */
+/** Outside these limits, sums of weights can overflow and quotients can underflow. */
 const WEIGHT_MIN = 1e-100;
 const WEIGHT_MAX = 1e100;
 
 export const NODES_MAX = 65_535;
 
 /**
- * The nodes, sorted by id, so that everybody who knows the same nodes agrees on everything, in whatever order they were learned. `RangeError`
- * when there are none or too many, when two have the same id, or when a weight is not a number greater than 0 (from 1e-100 to
- * 1e100).
+ * Validates the nodes and sorts them by id, so that a placement does not depend on their order.
+ *
+ * @throws `RangeError` if there are no nodes or too many, if ids are duplicated, or if a weight is not from 1e-100 to
+ * 1e100.
  */
 export function sortedNodes(nodes: readonly PlacementNode[]): readonly PlacementNode[] {
   if (nodes.length === 0 || nodes.length > NODES_MAX)
@@ -51,7 +52,7 @@ export function weightOf(node: PlacementNode): number {
   return node.weight ?? 1;
 }
 
-/** The others. A number names the node whose id reads the same. */
+/** Returns the nodes other than `id`. A numeric id matches its string form. */
 export function nodesWithout<N extends PlacementNode>(nodes: readonly N[], id: string): readonly N[] {
   const name = textKey(id, 'the id of a node');
   return nodes.filter((node) => textKey(node.id) !== name);

@@ -1,4 +1,4 @@
-/** Rows of a database have numbers for ids, and programs without types hand them over as they are. */
+/** Database rows often have numeric ids, which JavaScript callers pass as keys without converting them. */
 import { expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -19,7 +19,7 @@ import {
   unsaltedKey,
 } from './index.ts';
 
-/** What the compiler would not let through. */
+/** Bypasses the type check, as a JavaScript caller could. */
 const untyped = (key: unknown): string => key as string;
 
 const ids = ['a', 'b', 'c', 'd'];
@@ -42,7 +42,7 @@ const PLACES: Readonly<Record<string, (key: string) => string | number>> = {
 };
 
 for (const [name, placeOf] of Object.entries(PLACES)) {
-  test(`${name} takes a number for its text, and refuses what is neither`, () => {
+  test(`${name} treats a number as its string form and rejects other types`, () => {
     for (const id of [0, 7, 4711, 52, 2 ** 40, 3n]) expect(placeOf(untyped(id))).toBe(placeOf(String(id)));
     expect(new Set(Array.from({ length: 100 }, (_, id) => placeOf(untyped(id)))).size).toBeGreaterThan(1);
     for (const none of [undefined, null, Number.NaN, {}])
@@ -50,7 +50,7 @@ for (const [name, placeOf] of Object.entries(PLACES)) {
   });
 }
 
-test('a directory has one home for a tenant, whether it is asked for a number or for its text', () => {
+test('a directory treats a number and its string form as the same key', () => {
   const directory = new Directory({ keysMax: 10 });
   directory.add(untyped(7), 'a');
   expect(directory.lookup('7')?.home).toBe('a');
@@ -60,7 +60,7 @@ test('a directory has one home for a tenant, whether it is asked for a number or
   expect(() => directory.lookup(untyped(undefined))).toThrow(/must be text or a number/);
 });
 
-test('a hot key is one key, though half of its callers have it as a number', () => {
+test('hot-key detection treats a number and its string form as the same key', () => {
   const hot = new HotPartitions({ partitions: 8, partitionOf: (key) => partitionOf(key, 8) }, Instant.of(0));
   const now = Instant.of(10_000);
   hot.record('read', '7', now, 2_000);
@@ -68,11 +68,11 @@ test('a hot key is one key, though half of its callers have it as a number', () 
   expect(hot.advise(now).map((advice) => advice.kind === 'cache' && advice.key)).toEqual(['7']);
 });
 
-test('ranges are cut at a text, also where samples are numbers', () => {
+test('splitPoint returns a string for numeric samples', () => {
   expect(splitPoint([3, 5, 7, 9].map(untyped), '')).toBe('7');
 });
 
-test('nodes that are called by numbers have keys all the same, and are named as they were given', () => {
+test('nodes with numeric ids own keys and keep their ids as given', () => {
   const numbered = [9, 10, 11].map((id) => ({ id: untyped(id) }));
   const named = numbered.map(({ id }) => ({ id: String(id) }));
   const placements: readonly ((of: typeof nodes) => Placement)[] = [
@@ -90,11 +90,11 @@ test('nodes that are called by numbers have keys all the same, and are named as 
   expect(() => HashRing.of([{ id: untyped(undefined) }])).toThrow('the id of a node must be text or a number');
 });
 
-test('a range that is cut at a number begins with its text', () => {
+test('a range split at a number starts at its string form', () => {
   expect(KeyRanges.whole([]).split(untyped(5)).rangeOf('5').start).toBe('5');
 });
 
-test('a node whose id is a number is found by its digits when it goes or changes', () => {
+test('a node with a numeric id can be removed or updated by its string form', () => {
   const nodes = [5, 6].map((id) => ({ id: untyped(id) }));
   for (const placement of [HashRing.of(nodes), Maglev.of(nodes), Rendezvous.of(nodes)]) {
     expect(placement.without('5').nodes).toEqual([{ id: 6 }]);

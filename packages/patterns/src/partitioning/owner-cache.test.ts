@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Ketama } from './ketama.ts';
 import { OwnerCache } from './owner-cache.ts';
 
-/** A placement that notes what it is asked. */
+/** Returns a cache whose placement records its lookups. */
 const asked = (keysMax: number) => {
   const keys: string[] = [];
   const cache = new OwnerCache(
@@ -16,8 +16,8 @@ const asked = (keysMax: number) => {
   return { cache, keys };
 };
 
-describe('a cache of owners', () => {
-  test('asks its placement once for a key that comes again and again, whatever else comes between', () => {
+describe('an owner cache', () => {
+  test('looks up a frequently used key only once, despite other keys in between', () => {
     const { cache, keys } = asked(10);
     for (let i = 0; i < 100; i++) {
       expect(cache.ownerOf('hot')).toBe('owner of hot');
@@ -27,7 +27,7 @@ describe('a cache of owners', () => {
     expect(keys).toHaveLength(101);
   });
 
-  test('answers as its placement does, keeps no more than it may, and asks for none of the last half again', () => {
+  test('matches its placement, stays within keysMax, and retains the most recent half', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 9 }),
@@ -47,14 +47,14 @@ describe('a cache of owners', () => {
     );
   });
 
-  test('gives the servers of a ketama ring themselves, and forgets with the ring', () => {
+  test('returns a ketama ring’s server objects, and belongs to that one ring', () => {
     const ketama = Ketama.of([{ host: 'a' }, { host: 'b' }]);
     const cache = new OwnerCache((key) => ketama.serverOf(key));
     for (let i = 0; i < 200; i++) expect(cache.ownerOf(`key ${i % 100}`)).toBe(ketama.serverOf(`key ${i % 100}`));
     expect(cache.size).toBe(100);
   });
 
-  test.each([1, 2.5, Number.NaN, -4])('refuses to keep %s keys', (keysMax) => {
-    expect(() => asked(keysMax)).toThrow('keysMax must be a whole number from 2 on');
+  test.each([1, 2.5, Number.NaN, -4])('rejects a keysMax of %s', (keysMax) => {
+    expect(() => asked(keysMax)).toThrow('keysMax must be an integer of at least 2');
   });
 });

@@ -1,17 +1,18 @@
 /**
- * The owners of the last keys, kept: for placements whose lookup costs more than one in a map, such as `Ketama` (an MD5) or `Rendezvous` (all nodes).
- * A `HashRing` or `Maglev` gains only where the very same strings come again, since a map, too, has to hash a string that it has not met.
+ * Caches the owners of recent keys, for placements with expensive lookups such as `Ketama` (an MD5) or `Rendezvous` (a
+ * hash per node). `HashRing` and `Maglev` benefit only if the same string objects recur, because a `Map` must also hash
+ * each new string.
  *
- * Of one placement, which never changes: who gets another placement makes another cache, and no old answer is left.
+ * A cache belongs to one immutable placement. Create a new cache for each new placement.
  */
 export interface OwnerCacheOptions {
-  /** Keys that are kept at most: the last half of them in any case. At least 2; 5,000 when absent. */
+  /** Maximum number of cached keys, at least 2. The most recent half are always retained. Default 5,000. */
   readonly keysMax?: number;
 }
 
 /**
- * In two generations of half the size each. A key that is met enters the young one; when that is full it becomes the old one, and what the old one still
- * had is forgotten. A hit in the young one changes nothing, so that it costs one lookup.
+ * A two-generation cache of key owners. Each key that is looked up enters the young generation. When that is full, it
+ * replaces the old generation. A hit in the young generation costs a single `Map` lookup.
  */
 export class OwnerCache<Owner extends object | string | number> {
   readonly #ownerOf: (key: string) => Owner;
@@ -19,21 +20,24 @@ export class OwnerCache<Owner extends object | string | number> {
   #young: Map<string, Owner> = new Map();
   #old: ReadonlyMap<string, Owner> = new Map();
 
-  /** `ownerOf` always gives the same for the same key: `(key) => ketama.serverOf(key)`. `RangeError` for a wrong `keysMax`. */
+  /**
+   * `ownerOf` must be deterministic, such as `(key) => ketama.serverOf(key)`. Throws `RangeError` for an invalid
+   * `keysMax`.
+   */
   constructor(ownerOf: (key: string) => Owner, options: OwnerCacheOptions = {}) {
     const { keysMax = 5_000 } = options;
     if (!Number.isInteger(keysMax) || keysMax < 2)
-      throw new RangeError(`keysMax must be a whole number from 2 on, got ${keysMax}`);
+      throw new RangeError(`keysMax must be an integer of at least 2, got ${keysMax}`);
     this.#ownerOf = ownerOf;
     this.#youngMax = Math.floor(keysMax / 2);
   }
 
-  /** Owners that are kept; a key that is in both generations counts twice. */
+  /** The number of cached entries. A key in both generations counts twice. */
   get size(): number {
     return this.#young.size + this.#old.size;
   }
 
-  /** O(1) and what the placement takes for a key that is not kept. */
+  /** Returns a key's owner. O(1) on a hit, plus the placement's lookup on a miss. */
   ownerOf(key: string): Owner {
     return this.#young.get(key) ?? this.#enter(key);
   }

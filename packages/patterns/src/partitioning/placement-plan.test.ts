@@ -5,7 +5,7 @@ import { describePlan, PartitionTable, type PlacementNode, type PlacementPlan, p
 const named = (count: number): PlacementNode[] => Array.from({ length: count }, (_, i) => ({ id: `n${i}` }));
 const nothing = (partitions: number): string[][] => Array.from({ length: partitions }, () => []);
 
-/** What a plan must keep to: distinct nodes, each node's share rounded, and as many zones as there are. */
+/** Checks a plan's constraints: distinct nodes, rounded shares, and as many zones as possible. */
 function check(plan: PlacementPlan, nodes: readonly PlacementNode[], replicas: number): void {
   const zoneOf = new Map(nodes.map(({ id, zone }) => [id, zone]));
   const sizes = new Map<string | undefined, number>();
@@ -24,7 +24,7 @@ function check(plan: PlacementPlan, nodes: readonly PlacementNode[], replicas: n
 }
 
 describe('a plan', () => {
-  test('places new partitions evenly, also their leaders', () => {
+  test('spreads new partitions and their leaders evenly', () => {
     const plan = planPlacement({ nodes: named(5), replicas: 3, current: nothing(64) });
     check(plan, named(5), 3);
     expect(plan.copies).toBe(192);
@@ -33,7 +33,7 @@ describe('a plan', () => {
     expect(Math.max(...leads) - Math.min(...leads)).toBeLessThanOrEqual(2);
   });
 
-  test('changes nothing where all is well', () => {
+  test('leaves a balanced placement unchanged', () => {
     const first = planPlacement({ nodes: named(5), replicas: 3, current: nothing(64) });
     const again = planPlacement({ nodes: named(5), replicas: 3, current: first.replicas });
     expect([again.moves, again.changes, again.copies]).toEqual([[], [], 0]);
@@ -48,7 +48,7 @@ describe('a plan', () => {
     expect(plan.moves.every(({ to }) => to === 'n9')).toBe(true);
   });
 
-  test('empties a node that goes and copies only what it held', () => {
+  test('drains a removed node and copies only its replicas', () => {
     const { replicas } = planPlacement({ nodes: named(6), replicas: 3, current: nothing(60) });
     const rest = named(6).filter(({ id }) => id !== 'n2');
     const plan = planPlacement({ nodes: rest, replicas: 3, current: replicas });
@@ -57,7 +57,7 @@ describe('a plan', () => {
     expect(plan.moves.every(({ from }) => from === 'n2')).toBe(true);
   });
 
-  test('mixes its nodes and zones, so that the loss of a zone costs only what the zone held', () => {
+  test('varies the combinations of nodes and zones, so that losing a zone moves only that zone’s replicas', () => {
     const nodes = named(20).map((node, i) => ({ ...node, zone: `z${i % 5}` }));
     const { replicas, loads } = planPlacement({ nodes, replicas: 3, current: nothing(200) });
     const rest = nodes.filter(({ zone }) => zone !== 'z3');
@@ -86,7 +86,7 @@ describe('a plan', () => {
     expect(plan.loads.map(({ after }) => after)).toEqual([10, 10, 10, 15, 15, 30]);
   });
 
-  test('mends what breaks the rules: too few, too many, in one zone, on unknown nodes', () => {
+  test('repairs partitions with too few or too many replicas, all in one zone, or on unknown nodes', () => {
     const nodes = ['x', 'x', 'y', 'y'].map((zone, i) => ({ id: `n${i}`, zone }));
     const current = [['n0'], ['n0', 'n1', 'n2'], ['n0', 'n1'], ['gone', 'n3']];
     const plan = planPlacement({ nodes, replicas: 2, current });
@@ -96,7 +96,7 @@ describe('a plan', () => {
     expect(plan.replicas[3]![0]).toBe('n3');
   });
 
-  test('copies as little as any placement that keeps to the quotas', () => {
+  test('copies no more than any other placement within the quotas', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 4 }),
@@ -139,7 +139,7 @@ describe('a plan', () => {
     );
   });
 
-  test('is shown before anything is done, and then done by a change of the table', () => {
+  test('can be described and then applied to the table', () => {
     const table = PartitionTable.of(7, [
       ['a', 'b'],
       ['a', 'b'],
@@ -158,7 +158,7 @@ describe('a plan', () => {
     expect([next.epoch, next.heldBy('c')]).toEqual([8, plan.moves.map(({ partition }) => partition)]);
   });
 
-  test('is refused for fewer nodes than replicas', () => {
+  test('is rejected if there are fewer nodes than replicas', () => {
     expect(() => planPlacement({ nodes: named(2), replicas: 3, current: [[]] })).toThrow(
       /from 1 to the number of nodes \(2\), got 3/,
     );
@@ -166,7 +166,7 @@ describe('a plan', () => {
   });
 });
 
-/** By trying all placements. */
+/** Finds the minimum number of copies by exhaustive search. */
 function fewestCopies(
   nodes: readonly PlacementNode[],
   replicas: number,

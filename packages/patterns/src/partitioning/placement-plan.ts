@@ -1,14 +1,15 @@
 /**
- * The placement planner: which nodes should hold which partitions, and what has to be copied to get there. It decides nothing: it gives a plan that
- * can be shown (`describePlan`), refused, or carried out step by step.
+ * The placement planner computes which nodes should hold which partitions, and what must be copied to get there. It
+ * only returns a plan, which the caller can review (`describePlan`), reject, or execute step by step.
  *
- * The plan keeps to the quotas and among all that do it copies the least (see `assignment-flow.ts`; tested against all placements of small cases):
+ * Among all placements that meet these constraints, the plan copies the fewest replicas (see `assignment-flow.ts`;
+ * tested exhaustively on small cases):
  *
- *   - each partition has its replicas, on different nodes;
- *   - its replicas are spread over zones as evenly as there are zones and nodes in them;
- *   - each node holds its weight's share, rounded up or down, as far as zones leave it a choice.
+ * - Each partition has its replicas on different nodes.
+ * - A partition's replicas are spread over zones as evenly as the zones and their sizes allow.
+ * - Each node holds its weighted share, rounded up or down, as far as the zone constraint allows.
  *
- * Whoever carries it out copies first (`to`) and drops afterwards (`from`), so that no partition has fewer replicas in between.
+ * To execute a move, copy first (`to`) and drop afterwards (`from`), so that no partition is under-replicated.
  */
 import { AssignmentFlow } from './assignment-flow.ts';
 import { PARTITIONS_MAX } from './fixed-partitions.ts';
@@ -16,51 +17,53 @@ import { type PlacementNode, sortedNodes } from './nodes.ts';
 import { type Quotas, quotasOf } from './placement-quotas.ts';
 
 export interface PlacementRequest {
-  /** Who may hold something. A node that holds something but is not among them gets rid of all. */
+  /** The nodes that may hold replicas. Any other node in `current` is drained. */
   readonly nodes: readonly PlacementNode[];
-  /** How many nodes hold each partition. */
+  /** The replication factor. */
   readonly replicas: number;
-  /** Who holds each partition now, the leader first. Nobody, for one that is new. */
+  /** The current nodes of each partition, leader first. Empty for a new partition. */
   readonly current: readonly (readonly string[])[];
 }
 
 export interface PlacementMove {
   readonly partition: number;
-  /** Who drops it. Absent when a replica is added to those that there are. */
+  /** The node that drops the replica. Absent if the move only adds one. */
   readonly from?: string;
-  /** Who copies it. Absent when there were too many replicas. */
+  /** The node that receives a copy. Absent if the move only drops a surplus replica. */
   readonly to?: string;
 }
 
 export interface NodeLoad {
   readonly id: string;
   readonly zone: string | undefined;
-  /** Replicas held. */
+  /** The number of replicas held before and after the plan. */
   readonly before: number;
   readonly after: number;
-  /** What it should hold, before rounding. 0 for a node that goes. */
+  /** The node's ideal number of replicas, before rounding. 0 for a node that is being drained. */
   readonly share: number;
 }
 
 export interface PlacementPlan {
-  /** Who holds each partition in the end, the leader first. */
+  /** The final nodes of each partition, leader first. */
   readonly replicas: readonly (readonly string[])[];
-  /** By partition. Empty when all is well. */
+  /** The moves, sorted by partition. Empty if the placement is already balanced. */
   readonly moves: readonly PlacementMove[];
   /** How many replicas are copied: the moves that have a `to`. */
   readonly copies: number;
-  /** By id. */
+  /** The load of each node, sorted by id. */
   readonly loads: readonly NodeLoad[];
-  /** What to give to `PartitionTable.change`. */
+  /** The argument for `PartitionTable.change`. */
   readonly changes: readonly (readonly [partition: number, nodes: readonly string[]])[];
 }
 
-/** Partitions times nodes: what the planner keeps one byte for. */
+/** Maximum of partitions × nodes. The planner's matrices take one byte per cell. */
 export const PLACEMENT_CELLS_MAX = 0x800_0000;
 
 /**
- * The cheapest plan. `RangeError` when there are fewer nodes than replicas, no partitions, or more than 2^27 partitions times nodes. Deterministic.
- * Adding a node to 100 that hold 1,024 partitions three times takes about a tenth of a second.
+ * Returns the plan with the fewest copies. The result is deterministic. Adding a node to 100 nodes that hold 1,024
+ * partitions with three replicas takes about 0.1 seconds.
+ *
+ * @throws `RangeError` if there are fewer nodes than replicas, no partitions, or more than 2^27 partitions × nodes.
  */
 export function planPlacement(request: PlacementRequest): PlacementPlan {
   const { replicas, current } = request;
@@ -82,7 +85,10 @@ export function planPlacement(request: PlacementRequest): PlacementPlan {
   return { replicas: target, ...differences(nodes, current, target), loads: loadsOf(nodes, current, flow, quotas) };
 }
 
-/** Those that stay, in their order; then the new ones, those that lead the least so far first, so that new leaders are spread. */
+/**
+ * Orders each partition's replicas. Retained ones come first, in their old order. New ones follow, starting with the
+ * node that leads the fewest partitions, which spreads new leaders.
+ */
 function orderReplicas(
   nodes: readonly PlacementNode[],
   held: readonly (readonly number[])[],
@@ -116,7 +122,7 @@ function differences(
     changes.push([partition, after]);
     const dropped = before.filter((id) => !after.includes(id));
     for (const to of after.filter((id) => !before.includes(id))) {
-      // Who drops a replica in the same zone is the nearest to copy from.
+      // Pair the new replica with a dropped one in the same zone, which is the nearest source to copy from.
       const near = dropped.findIndex((id) => zones.get(id) === zones.get(to));
       const [from] = dropped.splice(Math.max(0, near), 1);
       moves.push(from === undefined ? { partition, to } : { partition, from, to });
@@ -152,7 +158,7 @@ function loadsOf(
 
 const MOVES_SHOWN = 50;
 
-/** The plan for people: what is copied, then what each node holds before and after. At most fifty moves are listed. */
+/** Formats a plan for display: up to fifty moves, then each node's load before and after. */
 export function describePlan(plan: PlacementPlan): string {
   const { moves, copies, loads } = plan;
   const total = plan.replicas.reduce((sum, { length }) => sum + length, 0);

@@ -1,25 +1,25 @@
 /**
- * How many replicas each node should hold: its weight's share of all, but never more than one of each partition, and never more of a zone than the
- * rule for zones allows. What a node cannot take is shared out among the rest by weight again (water filling).
+ * The number of replicas that each node should hold: its weighted share, limited to one replica per partition and by
+ * the zone limit. Any excess is redistributed to the other nodes by weight (water filling).
  */
 import { type PlacementNode, weightOf } from './nodes.ts';
 
 export interface Quotas {
-  /** The zone of each node, as a number. */
+  /** The zone index of each node. */
   readonly zoneOf: Int32Array;
   /** How many replicas of one partition each zone may hold. */
   readonly zoneMax: Int32Array;
-  /** The fewest and the most replicas of each node: its share rounded down and up. */
+  /** Each node's minimum and maximum number of replicas: its share rounded down and up. */
   readonly least: Int32Array;
   readonly most: Int32Array;
-  /** The shares themselves. */
+  /** The unrounded shares. */
   readonly shares: Float64Array;
 }
 
-/** Rounding errors of the shares stay far below this, and differences between shares that matter far above. */
+/** A tolerance well above floating-point error and well below any meaningful difference between shares. */
 const EPSILON = 1e-6;
 
-/** Expects at least `replicas` nodes. O(nodes²) at worst. */
+/** Computes the quotas. Requires at least `replicas` nodes. O(nodes²) at worst. */
 export function quotasOf(nodes: readonly PlacementNode[], partitions: number, replicas: number): Quotas {
   const zones = [...new Set(nodes.map(({ zone }) => zone))];
   const zoneOf = Int32Array.from(nodes, ({ zone }) => zones.indexOf(zone));
@@ -34,7 +34,7 @@ export function quotasOf(nodes: readonly PlacementNode[], partitions: number, re
   };
 }
 
-/** As few replicas of a partition in one zone as is possible at all, but no zone more than it has nodes. */
+/** Returns the lowest feasible limit on one partition's replicas per zone, capped by each zone's node count. */
 function zoneLimits(zoneOf: Int32Array, zones: number, replicas: number): Int32Array {
   const sizes = new Int32Array(zones);
   for (const zone of zoneOf) sizes[zone]! += 1;
@@ -44,7 +44,7 @@ function zoneLimits(zoneOf: Int32Array, zones: number, replicas: number): Int32A
   }
 }
 
-/** Freezes what is over its limit at that limit and shares out the rest, until nothing is over. */
+/** Computes each node's share by water filling. */
 function fill(
   weights: readonly number[],
   zoneOf: Int32Array,
@@ -55,7 +55,7 @@ function fill(
   const shares = new Float64Array(weights.length);
   const nodesOf = Array.from(zoneMax, (_, zone) => weights.flatMap((_weight, i) => (zoneOf[i] === zone ? [i] : [])));
   const zoneWeights = nodesOf.map((members) => members.reduce((sum, i) => sum + weights[i]!, 0));
-  // Two levels: zones within all replicas, then nodes within their zone. A zone takes no more than its own nodes can.
+  // Distribute the replicas among zones, then among each zone's nodes. A zone gets no more than its nodes can hold.
   const zoneShares = waterFill(
     zoneWeights,
     Array.from(zoneMax, (limit) => limit * partitions),
@@ -74,7 +74,10 @@ function fill(
   return shares;
 }
 
-/** `amount` by weight, none above its limit. Expects that the limits together are enough. */
+/**
+ * Distributes `amount` by weight. Shares above their limit are capped, and the rest is redistributed. The limits must
+ * sum to at least `amount`.
+ */
 function waterFill(weights: readonly number[], limits: readonly number[], amount: number): number[] {
   const shares: number[] = weights.map(() => 0);
   let open = weights.map((_, i) => i);

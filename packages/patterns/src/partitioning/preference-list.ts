@@ -1,19 +1,19 @@
 /**
- * Which `count` of a key's candidates hold its replicas: the first ones, but spread over zones as evenly as the candidates allow. With as many
- * zones as replicas each zone gets one; with fewer, none gets two more than another that still has candidates. DeCandia et al., "Dynamo: Amazon's
- * Highly Available Key-value Store", SOSP 2007, sections 4.3 and 6.4 (nodes that are skipped because they are not distinct enough).
+ * Preference lists: chooses the `count` candidates that hold a key's replicas. Earlier candidates are preferred, but
+ * replicas are spread over zones as evenly as possible. No zone gets two more than another zone that still has
+ * candidates. DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store", SOSP 2007, sections 4.3 and 6.4.
  */
 
-/** Candidates in order, one at a time, as numbers; −1 when there are no more. None comes twice. */
+/** An iterator over distinct candidate indexes in order of preference. `next` returns −1 at the end. */
 export interface CandidateWalk {
   next(): number;
 }
 
-/** The zones of numbered candidates. Made once, for many keys. */
+/** Chooses replicas across zones, given each candidate's zone. Create it once and reuse it for all keys. */
 export class ZoneSpread {
   readonly #zoneOf: Int32Array;
   readonly #zones: number;
-  /** At p − 1: how many zones have at least p candidates, and so how many are chosen in the p-th round. */
+  /** Entry p − 1 is the number of zones with at least p candidates, which is the number chosen in round p. */
   readonly #zonesWith: number[] = [];
 
   constructor(zones: readonly (string | undefined)[]) {
@@ -29,8 +29,8 @@ export class ZoneSpread {
   }
 
   /**
-   * The chosen ones. The first candidate, the owner, stays first; the rest follow in the order in which they were chosen: those of new zones before
-   * those of zones that have one already. All when there are no more than `count`. Goes no further than it must; O(candidates seen · rounds).
+   * Returns up to `count` candidates. The first candidate (the owner) stays first, and candidates from unused zones
+   * precede those from used ones. It reads no more of `walk` than necessary. O(candidates read · rounds).
    */
   pick(walk: CandidateWalk, count: number): number[] {
     const chosen: number[] = [];
@@ -59,7 +59,7 @@ export class ZoneSpread {
   }
 }
 
-/** The same for candidates of any kind, best first. O(candidates · rounds). */
+/** Like {@link ZoneSpread.pick}, for an array of any candidates in order of preference. O(candidates · rounds). */
 export function spread<Candidate>(
   candidates: readonly Candidate[],
   count: number,

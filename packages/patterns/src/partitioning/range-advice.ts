@@ -1,6 +1,6 @@
 /**
- * When to split and merge key ranges: by size, as Bigtable does, and by load, as DynamoDB's "split for heat" does. A pair is merged only while both
- * together stay well below what would be split, else ranges would split and merge for ever.
+ * Recommends splits and merges of key ranges, by size (as in Bigtable) and by load (as in DynamoDB's "split for heat").
+ * Two ranges are merged only if together they stay well below the split limits, which prevents oscillation.
  */
 import { textKey } from '../base/index.ts';
 import type { KeyRange, KeyRanges } from './key-ranges.ts';
@@ -8,25 +8,31 @@ import type { KeyRange, KeyRanges } from './key-ranges.ts';
 export interface RangeLoad {
   readonly sizeBytes: number;
   readonly operationsPerSecond: number;
-  /** Some of its keys, ascending, taken in proportion to size or, better, to load: the cut is their median. */
+  /** Sorted sample keys, drawn in proportion to size or, preferably, load. The range is split at their median. */
   readonly sampleKeys: readonly string[];
 }
 
 export interface RangeLimits {
   readonly sizeMaxBytes: number;
   readonly operationsPerSecondMax: number;
-  /** Two neighbours are merged when together they are below this part of both limits: 0.5 when absent, less than 1. */
+  /** Adjacent ranges are merged if together they are below this fraction of both limits. Less than 1. Default 0.5. */
   readonly mergeBelow?: number;
 }
 
 export type RangeAdvice =
   | { readonly kind: 'split'; readonly range: KeyRange; readonly at: string; readonly because: 'size' | 'load' }
-  /** Too large or too hot, but its samples are of one key: a cut would not help. See `salt` and `cache` in `hot-partitions.ts`. */
+  /**
+   * The range is too large or too hot, but all samples are one key, so a split would not help. See `salt` and `cache`
+   * in `hot-partitions.ts`.
+   */
   | { readonly kind: 'one-hot-key'; readonly range: KeyRange; readonly key: string }
-  /** Join `range` with the one behind it. `moveFirst` when they are not held by the same nodes. */
+  /** Merge `range` with its successor. `moveFirst` is true if they have different replicas. */
   | { readonly kind: 'merge'; readonly range: KeyRange; readonly with: KeyRange; readonly moveFirst: boolean };
 
-/** What to do now, in the order of the keys, at most one thing per range. A range without a load is left alone. O(ranges + samples). */
+/**
+ * Returns at most one recommendation per range, in key order. Ranges without load data are skipped. O(ranges +
+ * samples).
+ */
 export function adviseRanges(
   ranges: KeyRanges,
   loadOf: (range: KeyRange) => RangeLoad | undefined,
@@ -70,14 +76,14 @@ function adviseCut(range: KeyRange, { sampleKeys }: RangeLoad, because: 'size' |
 }
 
 /**
- * The key at which ascending samples fall into two halves as equal as they can be: the key nearest to the middle that differs from the one before it
- * and is behind `start`. Nothing when there is no such key. O(samples).
+ * Returns the key that divides the sorted samples most evenly, or undefined if there is none. The key must be greater
+ * than `start` and differ from the previous sample. O(samples).
  */
 export function splitPoint(sampleKeys: readonly string[], start: string): string | undefined {
   const middle = sampleKeys.length / 2;
   let best: string | undefined;
   let distance = Number.POSITIVE_INFINITY;
-  // A cut at the first sample would leave nothing in front of it.
+  // Skip the first sample, because splitting there would leave the lower half empty.
   for (let i = 1; i < sampleKeys.length; i++) {
     const key = textKey(sampleKeys[i]!);
     if (key <= start || key === textKey(sampleKeys[i - 1]!)) continue;

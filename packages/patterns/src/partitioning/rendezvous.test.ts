@@ -11,7 +11,7 @@ function loadsOf(placement: Rendezvous): Map<string, number> {
 }
 
 describe('rendezvous hashing', () => {
-  test('balances as well as chance does', () => {
+  test('balances as well as a uniform random assignment', () => {
     const loads = [...loadsOf(Rendezvous.of(named(10))).values()];
     const chiSquared = loads.reduce((sum, load) => sum + (load - 4000) ** 2 / 4000, 0);
     // Nine degrees of freedom: 27.9 is exceeded once in a thousand times.
@@ -31,19 +31,19 @@ describe('rendezvous hashing', () => {
     expect(loads.get('c')! / keys.length).toBeCloseTo(5 / 8, 2);
   });
 
-  test('equal weights, however large, and none at all give the same owners', () => {
+  test('equal weights of any size give the same owners as no weights', () => {
     const plain = Rendezvous.of(named(5));
     const heavy = Rendezvous.of(named(5).map((node) => ({ ...node, weight: 7 })));
     for (const key of keys.slice(0, 2000)) expect(heavy.ownerOf(key)).toBe(plain.ownerOf(key));
   });
 
-  test('a weight that hardly differs changes hardly an owner, so that the logarithm keeps the order of the scores', () => {
+  test('a tiny weight change moves almost no keys, so the logarithm preserves the order of scores', () => {
     const plain = Rendezvous.of(named(5));
     const nearly = Rendezvous.of(named(5).map((node, i) => ({ ...node, weight: 1 + i * 1e-9 })));
     for (const key of keys) expect(nearly.ownerOf(key)).toBe(plain.ownerOf(key));
   });
 
-  test('moves keys only to a node that comes or grows heavier', () => {
+  test('moves keys only to a node that is added or gains weight', () => {
     const before = Rendezvous.of([...named(4), { id: 'x', weight: 2 }]);
     const after = before.with({ id: 'x', weight: 3 }).with({ id: 'y', weight: 2 });
     let moved = 0;
@@ -56,7 +56,7 @@ describe('rendezvous hashing', () => {
     expect(before.without('nobody')).toBe(before);
   });
 
-  test('the next in the list takes over from an owner that goes', () => {
+  test('the next node in the preference list takes over from a removed owner', () => {
     for (const placement of [Rendezvous.of(named(6)), Rendezvous.of([...named(5), { id: 'z', weight: 2.5 }])])
       for (const key of keys.slice(0, 500)) {
         const [owner, next] = placement.preferenceList(key, 3);
@@ -74,7 +74,7 @@ describe('rendezvous hashing', () => {
   });
 });
 
-test('weights whose sums or shares no number holds are refused by every placement', () => {
+test('every placement rejects weights that are out of range', () => {
   for (const weight of [1e308, 5e-324, Number.POSITIVE_INFINITY, 0, -1, Number.NaN])
     expect(() => Rendezvous.of([{ id: 'a', weight }])).toThrow(/the weight of "a" must be greater than 0/);
 });

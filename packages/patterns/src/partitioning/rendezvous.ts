@@ -1,10 +1,13 @@
 /**
- * Rendezvous hashing (highest random weight): every node scores every key, the highest score owns it, the next ones hold its replicas. No table,
- * no virtual nodes, the best balance that hashing can give; a lookup asks every node. Thaler and Ravishankar, "Using Name-Based Mappings to
- * Increase Hit Rates", IEEE/ACM Transactions on Networking 1998. Weights by −w / ln(u): Schindelhauer and Schomaker, "Weighted Distributed Hash
- * Tables", SPAA 2005: keys move only to or from the node whose weight changed.
+ * Rendezvous (highest random weight) hashing. Every node gets a score for each key. The highest-scoring node owns the
+ * key, and the next ones hold its replicas. It balances as well as hashing can without a table or virtual nodes, but a
+ * lookup scores every node.
  *
- * Up to some 64 nodes; for more, `HashRing` or `Maglev`. Immutable.
+ * Thaler and Ravishankar, "Using Name-Based Mappings to Increase Hit Rates", IEEE/ACM Transactions on Networking 1998.
+ * Weighted scores are −w / ln(u), so changing a weight moves keys only to or from that node (Schindelhauer and
+ * Schomaker, "Weighted Distributed Hash Tables", SPAA 2005).
+ *
+ * Suitable for up to about 64 nodes. For more, use `HashRing` or `Maglev`. Immutable.
  */
 import { hashKey, mix32 } from './key-hash.ts';
 import { nodesWithout, type Placement, type PlacementNode, sortedNodes, weightOf } from './nodes.ts';
@@ -14,7 +17,7 @@ export class Rendezvous implements Placement {
   /** Sorted by id. */
   readonly nodes: readonly PlacementNode[];
   readonly #seeds: Uint32Array;
-  /** Empty when all weights are the same: then hashes are compared as they are. */
+  /** Empty if all weights are equal, in which case the hashes are compared directly. */
   readonly #weights: Float64Array;
   readonly #spread: ZoneSpread;
 
@@ -26,17 +29,17 @@ export class Rendezvous implements Placement {
     this.#spread = new ZoneSpread(nodes.map(({ zone }) => zone));
   }
 
-  /** `RangeError` for wrong nodes (see `sortedNodes`). */
+  /** Creates a placement. Throws `RangeError` for invalid nodes (see `sortedNodes`). */
   static of(nodes: readonly PlacementNode[]): Rendezvous {
     return new Rendezvous(sortedNodes(nodes));
   }
 
-  /** With one more node, or with another weight or zone for one that is there. */
+  /** Returns a placement with the node added, or with its weight and zone updated. */
   with(node: PlacementNode): Rendezvous {
     return Rendezvous.of([...nodesWithout(this.nodes, node.id), node]);
   }
 
-  /** Without a node. `RangeError` when it is the last one; the same value when there is no such node. */
+  /** Returns a placement without the node, or this one if it is absent. Throws `RangeError` if it is the last node. */
   without(id: string): Rendezvous {
     const rest = nodesWithout(this.nodes, id);
     return rest.length === this.nodes.length ? this : Rendezvous.of(rest);
@@ -46,7 +49,7 @@ export class Rendezvous implements Placement {
     return this.ownerOfHash(hashKey(key));
   }
 
-  /** O(nodes); allocates nothing. The node whose id is first wins a tie. */
+  /** O(nodes), with no allocation. The lowest id wins a tie. */
   ownerOfHash(hash: number): string {
     return this.nodes[this.#weights.length > 0 ? this.#cheapest(hash) : this.#highest(hash)]!.id;
   }
@@ -83,7 +86,10 @@ export class Rendezvous implements Placement {
     return best;
   }
 
-  /** Where the replicas of a key go: `count` nodes, the owner first, spread over zones (see `ZoneSpread`). O(nodes) for each that is looked at. */
+  /**
+   * Returns up to `count` nodes for a key's replicas, owner first and spread over zones (see `ZoneSpread`). O(nodes)
+   * per candidate examined.
+   */
   preferenceList(key: string, count: number): string[] {
     const hash = hashKey(key);
     const seeds = this.#seeds;
@@ -96,11 +102,11 @@ export class Rendezvous implements Placement {
   }
 }
 
-/** Places by their costs, the lowest first. */
+/** Yields node indexes in ascending order of cost. */
 class CheapestFirst implements CandidateWalk {
   readonly #costs: Float64Array;
 
-  /** Takes the costs over. */
+  /** Takes ownership of `costs` and overwrites it. */
   constructor(costs: Float64Array) {
     this.#costs = costs;
   }
@@ -120,24 +126,27 @@ class CheapestFirst implements CandidateWalk {
   }
 }
 
-/** An unsigned 32-bit integer. The key and the node are mixed together twice, so that two nodes' scores have nothing to do with each other. */
+/**
+ * Returns a node's score as an unsigned 32-bit integer. The seed is mixed in twice, so that different nodes' scores are
+ * uncorrelated.
+ */
 function scoreOf(hash: number, seed: number): number {
   return mix32(Math.imul(mix32(hash ^ seed), 0x9e3779b1) + seed);
 }
 
-/** What is lowest for the owner: the inverse of −w / ln(u), which is highest for it. */
+/** Returns the reciprocal of the weighted score −w / ln(u), so the owner has the lowest cost. */
 function costOf(score: number, weight: number): number {
   return -naturalLogarithm(score) / weight;
 }
 
 const MARGIN = 2 ** 32 * (1 + 1e-9);
 const SQRT_HALF = Math.SQRT1_2;
-/** 1/3, 1/5, … of the series of the inverse hyperbolic tangent: at most 0.1716 to the power of 2 · 10 is left out. */
+/** The coefficients 1/3, 1/5, … of the atanh series, in Horner order. The truncation error is below 0.1716^20. */
 const TERMS = [1 / 19, 1 / 17, 1 / 15, 1 / 13, 1 / 11, 1 / 9, 1 / 7, 1 / 5, 1 / 3];
 
 /**
- * ln((score + ½) / 2^32). `Math.log` may differ in its last bit from one engine to another, and two clients that differ would place a key
- * differently; this one is made of operations that IEEE 754 defines to the last bit.
+ * Computes ln((score + ½) / 2^32) using only operations that IEEE 754 defines exactly. `Math.log` may differ in its
+ * last bit between JavaScript engines, which could make two clients place a key differently.
  */
 function naturalLogarithm(score: number): number {
   let exponent = Math.clz32(score) === 32 ? -32 : -Math.clz32(score);

@@ -26,7 +26,7 @@ const keys = fc.array(fc.oneof(fc.string({ maxLength: 6, unit: 'grapheme' }), fc
 });
 
 describe.each(Object.entries(kinds))('a %s filter', (_name, make) => {
-  test('never says no for yes', () => {
+  test('has no false negatives', () => {
     fc.assert(
       fc.property(keys, (added) => {
         const filter = make();
@@ -35,10 +35,10 @@ describe.each(Object.entries(kinds))('a %s filter', (_name, make) => {
       }),
     );
   });
-  test('says no when it is empty', () => {
+  test('contains nothing when empty', () => {
     fc.assert(fc.property(keys, (asked) => asked.every((key) => !make().has(key))));
   });
-  test('reads what it wrote, and refuses any part of it', () => {
+  test('survives a round trip and rejects truncated input', () => {
     fc.assert(
       fc.property(keys, (added) => {
         const filter = make();
@@ -55,7 +55,7 @@ describe.each(Object.entries(kinds))('a %s filter', (_name, make) => {
   });
 });
 
-test('text and its UTF-8 are the same key, short or long', () => {
+test('a string and its UTF-8 bytes are the same key, at any length', () => {
   const [text, bytes]: [Hash64, Hash64] = [
     { high: 0, low: 0 },
     { high: 0, low: 0 },
@@ -75,8 +75,8 @@ test('text and its UTF-8 are the same key, short or long', () => {
   }
 });
 
-describe('the rate of false positives is that of the theory', () => {
-  /** Keys 0 to n − 1 are in, n to 5 n − 1 are asked for. */
+describe('the false-positive rate matches the theory', () => {
+  /** Adds the keys 0 to n − 1, then queries n to 5n − 1. */
   const measured = (filter: { add(key: string): void; has(key: string): boolean }, n: number): number => {
     for (let i = 0; i < n; i++) filter.add(`key-${i}`);
     let wrong = 0;
@@ -103,23 +103,23 @@ describe('the rate of false positives is that of the theory', () => {
     [0.001, 16.9],
     [0.0001, 26.4],
     [0.00001, 41],
-  ])('split-block: %d takes the %d bits per item that Parquet’s specification says', (rate, bits) => {
+  ])('split-block: a rate of %d takes %d bits per item, as in Parquet’s specification', (rate, bits) => {
     const expected = (splitBlockBlocksMin(1_000_000, rate) * 256) / 1e6;
     expect(Math.abs(expected - bits)).toBeLessThan(0.06 * (bits > 40 ? 10 : 1));
   });
-  test('split-block: a filter that goes into a file has a power of two of blocks, or else Arrow C++ refuses it', () => {
+  test('split-block: the block count for files is a power of two, as Arrow C++ requires', () => {
     expect([0, 10, 100, 1e4, 1e6, 1e8].map((items) => Math.log2(splitBlockBlocks(items, 0.01)))).toEqual([
       0, 0, 3, 9, 16, 22,
     ]);
     expect(splitBlockBlocks(1e6, 0.01)).toBeGreaterThanOrEqual(splitBlockBlocksMin(1e6, 0.01));
-    // More than 128 MiB they do not read at all: then nothing is gained by twice the memory.
+    // Those readers reject filters above 128 MiB anyway, so rounding up would only waste memory.
     expect(splitBlockBlocks(2e8, 0.01)).toBe(splitBlockBlocksMin(2e8, 0.01));
   });
   test('split-block: the examples in Parquet’s specification, of 1,024 blocks', () => {
     expect(splitBlockRate(1024, 52_428)).toBeCloseTo(0.18, 2);
     expect(splitBlockRate(1024, 13_107)).toBeCloseTo(0.0004, 4);
   });
-  test('sizes: what the formulas of the literature say', () => {
+  test('sizes match the published formulas', () => {
     // Broder and Mitzenmacher: 9.585 bits per item give 1 % with ideal k; k = 7 costs a little more.
     expect(bloomSize(1_000_000, 0.01)).toEqual({ bits: 9_592_955, hashes: 7 });
     expect(() => splitBlockBlocks(10, 1)).toThrow('must lie between 0 and 1, not 1');
@@ -128,7 +128,7 @@ describe('the rate of false positives is that of the theory', () => {
 });
 
 describe('a plain filter', () => {
-  test('takes in another, and estimates how many keys are in', () => {
+  test('merges another filter and estimates the number of keys', () => {
     const size = bloomSize(2000, 0.01);
     const [a, b, both] = [new BloomFilter(size), new BloomFilter(size), new BloomFilter(size)];
     for (let i = 0; i < 1500; i++) {
@@ -140,7 +140,7 @@ describe('a plain filter', () => {
     expect(a.encode()).toEqual(both.encode());
     expect(() => a.merge(new BloomFilter({ bits: 8, hashes: 1 }))).toThrow('not of 8 and 1');
   });
-  test('takes any hash: a keyed one, when strangers choose the keys', () => {
+  test('accepts a precomputed hash, such as a keyed one', () => {
     const filter = new BloomFilter({ bits: 1000, hashes: 3 });
     const hash: Hash64 = { high: 0, low: 0 };
     sipHash(sipKey(new Uint8Array(16)), Uint8Array.of(1, 2), hash);
@@ -148,7 +148,7 @@ describe('a plain filter', () => {
     filter.addHash(hash.high, hash.low);
     expect(filter.hasHash(hash.high, hash.low)).toBe(true);
   });
-  test('refuses sizes without meaning', () => {
+  test('rejects invalid sizes', () => {
     expect(() => new BloomFilter({ bits: 0, hashes: 1 })).toThrow('size must be');
     expect(() => new BloomFilter({ bits: 8, hashes: 0 })).toThrow('hashes must be');
     expect(() => new SplitBlockBloomFilter(0)).toThrow('blocks must be');
@@ -156,7 +156,7 @@ describe('a plain filter', () => {
 });
 
 describe('a counting filter', () => {
-  test('forgets what is removed and nothing else, whatever the order, and however often a key comes', () => {
+  test('removes only the given key, in any order and with duplicates', () => {
     const steps = fc.array(fc.record({ add: fc.boolean(), key: fc.nat(12).map(String) }), { maxLength: 120 });
     fc.assert(
       fc.property(steps, (changes) => {
@@ -173,7 +173,7 @@ describe('a counting filter', () => {
       }),
     );
   });
-  test('is empty again when all is removed, and refuses to remove what is not there', () => {
+  test('is empty after all keys are removed, and does not remove an absent key', () => {
     const filter = new CountingBloomFilter({ bits: 1000, hashes: 3 });
     const empty = filter.encode();
     for (let i = 0; i < 50; i++) filter.add(`k${i}`);
@@ -181,7 +181,7 @@ describe('a counting filter', () => {
     expect(filter.encode()).toEqual(empty);
     expect(filter.remove('k1')).toBe(false);
   });
-  test('a counter that is full stays full', () => {
+  test('never decrements a saturated counter', () => {
     const filter = new CountingBloomFilter({ bits: 1000, hashes: 3 });
     for (let i = 0; i < 20; i++) filter.add('often');
     expect(filter.countOf('often')).toBe(Number.POSITIVE_INFINITY);
@@ -190,14 +190,14 @@ describe('a counting filter', () => {
   });
 });
 
-describe('a split-block filter is Parquet’s', () => {
-  test('byte for byte the file bloom_filter.xxhash.bin of apache/parquet-testing', () => {
+describe('a split-block filter is compatible with Parquet', () => {
+  test('matches bloom_filter.xxhash.bin from apache/parquet-testing byte for byte', () => {
     const filter = new SplitBlockBloomFilter(32);
     for (const key of ['hello', 'parquet', 'bloom', 'filter']) filter.add(key);
     const bytes = filter.encode();
     expect(bytes.length).toBe(1040);
     expect(Buffer.from(bytes.subarray(0, 16)).toString('hex')).toBe('1580101c1c00001c1c00001c1c000000');
-    // The first of the four blocks that are not empty, as it stands in the file.
+    // The first of the four non-empty blocks, as stored in the file.
     expect(Buffer.from(bytes.subarray(0x90, 0xb0)).toString('hex')).toBe(
       '0000100000020000000400008000000000020000000000800000001000000008',
     );
@@ -208,11 +208,11 @@ describe('a split-block filter is Parquet’s', () => {
     expect(['hello', 'parquet', 'bloom', 'filter'].every((key) => read.has(key))).toBe(true);
     expect(read.has('absent')).toBe(false);
   });
-  test('other algorithms, hashes and broken blocks are refused', () => {
+  test('rejects other algorithms, other hashes and partial blocks', () => {
     const bytes = new SplitBlockBloomFilter(1).encode();
     const changed = (at: number, to: number) => Uint8Array.from(bytes, (byte, i) => (i === at ? to : byte));
     expect(() => SplitBlockBloomFilter.decode(changed(0, 0x14))).toThrow('must start with its length');
-    expect(() => SplitBlockBloomFilter.decode(changed(7, 0x2c))).toThrow('only BLOCK filters by XXHASH');
+    expect(() => SplitBlockBloomFilter.decode(changed(7, 0x2c))).toThrow('only uncompressed BLOCK filters with XXHASH');
     expect(() => SplitBlockBloomFilter.decode(changed(1, 0x42))).toThrow('whole blocks of 32 bytes, not 33');
   });
   test('the block is ⌊high · blocks / 2^32⌋ exactly, also where a double cannot hold the product', () => {
@@ -227,7 +227,7 @@ describe('a split-block filter is Parquet’s', () => {
       expect(bitset.subarray(at * 32, at * 32 + 32).some((byte) => byte !== 0)).toBe(true);
     }
   });
-  test('takes in another', () => {
+  test('merges another filter', () => {
     const [a, b] = [new SplitBlockBloomFilter(4), new SplitBlockBloomFilter(4)];
     a.add('x');
     b.add('y');
@@ -237,8 +237,8 @@ describe('a split-block filter is Parquet’s', () => {
   });
 });
 
-test('a counting filter of which a key is taken that is not in loses only counters of that key', () => {
-  // So small that for many keys a position comes twice.
+test('removing an absent key from a counting filter affects only that key’s counters', () => {
+  // The filter is so small that many keys have a repeated position.
   const size = { bits: 16, hashes: 4 };
   const highest = (filter: CountingBloomFilter): number =>
     Math.max(...[...filter.encode().subarray(3)].flatMap((byte) => [byte & 15, byte >> 4]));
@@ -257,16 +257,16 @@ test('a counting filter of which a key is taken that is not in loses only counte
   expect(refused).toBeGreaterThan(0);
 });
 
-test('sizes are refused for items and rates that are none, or that no filter has', () => {
+test('sizing rejects invalid or unachievable item counts and rates', () => {
   expect(() => bloomSize(Number.NaN, 0.01)).toThrow(/items must be a number from 0 to 2\^53 − 1, not NaN/);
   expect(() => bloomSize(-1, 0.01)).toThrow(RangeError);
   expect(() => splitBlockBlocks(Number.POSITIVE_INFINITY, 0.01)).toThrow(/items/);
   expect(() => quotientSize(Number.NaN, 0.01)).toThrow(/items/);
   expect(() => bloomSize(10, 1)).toThrow(/rate/);
-  expect(() => splitBlockBlocks(1e6, 1e-25)).toThrow(/no filter of blocks has a rate of 1e-25 for 1000000 items/);
+  expect(() => splitBlockBlocks(1e6, 1e-25)).toThrow(/no split-block filter has a rate of 1e-25 for 1000000 items/);
 });
 
-test('a number as key is its text, and what is neither is refused by name', () => {
+test('treats a numeric key as its string form and rejects other types', () => {
   const untyped = (key: unknown): string => key as string;
   for (const make of [...Object.values(kinds), () => new QuotientFilter({ quotientBits: 8, remainderBits: 13 })]) {
     const filter = make();

@@ -1,7 +1,8 @@
 /**
- * A Bloom filter: a set that may say yes for no, and never no for yes. Bloom, "Space/Time Trade-offs in Hash Coding with Allowable Errors", CACM 1970.
+ * A Bloom filter: a set with false positives but no false negatives. Bloom, "Space/Time Trade-offs in Hash Coding with
+ * Allowable Errors", CACM 1970.
  *
- * Cannot forget, and knows its size in advance: choose it by `bloomSize`. The keys are hashed by `hashKey`.
+ * It does not support removal or resizing. Choose its size with `bloomSize`. Keys are hashed by `hashKey`.
  */
 import { ByteReader } from '../base/index.ts';
 import type { Hash64 } from '../integrity/index.ts';
@@ -27,7 +28,7 @@ export class BloomFilter {
     this.#bytes = new Uint8Array(Math.ceil(size.bits / 8));
   }
 
-  /** Reads what `encode` wrote. Throws `BytesError` or `RangeError` when it is not that. */
+  /** Decodes the output of `encode`. Throws `BytesError` or `RangeError` if the input is malformed. */
   static decode(bytes: Uint8Array): BloomFilter {
     const reader = new ByteReader(bytes);
     const version = reader.u8();
@@ -44,13 +45,13 @@ export class BloomFilter {
     return this.#bytes.length;
   }
 
-  /** O(hashes). */
+  /** Adds a key. O(hashes). */
   add(key: SketchKey): void {
     hashKey(key, hash);
     this.addHash(hash.high, hash.low);
   }
 
-  /** False: it was never added. True: it was, or others were that have the same bits. O(hashes). */
+  /** Returns false if the key was definitely never added, and true if it probably was. O(hashes). */
   has(key: SketchKey): boolean {
     hashKey(key, hash);
     return this.hasHash(hash.high, hash.low);
@@ -79,7 +80,7 @@ export class BloomFilter {
     return true;
   }
 
-  /** Takes in all that `other` has. Throws `RangeError` unless it has the same bits and hashes. O(bits). */
+  /** Adds all keys of `other`. Throws `RangeError` unless it has the same `bits` and `hashes`. O(bits). */
   merge(other: BloomFilter): void {
     if (other.bits !== this.bits || other.hashes !== this.hashes)
       throw new RangeError(
@@ -88,7 +89,10 @@ export class BloomFilter {
     for (let i = 0; i < this.#bytes.length; i++) this.#bytes[i]! |= other.#bytes[i]!;
   }
 
-  /** About how many distinct keys are in: −m/k · ln(1 − set/m) (Swamidass and Baldi 2007). Infinity when it is full. O(bits). */
+  /**
+   * Estimates the number of distinct keys as −m/k · ln(1 − set/m) (Swamidass and Baldi 2007). Returns Infinity if all
+   * bits are set. O(bits).
+   */
   estimateItems(): number {
     let set = 0;
     for (const byte of this.#bytes) for (let rest = byte; rest !== 0; rest &= rest - 1) set += 1;

@@ -1,8 +1,10 @@
 /**
- * A Bloom filter that can forget: counters of four bits instead of bits. Fan, Cao, Almeida and Broder, "Summary Cache", SIGCOMM 1998, section 5.
+ * A Bloom filter that supports removal, by using 4-bit counters instead of bits. Fan, Cao, Almeida and Broder, "Summary
+ * Cache", SIGCOMM 1998, section 5.
  *
- * A counter that has reached 15 stays there, since nobody knows any more how many it stands for: so that there is never a no for a yes. Only what
- * was added may be removed: removing another key takes away from those that share its counters, and no filter can notice.
+ * A counter saturates at 15 and is then never decremented, which prevents false negatives. Remove only keys that were
+ * added. Removing any other key can cause false negatives for the keys that share its counters, and the filter cannot
+ * always detect this.
  */
 import { ByteReader } from '../base/index.ts';
 import type { Hash64 } from '../integrity/index.ts';
@@ -12,7 +14,7 @@ import { hashKey, type SketchKey } from './key-hash.ts';
 import type { BloomSize } from './sizing.ts';
 
 const VERSION = 1;
-const STUCK = 15;
+const SATURATED = 15;
 const hash: Hash64 = { high: 0, low: 0 };
 
 export class CountingBloomFilter {
@@ -22,7 +24,7 @@ export class CountingBloomFilter {
   /** Two counters to a byte. */
   readonly #bytes: Uint8Array;
 
-  /** `bits` of the size are counters here: four times the memory of the plain filter. */
+  /** `size.bits` is the number of counters, so the filter takes four times the memory of a plain Bloom filter. */
   constructor(size: BloomSize) {
     expectShape(size.bits, size.hashes);
     this.counters = size.bits;
@@ -31,7 +33,7 @@ export class CountingBloomFilter {
     this.#bytes = new Uint8Array(Math.ceil(size.bits / 2));
   }
 
-  /** Reads what `encode` wrote. Throws `BytesError` or `RangeError` when it is not that. */
+  /** Decodes the output of `encode`. Throws `BytesError` or `RangeError` if the input is malformed. */
   static decode(bytes: Uint8Array): CountingBloomFilter {
     const reader = new ByteReader(bytes);
     const version = reader.u8();
@@ -49,19 +51,19 @@ export class CountingBloomFilter {
     return this.#bytes.length;
   }
 
-  /** O(hashes). */
+  /** Adds a key. O(hashes). */
   add(key: SketchKey): void {
     hashKey(key, hash);
     this.addHash(hash.high, hash.low);
   }
 
-  /** Takes back one `add` of this key. False, and nothing is changed, when it certainly was not added. O(hashes). */
+  /** Undoes one `add` of the key. Returns false and changes nothing if the key was definitely not added. O(hashes). */
   remove(key: SketchKey): boolean {
     hashKey(key, hash);
     return this.removeHash(hash.high, hash.low);
   }
 
-  /** False: it is not in. True: it is, or others are that have the same counters. O(hashes). */
+  /** Returns false if the key is definitely absent, and true if it is probably present. O(hashes). */
   has(key: SketchKey): boolean {
     hashKey(key, hash);
     return this.hasHash(hash.high, hash.low);
@@ -73,7 +75,7 @@ export class CountingBloomFilter {
 
   removeHash(high: number, low: number): boolean {
     if (!this.hasHash(high, low)) return false;
-    // Where a position comes twice for a key, a counter of 1 says that it was not added.
+    // If a key has the same position twice and that counter is 1, the key was not added. Roll back in that case.
     const taken = this.#change(high, low, -1, this.hashes);
     if (taken < this.hashes) this.#change(high, low, 1, taken);
     return taken === this.hashes;
@@ -90,18 +92,20 @@ export class CountingBloomFilter {
     return true;
   }
 
-  /** How often a key is in, at most. O(hashes). */
+  /**
+   * Returns an upper bound on how many times the key is present, or Infinity if its counters are saturated. O(hashes).
+   */
   countOf(key: SketchKey): number {
     hashKey(key, hash);
     let x = hash.low;
     let y = hash.high;
-    let least = STUCK;
+    let least = SATURATED;
     for (let i = 1; i <= this.hashes; i++) {
       least = Math.min(least, this.#counter(position(x, this.#scale)));
       x = (x + y) | 0;
       y = (y + i) | 0;
     }
-    return least === STUCK ? Number.POSITIVE_INFINITY : least;
+    return least === SATURATED ? Number.POSITIVE_INFINITY : least;
   }
 
   encode(): Uint8Array {
@@ -109,10 +113,13 @@ export class CountingBloomFilter {
   }
 
   #counter(at: number): number {
-    return (this.#bytes[at >>> 1]! >> (4 * (at & 1))) & STUCK;
+    return (this.#bytes[at >>> 1]! >> (4 * (at & 1))) & SATURATED;
   }
 
-  /** A position that comes twice for a key counts twice, both ways. How many of the `positions` were changed: it ends before a counter is below 0. */
+  /**
+   * Adds `by` to a key's first `positions` counters, once per occurrence. Stops before a counter would go negative, and
+   * returns the number processed.
+   */
   #change(high: number, low: number, by: 1 | -1, positions: number): number {
     let x = low;
     let y = high;
@@ -120,7 +127,7 @@ export class CountingBloomFilter {
       const at = position(x, this.#scale);
       const count = this.#counter(at);
       if (count + by < 0) return i - 1;
-      if (count !== STUCK) this.#bytes[at >>> 1]! += by << (4 * (at & 1));
+      if (count !== SATURATED) this.#bytes[at >>> 1]! += by << (4 * (at & 1));
       x = (x + y) | 0;
       y = (y + i) | 0;
     }

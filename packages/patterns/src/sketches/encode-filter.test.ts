@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteWriter } from '../base/index.ts';
 import { encodeFilter } from './encode-filter.ts';
 
-test('the size is written as ByteWriter does it, up to the largest', () => {
+test('encodes the size like ByteWriter, up to the maximum', () => {
   for (const size of [1, 127, 128, 16_383, 16_384, 2 ** 31, 2 ** 32]) {
     const writer = new ByteWriter();
     writer.u8(3);

@@ -1,6 +1,6 @@
 /**
- * A filter as bytes: its version, how many hashes it takes, its size as `ByteReader.uint` reads it, and its content. Without a `ByteWriter`, which would be a
- * quarter of what a page loads for one Bloom filter.
+ * Encodes a filter as its version, hash count, size (a varint, as read by `ByteReader.uint`) and content. It avoids
+ * `ByteWriter`, which would make up a quarter of a browser bundle that uses only a Bloom filter.
  */
 export function encodeFilter(version: number, hashes: number, size: number, content: Uint8Array): Uint8Array {
   const head = [version, hashes];

@@ -1,6 +1,6 @@
 /**
- * How a sketch sees a key: as the 64-bit xxHash of its bytes (text: of its UTF-8), seed 0, as Parquet's Bloom filters do. So that whoever has other
- * keys, or keys that strangers choose, may hash them in another way (`sipHash`) and use the sketches' methods that take a hash.
+ * A sketch's key. It is hashed with xxHash64 and seed 0 (strings as UTF-8), as in Parquet's Bloom filters. For other
+ * key types or untrusted keys, compute the hash yourself (see `sipHash`) and use the methods that take a hash.
  */
 import { textKey } from '../base/index.ts';
 import type { Hash64 } from '../integrity/index.ts';
@@ -11,7 +11,7 @@ export type SketchKey = Uint8Array | string;
 const encoder: TextEncoder = new TextEncoder();
 const scratch: Uint8Array = new Uint8Array(1024);
 
-/** Puts the hash of `key` into `out`. A number has that of its text (see `textKey`). O(key). */
+/** Writes the hash of `key` into `out`. A number is hashed as its string form (see `textKey`). O(key length). */
 export function hashKey(key: SketchKey, out: Hash64): void {
   if (typeof key !== 'string') return isBytes(key) ? xxHash64Plain(key, out) : hashKey(textKey(key), out);
   const { length } = key;
@@ -25,7 +25,7 @@ export function hashKey(key: SketchKey, out: Hash64): void {
   xxHash64Plain(scratch, out, 0, 0, length);
 }
 
-/** Not by its class, of which another realm has one of its own. */
+/** Avoids `instanceof`, which fails for arrays from another realm. */
 function isBytes(key: unknown): key is Uint8Array {
   return (key as Uint8Array | undefined)?.BYTES_PER_ELEMENT === 1;
 }

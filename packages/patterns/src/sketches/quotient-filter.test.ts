@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { QUOTIENT_LOAD_MAX, QuotientFilter, type QuotientFilterOptions, quotientRate, quotientSize } from './index.ts';
 
-/** A multiset of fingerprints, as lists: what the filter stands for. `bits` is q + r. */
+/** The reference model: a multiset of fingerprints. `bits` is q + r. */
 class Oracle {
   readonly held = new Map<number, number>();
   add(fingerprint: number): void {
@@ -11,7 +11,7 @@ class Oracle {
 }
 
 const small: QuotientFilterOptions = { quotientBits: 3, remainderBits: 4, copiesMax: 3 };
-/** A hash whose first seven bits, all that the small filter sees, are `fingerprint`. */
+/** Returns a hash whose first seven bits, the only ones that the small filter uses, are `fingerprint`. */
 const high = (fingerprint: number) => (fingerprint << 25) >>> 0;
 
 const all = Array.from({ length: 128 }, (_, f) => f);
@@ -19,12 +19,12 @@ const all = Array.from({ length: 128 }, (_, f) => f);
 const step = fc.record({ kind: fc.constantFrom('add', 'add', 'remove', 'grow' as const), fingerprint: fc.nat(127) });
 
 describe('after any sequence of adding, removing and growing', () => {
-  test('it says what the multiset of fingerprints says, and so never no for yes', () => {
+  test('matches a multiset of fingerprints, so it has no false negatives', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const filter = new QuotientFilter(small);
         const oracle = new Oracle();
-        /** Those that have once had `copiesMax` copies. */
+        /** The fingerprints that have reached `copiesMax`. */
         const stuck = new Set<number>();
         for (const { kind, fingerprint } of steps) {
           const held = oracle.held.get(fingerprint) ?? 0;
@@ -51,7 +51,7 @@ describe('after any sequence of adding, removing and growing', () => {
       { numRuns: 300 },
     );
   });
-  test('two that are merged say what both said, whatever their sizes', () => {
+  test('a merged filter contains the fingerprints of both, for any sizes', () => {
     const adds = fc.array(fc.nat(127), { maxLength: 30 });
     fc.assert(
       fc.property(adds, adds, fc.nat(2), fc.nat(2), (a, b, growA, growB) => {
@@ -64,7 +64,7 @@ describe('after any sequence of adding, removing and growing', () => {
         const [left, right] = [make(a, growA), make(b, growB)];
         left.merge(right);
         expect(all.filter((f) => left.hasHash(high(f), 0) !== (a.includes(f) || b.includes(f)))).toEqual([]);
-        // And what was added to either can be removed from both together.
+        // Anything added to either filter can be removed from the merged one.
         for (const f of [...a, ...b]) expect(left.removeHash(high(f), 0)).toBe(true);
       }),
       { numRuns: 200 },
@@ -73,7 +73,7 @@ describe('after any sequence of adding, removing and growing', () => {
 });
 
 describe('growth', () => {
-  test('doubles at 80 % until one bit of remainder is left, then refuses, and nothing is lost on the way', () => {
+  test('doubles at 80% until one remainder bit is left, then throws, and loses no keys', () => {
     const filter = new QuotientFilter({ quotientBits: 3, remainderBits: 3 });
     const keys: string[] = [];
     expect(() => {
@@ -81,11 +81,11 @@ describe('growth', () => {
         filter.add(`k${i}`);
         keys.push(`k${i}`);
       }
-    }).toThrow('cannot have 2^6 slots; start with more bits of remainder');
+    }).toThrow('cannot have 2^6 slots; start with more remainderBits');
     expect(filter).toMatchObject({ quotientBits: 5, remainderBits: 1 });
     expect(keys.every((key) => filter.has(key))).toBe(true);
   });
-  test('a filter can be merged with itself, and those of other fingerprints or copies are refused', () => {
+  test('merges with itself, and rejects another fingerprint length or copiesMax', () => {
     const filter = new QuotientFilter(small);
     filter.add('a');
     filter.merge(filter);
@@ -97,7 +97,7 @@ describe('growth', () => {
       'copiesMax of 3 was expected, not of 15',
     );
   });
-  test('a key that comes very often takes a bounded number of slots, and then stays', () => {
+  test('a frequently added key takes a bounded number of slots and then cannot be removed', () => {
     const filter = new QuotientFilter({ quotientBits: 8, remainderBits: 10 });
     for (let i = 0; i < 1000; i++) filter.add('often');
     expect(filter.size).toBe(15);
@@ -106,7 +106,7 @@ describe('growth', () => {
   });
 });
 
-test('many keys, at any width of slot, added, half of them removed, grown: all that remain are found', () => {
+test('finds all remaining keys after many additions, removals and growth, at every slot width', () => {
   for (const remainderBits of [5, 12, 13, 20, 29]) {
     const filter = new QuotientFilter({ quotientBits: 6, remainderBits: Math.max(remainderBits, 8) });
     const keys = Array.from({ length: 1500 }, (_, i) => `${remainderBits}-${i}`);
@@ -120,7 +120,7 @@ test('many keys, at any width of slot, added, half of them removed, grown: all t
   }
 });
 
-test('the rate of false positives is that of the theory', () => {
+test('the false-positive rate matches the theory', () => {
   const n = 20_000;
   for (const remainderBits of [4, 6]) {
     const size = { quotientBits: 15, remainderBits };
@@ -146,7 +146,7 @@ test('slots of one, two and four bytes hold remainders of up to 5, 13 and 29 bit
   expect(bytes).toEqual([1, 1, 2, 2, 4, 4]);
 });
 
-test('a size is the smallest slots that keep to the rate at 80 %, with all the bits they have', () => {
+test('quotientSize picks the smallest slots that meet the rate at 80% load, and uses all their bits', () => {
   expect(quotientSize(800, 0.05)).toEqual({ quotientBits: 10, remainderBits: 5 });
   expect(quotientSize(820, 0.05)).toEqual({ quotientBits: 11, remainderBits: 5 });
   expect(quotientSize(800, 0.01)).toEqual({ quotientBits: 10, remainderBits: 13 });
@@ -161,7 +161,7 @@ test('a size is the smallest slots that keep to the rate at 80 %, with all the b
   }
 });
 
-test('nonsense is refused', () => {
+test('rejects invalid options and encodings', () => {
   expect(() => new QuotientFilter({ quotientBits: 2, remainderBits: 4 })).toThrow('quotientBits must be');
   expect(() => new QuotientFilter({ quotientBits: 3, remainderBits: 30 })).toThrow('remainderBits must be');
   expect(() => new QuotientFilter({ ...small, copiesMax: 1 })).toThrow('copiesMax must be');

@@ -1,17 +1,18 @@
 /**
- * A set with false positives that can forget, grow and be merged without the keys. Bender et al., "Don't Thrash: How to Cache Your Hash on Flash",
- * VLDB 2012, section 3.
+ * A quotient filter: a set with false positives that supports removal, and can be resized and merged without the
+ * original keys. Bender et al., "Don't Thrash: How to Cache Your Hash on Flash", VLDB 2012, section 3.
  *
- * A key's fingerprint of q + r bits is divided: the quotient (q bits) says in which slot it would like to be, the remainder (r bits) is what is
- * stored. Remainders of one quotient form a run, in order; runs that push one another on form a cluster. Three bits per slot tell them apart:
+ * A key's fingerprint has q + r bits. The quotient (q bits) selects its canonical slot, and the remainder (r bits) is
+ * stored. The sorted remainders of one quotient form a run, and runs that displace each other form a cluster. Each slot
+ * has three metadata bits:
  *
- *   occupied      some remainder belongs to the quotient of this slot's number
- *   continuation  the remainder here belongs to the same run as the one before
- *   shifted       the remainder here is not in its own slot
+ *     occupied      some stored fingerprint has this slot as its canonical slot
+ *     continuation  this remainder belongs to the same run as the previous one
+ *     shifted       this remainder is not in its canonical slot
  *
- * A fingerprint is stored once for each time it was added, up to `copiesMax`; a fingerprint that has reached that stays for good, because nobody knows any
- * more how often it was added. So whatever is added and removed again in whatever order, there is never a no for a yes, as long as only what
- * was added is removed. Growing takes a bit from the remainder and so doubles the rate, until `remainderBits` is 1.
+ * A fingerprint is stored once per `add`, up to `copiesMax` times. At that limit its true count is unknown, so it is
+ * never removed. There are therefore no false negatives, provided that only added keys are removed. Each doubling takes
+ * one bit from the remainder and doubles the false-positive rate, until `remainderBits` is 1.
  */
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import type { Hash64 } from '../integrity/index.ts';
@@ -28,11 +29,11 @@ const COPIES_MAX = 15;
 const hash: Hash64 = { high: 0, low: 0 };
 
 export interface QuotientFilterOptions extends QuotientSize {
-  /** 3 to 28: 2^q slots. */
+  /** From 3 to 28. The filter has 2^quotientBits slots. */
   readonly quotientBits: number;
-  /** 1 to 29. A slot takes 1, 2 or 4 bytes: up to 5, up to 13, beyond. */
+  /** From 1 to 29. A slot takes 1 byte for up to 5 bits, 2 bytes for up to 13, and otherwise 4 bytes. */
   readonly remainderBits: number;
-  /** At least 2. Default 15. */
+  /** Maximum number of copies of one fingerprint, at least 2. Default 15. */
   readonly copiesMax?: number;
 }
 
@@ -50,14 +51,14 @@ export class QuotientFilter {
     if (!Number.isInteger(r) || r < 1 || r > 29)
       throw new RangeError(`remainderBits must be an integer from 1 to 29, not ${r}`);
     if (!Number.isInteger(copiesMax) || copiesMax < 2)
-      throw new RangeError(`copiesMax must be an integer from 2, not ${copiesMax}`);
+      throw new RangeError(`copiesMax must be an integer of at least 2, not ${copiesMax}`);
     this.#quotientBits = q;
     this.#remainderBits = r;
     this.copiesMax = copiesMax;
     this.#slots = slotsFor(q, r);
   }
 
-  /** Reads what `encode` wrote. Throws `BytesError` or `RangeError` when it is not that. */
+  /** Decodes the output of `encode`. Throws `BytesError` or `RangeError` if the input is malformed. */
   static decode(bytes: Uint8Array): QuotientFilter {
     const reader = new ByteReader(bytes);
     const version = reader.u8();
@@ -78,7 +79,7 @@ export class QuotientFilter {
     return filter;
   }
 
-  /** Fingerprints stored. */
+  /** The number of fingerprints stored. */
   get size(): number {
     return this.#size;
   }
@@ -95,26 +96,31 @@ export class QuotientFilter {
     return this.#slots.byteLength;
   }
 
-  /** How often it says yes for no, as it is filled now. */
+  /** The false-positive rate at the current load. */
   get falsePositiveRate(): number {
     return quotientRate({ quotientBits: this.#quotientBits, remainderBits: this.#remainderBits }, this.#size);
   }
 
-  /** Adds a key; doubles the filter when it is 80 % full. Throws `RangeError` when it cannot grow any more: then the key is not in. Expected O(1). */
+  /**
+   * Adds a key, doubling the filter when it is 80% full. Throws `RangeError`, without adding the key, if it cannot
+   * grow. Expected O(1).
+   */
   add(key: SketchKey): void {
     hashKey(key, hash);
     this.addHash(hash.high, hash.low);
   }
 
-  /** False: it is not in. Expected O(1). */
+  /** Returns false if the key is definitely absent, and true if it is probably present. Expected O(1). */
   has(key: SketchKey): boolean {
     hashKey(key, hash);
     return this.hasHash(hash.high, hash.low);
   }
 
   /**
-   * Takes back one `add` of this key, which must have been added. False when it certainly was not. A key that was added more than `copiesMax` times stays for good,
-   * and this goes on saying true: call it once for each `add`, not until it says false. Expected O(1).
+   * Undoes one `add` of the key, which must have been added. Returns false if it definitely was not.
+   *
+   * A key that has reached `copiesMax` is never removed, and this keeps returning true. Call it once per `add`, not in
+   * a loop until it returns false. Expected O(1).
    */
   remove(key: SketchKey): boolean {
     hashKey(key, hash);
@@ -139,25 +145,28 @@ export class QuotientFilter {
     return true;
   }
 
-  /** Doubles the slots and takes one bit from the remainders. Throws `RangeError` when there is only one. O(slots). */
+  /**
+   * Doubles the number of slots by taking one bit from the remainders. Throws `RangeError` if only one bit is left.
+   * O(slots).
+   */
   grow(): void {
     this.#rebuild(this.#quotientBits + 1);
   }
 
   /**
-   * Takes in all that `other` has, and grows as needed. Throws `RangeError`, and changes nothing, unless fingerprints are as long and `copiesMax` the same
-   * in both, and there is room. O(slots of both).
+   * Adds all fingerprints of `other`, growing as needed. Throws `RangeError` and changes nothing if the fingerprint
+   * lengths or `copiesMax` differ, or if the filter cannot grow enough. O(slots of both).
    */
   merge(other: QuotientFilter): void {
     const mine = this.#quotientBits + this.#remainderBits;
     const theirs = other.#quotientBits + other.#remainderBits;
     if (mine !== theirs) throw new RangeError(`fingerprints of ${mine} bits were expected, not of ${theirs}`);
-    // Else what stays for good there could be removed here.
+    // With different limits, a saturated fingerprint of `other` could become removable here.
     if (other.copiesMax !== this.copiesMax)
       throw new RangeError(`copiesMax of ${this.copiesMax} was expected, not of ${other.copiesMax}`);
     let bits = Math.max(this.#quotientBits, other.#quotientBits);
     while (this.#size + other.#size > 2 ** bits * QUOTIENT_LOAD_MAX) bits += 1;
-    // Its own first, in case `other` is this very filter.
+    // Copy first if the filter is merged with itself.
     const added = other === this ? other.#copy() : other;
     if (bits > this.#quotientBits) this.#rebuild(bits);
     added.#forEach((quotient, remainder) => {
@@ -165,7 +174,7 @@ export class QuotientFilter {
     });
   }
 
-  /** The fingerprints in order: about 1 + remainderBits / 7 bytes each. O(slots). */
+  /** Encodes the fingerprints in order, at about 1 + remainderBits / 7 bytes each. O(slots). */
   encode(): Uint8Array {
     const writer = new ByteWriter(16 + this.#size * 4);
     writer.u8(VERSION);
@@ -197,7 +206,7 @@ export class QuotientFilter {
     const remainderBits = this.#remainderBits - (quotientBits - this.#quotientBits);
     if (remainderBits < 1 || quotientBits > 28)
       throw new RangeError(
-        `the filter cannot have 2^${quotientBits} slots; start with more bits of remainder or make a larger one of the keys`,
+        `the filter cannot have 2^${quotientBits} slots; start with more remainderBits, or build a larger filter from the keys`,
       );
     const old = this.#copy();
     this.#quotientBits = quotientBits;
@@ -209,7 +218,7 @@ export class QuotientFilter {
     });
   }
 
-  /** Inserts a fingerprint that was divided after `quotientBits`, which are not more than here. */
+  /** Inserts a fingerprint from a filter with `quotientBits`, which must not exceed this filter's. */
   #insertFrom(quotientBits: number, quotient: number, remainder: number): void {
     const moved = this.#quotientBits - quotientBits;
     const rest = this.#remainderBits;
@@ -220,13 +229,15 @@ export class QuotientFilter {
     return high >>> (32 - this.#quotientBits);
   }
 
-  /** The r bits of the hash behind the first q. */
+  /** Returns the r bits of the hash that follow the first q. */
   #remainderOf(high: number, low: number): number {
     const q = this.#quotientBits;
     return ((high << q) | (low >>> (32 - q))) >>> (32 - this.#remainderBits);
   }
 
-  /** Where the run of an occupied quotient starts; of one that has just become so, where it has to. */
+  /**
+   * Returns the slot where an occupied quotient's run starts, or where it must start if the quotient was just marked.
+   */
   #runStart(quotient: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;
@@ -256,7 +267,7 @@ export class QuotientFilter {
     return -1;
   }
 
-  /** How many slots from `at` on hold the same fingerprint. */
+  /** Counts the consecutive slots, starting at `at`, that hold the same fingerprint. */
   #copies(at: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;
@@ -286,7 +297,7 @@ export class QuotientFilter {
         if (slots[at]! >>> 3 >= remainder) break;
         at = (at + 1) & mask;
       } while ((slots[at]! & CONTINUATION) !== 0);
-      // Copies are next to each other, the first one here.
+      // Copies of a fingerprint are adjacent, and `at` is the first of them if any exist.
       const inRun = at === start || (slots[at]! & CONTINUATION) !== 0;
       if (inRun && slots[at]! >>> 3 === remainder && this.#copies(at) >= this.copiesMax) return;
       if (at === start) slots[start]! |= CONTINUATION;
@@ -297,21 +308,21 @@ export class QuotientFilter {
     this.#size += 1;
   }
 
-  /** Puts an entry at `at` and moves what was there, and all behind it, on by one up to the next free slot. */
+  /** Inserts an entry at `at`, shifting the following entries by one up to the next free slot. */
   #shiftIn(at: number, entry: number): void {
     const slots = this.#slots;
     const mask = slots.length - 1;
     let moving = entry;
     for (let i = at; ; i = (i + 1) & mask) {
       const there = slots[i]!;
-      // Whether a slot is occupied is said of its number, and does not move.
+      // The occupied bit belongs to the slot rather than the entry, so it does not move.
       slots[i] = moving | (there & OCCUPIED);
       if ((there & STATE) === 0) return;
       moving = (there & ~OCCUPIED) | SHIFTED;
     }
   }
 
-  /** Takes an entry out and writes the cluster around it anew. */
+  /** Removes an entry and rewrites its cluster. */
   #removeAt(at: number, quotient: number): void {
     const slots = this.#slots;
     const mask = slots.length - 1;
@@ -337,7 +348,10 @@ export class QuotientFilter {
     this.#size -= 1;
   }
 
-  /** Calls back for each entry of the cluster that starts there, with its quotient as offset from there. Returns the cluster's length. */
+  /**
+   * Calls `each` for every entry of the cluster at `start`, with its quotient as an offset from `start`. Returns the
+   * cluster's length.
+   */
   #readCluster(start: number, each: (offset: number, remainder: number, i: number) => void): number {
     const slots = this.#slots;
     const mask = slots.length - 1;

@@ -1,4 +1,4 @@
-/** How large a sketch must be, and how often it will be wrong: formulas only. */
+/** Formulas for the sizes and error rates of sketches. */
 
 export interface BloomSize {
   readonly bits: number;
@@ -14,24 +14,29 @@ function expectItems(items: number): void {
     throw new RangeError(`items must be a number from 0 to 2^53 − 1, not ${items}`);
 }
 
-/** The smallest Bloom filter for `items` with at most this rate: m = −n ln p / (ln 2)², k = m/n · ln 2. Bloom 1970; Broder and Mitzenmacher 2004. */
+/**
+ * Returns the smallest Bloom filter that holds `items` at this false-positive rate: m = −n ln p / (ln 2)², k = m/n · ln
+ * 2. Bloom 1970; Broder and Mitzenmacher 2004.
+ */
 export function bloomSize(items: number, falsePositiveRate: number): BloomSize {
   expectItems(items);
   expectRate(falsePositiveRate);
   const hashes = Math.max(1, Math.round(-Math.log2(falsePositiveRate)));
-  // With k a whole number, the m that gives p is a little more than the formula for the ideal k says.
+  // k is rounded to an integer, so m must be slightly larger than the formula for the ideal k gives.
   const bits = Math.ceil((-hashes * Math.max(1, items)) / Math.log(1 - falsePositiveRate ** (1 / hashes)));
   return { bits, hashes };
 }
 
-/** (1 − e^(−kn/m))^k. */
+/** Returns a Bloom filter's false-positive rate with `items` keys: (1 − e^(−kn/m))^k. */
 export function bloomRate({ bits, hashes }: BloomSize, items: number): number {
   return (1 - Math.exp((-hashes * items) / bits)) ** hashes;
 }
 
 /**
- * Blocks of 32 bytes of a split-block Bloom filter for `items` with at most this rate, as files need them: a power of two. Parquet's specification allows any
- * number, but the readers of Arrow C++, Velox and ClickHouse refuse others, and filters of more than 128 MiB: there it is the fewest, since they read none.
+ * Returns the number of 32-byte blocks for a split-block Bloom filter in a Parquet file, rounded up to a power of two.
+ *
+ * Parquet allows any number, but Arrow C++, Velox and ClickHouse accept only powers of two. They also reject filters
+ * above 128 MiB, so larger results are not rounded.
  */
 export function splitBlockBlocks(items: number, falsePositiveRate: number): number {
   const fewest = splitBlockBlocksMin(items, falsePositiveRate);
@@ -39,9 +44,9 @@ export function splitBlockBlocks(items: number, falsePositiveRate: number): numb
 }
 
 /**
- * The fewest blocks that do, for a filter that stays in memory; the filter of Putze, Sanders and Singler, "Cache-, Hash- and Space-Efficient Bloom
- * Filters", 2007, with eight words of 32 bits. Found by bisection over `splitBlockRate`, upwards from what no filter can do with less: log₂(1/rate) bits
- * for each item.
+ * Returns the minimum number of blocks for an in-memory split-block Bloom filter (Putze, Sanders and Singler, "Cache-,
+ * Hash- and Space-Efficient Bloom Filters", 2007, with eight 32-bit words). It bisects `splitBlockRate`, starting from
+ * the theoretical minimum of log₂(1/rate) bits per item.
  */
 export function splitBlockBlocksMin(items: number, falsePositiveRate: number): number {
   expectItems(items);
@@ -51,10 +56,10 @@ export function splitBlockBlocksMin(items: number, falsePositiveRate: number): n
   while (splitBlockRate(high, items) > falsePositiveRate) {
     low = high;
     high *= 2;
-    // Beyond, there are no whole numbers between the two any more, and the search would not end.
+    // Beyond the safe integers, the bisection would not terminate.
     if (high > Number.MAX_SAFE_INTEGER)
       throw new RangeError(
-        `no filter of blocks has a rate of ${falsePositiveRate} for ${items} items; take a greater one`,
+        `no split-block filter has a rate of ${falsePositiveRate} for ${items} items; choose a higher rate`,
       );
   }
   while (high - low > 1) {
@@ -69,11 +74,14 @@ const BLOCK_BITS = 256;
 /** 128 MiB. */
 const BLOCKS_READ_MAX = 2 ** 22;
 
-/** Σ over i of Poisson(n / blocks; i) · (1 − (1 − 1/32)^i)^8: a block holds i of the items, and each of its words has one bit of each. */
+/**
+ * Returns a split-block filter's false-positive rate: Σ over i of Poisson(n / blocks; i) · (1 − (1 − 1/32)^i)^8. A
+ * block holds i items, each of which sets one bit per word.
+ */
 export function splitBlockRate(blocks: number, items: number): number {
   const load = items / blocks;
   let rate = 0;
-  // From the mode outward lies all that counts; logarithms, because e^(−load) underflows.
+  // Sum only the significant terms around the mode. Use logarithms, because e^(−load) underflows.
   const spread = 12 * Math.sqrt(load) + 30;
   let logFactorial = 0;
   for (let i = 1; i <= load + spread; i++) {
@@ -89,15 +97,15 @@ export interface QuotientSize {
   readonly remainderBits: number;
 }
 
-/** Slots are filled up to this share before the filter doubles. */
+/** The load factor at which a quotient filter doubles. */
 export const QUOTIENT_LOAD_MAX: number = 0.8;
 
-/** The most bits of remainder that slots of one, two and four bytes hold, beside three of state. */
+/** The remainder bits that fit in slots of one, two and four bytes, besides the three metadata bits. */
 const REMAINDERS: readonly number[] = [5, 13, 29];
 
 /**
- * The quotient filter that holds `items` without doubling, with at most this rate then. As many bits of remainder as its slots have room for: they cost
- * nothing, and are there when the filter has to grow. Bender et al. 2012.
+ * Returns the size of a quotient filter that holds `items` at this false-positive rate without doubling. The remainder
+ * uses all bits of its slot, because they cost nothing and allow later growth. Bender et al. 2012.
  */
 export function quotientSize(items: number, falsePositiveRate: number): QuotientSize {
   expectItems(items);
@@ -111,12 +119,15 @@ export function quotientSize(items: number, falsePositiveRate: number): Quotient
   return { quotientBits, remainderBits };
 }
 
-/** 1 − e^(−α / 2^r), α the load: some other item has the same fingerprint. Section 3 of the paper. */
+/**
+ * Returns a quotient filter's false-positive rate: 1 − e^(−α / 2^r), where α is the load factor (Bender et al., section
+ * 3).
+ */
 export function quotientRate({ quotientBits, remainderBits }: QuotientSize, items: number): number {
   return -Math.expm1(-items / 2 ** (quotientBits + remainderBits));
 }
 
-/** Counters by which Space-Saving errs by at most this share of all that was counted: 1 / ε. */
+/** Returns the number of counters, 1 / ε, at which Space-Saving errs by at most the fraction ε of the total count. */
 export function spaceSavingCounters(errorShare: number): number {
   expectRate(errorShare);
   return Math.ceil(1 / errorShare);

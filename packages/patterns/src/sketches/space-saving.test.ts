@@ -64,7 +64,7 @@ describe('Metwally et al., section 3', () => {
   });
 });
 
-test('a merged summary keeps the promise for both streams together', () => {
+test('a merged summary keeps the error bound for the combined stream', () => {
   fc.assert(
     fc.property(stream, stream, fc.integer({ min: 1, max: 8 }), (a, b, counters) => {
       const [left, right] = [new SpaceSaving<string>(counters), new SpaceSaving<string>(counters)];
@@ -97,25 +97,25 @@ test('the hot keys of a skewed stream come first', () => {
   expect(Math.abs(summary.get(1)!.count / 25_000 - 1)).toBeLessThan(0.05);
 });
 
-test('nonsense is refused', () => {
+test('rejects invalid arguments', () => {
   expect(() => new SpaceSaving(0)).toThrow('counters must be a positive integer, not 0');
   expect(() => new SpaceSaving(1).add('a', 0)).toThrow('weight must be positive, not 0');
   expect(() => new SpaceSaving(1).add('a', Number.POSITIVE_INFINITY)).toThrow('weight must be positive, not Infinity');
 });
 
-test('what is merged of a full summary and one with room knows of the keys that it has not', () => {
+test('merging a full summary with a non-full one keeps a bound for untracked keys', () => {
   const wide = new SpaceSaving<string>(10);
   wide.add('q');
   const narrow = new SpaceSaving<string>(1);
   for (const key of ['y', 'x', 'x']) narrow.add(key);
   const merged = wide.merged(narrow);
-  // x has y's place, so that y may have come up to three times.
+  // x evicted y, so y may have occurred up to three times.
   expect([merged.get('y'), merged.floor]).toEqual([undefined, 3]);
   merged.add('y');
   expect(merged.get('y')).toEqual({ key: 'y', count: 4, error: 3 });
 });
 
-test('summaries of any two sizes merge, and what comes later is counted no lower than it is', () => {
+test('summaries of different sizes merge, and later additions are never undercounted', () => {
   const size = fc.integer({ min: 1, max: 6 });
   fc.assert(
     fc.property(stream, stream, stream, size, size, (first, second, later, mine, theirs) => {

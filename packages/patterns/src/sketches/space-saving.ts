@@ -1,15 +1,15 @@
 /**
- * The keys that come most often in a stream, in fixed memory. Metwally, Agrawal and El Abbadi, "Efficient Computation of Frequent and Top-k Elements in
- * Data Streams", ICDT 2005.
+ * Space-Saving finds the most frequent keys of a stream in fixed memory. Metwally, Agrawal and El Abbadi, "Efficient
+ * Computation of Frequent and Top-k Elements in Data Streams", ICDT 2005.
  *
- * With m counters after a total of N: every key that came more than N/m times is among them; a count is never too low, and too high by at most its
- * `error`, which is at most N/m. A key that is not counted yet takes over the smallest counter, with its count as error.
- * A binary heap finds the smallest: O(log m) for any weight.
+ * With m counters and a total count of N, every key that occurs more than N/m times is tracked. A count is never too
+ * low, and is too high by at most its `error`, which is at most N/m. An untracked key takes over the smallest counter
+ * and inherits its count as the error. A binary heap finds that counter in O(log m) for any weight.
  */
 
 export interface HeavyHitter<Key> {
   readonly key: Key;
-  /** At least what was added for the key, and at most `error` more. */
+  /** An upper bound on the key's true count, which it exceeds by at most `error`. */
   readonly count: number;
   readonly error: number;
 }
@@ -17,17 +17,19 @@ export interface HeavyHitter<Key> {
 export class SpaceSaving<Key> {
   readonly counters: number;
   #total = 0;
-  /** How often a key that was never counted may have come while there is room. Above 0 only in what was merged of a smaller summary. */
+  /**
+   * An upper bound on an untracked key's count while counters are free. Non-zero only after merging a smaller summary.
+   */
   #unseen = 0;
   readonly #slots = new Map<Key, number>();
   readonly #keys: Key[] = [];
   readonly #counts: Float64Array;
   readonly #errors: Float64Array;
-  /** Slots, the one with the smallest count first; and where in it a slot is. */
+  /** A min-heap of slots by count, and each slot's index in the heap. */
   readonly #heap: Int32Array;
-  readonly #places: Int32Array;
+  readonly #heapIndexes: Int32Array;
 
-  /** As many keys as are remembered: `spaceSavingCounters(ε)`. */
+  /** @param counters The number of keys to track. See `spaceSavingCounters`. */
   constructor(counters: number) {
     if (!Number.isInteger(counters) || counters < 1)
       throw new RangeError(`counters must be a positive integer, not ${counters}`);
@@ -35,10 +37,10 @@ export class SpaceSaving<Key> {
     this.#counts = new Float64Array(counters);
     this.#errors = new Float64Array(counters);
     this.#heap = new Int32Array(counters);
-    this.#places = new Int32Array(counters);
+    this.#heapIndexes = new Int32Array(counters);
   }
 
-  /** All that was added. */
+  /** The total weight added. */
   get total(): number {
     return this.#total;
   }
@@ -51,21 +53,27 @@ export class SpaceSaving<Key> {
     let slot = this.#slots.get(key);
     if (slot === undefined) slot = this.#admit(key);
     this.#counts[slot]! += weight;
-    this.#sink(this.#places[slot]!);
+    this.#sink(this.#heapIndexes[slot]!);
   }
 
-  /** What is known of a key, or undefined when it is not among those counted: then it came at most `floor` times. */
+  /** Returns a key's estimate, or undefined if it is not tracked. Its count is then at most `floor`. */
   get(key: Key): HeavyHitter<Key> | undefined {
     const slot = this.#slots.get(key);
     return slot === undefined ? undefined : this.#at(slot);
   }
 
-  /** No key that is not counted has come more often. 0 while there is room, but in what was merged of a smaller summary that was full. */
+  /**
+   * An upper bound on the count of any untracked key. It is 0 while counters are free, unless a smaller, full summary
+   * was merged in.
+   */
   get floor(): number {
     return this.#keys.length < this.counters ? this.#unseen : this.#counts[this.#heap[0]!]!;
   }
 
-  /** The keys with the greatest counts, greatest first. Those with count − error above the next one's count are certainly in order. O(m log m). */
+  /**
+   * Returns the keys with the highest counts, in descending order. A key's rank is guaranteed if its count − error
+   * exceeds the next key's count. O(m log m).
+   */
   top(length: number = this.counters): HeavyHitter<Key>[] {
     return this.#keys
       .map((_, slot) => this.#at(slot))
@@ -73,7 +81,10 @@ export class SpaceSaving<Key> {
       .slice(0, length);
   }
 
-  /** A summary of both streams, with as many counters as this one. Agarwal et al., "Mergeable Summaries", PODS 2012, section 3. O(m log m). */
+  /**
+   * A summary of both streams, with as many counters as this one. Agarwal et al., "Mergeable Summaries", PODS 2012,
+   * section 3. O(m log m).
+   */
   merged(other: SpaceSaving<Key>): SpaceSaving<Key> {
     const all: HeavyHitter<Key>[] = [];
     for (const mine of this.top()) {
@@ -89,7 +100,7 @@ export class SpaceSaving<Key> {
       merged.#errors[merged.#slots.get(key)!] = error;
     }
     merged.#total = this.#total + other.#total;
-    // Counts of all that are counted are at least this.
+    // Every tracked count is at least this bound.
     merged.#unseen = this.floor + other.floor;
     return merged;
   }
@@ -98,7 +109,7 @@ export class SpaceSaving<Key> {
     return { key: this.#keys[slot]!, count: this.#counts[slot]!, error: this.#errors[slot]! };
   }
 
-  /** A free counter, or the smallest one. */
+  /** Assigns a free counter to a key, or else evicts the smallest one. */
   #admit(key: Key): number {
     let slot = this.#keys.length;
     if (slot < this.counters) {
@@ -106,7 +117,7 @@ export class SpaceSaving<Key> {
       this.#counts[slot] = this.#unseen;
       this.#errors[slot] = this.#unseen;
       this.#heap[slot] = slot;
-      this.#places[slot] = slot;
+      this.#heapIndexes[slot] = slot;
       this.#rise(slot);
     } else {
       slot = this.#heap[0]!;
@@ -118,38 +129,38 @@ export class SpaceSaving<Key> {
     return slot;
   }
 
-  /** A new counter is below none, so it belongs on top; its weight is added, and it sinks, afterwards. */
+  /** Moves a new counter to the root, since no counter is smaller. It sifts down after its weight is added. */
   #rise(start: number): void {
-    let place = start;
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
-      this.#swap(place, parent);
-      place = parent;
+    let index = start;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      this.#swap(index, parent);
+      index = parent;
     }
   }
 
   #sink(start: number): void {
     const size = this.#keys.length;
-    let place = start;
+    let index = start;
     for (;;) {
-      let least = 2 * place + 1;
+      let least = 2 * index + 1;
       if (least >= size) return;
       if (least + 1 < size && this.#countAt(least + 1) < this.#countAt(least)) least += 1;
-      if (this.#countAt(place) <= this.#countAt(least)) return;
-      this.#swap(place, least);
-      place = least;
+      if (this.#countAt(index) <= this.#countAt(least)) return;
+      this.#swap(index, least);
+      index = least;
     }
   }
 
-  #countAt(place: number): number {
-    return this.#counts[this.#heap[place]!]!;
+  #countAt(index: number): number {
+    return this.#counts[this.#heap[index]!]!;
   }
 
   #swap(a: number, b: number): void {
     const slot = this.#heap[a]!;
     this.#heap[a] = this.#heap[b]!;
     this.#heap[b] = slot;
-    this.#places[this.#heap[a]!] = a;
-    this.#places[slot] = b;
+    this.#heapIndexes[this.#heap[a]!] = a;
+    this.#heapIndexes[slot] = b;
   }
 }

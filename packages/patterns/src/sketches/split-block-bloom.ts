@@ -1,10 +1,11 @@
 /**
- * A Bloom filter in blocks of 256 bits: a key touches one block, so one cache line, and sets one bit in each of its eight words. Putze, Sanders and
- * Singler 2007; bit for bit that of Parquet ("Parquet Bloom Filter", Apache Parquet format, sections "Algorithm" and "File format").
+ * A Bloom filter made of 256-bit blocks. A key sets one bit in each of the eight words of one block, so it touches one
+ * cache line. Putze, Sanders and Singler 2007. It is bit-compatible with Parquet ("Parquet Bloom Filter", Apache
+ * Parquet format, sections "Algorithm" and "File format").
  *
- * Every question costs the same, one line of the cache: by a third less than the plain filter's for a key that is in, and for adding one; no less for one that
- * is not in a small filter. Takes 10 to 20 % more space at the same rate. Sizes by
- * `splitBlockBlocks`, for files, and `splitBlockBlocksMin`.
+ * Insertions and positive lookups are about a third faster than in the plain filter. Negative lookups in a small filter
+ * are no faster. It needs 10 to 20% more space for the same false-positive rate. Size it with `splitBlockBlocks` for
+ * files, or `splitBlockBlocksMin` for memory.
  */
 import { ByteReader, BytesError, ByteWriter } from '../base/index.ts';
 import type { Hash64 } from '../integrity/index.ts';
@@ -21,7 +22,10 @@ const SALT_4 = 0x705495c7;
 const SALT_5 = 0x2df1424b;
 const SALT_6 = 0x9efc4947;
 const SALT_7 = 0x5c6bfb31;
-/** Thrift, compact: algorithm BLOCK, hash XXHASH, compression UNCOMPRESSED, end. Before it comes the length as field 1. */
+/**
+ * The rest of the Thrift compact header after field 1 (the length): algorithm BLOCK, hash XXHASH, compression
+ * UNCOMPRESSED, stop.
+ */
 const HEADER_END: Uint8Array = Uint8Array.of(0x1c, 0x1c, 0, 0, 0x1c, 0x1c, 0, 0, 0x1c, 0x1c, 0, 0, 0);
 const HEADER_LENGTH_FIELD = 0x15;
 const hash: Hash64 = { high: 0, low: 0 };
@@ -37,17 +41,20 @@ export class SplitBlockBloomFilter {
     this.#words = new Int32Array(blocks * 8);
   }
 
-  /** Reads a filter as it lies in a Parquet file: header and bitset. Throws `BytesError` or `RangeError` when it is not one, or not of this kind. */
+  /**
+   * Decodes a filter in Parquet's format (header and bitset). Throws `BytesError` or `RangeError` if it is malformed or
+   * unsupported.
+   */
   static decode(bytes: Uint8Array): SplitBlockBloomFilter {
     const reader = new ByteReader(bytes);
     if (reader.u8() !== HEADER_LENGTH_FIELD)
       throw new BytesError('the header of a Bloom filter must start with its length', 0);
-    // Zigzag; a length is not negative.
+    // The length is zigzag-encoded and never negative.
     const zigzag = reader.uint(2 * BLOCKS_MAX * BLOCK_BYTES);
     const length = zigzag / 2;
     const rest = reader.raw(HEADER_END.length);
     if (!rest.every((byte, i) => byte === HEADER_END[i]))
-      throw new BytesError('only BLOCK filters by XXHASH, UNCOMPRESSED, are known', reader.offset);
+      throw new BytesError('only uncompressed BLOCK filters with XXHASH are supported', reader.offset);
     if (length % BLOCK_BYTES !== 0)
       throw new BytesError(`a bitset must have whole blocks of 32 bytes, not ${length}`, reader.offset);
     const filter = new SplitBlockBloomFilter(length / BLOCK_BYTES);
@@ -60,13 +67,13 @@ export class SplitBlockBloomFilter {
     return this.blocks * BLOCK_BYTES;
   }
 
-  /** Of a Parquet column: the value in plain encoding, for BYTE_ARRAY without its length. */
+  /** Adds a key. For a Parquet column, pass the value in plain encoding, without the length prefix for BYTE_ARRAY. */
   add(key: SketchKey): void {
     hashKey(key, hash);
     this.addHash(hash.high, hash.low);
   }
 
-  /** False: it was never added. */
+  /** Returns false if the key was definitely never added, and true if it probably was. */
   has(key: SketchKey): boolean {
     hashKey(key, hash);
     return this.hasHash(hash.high, hash.low);
@@ -88,7 +95,7 @@ export class SplitBlockBloomFilter {
   hasHash(high: number, low: number): boolean {
     const words = this.#words;
     const at = this.#block(high) * 8;
-    // No branch between the words: all of them lie in one line of the cache.
+    // Test all words without branching, because they are in the same cache line.
     return (
       ((words[at + 0]! >>> (Math.imul(low, SALT_0) >>> 27)) &
         (words[at + 1]! >>> (Math.imul(low, SALT_1) >>> 27)) &
@@ -103,14 +110,14 @@ export class SplitBlockBloomFilter {
     );
   }
 
-  /** Takes in all that `other` has. Throws `RangeError` unless it has as many blocks. */
+  /** Adds all keys of `other`. Throws `RangeError` unless it has the same number of blocks. */
   merge(other: SplitBlockBloomFilter): void {
     if (other.blocks !== this.blocks)
       throw new RangeError(`a filter of ${this.blocks} blocks was expected, not of ${other.blocks}`);
     for (let i = 0; i < this.#words.length; i++) this.#words[i]! |= other.#words[i]!;
   }
 
-  /** As it lies in a Parquet file: header and bitset. */
+  /** Encodes the filter in Parquet's format (header and bitset). */
   encode(): Uint8Array {
     const writer = new ByteWriter(32 + this.sizeBytes);
     writer.u8(HEADER_LENGTH_FIELD);

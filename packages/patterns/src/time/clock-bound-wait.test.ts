@@ -3,7 +3,7 @@ import { Instant } from '../base/index.ts';
 import { ClockBoundWait, type ClockBoundWaitEffect, type ClockBoundWaitInput, type ClockUncertainty } from './index.ts';
 
 const unknown: ClockUncertainty = { kind: 'unknown', why: 'expired' };
-/** The wall clock agrees with the instant, give or take 5 ms. */
+/** A wall clock that matches the instant within 5 ms. */
 const around = (nowMs: number): ClockUncertainty => ({ kind: 'bounded', earliestMs: nowMs - 5, latestMs: nowMs + 5 });
 const step = (w: ClockBoundWait, now: number, input: ClockBoundWaitInput, uncertainty = around(now)): string[] => {
   const out: ClockBoundWaitEffect[] = [];
@@ -13,7 +13,7 @@ const step = (w: ClockBoundWait, now: number, input: ClockBoundWaitInput, uncert
 const wait = (id: number, timestampMs: number): ClockBoundWaitInput => ({ kind: 'wait', id, timestampMs });
 const tick: ClockBoundWaitInput = { kind: 'tick' };
 
-test('Spanner 4.1.2: an acknowledgement is held until its timestamp is surely past: twice the uncertainty', () => {
+test('Spanner 4.1.2: holds an acknowledgement for twice the uncertainty, until its timestamp has definitely passed', () => {
   const waits = new ClockBoundWait();
   expect(step(waits, 100, wait(1, 105))).toEqual([]);
   expect(waits.deadline).toBe(110);
@@ -23,23 +23,23 @@ test('Spanner 4.1.2: an acknowledgement is held until its timestamp is surely pa
   expect([waits.deadline, waits.size]).toEqual([undefined, 0]);
 });
 
-test('a timestamp that is past already is not held', () => {
+test('releases a past timestamp immediately', () => {
   expect(step(new ClockBoundWait(), 100, wait(1, 94))).toEqual(['released 1']);
 });
 
-test('nor does it need a place among those that wait', () => {
+test('a past timestamp does not count towards waitsMax', () => {
   const waits = new ClockBoundWait({ waitsMax: 1 });
   step(waits, 100, wait(1, 105));
   expect(step(waits, 100, wait(2, 94))).toEqual(['released 2']);
 });
 
-test('waits with the same timestamp are released in the order in which they came', () => {
+test('releases waits with equal timestamps in arrival order', () => {
   const waits = new ClockBoundWait();
   for (const id of [1, 2, 3]) step(waits, 100, wait(id, 105));
   expect(step(waits, 111, tick)).toEqual(['released 1', 'released 2', 'released 3']);
 });
 
-test('effects are put behind those that are there', () => {
+test('appends effects to existing ones', () => {
   const waits = new ClockBoundWait({ waitsMax: 1 });
   const out: ClockBoundWaitEffect[] = [];
   waits.step(wait(1, 105), around(100), Instant.of(100), out);
@@ -50,13 +50,13 @@ test('effects are put behind those that are there', () => {
   expect(out.map(({ id }) => id)).toEqual([2, 3, 4, 5]);
 });
 
-test('it is worth looking again in the whole millisecond after which the timestamp is past', () => {
+test('the deadline is the first whole millisecond at which the timestamp has passed', () => {
   const waits = new ClockBoundWait();
   step(waits, 100, wait(1, 105.5));
   expect(waits.deadline).toBe(111);
 });
 
-test('by default a wait takes a second; the deadline is that of the one that gives up next', () => {
+test('waits time out after one second by default, and the deadline is the next timeout', () => {
   const waits = new ClockBoundWait();
   for (const [id, now] of [[1, 100], [2, 120], [3, 130]] as const) step(waits, now, wait(id, 9000)); // biome-ignore format: three
   step(waits, 140, tick, unknown);
@@ -73,7 +73,7 @@ test('waits are released in the order of their timestamps', () => {
   expect(step(waits, 126, tick)).toEqual(['released 1']);
 });
 
-test('it fails closed: while the uncertainty is unknown nothing is released, and a new wait is refused', () => {
+test('fails closed: releases nothing and refuses new waits while the uncertainty is unknown', () => {
   const waits = new ClockBoundWait({ maxWaitMs: 50 });
   step(waits, 100, wait(1, 105));
   expect(step(waits, 130, wait(2, 1), unknown)).toEqual(['refused 2 uncertain']);
@@ -83,14 +83,14 @@ test('it fails closed: while the uncertainty is unknown nothing is released, and
   expect(waits.size).toBe(0);
 });
 
-test('a wait outlives an unknown spell when the bound comes back in time', () => {
+test('a wait survives a period of unknown uncertainty if the bound returns in time', () => {
   const waits = new ClockBoundWait({ maxWaitMs: 50 });
   step(waits, 100, wait(1, 105));
   step(waits, 130, tick, unknown);
   expect(step(waits, 131, tick)).toEqual(['released 1']);
 });
 
-test('a wait that takes too long is refused, the others go on, and at the last moment past wins', () => {
+test('refuses only the wait that timed out, and prefers release to timeout at the same instant', () => {
   const waits = new ClockBoundWait({ maxWaitMs: 50 });
   step(waits, 100, wait(1, 1000));
   step(waits, 120, wait(2, 1000));
@@ -99,7 +99,7 @@ test('a wait that takes too long is refused, the others go on, and at the last m
   expect(step(waits, 170, tick)).toEqual(['released 3', 'refused 2 timed-out']);
 });
 
-test('beyond the bound of waits, more are refused; nonsense is an error', () => {
+test('refuses waits above waitsMax and throws for invalid arguments', () => {
   const waits = new ClockBoundWait({ waitsMax: 1 });
   step(waits, 100, wait(1, 105));
   expect(step(waits, 100, wait(2, 105))).toEqual(['refused 2 too-many']);
@@ -109,12 +109,12 @@ test('beyond the bound of waits, more are refused; nonsense is an error', () => 
   expect(() => new ClockBoundWait({ waitsMax: 0 })).toThrow(/waitsMax/);
 });
 
-test('a time that is none is refused: nothing would ever be given up after it', () => {
+test('rejects a non-finite time', () => {
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => step(new ClockBoundWait(), now, tick, unknown)).toThrow('now must be a finite number of milliseconds');
 });
 
-test('an uncertainty without numbers is refused, and does not stop the clock of those who wait', () => {
+test('rejects a NaN uncertainty without affecting pending waits', () => {
   const wait = new ClockBoundWait();
   const step = (earliestMs: number): void =>
     wait.step(

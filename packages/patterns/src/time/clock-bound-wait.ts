@@ -1,16 +1,17 @@
 /**
- * Clock-bound wait: hold back an acknowledgement until its timestamp is surely past on every clock, so that whatever starts after it gets a later
- * timestamp. Corbett et al., "Spanner", OSDI 2012, section 4.1.2 (commit wait); Joshi, "Patterns of Distributed Systems", "Clock-Bound Wait".
+ * Clock-bound wait (commit wait): delays an acknowledgement until its timestamp is in the past on every clock, so that
+ * any later operation gets a later timestamp. Corbett et al., "Spanner", OSDI 2012, section 4.1.2; Joshi, "Patterns of
+ * Distributed Systems", "Clock-Bound Wait".
  *
- * Fails closed: while the uncertainty is unknown nothing is released. A wait that begins then is refused at once; one that began before is
- * refused when `maxWaitMs` is over. Refused means: do not acknowledge, the outcome is unknown to the client.
+ * Fails closed: nothing is released while the clock uncertainty is unknown. A new wait is then refused immediately, and
+ * an existing one after `maxWaitMs`. Do not acknowledge a refused wait. The client must treat its outcome as unknown.
  *
  *               wait, known             earliest > timestamp
  *     (nothing) ------------> waiting ------------------------> released
- *               wait, unknown    | maxWaitMs is over
+ *               wait, unknown    | maxWaitMs elapsed
  *     (nothing) ---------> refused <---+
  *
- * Pure: each step brings the present uncertainty with it. O(waiting) per step.
+ * Pure: the caller passes the current uncertainty to each step. O(pending waits) per step.
  */
 
 import { assert, Instant } from '../base/index.ts';
@@ -18,15 +19,15 @@ import { expectFinite, expectTime } from '../base/numbers.ts';
 import { type ClockUncertainty, surelyPast } from './clock-bound.ts';
 
 export interface ClockBoundWaitOptions {
-  /** Longest wait before it is refused. Default 1,000. */
+  /** Maximum duration of a wait before it is refused. Default 1,000. */
   readonly maxWaitMs?: number;
-  /** More waits than this are refused at once. Default 65,536. */
+  /** Maximum number of pending waits. Further ones are refused immediately. Default 65,536. */
   readonly waitsMax?: number;
 }
 
 export type ClockBoundWaitInput =
   | { readonly kind: 'wait'; readonly id: number; readonly timestampMs: number }
-  /** Something (a timer, a new reading) makes it worth looking again. */
+  /** Re-checks the pending waits, after a timer or a new clock reading. */
   | { readonly kind: 'tick' };
 
 export type ClockBoundWaitEffect =
@@ -57,12 +58,12 @@ export class ClockBoundWait {
     return this.#waiting.length;
   }
 
-  /** When `tick` is next worth calling, or undefined when nothing waits. */
+  /** When to send the next `tick`, or undefined if no wait is pending. */
   get deadline(): Instant | undefined {
     return this.#deadline;
   }
 
-  /** `uncertainty` is that of `now`. */
+  /** Handles one input. `uncertainty` must be the clock uncertainty at `now`. */
   step(input: ClockBoundWaitInput, uncertainty: ClockUncertainty, now: Instant, out: ClockBoundWaitEffect[]): void {
     expectTime(now);
     if (uncertainty.kind === 'bounded') expectFinite('earliestMs', uncertainty.earliestMs);
@@ -84,7 +85,7 @@ export class ClockBoundWait {
     else this.#insert({ id, timestampMs, giveUpAt: now + this.#maxWaitMs });
   }
 
-  /** Timestamps come nearly in order, so this is O(1) in practice, O(n) at worst. */
+  /** Inserts in timestamp order. O(n) at worst, but O(1) in practice because timestamps arrive nearly sorted. */
   #insert(waiting: Waiting): void {
     let at = this.#waiting.length;
     while (at > 0 && this.#waiting[at - 1]!.timestampMs > waiting.timestampMs) at -= 1;
@@ -104,7 +105,7 @@ export class ClockBoundWait {
     const first = this.#waiting[0];
     if (first === undefined) this.#deadline = undefined;
     else if (uncertainty.kind === 'unknown') this.#deadline = Instant.of(giveUpAt);
-    // Wall time passes as monotonic time does, nearly; a tick too early only looks again.
+    // Assume that wall time advances like monotonic time. An early tick is harmless.
     else {
       const pastAt = now + Math.max(1, Math.ceil(first.timestampMs - uncertainty.earliestMs));
       this.#deadline = Instant.of(Math.min(giveUpAt, pastAt));

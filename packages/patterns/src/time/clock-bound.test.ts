@@ -26,12 +26,12 @@ test('ClockBound: the bound is |offset| + root dispersion + root delay / 2', () 
   ).toBeCloseTo(0.242, 9);
 });
 
-test('the interval widens with the drift, and by the millisecond that a whole-millisecond clock hides', () => {
+test('the interval widens with drift and includes the clock’s 1 ms resolution', () => {
   expect(at(1000)).toEqual({ kind: 'bounded', earliestMs: 4998, latestMs: 5003 });
   expect(at(21_000)).toEqual({ kind: 'bounded', earliestMs: 4997, latestMs: 5004 });
 });
 
-test('without a bound that holds now, the uncertainty is unknown', () => {
+test('the uncertainty is unknown without a currently valid bound', () => {
   expect(why(at(1000, undefined))).toBe('bounded');
   expect(why(uncertaintyAt(undefined, 5000, Instant.of(1000)))).toBe('never-synchronized');
   expect(why(at(100_999))).toBe('bounded');
@@ -51,7 +51,7 @@ test('without a bound that holds now, the uncertainty is unknown', () => {
   expect(why(uncertaintyAt(bound, Number.NaN, Instant.of(2000)))).toBe('unreadable');
 });
 
-test('Spanner, table 1: after is true only when surely past, before only when surely not yet; unknown is neither', () => {
+test('Spanner, table 1: after and before are true only when certain, and both are false when unknown', () => {
   const known: ClockUncertainty = { kind: 'bounded', earliestMs: 10, latestMs: 14 };
   const unknown: ClockUncertainty = { kind: 'unknown', why: 'expired' };
   expect([9.9, 10, 14, 14.1].map((t) => surelyPast(t, known))).toEqual([true, false, false, false]);

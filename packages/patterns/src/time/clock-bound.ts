@@ -1,11 +1,12 @@
 /**
- * How wrong may the wall clock be? An interval that surely contains true time, made from what a time daemon last said, and "unknown" when nothing
- * is sure: nobody may guess then.
+ * An interval that is guaranteed to contain true time, derived from a time daemon's last report, or `unknown` if no
+ * guarantee is available. Callers must not guess in that case.
  *
- * Corbett et al., "Spanner", OSDI 2012, section 3 (TrueTime). The terms of the bound are those of NTP (RFC 5905, root distance) as chrony and AWS ClockBound
- * use them: |offset| + root dispersion + root delay / 2, growing by the worst drift of the oscillator since it was taken.
+ * Corbett et al., "Spanner", OSDI 2012, section 3 (TrueTime). The bound is NTP's root distance (RFC 5905), as used by
+ * chrony and AWS ClockBound: |offset| + root dispersion + root delay / 2. It grows by the oscillator's worst-case drift
+ * since it was measured.
  *
- * Pure. Milliseconds, with a fraction.
+ * Times are in fractional milliseconds.
  */
 import type { Instant } from '../base/index.ts';
 
@@ -14,25 +15,28 @@ export type ClockUncertainty =
   | { readonly kind: 'bounded'; readonly earliestMs: number; readonly latestMs: number }
   | { readonly kind: 'unknown'; readonly why: 'never-synchronized' | 'expired' | 'disrupted' | 'unreadable' };
 
-/** What a time daemon knew at an instant of this machine's monotonic clock. */
+/** A time daemon's error bound, measured at an instant of this machine's monotonic clock. */
 export interface ClockErrorBound {
   readonly asOf: Instant;
   /** Half the width of the interval at `asOf`. */
   readonly boundMs: number;
-  /** How fast it widens: parts per million. 50 is a safe figure for a quartz; chrony's own default of 1 is an estimate, not a bound. */
+  /**
+   * How fast the bound grows, in parts per million. 50 is safe for a quartz oscillator. chrony's default of 1 is an
+   * estimate, not a bound.
+   */
   readonly driftPpm: number;
-  /** Not to be trusted from here on. */
+  /** The instant at which this bound expires. */
   readonly voidAfter: Instant;
 }
 
-/** Three figures of `chronyc tracking`, in seconds. */
+/** Three fields of `chronyc tracking`, in seconds. */
 export interface ChronyTracking {
   readonly systemTimeSeconds: number;
   readonly rootDelaySeconds: number;
   readonly rootDispersionSeconds: number;
 }
 
-/** A wall clock read in whole milliseconds is up to 1 ms behind itself. */
+/** A wall-clock reading is truncated to whole milliseconds, so it can be up to 1 ms low. */
 export const WALL_RESOLUTION_MS = 1;
 
 /** |offset| + root dispersion + root delay / 2, in milliseconds. */
@@ -42,8 +46,10 @@ export function boundOfChrony(tracking: ChronyTracking): number {
 }
 
 /**
- * The interval at `now`, when the wall clock, in whole milliseconds, shows `wallMs`. Unknown when there is no bound, when it has run out, when it is not a number ≥ 0, or
- * when it lies in the future, which means that the monotonic clock is not the one it was taken with (another boot, a moved machine).
+ * Returns the uncertainty interval at `now`, given the wall-clock reading `wallMs` in whole milliseconds.
+ *
+ * The result is `unknown` if the bound is missing, expired, negative or not a number. It is also `unknown` if the bound
+ * is dated in the future, which means that the monotonic clock was reset by a reboot or a VM migration.
  */
 export function uncertaintyAt(bound: ClockErrorBound | undefined, wallMs: number, now: Instant): ClockUncertainty {
   if (bound === undefined) return { kind: 'unknown', why: 'never-synchronized' };
@@ -56,17 +62,23 @@ export function uncertaintyAt(bound: ClockErrorBound | undefined, wallMs: number
   return { kind: 'bounded', earliestMs: wallMs - halfMs, latestMs: wallMs + WALL_RESOLUTION_MS + halfMs };
 }
 
-/** A timestamp that is surely not in the past: Spanner's `TT.now().latest`. Undefined when unknown. */
+/**
+ * Returns a timestamp that is definitely not in the past (Spanner's `TT.now().latest`), or undefined if the uncertainty
+ * is unknown.
+ */
 export function commitTimestampMs(uncertainty: ClockUncertainty): number | undefined {
   return uncertainty.kind === 'bounded' ? uncertainty.latestMs : undefined;
 }
 
-/** Whether `timestampMs` is surely past: `TT.after`. False when unknown. */
+/** Returns whether `timestampMs` has definitely passed (Spanner's `TT.after`). False if the uncertainty is unknown. */
 export function surelyPast(timestampMs: number, uncertainty: ClockUncertainty): boolean {
   return uncertainty.kind === 'bounded' && uncertainty.earliestMs > timestampMs;
 }
 
-/** Whether `timestampMs` has surely not come: `TT.before`. False when unknown. */
+/**
+ * Returns whether `timestampMs` is definitely in the future (Spanner's `TT.before`). False if the uncertainty is
+ * unknown.
+ */
 export function surelyFuture(timestampMs: number, uncertainty: ClockUncertainty): boolean {
   return uncertainty.kind === 'bounded' && uncertainty.latestMs < timestampMs;
 }

@@ -15,13 +15,13 @@ test('a context holds the dots that were added, and no others', () => {
       expect(setOf(DotContext.of(all))).toEqual(expected);
       const added = all.reduce((context, { actor, counter }) => context.add(actor, counter), DotContext.empty);
       expect(setOf(added)).toEqual(expected);
-      // However they came to be there.
+      // The construction order does not matter.
       expect([added.equals(DotContext.of(all)), DotContext.of([...all].reverse()).equals(added)]).toEqual([true, true]);
     }),
   );
 });
 
-test('merge, includes and equals are those of sets', () => {
+test('merge, includes and equals match their set equivalents', () => {
   fc.assert(
     fc.property(contexts, contexts, (a, b) => {
       const [x, y] = [setOf(a), setOf(b)];
@@ -35,7 +35,7 @@ test('merge, includes and equals are those of sets', () => {
   );
 });
 
-test('without some actors it has the dots of the others', () => {
+test('without keeps only the other actors’ dots', () => {
   fc.assert(
     fc.property(dots, fc.subarray(['a', 'b', 'c']), (all, actors) => {
       const left = DotContext.of(all.filter(({ actor }) => !actors.includes(actor)));
@@ -44,12 +44,12 @@ test('without some actors it has the dots of the others', () => {
   );
 });
 
-test('what has nothing yet takes all of the other, without a copy', () => {
+test('merging into an empty context returns the other instance', () => {
   const context = DotContext.of([{ actor: 'a', counter: 1 }, { actor: 'b', counter: 2 }]); // biome-ignore format: two dots
   expect(DotContext.empty.merge(context)).toBe(context);
 });
 
-test('a context has one form: what is written is read back, and equal contexts write equal bytes', () => {
+test('the encoding is canonical and survives a round trip', () => {
   fc.assert(
     fc.property(contexts, contexts, (a, b) => {
       const bytes = (c: DotContext): Uint8Array => {
@@ -65,7 +65,7 @@ test('a context has one form: what is written is read back, and equal contexts w
   );
 });
 
-test('the next dot of an actor is above all that were seen of it', () => {
+test('an actor’s next dot is above all its known dots', () => {
   fc.assert(
     fc.property(contexts, (context) => {
       const next = context.next('b');
@@ -75,7 +75,7 @@ test('the next dot of an actor is above all that were seen of it', () => {
   );
 });
 
-test('a whole history is one run, and a context without holes is a version vector', () => {
+test('a complete history is one run, and a context without gaps is a version vector', () => {
   const context = DotContext.of([3, 1, 2, 5].map((counter) => ({ actor: 'a', counter })));
   expect(context.toString()).toBe('{a:1-3+5}');
   expect(context.runCount).toBe(2);
@@ -94,7 +94,7 @@ test('a whole history is one run, and a context without holes is a version vecto
   expect(DotContext.fromClock(VectorClock.empty)).toBe(DotContext.empty);
 });
 
-test('a context that is not in its form is refused', () => {
+test('rejects a non-canonical encoding', () => {
   const read = (...bytes: number[]): DotContext => DotContext.read(new ByteReader(Uint8Array.from(bytes)));
   expect(read(1, 1, 97, 2, 0, 0, 1, 0).toString()).toBe('{a:1+3}');
   expect(() => read(1, 1, 97, 2, 0, 0, 0, 0)).toThrow(/gap/);

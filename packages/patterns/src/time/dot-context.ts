@@ -1,27 +1,29 @@
 /**
- * Which dots have been seen: a version vector that may have holes (Almeida, Shoker, Baquero, "Delta State Replicated Data Types", JPDC 2018,
- * section 7.2, "causal context"). Per actor, ascending runs of consecutive counters; a whole history is a single run from 1.
+ * A causal context: the set of dots seen, as a version vector that may have gaps (Almeida, Shoker, Baquero, "Delta
+ * State Replicated Data Types", JPDC 2018, section 7.2). Each actor has a sorted list of runs of consecutive counters.
+ * A complete history is a single run starting at 1.
  *
- * Because holes are kept exactly, a delta that arrives before its predecessors hides nothing: no causal delivery is needed.
+ * Gaps are tracked exactly, so a delta that overtakes its predecessors does not hide them. Causal delivery is not
+ * required.
  *
- * Immutable. Bound: as many runs as there are gaps; gaps close when the missing deltas (or a full state) arrive.
+ * Immutable. The size grows with the number of gaps, which close when the missing deltas or a full state arrive.
  */
 import { assert, type ByteReader, type ByteWriter, textKey, wellFormedKey } from '../base/index.ts';
 import type { Dot } from './dot.ts';
 import { placeOf, withInserted, withReplaced } from './sorted-names.ts';
 import { VectorClock } from './vector-clock.ts';
 
-/** `[first, last, first, last, …]`: ascending, inclusive, with a gap before each first. */
+/** Inclusive ranges as `[first, last, first, last, …]`, ascending and never adjacent. */
 type Runs = readonly number[];
 
 const NO_RUNS: Runs = [];
 const COUNTER_EXPECTED = 'the counter of a dot must be a safe integer above 0';
 
 export class DotContext {
-  // Not by name: the compiler's emit puts an alias in its place here, which is not yet assigned.
+  // Use `this`: the compiler replaces the class name with an alias that is not yet assigned at this point.
   static readonly empty: DotContext = new this([], []);
 
-  /** Sorted as strings, none twice. */
+  /** The actors, sorted and distinct. */
   readonly actors: readonly string[];
   readonly #runs: readonly Runs[];
 
@@ -30,7 +32,10 @@ export class DotContext {
     this.#runs = runs;
   }
 
-  /** The context of these dots, in any order, also twice. Throws for an actor that is no well-formed text, as all that make a context do. O(n log n). */
+  /**
+   * Creates a context from dots in any order, ignoring duplicates. Like the other constructors, it throws if an actor
+   * is not a well-formed string. O(n log n).
+   */
   static of(dots: Iterable<Dot>): DotContext {
     const counters = new Map<string, number[]>();
     for (const { actor, counter } of dots) {
@@ -48,7 +53,7 @@ export class DotContext {
     );
   }
 
-  /** The context of one dot. O(1). */
+  /** Creates a context with a single dot. O(1). */
   static ofOne(actor: string, counter: number): DotContext {
     assert(Number.isSafeInteger(counter) && counter > 0, COUNTER_EXPECTED);
     return new DotContext([wellFormedKey(actor, 'an actor')], [[counter, counter]]);
@@ -63,12 +68,12 @@ export class DotContext {
         );
   }
 
-  /** Everything seen without a hole, as a version vector. */
+  /** Returns the version vector of each actor's contiguous prefix of dots. */
   toClock(): VectorClock {
     return VectorClock.of(this.actors.map((actor, at) => [actor, this.#runs[at]![0] === 1 ? this.#runs[at]![1]! : 0]));
   }
 
-  /** How many runs there are, in all: the size of the context, and `actors.length` when nothing is missing. */
+  /** The total number of runs. It equals `actors.length` if there are no gaps. */
   get runCount(): number {
     return this.#runs.reduce((sum, runs) => sum + runs.length / 2, 0);
   }
@@ -77,24 +82,27 @@ export class DotContext {
     return runsHave(this.runsOf(actor), counter);
   }
 
-  /** The actor's last counter seen, 0 when none. */
+  /** Returns the actor's highest counter, or 0 if there is none. */
   last(actor: string): number {
     const runs = this.runsOf(actor);
     return runs.length === 0 ? 0 : runs[runs.length - 1]!;
   }
 
-  /** The dot for the actor's next write. Only the actor itself may ask, and must add it before it asks again. */
+  /**
+   * Returns the dot for the actor's next write. Only that actor may call this, and it must add the dot before the next
+   * call.
+   */
   next(actor: string): Dot {
     return { actor: textKey(actor, 'an actor'), counter: this.last(actor) + 1 };
   }
 
-  /** This and one dot more; `this` when it was there already. O(actors). */
+  /** Returns a context that also has this dot, or `this` if it already does. O(actors). */
   add(actor: string, counter: number): DotContext {
     assert(Number.isSafeInteger(counter) && counter > 0, COUNTER_EXPECTED);
     return this.#mergeOne(wellFormedKey(actor, 'an actor'), [counter, counter]);
   }
 
-  /** What either has seen; `this` when `other` adds nothing. O(runs). */
+  /** Returns the union, or `this` if `other` adds nothing. O(runs). */
   merge(other: DotContext): DotContext {
     if (other === this || other.actors.length === 0) return this;
     if (this.actors.length === 0) return other;
@@ -120,7 +128,7 @@ export class DotContext {
     return changed ? new DotContext(actors, runs) : this;
   }
 
-  /** All but the dots of these actors: for who knows of them in another way. O(actors). */
+  /** Returns the context without these actors' dots, for callers that track them separately. O(actors). */
   without(actors: readonly string[]): DotContext {
     const isKept = (_: unknown, at: number): boolean => !actors.includes(this.actors[at]!);
     return new DotContext(this.actors.filter(isKept), this.#runs.filter(isKept));
@@ -135,13 +143,16 @@ export class DotContext {
     return this.includes(other) && other.includes(this);
   }
 
-  /** The runs of one actor, empty when nothing of it was seen. */
+  /** Returns an actor's runs as `[first, last, …]`. Empty if none of its dots were seen. */
   runsOf(actor: string): readonly number[] {
     const at = placeOf(this.actors, textKey(actor, 'an actor'));
     return at < 0 ? NO_RUNS : this.#runs[at]!;
   }
 
-  /** Appends: per actor, its name (as text, unless there is another way), the number of runs, then gaps and lengths, which are small. */
+  /**
+   * Appends the encoding: for each actor, its name (by `writeActor`), its number of runs, and each run's gap and
+   * length.
+   */
   write(writer: ByteWriter, writeActor: (actor: string) => void = (actor) => writer.text(actor)): void {
     writer.uint(this.actors.length);
     for (let i = 0; i < this.actors.length; i++) {
@@ -157,9 +168,11 @@ export class DotContext {
     }
   }
 
-  /** Reads what `write` wrote, in that form only. Throws `BytesError` or `InvariantError`. */
+  /**
+   * Reads a context written by `write`. Throws `BytesError` or `InvariantError` if it is malformed or not canonical.
+   */
   static read(reader: ByteReader, readActor: () => string = () => reader.text()): DotContext {
-    // A name of no length, and a run.
+    // An actor takes at least 4 bytes: an empty name, a run count and one run.
     const count = reader.count(4);
     const actors: string[] = [];
     const all: Runs[] = [];
@@ -209,7 +222,7 @@ function runsOfSorted(counters: readonly number[]): Runs {
   return runs;
 }
 
-/** Adds a run that begins with the last one or after it; one that touches it makes it longer. */
+/** Appends a run that starts no earlier than the last one, merging the two if they overlap or are adjacent. */
 function append(runs: number[], first: number, last: number): void {
   const end = runs.length - 1;
   if (runs.length === 0 || first > runs[end]! + 1) runs.push(first, last);
@@ -217,7 +230,7 @@ function append(runs: number[], first: number, last: number): void {
 }
 
 function runsHave(runs: Runs, counter: number): boolean {
-  // By halves: the removal of a large set has a run for each element, and is asked about each.
+  // Use binary search, because clearing a large set can produce one run per element, and each element is looked up.
   for (let low = 0, high = runs.length / 2; low < high; ) {
     const middle = (low + high) >> 1;
     if (counter < runs[2 * middle]!) high = middle;
@@ -227,11 +240,11 @@ function runsHave(runs: Runs, counter: number): boolean {
   return false;
 }
 
-/** The union, in one pass; `a` itself when `b` adds nothing. */
+/** Returns the union in one pass, or `a` itself if `b` adds nothing. */
 function runsMerge(a: Runs, b: Runs): Runs {
   if (a === b) return a;
   const end = a.length - 1;
-  // By far the commonest: a run that comes next in order, and one that is at the end already.
+  // Fast paths for the most common cases: `b` directly follows the last run of `a`, or lies within it.
   if (b.length === 2 && b[0] === a[end]! + 1) return withReplaced(a, end, b[1]!);
   if (b[0]! >= a[end - 1]! && b[b.length - 1]! <= a[end]!) return a;
   const merged: number[] = [];
@@ -244,7 +257,7 @@ function runsMerge(a: Runs, b: Runs): Runs {
       j += 2;
     }
   }
-  // It ends where `a` does or later, so it is `a` when the two agree as far as it goes.
+  // The union ends no earlier than `a`, so it equals `a` if all its entries match.
   for (let at = 0; at < merged.length; at++) if (merged[at] !== a[at]) return merged;
   return a;
 }

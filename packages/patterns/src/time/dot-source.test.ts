@@ -7,7 +7,7 @@ const source = (): { out: DotSourceEffect[]; dots: DotSource } => ({
 });
 const reservations = (out: DotSourceEffect[]): DotReservation[] => out.splice(0).map((effect) => effect.reservation);
 
-test('no dot is given out before its reservation is durable', () => {
+test('issues no dot before its reservation is durable', () => {
   const { out, dots } = source();
   expect(dots.next(out)).toBeUndefined();
   dots.step({ kind: 'lost', epoch: 7 }, out);
@@ -18,7 +18,7 @@ test('no dot is given out before its reservation is durable', () => {
   expect(dots.next(out)).toEqual({ actor: 'n~7', counter: 1 });
 });
 
-test('the next reservation is asked for once, when half is used, and nothing goes beyond the last one', () => {
+test('requests the next reservation once, when half is used, and never exceeds the durable one', () => {
   const { out, dots } = source();
   dots.step({ kind: 'lost', epoch: 1 }, out);
   dots.step({ kind: 'persisted', reservation: reservations(out)[0]! }, out);
@@ -29,7 +29,7 @@ test('the next reservation is asked for once, when half is used, and nothing goe
   expect([dots.next(out)?.counter, dots.next(out)?.counter, dots.next(out)?.counter]).toEqual([5, 6, undefined]);
 });
 
-test('after a crash, counting goes on above all that may have been given out', () => {
+test('after a crash, continues above every counter that may have been issued', () => {
   const { out, dots } = source();
   dots.step({ kind: 'opened', stored: { epoch: 3, limit: 40 } }, out);
   expect(reservations(out)).toEqual([{ epoch: 3, limit: 44 }]);
@@ -37,7 +37,7 @@ test('after a crash, counting goes on above all that may have been given out', (
   expect(dots.next(out)).toEqual({ actor: 'n~3', counter: 41 });
 });
 
-test('kv679: a lost disk makes another actor, so no dot comes twice, and a late report of the old epoch counts for nothing', () => {
+test('kv679: after disk loss, uses a new actor and ignores late confirmations for the old epoch', () => {
   const { out, dots } = source();
   dots.step({ kind: 'opened', stored: { epoch: 3, limit: 40 } }, out);
   dots.step({ kind: 'lost', epoch: 4 }, out);
@@ -52,14 +52,14 @@ test('kv679: a lost disk makes another actor, so no dot comes twice, and a late 
   expect(dots.actor).toBe('n~4');
 });
 
-test('an actor is a node and an epoch, whatever the name of the node', () => {
+test('an actor id splits into node and epoch for any node name', () => {
   const actor = ActorId.of('a~b', 12);
   expect([ActorId.node(actor), ActorId.epoch(actor)]).toEqual(['a~b', 12]);
   expect(ActorId.of('a', 0)).toBe('a~0');
   for (const epoch of [-1, 0.5, 2 ** 53]) expect(() => ActorId.of('a', epoch)).toThrow(/epoch/);
 });
 
-test('a report that comes before the state of the disk is known counts for nothing', () => {
+test('ignores a confirmation before storage is opened', () => {
   const { out, dots } = source();
   dots.step({ kind: 'persisted', reservation: { epoch: 0, limit: 4 } }, out);
   expect([dots.next(out), dots.actor, out]).toEqual([undefined, undefined, []]);
@@ -67,7 +67,7 @@ test('a report that comes before the state of the disk is known counts for nothi
   expect(dots.next(out)).toBeUndefined();
 });
 
-test('unless told otherwise, a write to disk serves 1,024 dots; at the least it serves one', () => {
+test('reserves 1,024 dots by default, and at least one', () => {
   const asked = (dots: DotSource): DotReservation[] => {
     const out: DotSourceEffect[] = [];
     dots.step({ kind: 'lost', epoch: 1 }, out);
@@ -78,13 +78,13 @@ test('unless told otherwise, a write to disk serves 1,024 dots; at the least it 
   for (const reserveCount of [0, 1.5]) expect(() => new DotSource({ node: 'n', reserveCount })).toThrow(/reserveCount/);
 });
 
-test('what is to be persisted is put behind what is there', () => {
+test('appends effects to existing ones', () => {
   const out: DotSourceEffect[] = [];
   for (const epoch of [1, 2]) new DotSource({ node: `${epoch}` }).step({ kind: 'lost', epoch }, out);
   expect(out.map(({ reservation }) => reservation.epoch)).toEqual([1, 2]);
 });
 
-test('a reservation that is none is refused: its dots would be given out twice, or never', () => {
+test('rejects an invalid reservation', () => {
   for (const limit of [-1, 0.5, 2 ** 53, Number.NaN]) {
     const { out, dots } = source();
     expect(() => dots.step({ kind: 'opened', stored: { epoch: 1, limit } }, out)).toThrow(/limit of a reservation/);

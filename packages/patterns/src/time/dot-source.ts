@@ -1,31 +1,30 @@
 /**
- * Gives out dots, each once, over crashes and lost disks: counters are reserved ahead on disk, and an actor whose reservation cannot be trusted is
- * replaced by one with a fresh epoch.
+ * Issues unique dots, even across crashes and disk loss. Counters are reserved in advance on disk, so one write covers
+ * `reserveCount` dots. If the stored reservation cannot be trusted, the node becomes a new actor with a new epoch.
  *
- * The defect it prevents is Riak's "kv679" (dots reused after a coordinator lost its copy), and the cure is Riak's "actor epoch".
- * Reserving ahead makes one disk write serve `reserveCount` dots.
+ * This prevents Riak's "kv679" defect (dots reused after a coordinator lost its data) by Riak's fix, the actor epoch.
  *
  *       opened {stored}                persisted
  *     ------------------> reserving ------------> issuing --(half used)--> issuing and reserving
- *       lost {epoch}          (next() gives undefined)        (all used: next() gives undefined until persisted)
+ *       lost {epoch}          (next() returns undefined)      (all used: next() returns undefined until persisted)
  *
- * Pure: the caller writes what `persist` says, durably, and reports it.
+ * Pure: the caller durably writes each `persist` effect and then reports `persisted`.
  */
 import { assert } from '../base/index.ts';
 import { ActorId, type Dot } from './dot.ts';
 
-/** What must be on disk: every counter of `epoch` up to `limit` may have been given out. */
+/** The durable record that every counter of `epoch` up to `limit` may have been issued. */
 export interface DotReservation {
   readonly epoch: number;
   readonly limit: number;
 }
 
 export type DotSourceInput =
-  /** The store came back with the reservation that was last persisted: all of it, not a backup of it. */
+  /** Storage was opened and holds the last persisted reservation. Do not use this for a restored backup. */
   | { readonly kind: 'opened'; readonly stored: DotReservation }
-  /** The store is new, damaged, or restored: nothing proves which counters were used. `epoch` was never used by this node. */
+  /** Storage is new, corrupt or restored, so the used counters are unknown. `epoch` must be new for this node. */
   | { readonly kind: 'lost'; readonly epoch: number }
-  /** `persist` is done and durable. */
+  /** The reservation from a `persist` effect is now durable. */
   | { readonly kind: 'persisted'; readonly reservation: DotReservation };
 
 export interface DotSourceEffect {
@@ -35,7 +34,7 @@ export interface DotSourceEffect {
 
 export interface DotSourceOptions {
   readonly node: string;
-  /** Dots per disk write; as many counters at most are skipped by a crash. Default 1,024. */
+  /** Dots reserved per disk write. A crash skips at most this many counters. Default 1,024. */
   readonly reserveCount?: number;
 }
 
@@ -51,7 +50,7 @@ interface Counting {
 export class DotSource {
   readonly #node: string;
   readonly #reserveCount: number;
-  /** Undefined until it is known what was on disk. */
+  /** Undefined until the `opened` or `lost` input. */
   #counting: Counting | undefined;
 
   constructor(options: DotSourceOptions) {
@@ -63,7 +62,7 @@ export class DotSource {
     );
   }
 
-  /** Who the dots are of, once it is known. */
+  /** The actor of the issued dots. Undefined until the `opened` or `lost` input. */
   get actor(): ActorId | undefined {
     return this.#counting?.actor;
   }
@@ -79,7 +78,10 @@ export class DotSource {
     }
   }
 
-  /** The next dot, or undefined while no durable reservation covers it: wait for `persisted`. May push a `persist`. O(1). */
+  /**
+   * Returns the next dot, or undefined if no durable reservation covers it. In that case, retry after `persisted`. May
+   * emit a `persist` effect. O(1).
+   */
   next(out: DotSourceEffect[]): Dot | undefined {
     const counting = this.#counting;
     if (counting === undefined) return undefined;
@@ -89,7 +91,7 @@ export class DotSource {
     return { actor: counting.actor, counter: counting.last };
   }
 
-  /** All up to `limit` may have been used already. */
+  /** Starts counting after `limit`, because all counters up to it may have been issued. */
   #begin({ epoch, limit }: DotReservation, out: DotSourceEffect[]): void {
     expectLimit(limit);
     const counting = { actor: ActorId.of(this.#node, epoch), epoch, last: limit, durable: limit, asked: limit };
@@ -100,7 +102,7 @@ export class DotSource {
   #persisted({ epoch, limit }: DotReservation): void {
     expectLimit(limit);
     const counting = this.#counting;
-    // A reservation of an earlier epoch says nothing about this one.
+    // Ignore a late confirmation from an earlier epoch.
     if (counting?.epoch === epoch) counting.durable = Math.max(counting.durable, limit);
   }
 
@@ -111,7 +113,7 @@ export class DotSource {
   }
 }
 
-/** A counter beyond the safe integers would be given out again and again. */
+/** Beyond the safe integers, incrementing has no effect and the same counter would be issued repeatedly. */
 function expectLimit(limit: number): void {
   assert(
     Number.isSafeInteger(limit) && limit >= 0,

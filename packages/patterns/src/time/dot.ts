@@ -1,20 +1,20 @@
 /**
- * A dot names one write for all time: the n-th of an actor (Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and Accurate
- * Causality Tracking for Eventually Consistent Stores", DAIS 2014).
+ * A dot uniquely identifies a write as the n-th write of an actor (Almeida, Baquero, Gonçalves, Preguiça, Fonte,
+ * "Scalable and Accurate Causality Tracking for Eventually Consistent Stores", DAIS 2014).
  *
- * An actor is a node *and an epoch*. A node that has lost its disk, or was restored from a backup, may not know its last counter; were it to
- * go on counting as the same actor it would give a dot twice, and merges would take the newer write for one already seen and
- * drop it, silently. With a fresh epoch it is another actor, and nothing is lost. `DotSource` says when an epoch must be fresh.
+ * An actor is a node *and an epoch*. A node that has lost its disk or was restored from a backup may not know its last
+ * counter. If it continued as the same actor, it would reuse a dot, and merges would silently drop the new write as
+ * already seen. A new epoch makes it a different actor. `DotSource` defines when a new epoch is required.
  */
 import { assert, type Brand } from '../base/index.ts';
 
-/** `node~epoch`. Orders as a string does. */
+/** An actor id of the form `node~epoch`, compared as a string. */
 export type ActorId = Brand<string, 'ActorId'>;
 
 const SEPARATOR = '~';
 
 export const ActorId: {
-  /** `node` is any text; `epoch` a safe integer ≥ 0, never reused by that node. */
+  /** Creates an actor id. `epoch` must be a non-negative safe integer that this node never reuses. */
   of(node: string, epoch: number): ActorId;
   node(actor: ActorId): string;
   epoch(actor: ActorId): number;
@@ -27,7 +27,7 @@ export const ActorId: {
   epoch: (actor) => Number(actor.slice(actor.lastIndexOf(SEPARATOR) + 1)),
 };
 
-/** The `counter`-th write of `actor`, from 1. */
+/** The `counter`-th write of `actor`, counting from 1. */
 export interface Dot {
   readonly actor: string;
   readonly counter: number;

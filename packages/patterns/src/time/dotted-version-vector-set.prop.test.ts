@@ -2,7 +2,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DottedVersionVectorSet as Dvv, VectorClock } from './index.ts';
 
-/** The model: every write has a number, and knows the numbers of the writes that were overwritten by it or before it. */
+/**
+ * The model: each write has a number and records the numbers of all writes that it directly or indirectly overwrote.
+ */
 interface Replica {
   dvv: Dvv<number>;
   seen: Set<number>;
@@ -18,7 +20,7 @@ const moves = fc.array(
   { maxLength: 25 },
 );
 
-test('a value is current if and only if no write that has been seen had read it', () => {
+test('a value is current if and only if no known write had read it', () => {
   fc.assert(
     fc.property(moves, (steps) => {
       const replicas: Replica[] = [0, 1, 2].map(() => ({

@@ -1,4 +1,4 @@
-/** Cases of the authors' reference implementation (ricardobcl/Dotted-Version-Vectors, `dvvset.erl`, its tests), as sentences. */
+/** Test cases from the authors' reference implementation (ricardobcl/Dotted-Version-Vectors, `dvvset.erl`). */
 import { expect, test } from 'vitest';
 import { DottedVersionVectorSet as Dvv, VectorClock } from './index.ts';
 
@@ -17,7 +17,7 @@ const of = <V>(entries: readonly [string, number, V[]][], anonymous: V[] = []): 
     anonymous,
   );
 
-test('update: a write replaces what its writer had read and stands beside what it had not', () => {
+test('update: a write replaces the values that its client read and keeps the others as siblings', () => {
   const a0 = blind('v1').update('a');
   const a1 = after(a0, 'v2').update('a', a0);
   const a2 = after(a1, 'v3').update('b', a1);
@@ -26,7 +26,7 @@ test('update: a write replaces what its writer had read and stands beside what i
   expect([a0, a1, a2, a3, a4].map(show)).toEqual(['a1[v1]', 'a2[v2]', 'a2[] b1[v3]', 'a2[v2] b1[v4]', 'a3[v5,v2]']);
 });
 
-test('sync: neither side knows better than the other, or the one that does wins', () => {
+test('sync: keeps concurrent values, and otherwise the dominating side wins', () => {
   const x = of<string>([['x', 1, []]]);
   const a = blind('v1').update('a');
   const y = blind('v2').update('b');
@@ -56,7 +56,7 @@ test('sync and update: Mary writes twice without reading, Peter writes after rea
   expect(show(Dvv.write(peter, 'v3').update('a', a1))).toBe('a3[v3,v2]');
 });
 
-test('siblings do not explode: two clients that write in turns through one server leave two siblings, not one per write', () => {
+test('no sibling explosion: two clients alternating through one server leave two siblings', () => {
   let server = blind('x0').update('s');
   let [x, y] = [server.context, VectorClock.empty];
   for (let n = 1; n <= 50; n++) {
@@ -68,7 +68,7 @@ test('siblings do not explode: two clients that write in turns through one serve
   }
 });
 
-test('less: the order of what has been seen', () => {
+test('less: compares causal histories', () => {
   const a = blind('v1').update('a');
   const b = after(a, 'v2').update('a');
   const b2 = after(a, 'v2').update('b');
@@ -87,14 +87,14 @@ test('less: the order of what has been seen', () => {
   expect(d.compare(b2)).toBe('after');
 });
 
-test('equal: what has been seen counts, values do not', () => {
+test('equal: compares causal histories and ignores values', () => {
   const a = of([['a', 4, ['v5', 'v0']], ['b', 1, []], ['c', 1, ['v3']]], ['v0']); // biome-ignore format: one set
   const b = of([['a', 4, ['v555', 'v0']], ['b', 1, []], ['c', 1, ['v3']]]); // biome-ignore format: one set
   const c = of([['a', 4, ['v5', 'v0']], ['b', 1, []]], ['v6', 'v1']); // biome-ignore format: one set
   expect([a.compare(b), b.compare(a), a.compare(c)]).toEqual(['equal', 'equal', 'after']);
 });
 
-test('last and latest: by an order that the caller gives', () => {
+test('last and latest use the caller’s order', () => {
   const x = of([['a', 4, [5, 2]], ['b', 1, []], ['c', 1, [3]]]); // biome-ignore format: one set
   const y = of([['a', 4, [5, 2]], ['b', 1, []], ['c', 1, [3]]], [10, 0]); // biome-ignore format: one set
   const z = of([['a', 4, [5, 2]], ['b', 1, [1]]], [3]); // biome-ignore format: one set
@@ -106,13 +106,13 @@ test('last and latest: by an order that the caller gives', () => {
   expect(Dvv.of<number>([]).latest(order).size).toBe(0);
 });
 
-test('of values that tie, the first is the last; an order may be as fine as it likes', () => {
+test('last returns the first of tied values and accepts fractional comparisons', () => {
   const x = of([['a', 2, ['p', 'q']]]);
   expect(x.last(() => 0)).toBe('p');
   expect(of([['a', 2, [1.5, 1]]]).last((a, b) => a - b)).toBe(1.5);
 });
 
-test('latest: replicas of which only one has chosen agree after they meet, whichever sibling was chosen', () => {
+test('latest: replicas converge after only one has resolved its siblings, whichever it chose', () => {
   const x = of([['a', 4, [5, 2]], ['b', 1, [3]]]); // biome-ignore format: one set
   for (const [chosen, expected] of [
     [5, 'a4[5] b1[]'],
@@ -129,7 +129,7 @@ test('latest: a value that two servers hold is kept once', () => {
   expect(show(of([['a', 1, ['v']], ['b', 1, ['v']]]).latest(() => 0))).toBe('a1[v] b1[]'); // biome-ignore format: one set
 });
 
-test('sync: what has no dot yet goes when the other side knows more, and stays when neither does', () => {
+test('sync: drops anonymous values if the other side dominates, and keeps them if concurrent', () => {
   const less = of([['a', 1, []]], ['old']); // biome-ignore format: one set
   const more = of([['a', 2, []]], ['new']); // biome-ignore format: one set
   const apart = of([['b', 1, []]], ['new', 'other']); // biome-ignore format: one set
@@ -145,7 +145,7 @@ test('entries are sorted by actor, in whichever order they were given', () => {
   expect(() => of([['a', 1, []], ['b', 1, []], ['a', 2, []]])).toThrow(/named once/); // biome-ignore format: one set
 });
 
-test('reconcile: one value of all, to be written again', () => {
+test('reconcile: combines all values into one anonymous value', () => {
   const x = of([['a', 4, [5, 2]], ['b', 1, []], ['c', 1, [3]]]); // biome-ignore format: one set
   expect(show(x.reconcile((all) => all.reduce((a, b) => a + b)))).toBe('a4[] b1[] c1[] | 10');
   expect(show(x.reconcile((all) => Math.min(...all)))).toBe('a4[] b1[] c1[] | 2');
@@ -158,7 +158,7 @@ test('size, values and map', () => {
   expect(show(of([['a', 4, [5, 1]]], [10]).map((n) => n * 2))).toBe('a4[10,2] | 20'); // biome-ignore format: one set
 });
 
-test('a set that cannot have come about is refused, and a write has one value', () => {
+test('rejects an impossible set, and a write without exactly one value', () => {
   expect(() => of([['a', 1, ['x', 'y']]])).toThrow(/more values than writes/);
   expect(() => of([['a', 1, []], ['a', 2, []]])).toThrow(/named once/); // biome-ignore format: one set
   expect(() => Dvv.write(VectorClock.empty).update('a')).toThrow(/exactly one value/);

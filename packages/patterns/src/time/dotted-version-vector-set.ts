@@ -1,16 +1,17 @@
 /**
- * Dotted version vector set: the values of one key that nobody has overwritten yet (siblings), and what they have overwritten, in one compact
- * clock. Almeida, Baquero, Gonçalves, Preguiça, Fonte, "Scalable and Accurate Causality Tracking for Eventually Consistent Stores",
+ * Dotted version vector set: a key's current values (siblings) and their causal history in one compact clock. Almeida,
+ * Baquero, Gonçalves, Preguiça, Fonte, "Scalable and Accurate Causality Tracking for Eventually Consistent Stores",
  * DAIS 2014, section 5.
  *
- * Why not a plain version vector with one entry per server: when two clients write through the same server, it can only say that
- * the second write includes the first, which is wrong, or keep both for ever, which explodes. Here each value has its own dot, so a write drops
- * exactly the values its writer had read. Siblings are bounded by true concurrency, entries by the number of servers that wrote the key.
+ * A plain version vector with one entry per server cannot represent two concurrent writes through the same server. It
+ * either loses one or accumulates siblings without bound. Here each value has its own dot, so a write replaces exactly
+ * the values that its client had read. The number of siblings is bounded by true concurrency, and the number of entries
+ * by the servers that wrote the key.
  *
- * An entry (actor, n, [v₁ … v_k]) says: all writes of that actor up to n have been seen, and of them n−k+1 … n are current, newest first.
- * `anonymous` values have no dot yet: they came from a client and wait for a server's `update`.
+ * An entry (actor, n, [v₁ … v_k]) means that the actor's writes up to n have been seen, and writes n−k+1 … n are
+ * current, newest first. `anonymous` values come from a client and have no dot until a server calls `update`.
  *
- * Immutable. Actors should be a node and an epoch (see `ActorId`), or a lost disk reuses dots.
+ * Immutable. Use actors with an epoch (see `ActorId`), or a node that loses its disk will reuse dots.
  */
 import { assert, textKey } from '../base/index.ts';
 import type { CausalOrder } from './vector-clock.ts';
@@ -18,9 +19,9 @@ import { VectorClock } from './vector-clock.ts';
 
 export interface DvvEntry<V> {
   readonly actor: string;
-  /** Counter of the actor's last write seen. */
+  /** The counter of the actor's latest write seen. */
   readonly counter: number;
-  /** Its current values: the last one has dot `counter`, at place 0; then `counter − 1`, … */
+  /** The actor's current values, newest first. The value at index i has the dot `counter − i`. */
   readonly values: readonly V[];
 }
 
@@ -34,13 +35,16 @@ export class DottedVersionVectorSet<V> {
     this.anonymous = anonymous;
   }
 
-  /** What a client sends: a value, and the context of its last read (`VectorClock.empty` for a blind write). */
+  /** Creates a client's write from a value and the context of its last read (`VectorClock.empty` for a blind write). */
   static write<V>(context: VectorClock, ...values: V[]): DottedVersionVectorSet<V> {
     const entries = context.actors.map((actor, at) => ({ actor, counter: context.counters[at]!, values: [] }));
     return new DottedVersionVectorSet<V>(entries, values);
   }
 
-  /** A set with exactly these entries, in any order. Throws when an entry has more values than its counter, or an actor comes twice. */
+  /**
+   * Creates a set from entries in any order. Throws if an entry has more values than its counter, or an actor appears
+   * twice.
+   */
   static of<V>(entries: Iterable<DvvEntry<V>>, anonymous: readonly V[] = []): DottedVersionVectorSet<V> {
     const byActor = new Map<string, DvvEntry<V>>();
     for (const entry of entries) {
@@ -54,7 +58,7 @@ export class DottedVersionVectorSet<V> {
     return new DottedVersionVectorSet(sorted, anonymous);
   }
 
-  /** The context a reader gets and hands back with its write: the paper's `join`. */
+  /** The causal context, which a client reads and passes back with its next write. The paper calls this `join`. */
   get context(): VectorClock {
     return VectorClock.of(this.entries.map(({ actor, counter }) => [actor, counter]));
   }
@@ -64,19 +68,19 @@ export class DottedVersionVectorSet<V> {
     return [...this.anonymous, ...this.entries.flatMap(({ values }) => values)];
   }
 
-  /** How many current values there are: above 1, siblings. */
+  /** The number of current values. More than 1 means that there are siblings. */
   get size(): number {
     return this.entries.reduce((sum, { values }) => sum + values.length, this.anonymous.length);
   }
 
   /**
-   * The paper's `sync`: what neither side knows to be overwritten. Commutative and idempotent; associative, too, where no value is anonymous.
-   * O(entries).
+   * Merges two sets, keeping the values that neither side knows to be overwritten (the paper's `sync`). Commutative and
+   * idempotent, and also associative if there are no anonymous values. O(entries).
    */
   merge(other: DottedVersionVectorSet<V>): DottedVersionVectorSet<V> {
     if (this === other) return this;
     const order = this.compare(other);
-    // Of two sets of which one knows all the other knows, anonymous values of the older are overwritten.
+    // If one set strictly dominates the other, the older set's anonymous values are overwritten.
     const anonymous =
       order === 'before'
         ? other.anonymous
@@ -103,8 +107,9 @@ export class DottedVersionVectorSet<V> {
   }
 
   /**
-   * A write arrives at the server `actor`, which holds `current`: what its writer had read goes, what it had not read stays beside it, and
-   * the new value gets the actor's next dot. This set must hold a single anonymous value.
+   * Applies this write at the server `actor`, whose stored set is `current`. Values that the client had read are
+   * replaced, and the others remain as siblings. The new value gets the actor's next dot. This set must hold exactly
+   * one anonymous value.
    */
   update(
     actor: string,
@@ -117,15 +122,18 @@ export class DottedVersionVectorSet<V> {
     return new DottedVersionVectorSet(withEvent(merged.entries, name, this.anonymous[0]!), merged.anonymous);
   }
 
-  /** By what has been seen, not by values. */
+  /** Compares the causal histories, ignoring the values. */
   compare(other: DottedVersionVectorSet<V>): CausalOrder {
     return this.context.compare(other.context);
   }
 
   /**
-   * Keeps the last value by `order` (negative when a is older; of equals the first) and drops the others. History is unchanged. The value keeps
-   * its dot when it is the newest of its entry. Else it is anonymous until the next `update`: an entry cannot say that only the older
-   * of two writes is current, and one that passed the older for the newer would not merge to the same on both sides.
+   * Keeps only the newest value according to `order` (negative if `a` is older; the first wins a tie). The causal
+   * history is unchanged.
+   *
+   * The value keeps its dot if it is the newest in its entry. Otherwise it is anonymous until the next `update`,
+   * because an entry cannot express that only an older write is current. Giving it the newer dot would make replicas
+   * diverge.
    */
   latest(order: (a: V, b: V) => number): DottedVersionVectorSet<V> {
     const last = this.last(order);
@@ -142,7 +150,7 @@ export class DottedVersionVectorSet<V> {
     );
   }
 
-  /** Replaces all values by one made of them; it is anonymous until the next `update`. */
+  /** Replaces all values with the result of `combine`, which is anonymous until the next `update`. */
   reconcile(combine: (values: V[]) => V): DottedVersionVectorSet<V> {
     const entries = this.entries.map(({ actor, counter }) => ({ actor, counter, values: [] }));
     return new DottedVersionVectorSet<V>(entries, [combine(this.values)]);
@@ -154,10 +162,13 @@ export class DottedVersionVectorSet<V> {
   }
 }
 
-/** `a` has seen at least as much of the actor as `b`. A value survives unless the other side has seen its dot and does not hold it. */
+/**
+ * Merges two entries of one actor, where `a.counter >= b.counter`. A value survives unless the other side has seen and
+ * dropped it.
+ */
 function mergeEntry<V>(a: DvvEntry<V>, b: DvvEntry<V>): DvvEntry<V> {
   const knownToB = b.counter - b.values.length;
-  // Values of `a` above what `b` had dropped; of those `b` has seen, only as many as `b` still holds.
+  // Keep the values of `a` whose dots are above the highest dot that `b` has dropped.
   return { actor: a.actor, counter: a.counter, values: a.values.slice(0, Math.max(0, a.counter - knownToB)) };
 }
 

@@ -1,53 +1,55 @@
 /**
- * Generation clock: a number that grows with every leadership and travels with every request, so that what an earlier leader still sends is
- * recognised and refused. Joshi, "Patterns of Distributed Systems", 2023, chapter "Generation Clock"; elsewhere called term (Raft, section 5.1), epoch
- * (ZooKeeper), ballot.
+ * Generation clock: a number that increases with every leadership and is sent with every request, so that requests from
+ * a deposed leader can be rejected. Joshi, "Patterns of Distributed Systems", 2023, chapter "Generation Clock". Also
+ * known as a term (Raft, section 5.1), epoch (ZooKeeper) or ballot.
  *
  *                 stand                   persisted                    won
  *     following ---------> standing ------------------> candidate ----------> leading
  *        ^                    |                             |                    |
  *        +--------------------+-----------------------------+--------------------+   a higher generation is seen
  *
- * The one rule that implementations get wrong: a generation is durable *before* anybody hears of it; otherwise a restart can use it twice.
- * So `canvass` and `accepted` come out only once the generation they speak of is on disk.
+ * A generation must be durable *before* it is revealed to another node, or a restart could use it twice. The `canvass`
+ * and `accepted` effects are therefore emitted only after their generation is on disk.
  *
- * Who wins is decided elsewhere (by a quorum, a lease, a core). Pure.
+ * Pure. The election itself is external, for example a quorum vote, a lease or a consensus store.
  */
 import { assert } from '../base/index.ts';
 
 export type GenerationRole = 'following' | 'standing' | 'candidate' | 'leading';
 
 export type GenerationInput =
-  /** Try to become leader, with the next generation; while that is not durable, with the same. */
+  /**
+   * Starts an election with the next generation. If the previous attempt is not yet durable, its generation is reused.
+   */
   | { readonly kind: 'stand' }
-  /** `generation` is durable here. */
+  /** `generation` is now durable on this node. */
   | { readonly kind: 'persisted'; readonly generation: number }
-  /** The election of `generation` is won. */
+  /** This node has won the election for `generation`. */
   | { readonly kind: 'won'; readonly generation: number }
-  /** A request, or a reply, that carries a generation. `id` is given back with the verdict. */
+  /** A request or response with a generation has arrived. `id` is echoed in the `accepted` or `refused` effect. */
   | { readonly kind: 'seen'; readonly id: number; readonly generation: number };
 
 export type GenerationEffect =
-  /** Make it durable, then report `persisted`. */
+  /** Write the generation durably, then report `persisted`. */
   | { readonly kind: 'persist'; readonly generation: number }
-  /** Ask the others for this generation. */
+  /** Request votes for this generation. */
   | { readonly kind: 'canvass'; readonly generation: number }
-  /** Everything sent from now on carries this generation. */
+  /** This node is the leader. Attach this generation to everything it sends. */
   | { readonly kind: 'lead'; readonly generation: number }
-  /** Stop acting as leader (or candidate): `generation` is in office. */
+  /** Stop acting as leader or candidate, because the higher `generation` exists. */
   | { readonly kind: 'step-down'; readonly generation: number }
   | { readonly kind: 'accepted'; readonly id: number; readonly generation: number }
-  /** The sender is of the past; `generation` tells it so. */
+  /** The sender is stale. Respond with `generation`, the current one. */
   | { readonly kind: 'refused'; readonly id: number; readonly generation: number };
 
 export class GenerationClock {
   #generation: number;
   #durable: number;
   #role: GenerationRole = 'following';
-  /** Requests accepted once their generation is durable. Bounded by what arrives during one disk write. */
+  /** Requests that wait for their generation to become durable. Bounded by the arrivals during one disk write. */
   #waiting: { id: number; generation: number }[] = [];
 
-  /** `generation` is what was on disk, 0 for a new node. */
+  /** @param generation The generation stored on disk, or 0 for a new node. */
   constructor(generation: number = 0) {
     expectGeneration(generation);
     this.#generation = generation;
@@ -63,7 +65,7 @@ export class GenerationClock {
     return this.#role;
   }
 
-  /** Throws for a generation that is none: it would be neither of the past nor of the future, and whoever waits for it would wait for ever. */
+  /** Handles one input. Throws for an invalid generation such as NaN, whose request would otherwise wait forever. */
   step(input: GenerationInput, out: GenerationEffect[]): void {
     if (input.kind !== 'stand') expectGeneration(input.generation);
     switch (input.kind) {
@@ -80,7 +82,8 @@ export class GenerationClock {
 
   #stand(out: GenerationEffect[]): void {
     if (this.#role === 'leading') return;
-    // One that nobody has heard of yet is still free. Taking another each time, who stands more often than its disk writes would never be a candidate.
+    // Reuse a generation that is not yet durable, since no other node has seen it. Otherwise a node whose elections
+    // time out faster than its disk writes would never become a candidate.
     if (this.#role !== 'standing') {
       expectGeneration(this.#generation + 1);
       this.#generation += 1;
@@ -101,7 +104,7 @@ export class GenerationClock {
   }
 
   #won(generation: number, out: GenerationEffect[]): void {
-    // An election that was won late is lost: somebody has gone further meanwhile.
+    // Ignore a late win, because a higher generation has been seen since.
     if (this.#role !== 'candidate' || generation !== this.#generation) return;
     this.#role = 'leading';
     out.push({ kind: 'lead', generation });

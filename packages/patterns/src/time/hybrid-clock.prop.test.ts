@@ -6,7 +6,7 @@ const MAX_OFFSET_MS = 8;
 const steps = fc.array(
   fc.record({
     node: fc.nat(2),
-    /** Milliseconds that pass; the node's wall clock is off by what `skew` says. */
+    /** Elapsed milliseconds. The node's wall clock is offset by `skew`. */
     pass: fc.nat(2),
     kind: fc.constantFrom('send' as const, 'receive' as const, 'restart' as const, 'set-back' as const),
     message: fc.nat(20),
@@ -14,7 +14,7 @@ const steps = fc.array(
   { maxLength: 40 },
 );
 
-test('over sends, receives, restarts and clocks set back: each event is later than all it can know of, and never too far ahead', () => {
+test('timestamps respect causality and stay near wall time under sends, receives, restarts and backward jumps', () => {
   fc.assert(
     fc.property(steps, fc.tuple(fc.nat(4), fc.nat(4), fc.nat(4)), (all, skew) => {
       let trueMs = 100;

@@ -21,7 +21,7 @@ const show = (result: HybridTimestamp | HybridRefusal): string =>
 test('CockroachDB, TestHLCClock: sends, receives, a backward jump, and the wall clock catching up', () => {
   const clock = new HybridClock({ maxOffsetMs: 1000 });
   const send = (physical: number): string => show(clock.tick(physical));
-  // There, each receive of the test is preceded by a reading of the clock.
+  // CockroachDB's test reads the clock before each receive.
   const receive = (physical: number, wallMs: number, logical: number): string => {
     clock.tick(physical);
     return show(clock.receive(ts(wallMs, logical), physical));
@@ -54,7 +54,7 @@ test('HLC paper, figure 5: the four cases of a receive', () => {
   expect(show(at(10, 3).tick(11.9))).toBe('11,0');
 });
 
-test('a remote time more than the maximum offset ahead is refused, says by how much, and changes nothing', () => {
+test('refuses a remote time beyond the maximum offset, reports the offset, and changes nothing', () => {
   const clock = new HybridClock({ maxOffsetMs: 500 });
   clock.tick(1000);
   expect(show(clock.receive(ts(1500, 0), 1000))).toBe('1500,1');
@@ -64,18 +64,18 @@ test('a remote time more than the maximum offset ahead is refused, says by how m
   expect(show(other.last)).toBe('1000,0');
 });
 
-test('unless told otherwise, a remote time may be half a second ahead', () => {
+test('the default maximum offset is 500 ms', () => {
   expect(show(new HybridClock().receive(ts(1500, 0), 1000))).toBe('1500,1');
   expect(new HybridClock().receive(ts(1501, 0), 1000)).toEqual({ kind: 'refused', why: 'ahead', aheadMs: 501 });
 });
 
-test('CockroachDB: a remote time 499 ms ahead is taken, one 1 s ahead is refused', () => {
+test('CockroachDB: accepts a remote time 499 ms ahead and refuses one 1 s ahead', () => {
   const clock = new HybridClock();
   expect(show(clock.receive(ts(1_000_499, 0), 1_000_000))).toBe('1000499,1');
   expect(show(clock.receive(ts(1_001_000, 0), 1_000_000))).toBe('refused: ahead');
 });
 
-test('a wall clock that jumps back makes time stand still, not go back, and is counted', () => {
+test('holds its time and counts the jump when the wall clock goes back', () => {
   const clock = new HybridClock();
   clock.tick(1000);
   expect([clock.tick(400), clock.tick(401), clock.tick(1000), clock.tick(1001)].map(show)).toEqual([
@@ -90,7 +90,7 @@ test('a wall clock that jumps back makes time stand still, not go back, and is c
   expect([clock.aheadMs(400.5), clock.aheadMs(1001), clock.aheadMs(2000)]).toEqual([601, 0, 0]);
 });
 
-test('CockroachDB, TestHLCPhysicalClockJump: a jump of half the maximum offset or more is one; a jump back is not', () => {
+test('CockroachDB, TestHLCPhysicalClockJump: detects forward jumps of at least half the maximum offset', () => {
   const jumped = (jumpMs: number, maxOffsetMs: number): boolean => {
     const clock = new HybridClock({ maxOffsetMs });
     clock.tick(10_000);
@@ -108,14 +108,14 @@ test('CockroachDB, TestHLCPhysicalClockJump: a jump of half the maximum offset o
   expect(slept.jumpedForward(11_000, 990)).toBe(false);
 });
 
-test('a clock that starts at the epoch, as a simulated one does, sees its first jump', () => {
+test('detects the first jump of a clock that starts at 0, as in simulation', () => {
   const clock = new HybridClock();
   expect(clock.jumpedForward(10_000, 0)).toBe(false);
   clock.tick(0);
   expect([clock.jumpedForward(249, 0), clock.jumpedForward(250, 0)]).toEqual([false, true]);
 });
 
-test('a full counter moves on by a millisecond instead of wrapping', () => {
+test('a counter overflow advances the time by a millisecond', () => {
   const clock = new HybridClock();
   clock.receive(ts(10, 65_533), 10);
   expect([clock.tick(10), clock.tick(10), clock.tick(10), clock.tick(11)].map(show)).toEqual([
@@ -132,7 +132,7 @@ test('beyond 48 bits of milliseconds the clock refuses rather than wraps', () =>
   expect(show(new HybridClock().tick(2 ** 48 - 1))).toBe(`${2 ** 48 - 1},0`);
 });
 
-test('beyond 48 bits no bound helps: a clock that keeps one says so, rather than ask for it for ever', () => {
+test('reports exhausted rather than unpersisted beyond 48 bits', () => {
   const clock = new HybridClock({ reserveMs: 400 });
   clock.persisted(clock.wantedBoundMs(2 ** 48)!);
   expect(show(clock.tick(2 ** 48))).toBe('refused: exhausted');
@@ -142,7 +142,7 @@ test('beyond 48 bits no bound helps: a clock that keeps one says so, rather than
 const bounded = (persistedBoundMs: number): HybridClock =>
   new HybridClock({ maxOffsetMs: 500, reserveMs: 400, persistedBoundMs });
 
-test('with a bound, nothing above it is given out before it is durable', () => {
+test('issues no timestamp above the durable bound', () => {
   const clock = bounded(0);
   expect(clock.tick(1000)).toEqual({ kind: 'refused', why: 'unpersisted', aheadMs: 0 });
   expect(show(clock.receive(ts(900, 0), 1000))).toBe('refused: unpersisted');
@@ -157,14 +157,14 @@ test('with a bound, nothing above it is given out before it is durable', () => {
   expect(show(clock.tick(1400))).toBe('1400,1');
 });
 
-test('a new bound is wanted when half of it is used up, and none when no bound is kept', () => {
+test('requests a new bound when half is used, and never if bounds are disabled', () => {
   const clock = bounded(0);
   clock.persisted(1400);
   expect([clock.wantedBoundMs(1199), clock.wantedBoundMs(1200)]).toEqual([undefined, 1600]);
   expect(new HybridClock().wantedBoundMs(1e9)).toBeUndefined();
 });
 
-test('the bound that is wanted lies one reserve above the timestamps to come, in whole milliseconds', () => {
+test('the requested bound is an integer reserveMs above the next timestamp', () => {
   const clock = bounded(0);
   clock.persisted(1400);
   expect(clock.wantedBoundMs(1200.9)).toBe(1600);
@@ -172,18 +172,18 @@ test('the bound that is wanted lies one reserve above the timestamps to come, in
   expect(clock.wantedBoundMs(1100)).toBe(1700);
 });
 
-test('the least reserve keeps a bound, and the least bound is one', () => {
+test('honours a reserveMs and a persistedBoundMs of 1', () => {
   const clock = new HybridClock({ reserveMs: 1, persistedBoundMs: 1 });
   expect(show(clock.tick(0))).toBe('refused: unpersisted');
   clock.persisted(clock.wantedBoundMs(0)!);
   expect(show(clock.tick(0))).toBe('2,0');
 });
 
-test('a new clock has given out nothing', () => {
+test('a new clock starts at zero', () => {
   expect(show(new HybridClock().last)).toBe('0,0');
 });
 
-test('after a restart everything is later than all before it, though the wall clock was set back', () => {
+test('timestamps keep increasing across a restart with the wall clock set back', () => {
   const before = bounded(0);
   before.persisted(1400);
   before.tick(1399);
@@ -196,7 +196,7 @@ test('after a restart everything is later than all before it, though the wall cl
   expect(show(clock.tick(700))).toBe('1401,0');
 });
 
-test('a clock that cannot work is refused', () => {
+test('rejects invalid options', () => {
   const make = (options: HybridClockOptions) => () => new HybridClock(options);
   expect(make({ maxOffsetMs: 0 })).toThrow(/maxOffsetMs/);
   expect(make({ maxOffsetMs: Number.POSITIVE_INFINITY })).toThrow(/maxOffsetMs/);
@@ -219,7 +219,7 @@ test('packed: 48 bits of milliseconds, 16 of counter, most significant first', (
   expect(hybridToBigInt(ts(0x0123_4567_89ab, 0xcdef))).toBe(0x0123_4567_89ab_cdefn);
 });
 
-test('each packed form is read back, and orders as the timestamps do', () => {
+test('every packed form survives a round trip and sorts in timestamp order', () => {
   for (const [i, a] of some.entries()) {
     const bytes = new Uint8Array(8);
     packHybrid(a, bytes);
@@ -233,11 +233,11 @@ test('each packed form is read back, and orders as the timestamps do', () => {
   }
 });
 
-test('a wall time alone is the first timestamp of its millisecond', () => {
+test('the logical counter defaults to 0', () => {
   expect(ts(7)).toEqual({ kind: 'timestamp', wallMs: 7, logical: 0 });
 });
 
-test('what is no timestamp is refused', () => {
+test('rejects invalid timestamps', () => {
   expect(() => ts(2 ** 48)).toThrow(/wallMs/);
   expect(() => ts(0.5)).toThrow(/wallMs/);
   expect(() => ts(0, 65_536)).toThrow(/logical/);
@@ -249,7 +249,7 @@ test('what is no timestamp is refused', () => {
   expect([hybridFromText('0123456789abcde'), hybridFromText('0123456789ABCDEF')]).toEqual([undefined, undefined]);
 });
 
-test('with the node beside it, no two timestamps tie', () => {
+test('the node name breaks ties between timestamps', () => {
   const stamp = (wallMs: number, node: string) => ({ at: ts(wallMs), node });
   expect(compareNodeTimestamps(stamp(1, 'b'), stamp(2, 'a'))).toBeLessThan(0);
   expect(compareNodeTimestamps(stamp(1, 'b'), stamp(1, 'a'))).toBeGreaterThan(0);
@@ -257,7 +257,7 @@ test('with the node beside it, no two timestamps tie', () => {
   expect(compareNodeTimestamps(stamp(1, 'a'), stamp(1, 'a'))).toBe(0);
 });
 
-test('a remote time with parts that are none is refused by throwing, and changes nothing', () => {
+test('throws for an invalid remote timestamp and changes nothing', () => {
   const clock = new HybridClock();
   clock.tick(1000);
   for (const [wallMs, logical] of [[Number.NaN, 0], [1000, Number.NaN], [1000.5, 0], [1000, 65_536], [-1, 0]] as const) // biome-ignore format: one line

@@ -1,20 +1,22 @@
 /**
- * Hybrid logical clock: timestamps that respect cause and effect as Lamport's do, and stay close to wall time.
+ * Hybrid logical clock: timestamps that respect causality, like Lamport's, and stay close to wall time.
  *
- * Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014, figure 5. With l the greatest wall time seen and c a
- * counter among events of equal l:
+ * Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014, figure 5. With pt the physical
+ * time, l the highest wall time seen, and c a counter among events with equal l:
  *
  *     local or send    l' = max(l, pt)           c' = l' = l ? c + 1 : 0
- *     receive (m)      l' = max(l, m.l, pt)      c' = one above the counters of those of l, m that equal l', else 0
+ *     receive (m)      l' = max(l, m.l, pt)      c' = 1 + the highest counter of those of l, m that equal l', else 0
  *
- * Beyond the paper, what running systems had to add (CockroachDB's `hlc`):
- * - A remote time more than `maxOffsetMs` ahead of the wall clock here is refused: one bad clock must not drag all others along.
- * - A wall clock that jumps back does not matter: l stands still and c counts, until the wall has caught up. It is counted.
- * - A counter that is full (65,536 events at one l) moves l on by a millisecond; order is kept.
- * - After a restart, timestamps must be above all that were given out before, even if the wall clock was set back meanwhile. Nothing
- *   above a bound that is on disk is given out (`persist`), and a restart begins at the bound. Without a bound, wait `maxOffsetMs` before the first.
+ * Additions to the paper, following CockroachDB's `hlc`:
+ * - A remote time more than `maxOffsetMs` ahead of the local wall clock is refused, so one bad clock cannot advance all
+ *   the others.
+ * - If the wall clock jumps back, l is held and c increments until it catches up. `backwardJumps` counts these jumps.
+ * - If the counter overflows (65,536 events at one l), l advances by a millisecond, which preserves the order.
+ * - Timestamps must keep increasing across a restart, even if the wall clock was set back. With `reserveMs`, no
+ *   timestamp exceeds a persisted bound, and a restart begins at that bound. Without it, wait `maxOffsetMs` before the
+ *   first timestamp.
  *
- * Pure: the wall clock's time is an argument. No allocation but the timestamp. O(1).
+ * Pure: the wall-clock time is an argument. O(1), and allocates only the timestamp.
  */
 import { assert } from '../base/index.ts';
 import {
@@ -27,23 +29,26 @@ import {
 } from './hybrid-timestamp.ts';
 
 export interface HybridClockOptions {
-  /** The same in a whole cluster. Default 500. */
+  /** Maximum clock offset between nodes. Use the same value throughout a cluster. Default 500. */
   readonly maxOffsetMs?: number;
-  /** Say to keep an upper bound on disk: how far ahead it is set, so one write serves at least half as long. An integer, at most `maxOffsetMs`. */
+  /**
+   * Enables a persisted upper bound and sets how far ahead it is placed. Each disk write lasts at least half this long.
+   * An integer of at most `maxOffsetMs`. Default 0 (no bound).
+   */
   readonly reserveMs?: number;
-  /** What was on disk at the start: the last bound reported as persisted, 0 for none. */
+  /** The last persisted bound, as read from disk at startup. Default 0 (none). */
   readonly persistedBoundMs?: number;
 }
 
 export interface HybridRefusal {
   readonly kind: 'refused';
   /**
-   * `ahead`: the remote time is too far ahead; distrust the sender, or this clock.
-   * `unpersisted`: no durable bound allows a timestamp yet; persist `wantedBoundMs`, report it, and ask again.
-   * `exhausted`: wall time beyond 48 bits: the wall clock is broken.
+   * - `ahead`: the remote time is too far ahead. Either the sender's clock or the local one is wrong.
+   * - `unpersisted`: the durable bound is too low. Persist `wantedBoundMs`, call `persisted`, and retry.
+   * - `exhausted`: the wall time exceeds 48 bits, so the wall clock is broken.
    */
   readonly why: 'ahead' | 'unpersisted' | 'exhausted';
-  /** For `ahead`: by how much, in milliseconds. Else 0. */
+  /** For `ahead`, how far the remote time is ahead, in milliseconds. Otherwise 0. */
   readonly aheadMs: number;
 }
 
@@ -55,45 +60,47 @@ export class HybridClock {
   readonly #reserveMs: number;
   #wallMs: number;
   #logical: number;
-  /** Invariant: #wallMs <= #boundMs. Infinity when no bound is kept. */
+  /** Invariant: #wallMs <= #boundMs. Infinity if no bound is persisted. */
   #boundMs: number;
-  /** Not a number before the first reading: nothing is before that or beyond it. */
+  /** NaN before the first reading, so that no comparison reports a jump. */
   #lastPhysicalMs: number = Number.NaN;
   #backwardJumps = 0;
 
   constructor(options: HybridClockOptions = {}) {
     const { maxOffsetMs = 500, reserveMs = 0, persistedBoundMs = 0 } = options;
     assert(Number.isFinite(maxOffsetMs) && maxOffsetMs > 0, 'maxOffsetMs must be above 0');
-    // What is on disk must be a timestamp's wall time again.
+    // The persisted bound must be an integer, because it becomes a timestamp's `wallMs` after a restart.
     assert(
       Number.isInteger(reserveMs) && reserveMs >= 0 && reserveMs <= maxOffsetMs,
       'reserveMs must be an integer from 0 to maxOffsetMs',
     );
     this.#maxOffsetMs = maxOffsetMs;
     this.#reserveMs = reserveMs;
-    // All that was given out before is at most (persistedBoundMs, LOGICAL_MAX): the first event now comes after it.
+    // Earlier timestamps are at most (persistedBoundMs, LOGICAL_MAX), so resume from there.
     const restarted = persistedBoundMs > 0;
     this.#wallMs = hybridTimestamp(persistedBoundMs).wallMs;
     this.#logical = restarted ? LOGICAL_MAX : 0;
     this.#boundMs = reserveMs > 0 ? persistedBoundMs : Number.POSITIVE_INFINITY;
   }
 
-  /** The last timestamp given out or taken in. */
+  /** The last timestamp that `tick` or `receive` produced. */
   get last(): HybridTimestamp {
     return { kind: 'timestamp', wallMs: this.#wallMs, logical: this.#logical };
   }
 
-  /** How often the wall clock was seen to go back: for alarms. */
+  /** The number of backward jumps of the wall clock observed, for monitoring. */
   get backwardJumps(): number {
     return this.#backwardJumps;
   }
 
-  /** How far this clock is ahead of the wall clock: after a backward jump, or because of remote times. */
+  /** Returns how far this clock is ahead of the wall clock, due to a backward jump or to remote timestamps. */
   aheadMs(physicalMs: number): number {
     return Math.max(0, this.#wallMs - Math.floor(physicalMs));
   }
 
-  /** The timestamp of an event here, such as sending a message: above every earlier one. `physicalMs` is the wall clock's time. */
+  /**
+   * Returns a timestamp for a local or send event, greater than all earlier ones. `physicalMs` is the wall-clock time.
+   */
   tick(physicalMs: number): HybridTimestamp | HybridRefusal {
     const physical = this.#observe(physicalMs);
     if (physical > this.#wallMs) return this.#advance(physical, 0);
@@ -101,8 +108,8 @@ export class HybridClock {
   }
 
   /**
-   * The timestamp of receiving a message that was sent at `remote`: above that and every earlier one here. When refused, nothing changes.
-   * Throws for a `remote` that is no timestamp: one part that is not a number would stay in this clock for ever.
+   * Returns a timestamp for receiving a message, greater than `remote` and all earlier local ones. A refusal does not
+   * advance the clock. Throws if `remote` is invalid, because a NaN would corrupt the clock permanently.
    */
   receive(remote: HybridTimestamp, physicalMs: number): HybridTimestamp | HybridRefusal {
     expectHybrid(remote.wallMs, remote.logical);
@@ -115,19 +122,25 @@ export class HybridClock {
     return this.#advance(this.#wallMs, logical + 1);
   }
 
-  /** Whether `physicalMs` is so far beyond the last reading, `sinceMs` of monotonic time ago, that the wall clock must have jumped. */
+  /**
+   * Returns whether the wall clock has jumped forward by at least half of `maxOffsetMs`. `sinceMs` is the monotonic
+   * time elapsed since the last reading.
+   */
   jumpedForward(physicalMs: number, sinceMs: number): boolean {
     return physicalMs - this.#lastPhysicalMs - sinceMs >= this.#maxOffsetMs / 2;
   }
 
-  /** The bound to make durable now, then report by `persisted`; undefined while the one there is far enough ahead, or none is kept. */
+  /**
+   * Returns the bound to write to disk and then pass to `persisted`. Returns undefined if the current bound is far
+   * enough ahead, or if bounds are disabled.
+   */
   wantedBoundMs(physicalMs: number): number | undefined {
     const nowMs = Math.max(this.#wallMs + (this.#logical === LOGICAL_MAX ? 1 : 0), Math.floor(physicalMs));
     if (this.#boundMs - nowMs > this.#reserveMs / 2) return undefined;
     return Math.min(nowMs + this.#reserveMs, WALL_MS_MAX);
   }
 
-  /** `boundMs` is durable. */
+  /** Reports that `boundMs` is durable. */
   persisted(boundMs: number): void {
     if (boundMs > this.#boundMs) this.#boundMs = boundMs;
   }
@@ -151,13 +164,16 @@ export class HybridClock {
   }
 }
 
-/** A hybrid timestamp and the node that gave it: unique, and so a total order. What a last-writer-wins register needs. */
+/**
+ * A hybrid timestamp and the node that issued it. The pair is unique and totally ordered, as a last-writer-wins
+ * register requires.
+ */
 export interface NodeTimestamp {
   readonly at: HybridTimestamp;
   readonly node: string;
 }
 
-/** Negative when `a` is earlier; node names break ties (UTF-16 units). */
+/** Returns a negative number if `a` is earlier. Ties are broken by node name, in UTF-16 order. */
 export function compareNodeTimestamps(a: NodeTimestamp, b: NodeTimestamp): number {
   const order = compareHybrid(a.at, b.at);
   return order !== 0 ? order : a.node < b.node ? -1 : a.node > b.node ? 1 : 0;

@@ -1,8 +1,9 @@
 /**
- * A hybrid logical timestamp, and its 64-bit form: 48 bits of milliseconds since the epoch (to the year 10889), then 16 bits of logical counter,
- * most significant first. Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014, section 6 (the same split of 64 bits).
+ * A hybrid logical timestamp. Its 64-bit form is big-endian: 48 bits of milliseconds since the epoch (until the year
+ * 10889), then a 16-bit logical counter. Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS
+ * 2014, section 6.
  *
- * Packed bytes and packed text order as the timestamps do. No bigint but in the two functions that name it.
+ * The binary and text forms sort in timestamp order. Only `hybridToBigInt` and `hybridFromBigInt` use bigint.
  */
 import { assert } from '../base/index.ts';
 
@@ -17,7 +18,7 @@ export interface HybridTimestamp {
 export const WALL_MS_MAX: number = 2 ** 48 - 1;
 export const LOGICAL_MAX: number = 0xffff;
 
-/** Throws when a part is out of range. */
+/** Creates a timestamp. Throws if a component is out of range. */
 export function hybridTimestamp(wallMs: number, logical: number = 0): HybridTimestamp {
   expectHybrid(wallMs, logical);
   return { kind: 'timestamp', wallMs, logical };
@@ -34,7 +35,7 @@ export function expectHybrid(wallMs: number, logical: number): void {
   );
 }
 
-/** Negative when `a` is earlier. */
+/** Returns a negative number if `a` is earlier, and 0 if both are equal. */
 export function compareHybrid(a: HybridTimestamp, b: HybridTimestamp): number {
   return a.wallMs !== b.wallMs ? a.wallMs - b.wallMs : a.logical - b.logical;
 }
@@ -43,7 +44,7 @@ export function compareHybrid(a: HybridTimestamp, b: HybridTimestamp): number {
 export function packHybrid(at: HybridTimestamp, bytes: Uint8Array, offset: number = 0): void {
   const high = Math.floor(at.wallMs / 0x1_0000);
   const middle = at.wallMs % 0x1_0000;
-  // A byte keeps the lowest eight bits, so it does not matter that these shifts take the highest of 32 for a sign.
+  // Signed shifts are safe here, because each store keeps only the lowest eight bits.
   bytes[offset] = high >> 24;
   bytes[offset + 1] = high >> 16;
   bytes[offset + 2] = high >> 8;
@@ -54,7 +55,7 @@ export function packHybrid(at: HybridTimestamp, bytes: Uint8Array, offset: numbe
   bytes[offset + 7] = at.logical;
 }
 
-/** Reads 8 bytes. Every 8 bytes are a timestamp. Throws when there are fewer. */
+/** Reads a timestamp from 8 bytes. Any 8 bytes are valid. Throws if fewer are available. */
 export function unpackHybrid(bytes: Uint8Array, offset: number = 0): HybridTimestamp {
   assert(offset >= 0 && offset + 8 <= bytes.length, 'a packed timestamp takes 8 bytes');
   const high =
@@ -63,23 +64,23 @@ export function unpackHybrid(bytes: Uint8Array, offset: number = 0): HybridTimes
   return { kind: 'timestamp', wallMs, logical: (bytes[offset + 6]! << 8) | bytes[offset + 7]! };
 }
 
-/** 16 lower-case hexadecimal digits: a key that sorts. */
+/** Formats a timestamp as 16 lower-case hexadecimal digits, suitable as a sortable key. */
 export function hybridToText(at: HybridTimestamp): string {
   return at.wallMs.toString(16).padStart(12, '0') + at.logical.toString(16).padStart(4, '0');
 }
 
-/** Undefined unless `text` is what `hybridToText` gives. */
+/** Parses the output of `hybridToText`. Returns undefined for any other string. */
 export function hybridFromText(text: string): HybridTimestamp | undefined {
   if (!/^[0-9a-f]{16}$/.test(text)) return undefined;
   return hybridTimestamp(Number.parseInt(text.slice(0, 12), 16), Number.parseInt(text.slice(12), 16));
 }
 
-/** For interfaces that take 64-bit integers. Slow: not for hot paths. */
+/** Converts a timestamp to a 64-bit integer. Too slow for hot paths. */
 export function hybridToBigInt(at: HybridTimestamp): bigint {
   return (BigInt(at.wallMs) << 16n) | BigInt(at.logical);
 }
 
-/** Throws unless `packed` is an unsigned 64-bit integer. */
+/** Converts an unsigned 64-bit integer to a timestamp. Throws if it is out of range. */
 export function hybridFromBigInt(packed: bigint): HybridTimestamp {
   return hybridTimestamp(Number(packed >> 16n), Number(packed & 0xffffn));
 }

@@ -42,7 +42,7 @@ test('stamps order exactly as causal histories do, over any forks, events, messa
       const reader = new ByteReader(writer.take());
       for (const { clock } of members) expect(`${IntervalTreeClock.read(reader)}`).toBe(`${clock}`);
       const all = members.map(({ clock }) => clock).reduce((a, b) => a.join(b));
-      // All shares rejoined make the whole again, and one more event makes the past a single number.
+      // Joining all identities restores 1, and one more event collapses the event tree to a single number.
       expect(`${all.id}`).toBe('1');
       expect(typeof all.event().events).toBe('number');
     }),

@@ -11,7 +11,7 @@ test('section 5.2: normal form', () => {
   expect(shown(1, [2, [2, 1, 0], 3])).toBe('(1,(4,(0,1,0),1))');
 });
 
-test('section 5.3.1: a fork splits the share and keeps the past', () => {
+test('section 5.3.1: fork splits the identity and keeps the history', () => {
   const forked = (id: ItcId): string[] => Itc.of(id, 0).fork().map(String);
   expect(forked(1)).toEqual(['((1,0),0)', '((0,1),0)']);
   expect(forked([0, 1])).toEqual(['((0,(1,0)),0)', '((0,(0,1)),0)']);
@@ -37,7 +37,7 @@ test('section 4, the example: forks, events, a join that retires a member, and t
   expect(String(f.event())).toBe('((1,0),2)');
 });
 
-test('an event fills where that simplifies, else grows where that is cheapest', () => {
+test('event fills the tree if possible, and otherwise grows it at the lowest cost', () => {
   expect(String(Itc.of(1, [1, 0, 2]).event())).toBe('(1,3)');
   expect(String(Itc.of(1, [1, 2, 0]).event())).toBe('(1,3)');
   expect(String(Itc.of([1, 0], [0, 0, 2]).event())).toBe('((1,0),2)');
@@ -46,19 +46,19 @@ test('an event fills where that simplifies, else grows where that is cheapest', 
   expect(String(Itc.of([[0, 1], 1], [0, [1, 0, 1], 0]).event())).toBe('(((0,1),1),(1,(0,0,1),0))');
 });
 
-test('an event fills each half by its own share, and leaves alone what it has no share of, however deep', () => {
+test('event fills only the parts that the identity owns, at any depth', () => {
   const halves = Itc.of([[1, 0], [0, 1]], [0, [0, 0, 1], [0, 1, 0]]); // biome-ignore format: one stamp
   expect(String(halves.event())).toBe('(((1,0),(0,1)),1)');
   const right = Itc.of([0, 1], [0, [0, [1, 0, 1], 0], 2]);
   expect(String(right.event())).toBe('((0,1),(0,(0,(1,0,1),0),3))');
 });
 
-test('to make the tree deeper costs more than to go down to any place that is there', () => {
+test('deepening the tree costs more than incrementing any existing leaf', () => {
   const there = Itc.of([[1, 0], [1, 0]], [0, [0, 1, 0], 0]); // biome-ignore format: one stamp
   expect(String(there.event())).toBe('(((1,0),(1,0)),(0,(0,2,0),0))');
 });
 
-test('of two places to grow, the one nearer to the root is taken, whichever the turns on the way', () => {
+test('grow prefers the shallower leaf, on either side', () => {
   const twoRight: [ItcId, ItcEvents] = [[0, [0, 1]], [0, 0, [0, 0, 1]]]; // biome-ignore format: a share and its events
   const threeLeft: [ItcId, ItcEvents] = [[[[1, 0], 0], 0], [0, [0, [0, 1, 0], 0], 0]]; // biome-ignore format: a share and its events
   const grown = (left: [ItcId, ItcEvents], right: [ItcId, ItcEvents]): string =>
@@ -67,7 +67,7 @@ test('of two places to grow, the one nearer to the root is taken, whichever the 
   expect(grown(threeLeft, twoRight)).toBe('(((((1,0),0),0),(0,(0,1))),(0,(0,(0,(0,1,0),0),0),(0,0,(0,0,2))))');
 });
 
-test('of two places to grow, the one nearer to the root is taken; of equals, the right one', () => {
+test('grow prefers the shallower leaf, and the right one on a tie', () => {
   const near = Itc.of(
     [
       [[1, 0], 0],
@@ -80,7 +80,7 @@ test('of two places to grow, the one nearer to the root is taken; of equals, the
   expect(String(equal.event())).toBe('(((1,0),(1,0)),(0,(0,1,0),(0,2,0)))');
 });
 
-test('a message carries a past and no share', () => {
+test('a peeked stamp has the history but no identity', () => {
   const [a, b] = Itc.seed.fork();
   const message = a.event().peek();
   expect(String(message)).toBe('(0,(0,1,0))');
@@ -90,7 +90,7 @@ test('a message carries a past and no share', () => {
   expect([message.descends(b), b.descends(message)]).toEqual([true, false]);
 });
 
-test('an anonymous stamp neither forks nor counts, and a share used twice is found out', () => {
+test('an anonymous stamp cannot fork or record events, and join detects overlapping identities', () => {
   expect(() => Itc.seed.peek().fork()).toThrow(/no share/);
   expect(() => Itc.seed.peek().event()).toThrow(/no events/);
   const [a] = Itc.seed.fork();
@@ -101,7 +101,7 @@ test('an anonymous stamp neither forks nor counts, and a share used twice is fou
   expect(() => part.join(Itc.seed)).toThrow(/overlap/);
 });
 
-test('a stamp takes a byte per node while counts are small, and one that is not in its form is refused', () => {
+test('encodes small counts in one byte per node and rejects stamps not in normal form', () => {
   const writer = new ByteWriter();
   Itc.of([0, 1], [3, 0, [0, 2, 0]]).write(writer);
   const bytes = writer.take();
@@ -118,14 +118,14 @@ test('a stamp takes a byte per node while counts are small, and one that is not 
   expect(read(1, 1, 0, 0)).toThrow(/normal form/);
 });
 
-/** A member that has admitted as many others, one after the other, and has kept this half each time. */
+/** Returns a stamp after `count` forks, keeping the given half each time. */
 const afterForks = (count: number, half: 0 | 1): Itc => {
   let id: ItcId = 1;
   for (let n = 0; n < count; n++) id = half === 0 ? [id, 0] : [0, id];
   return Itc.of(id, 0);
 };
 
-test('a member may admit a thousand others: what it writes is read back; it is told when its share has become too small', () => {
+test('allows 1,000 successive forks, which survive a round trip, and rejects the next', () => {
   for (const half of [0, 1] as const) {
     expect(String(afterForks(2, half))).toBe(String(Itc.seed.fork()[half].fork()[half]));
     const clock = afterForks(999, half).fork()[half].event();
@@ -136,7 +136,7 @@ test('a member may admit a thousand others: what it writes is read back; it is t
   }
 });
 
-test('a stamp that is deeper than any that a fork makes is refused, to the left and to the right', () => {
+test('rejects an encoded stamp that is too deep on either side', () => {
   const chain = (count: number, ...node: number[]): number[] => Array.from({ length: count }, () => node).flat();
   const read = (...from: number[]): Itc => Itc.read(new ByteReader(Uint8Array.from(from)));
   expect(() => read(...chain(1001, 2), 1, ...chain(1001, 0), 0)).toThrow(/identity must not be deeper/);
@@ -145,9 +145,9 @@ test('a stamp that is deeper than any that a fork makes is refused, to the left 
   expect(() => read(1, ...chain(1001, 1, 0), 2)).toThrow(/event tree must not be deeper/);
 });
 
-test('a tree that is no share, or that counts in something else than whole numbers, is refused', () => {
+test('rejects invalid identities and event counts', () => {
   for (const id of [2, Number.NaN, '1', undefined, [1, 2]])
     expect(() => Itc.of(id as ItcId, 0)).toThrow('a share must be 0, 1 or a pair of shares');
   for (const events of [-1, 0.5, Number.NaN, '1', [Number.NaN, 0, 1], [0, 1, -1]])
-    expect(() => Itc.of(1, events as ItcEvents)).toThrow('events must be counted by whole numbers');
+    expect(() => Itc.of(1, events as ItcEvents)).toThrow('an event count must be a non-negative integer');
 });

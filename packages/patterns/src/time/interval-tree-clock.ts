@@ -1,29 +1,31 @@
 /**
- * Interval tree clock: exact causality where members come and go without global names. An identity is a share of the interval [0, 1): it is
- * split to admit a member and given back to retire one; counters live in a tree over the same interval and simplify as shares are rejoined.
+ * Interval tree clock: tracks causality exactly while members join and leave, without global ids. A member's identity
+ * is a share of the interval [0, 1). It is split to admit a member and joined when one retires. Event counts are a tree
+ * over the same interval, which shrinks as shares are joined.
  *
- * Almeida, Baquero, Fonte, "Interval Tree Clocks: A Logical Clock for Dynamic Systems", OPODIS 2008: section 4 (fork, event, join),
- * section 5.2 (normal form), 5.3.2 (fill) and 5.3.3 (grow). The events are compared with ≤ on the functions the trees stand for.
+ * Almeida, Baquero, Fonte, "Interval Tree Clocks: A Logical Clock for Dynamic Systems", OPODIS 2008: sections 4 (fork,
+ * event, join), 5.2 (normal form), 5.3.2 (fill) and 5.3.3 (grow). Event trees are compared pointwise, as functions over
+ * the interval.
  *
- * Not for members that crash without joining: their share is lost for ever, and the trees never shrink again.
+ * Unsuitable if members crash without retiring: their shares are lost, and the trees never shrink again.
  *
- * Immutable. Every operation is O(nodes of the trees).
+ * Immutable. Every operation is O(tree nodes).
  */
 import { assert, type ByteReader, type ByteWriter } from '../base/index.ts';
 import type { CausalOrder } from './vector-clock.ts';
 
-/** 0: nothing of the interval; 1: all of it; else what of the left half and of the right half. */
+/** An identity: 0 owns none of the interval, 1 owns all of it, and a pair describes the left and right halves. */
 export type ItcId = 0 | 1 | readonly [left: ItcId, right: ItcId];
-/** How many events everywhere in the interval; with more in the halves. */
+/** An event tree: a count for the whole interval, or a base count plus further counts for each half. */
 export type ItcEvents = number | readonly [base: number, left: ItcEvents, right: ItcEvents];
 
-/** Of trees: a member's share is halved as often as it admits others. All here goes down trees by calls, and the stack is finite. */
+/** Maximum tree depth, because all operations recurse. Each fork can make an identity one level deeper. */
 const DEPTH_MAX = 1000;
-/** Deepening the tree costs more than anything else (section 5.3.3: "N is a large constant"): than any way down, above all. */
+/** The cost of deepening the tree, which must exceed that of any path (section 5.3.3: "N is a large constant"). */
 const DEEPER = 1_000_000;
 
 export class IntervalTreeClock {
-  /** The first member, alone: (1, 0). */
+  /** The stamp of the first member: (1, 0). */
   static readonly seed: IntervalTreeClock = new IntervalTreeClock(1, 0);
 
   readonly id: ItcId;
@@ -34,19 +36,19 @@ export class IntervalTreeClock {
     this.events = events;
   }
 
-  /** A stamp of these trees, in normal form. Throws for shares that are neither 0 nor 1, and for counts that are no whole numbers from 0 on. */
+  /** Creates a normalised stamp. Throws if an identity leaf is not 0 or 1, or a count is not a non-negative integer. */
   static of(id: ItcId, events: ItcEvents): IntervalTreeClock {
     return new IntervalTreeClock(normalId(id), normalEvents(events));
   }
 
   /**
-   * Two stamps with the same past: one stays, one goes to the new member. Throws for an anonymous stamp, and for a share that has been halved
-   * 1,000 times: what came of it would be refused by whoever reads it.
+   * Splits the identity into two stamps with the same history, one to keep and one for the new member. Throws for an
+   * anonymous stamp, or if the result would be more than 1,000 levels deep, which `read` rejects.
    */
   fork(): readonly [IntervalTreeClock, IntervalTreeClock] {
     assert(this.id !== 0, 'an anonymous stamp has no share to split');
     const [a, b] = split(this.id);
-    // The other is as deep; or each has a half of the share, and neither is deeper than that was.
+    // Checking `a` is enough: `b` is equally deep, or neither is deeper than the original.
     assert(
       depthOf(a) <= DEPTH_MAX,
       `a share must not be halved more than ${DEPTH_MAX} times: let a member with a larger share admit the next one`,
@@ -54,26 +56,29 @@ export class IntervalTreeClock {
     return [new IntervalTreeClock(a, this.events), new IntervalTreeClock(b, this.events)];
   }
 
-  /** The past without a share: what a message carries. */
+  /** Returns an anonymous stamp (the history without an identity) to send in a message. */
   peek(): IntervalTreeClock {
     return new IntervalTreeClock(0, this.events);
   }
 
-  /** The stamp after an event here. Throws for an anonymous stamp. */
+  /** Returns the stamp after a local event. Throws for an anonymous stamp. */
   event(): IntervalTreeClock {
     assert(this.id !== 0, 'an anonymous stamp has no events of its own');
     const filled = fill(this.id, this.events);
-    // It is never below what it was, so that it either is the same or an event already.
+    // `fill` never decreases the tree. If it increased it, that already records the event.
     const isSame = leq(filled, 0, this.events, 0);
     return new IntervalTreeClock(this.id, isSame ? grow(this.id, this.events)[1] : filled);
   }
 
-  /** Both pasts and both shares: a member retires, or (with a peeked stamp) a message arrives. Throws when the shares overlap. */
+  /**
+   * Merges both histories and identities, to retire a member or to receive a peeked stamp. Throws if the identities
+   * overlap.
+   */
   join(other: IntervalTreeClock): IntervalTreeClock {
     return new IntervalTreeClock(sum(this.id, other.id), joinEvents(this.events, other.events));
   }
 
-  /** Whether everything that happened before `other` happened before this, too. */
+  /** Returns whether this stamp's history includes all of `other`'s. */
   descends(other: IntervalTreeClock): boolean {
     return leq(other.events, 0, this.events, 0);
   }
@@ -89,14 +94,17 @@ export class IntervalTreeClock {
     writeEvents(this.events, writer);
   }
 
-  /** Reads what `write` wrote. Throws `BytesError`, or `InvariantError` for a tree that is too deep or not in normal form. */
+  /**
+   * Reads a stamp written by `write`. Throws `BytesError`, or `InvariantError` if a tree is too deep or not in normal
+   * form.
+   */
   static read(reader: ByteReader): IntervalTreeClock {
     const id = readId(reader, DEPTH_MAX);
     const events = readEvents(reader, DEPTH_MAX);
     return new IntervalTreeClock(id, events);
   }
 
-  /** As in the paper: `((1,0),(0,1,0))`. */
+  /** Formats the stamp in the paper's notation, such as `((1,0),(0,1,0))`. */
   toString(): string {
     const id = (i: ItcId): string => (typeof i === 'number' ? `${i}` : `(${id(i[0])},${id(i[1])})`);
     const ev = (e: ItcEvents): string => (typeof e === 'number' ? `${e}` : `(${e[0]},${ev(e[1])},${ev(e[2])})`);
@@ -116,11 +124,11 @@ function idOf(left: ItcId, right: ItcId): ItcId {
 
 function normalEvents(e: ItcEvents): ItcEvents {
   const count = typeof e === 'number' ? e : e[0];
-  assert(Number.isSafeInteger(count) && count >= 0, 'events must be counted by whole numbers from 0 on');
+  assert(Number.isSafeInteger(count) && count >= 0, 'an event count must be a non-negative integer');
   return typeof e === 'number' ? e : eventsOf(count, normalEvents(e[1]), normalEvents(e[2]));
 }
 
-/** Sinks what both halves have in common; the halves are in normal form already. */
+/** Builds a normalised node from normalised halves by moving their common minimum into the base. */
 function eventsOf(base: number, left: ItcEvents, right: ItcEvents): ItcEvents {
   if (typeof left === 'number' && left === right) return base + left;
   const common = Math.min(minOf(left), minOf(right));
@@ -130,13 +138,13 @@ function eventsOf(base: number, left: ItcEvents, right: ItcEvents): ItcEvents {
 const baseOf = (e: ItcEvents): number => (typeof e === 'number' ? e : e[0]);
 const lift = (e: ItcEvents, by: number): ItcEvents =>
   by === 0 ? e : typeof e === 'number' ? e + by : [e[0] + by, e[1], e[2]];
-/** In normal form one half of each node is at 0. */
+/** In normal form one half of each node has the minimum 0, so the node's minimum is its base. */
 const minOf = baseOf;
 const maxOf = (e: ItcEvents): number => (typeof e === 'number' ? e : e[0] + Math.max(maxOf(e[1]), maxOf(e[2])));
 
 const depthOf = (id: ItcId): number => (typeof id === 'number' ? 0 : 1 + Math.max(depthOf(id[0]), depthOf(id[1])));
 
-/** The halves of a share, which is not 0; and no tree in normal form has two halves of 0. */
+/** Splits a non-zero identity. In normal form, a pair never has two halves of 0. */
 function split(id: ItcId): readonly [ItcId, ItcId] {
   if (typeof id === 'number') return [[1, 0], [0, 1]]; // biome-ignore format: the two shares side by side
   const [left, right] = id;
@@ -173,12 +181,12 @@ function joinEvents(a: ItcEvents, b: ItcEvents): ItcEvents {
   if (typeof a === 'number' && typeof b === 'number') return Math.max(a, b);
   const [baseA, leftA, rightA] = typeof a === 'number' ? [a, 0, 0] : a;
   const [baseB, leftB, rightB] = typeof b === 'number' ? [b, 0, 0] : b;
-  // Below 0 when a's base is the larger: halves of b may then lie below 0, and those of a lie above them.
+  // `by` is negative if a's base is larger. Counts of b may then become negative, but those of a dominate them.
   const by = baseB - baseA;
   return eventsOf(baseA, joinEvents(leftA, lift(leftB, by)), joinEvents(rightA, lift(rightB, by)));
 }
 
-/** Simplifies where the share allows it, if that alone makes the stamp larger (5.3.2). */
+/** Simplifies the event tree by raising the counts in the parts that `id` owns (section 5.3.2). */
 function fill(id: ItcId, e: ItcEvents): ItcEvents {
   if (id === 0 || typeof e === 'number') return e;
   if (id === 1) return maxOf(e);
@@ -194,14 +202,14 @@ function fill(id: ItcId, e: ItcEvents): ItcEvents {
   return eventsOf(base, fill(id[0], left), fill(id[1], right));
 }
 
-/** The cheapest way to count one more, and its cost (5.3.3). */
+/** Returns the cheapest way to record one more event, and its cost (section 5.3.3). */
 function grow(id: ItcId, e: ItcEvents): readonly [cost: number, grown: ItcEvents] {
   if (typeof e === 'number') {
     if (id === 1) return [0, e + 1];
     const [cost, grown] = grow(id, [e, 0, 0]);
     return [cost + DEEPER, grown];
   }
-  assert(typeof id !== 'number', 'a whole share has been filled before it grows');
+  assert(typeof id !== 'number', 'fill must have collapsed the event tree of an identity of 1');
   const [base, left, right] = e;
   const viaLeft = id[0] === 0 ? undefined : grow(id[0], left);
   const viaRight = id[1] === 0 ? undefined : grow(id[1], right);
@@ -227,7 +235,7 @@ function readId(reader: ByteReader, depth: number): ItcId {
   return id;
 }
 
-/** The lowest bit says whether halves follow. */
+/** Writes an event tree. The lowest bit of each number is set if two halves follow. */
 function writeEvents(e: ItcEvents, writer: ByteWriter): void {
   writer.uint(baseOf(e) * 2 + (typeof e === 'number' ? 0 : 1));
   if (typeof e === 'number') return;

@@ -6,7 +6,7 @@ test('IR1: each event of a process has a later time than the one before', () => 
   expect([clock.tick().time, clock.tick().tick().time]).toEqual([1, 2]);
 });
 
-test('IR2: a message is received later than it was sent, and later than all that happened here', () => {
+test('IR2: a receive is later than the send and than all earlier local events', () => {
   expect(new LamportClock('q', 3).receive(7).time).toBe(8);
   expect(new LamportClock('q', 9).receive(7).time).toBe(10);
 });
@@ -20,7 +20,7 @@ test('the total order is by time, then by process', () => {
   expect(compareLamport(a, { ...a })).toBe(0);
 });
 
-test('a stamp names the event, and a time that is no counter is refused', () => {
+test('a stamp holds the time and node, and an invalid time is rejected', () => {
   expect(new LamportClock('p', 4).stamp).toEqual({ time: 4, node: 'p' });
   expect(() => new LamportClock('p', -1)).toThrow(/not negative/);
   expect(() => new LamportClock('p', 2 ** 53)).toThrow(/safe integer/);

@@ -1,9 +1,9 @@
 /**
- * Names kept sorted in an array (as strings, UTF-16 units), with what belongs to each at the same place of another array. Two clocks of this
- * form are merged and compared in one pass, without a hash table.
+ * Helpers for a sorted array of names with a parallel array of values. Two clocks in this form can be merged or
+ * compared in one pass, without a hash table.
  */
 
-/** The place of `name`, or the complement of where it would go. O(log n). */
+/** Returns the index of `name`, or the bitwise complement of its insertion point. O(log n). */
 export function placeOf(names: readonly string[], name: string): number {
   let low = 0;
   let high = names.length - 1;

@@ -7,7 +7,7 @@ const counters = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.nat(3));
 const clocks = counters.map((c) => VectorClock.of(Object.entries(c)));
 const at = (c: VectorClock): number[] => ['a', 'b', 'c', 'd'].map((actor) => c.get(actor));
 
-test('compare, descends, equals and merge are those of the counters', () => {
+test('compare, descends, equals and merge match their pointwise definitions', () => {
   fc.assert(
     fc.property(clocks, clocks, (a, b) => {
       const below = at(a).every((n, i) => n <= at(b)[i]!);
@@ -21,7 +21,7 @@ test('compare, descends, equals and merge are those of the counters', () => {
   );
 });
 
-test('what is written is read back', () => {
+test('a clock survives a round trip', () => {
   fc.assert(
     fc.property(clocks, (clock) => {
       const writer = new ByteWriter();
@@ -33,7 +33,7 @@ test('what is written is read back', () => {
   );
 });
 
-test('a clock is before another if and only if its event happened before: against sets of events', () => {
+test('the clock order matches happened-before in a model of event sets', () => {
   const actors = ['a', 'b', 'c'];
   const moves = fc.array(fc.record({ to: fc.nat(2), from: fc.option(fc.nat(2)) }), { maxLength: 12 });
   fc.assert(

@@ -16,7 +16,7 @@ test('Dynamo, figure 3: the evolution of an object over time', () => {
   expect([d3.compare(d5), d5.compare(d4)]).toEqual(['before', 'after']);
 });
 
-test('an actor that is absent is an actor at 0', () => {
+test('an absent actor has the counter 0', () => {
   expect(clock({ a: 1, b: 0 }).equals(clock({ a: 1 }))).toBe(true);
   expect(clock({ a: 1 }).get('b')).toBe(0);
   expect(clock({ b: 1 }).compare(clock({ a: 1, b: 1 }))).toBe('before');
@@ -29,7 +29,7 @@ test('a clock lists its actors and counters', () => {
   ]);
 });
 
-test('what adds nothing to a clock gives the same clock, not a copy', () => {
+test('a merge that adds nothing returns the same instance', () => {
   const both = clock({ a: 2, b: 3 });
   expect(both.merge(clock({ b: 3 }))).toBe(both);
   expect(both.merge(VectorClock.empty)).toBe(both);
@@ -37,7 +37,7 @@ test('what adds nothing to a clock gives the same clock, not a copy', () => {
   expect(clock({ b: 4 }).merge(both).toString()).toBe('{a:2, b:4}');
 });
 
-test('a clock that breaks its form is refused', () => {
+test('rejects malformed clocks', () => {
   expect(() => clock({ a: -1 })).toThrow(/above 0/);
   for (const by of [0, -1, 0.5]) expect(() => VectorClock.empty.advance('a', by)).toThrow(/above 0/);
   expect(() => VectorClock.of([['a', 1], ['a', 2]])).toThrow(/named once/); // biome-ignore format: short
@@ -47,12 +47,12 @@ test('a clock that breaks its form is refused', () => {
   expect(() => VectorClock.read(bytes(2, 1, 97, 1, 1, 97, 1))).toThrow(/ascending/);
   expect(() => VectorClock.read(bytes(1, 1, 97, 0))).toThrow(/counter of 0/);
   expect(() => VectorClock.read(bytes(9, 1, 97, 1))).toThrow(/truncated/);
-  // A counter and the length of a name take a byte each at the least.
+  // Each counter and each name length takes at least one byte.
   expect(() => VectorClock.read(bytes(2, 0, 1, 1))).toThrow(/2 items claimed/);
   expect(VectorClock.read(bytes(1, 0, 1)).toString()).toBe('{:1}');
 });
 
-test('two clocks side by side take a byte per counter, a byte per length, and the names', () => {
+test('the encoding takes one byte per counter and length, plus the names', () => {
   const writer = new ByteWriter();
   clock({ a: 1, b: 300 }).write(writer);
   const bytes = writer.take();
@@ -62,7 +62,7 @@ test('two clocks side by side take a byte per counter, a byte per length, and th
 });
 
 const limits = { smallCount: 3, bigCount: 5, youngMs: 1000, oldMs: 10_000 };
-/** Actors a, b, c, …, of which the n-th advanced last at the n-th time. */
+/** Returns a clock with the actors a, b, c, …, last advanced at the given times. */
 const touched = (...timesMs: number[]): VectorClock =>
   timesMs.reduce((c, atMs, n) => c.advance(String.fromCharCode(97 + n), 1, atMs), VectorClock.empty);
 
@@ -80,48 +80,48 @@ test('Riak: a big clock loses its oldest actors until it is no longer big', () =
   expect(touched(4, 1, 2, 3, 7, 6, 5).prune(2000, limits).actors).toEqual(['a', 'd', 'e', 'f', 'g']);
 });
 
-test('Riak: between small and big, only what is old goes', () => {
+test('Riak: between smallCount and bigCount, only old actors are pruned', () => {
   expect(touched(0, 1, 2, 3, 9000).prune(10_001, limits).actors).toEqual(['b', 'c', 'd', 'e']);
   expect(touched(0, 0, 0, 9000, 9000).prune(20_000, limits).actors).toEqual(['c', 'd', 'e']);
 });
 
-test('actors that advanced at the same time go in the order of their names, so that replicas prune alike', () => {
+test('prunes actors with equal times in name order, so that replicas agree', () => {
   expect(touched(1, 1, 1, 1, 1, 1, 1).prune(5000, limits).actors).toEqual(['c', 'd', 'e', 'f', 'g']);
 });
 
-/** As many actors, the n-th of which advanced last at n ms. */
+/** Returns a clock with `count` actors, the n-th of which last advanced at n ms. */
 const many = (count: number): VectorClock => touched(...Array.from({ length: count }, (_, n) => n));
 
-test('unless told otherwise, at most 50 actors are left of those that have not advanced for 20 s', () => {
+test('by default, prunes actors idle for 20 s down to 50', () => {
   expect(many(50).prune(1e9).size).toBe(50);
   expect(many(53).prune(20_060).actors).toEqual(many(53).actors.slice(3));
   expect(many(53).prune(20_001).actors).toEqual(many(53).actors.slice(2));
 });
 
-test('unless told otherwise, fewer than 50 lose only actors that have not advanced for more than a day', () => {
+test('by default, prunes below 50 actors only those idle for more than a day', () => {
   expect(many(51).prune(30_000, { smallCount: 40 }).size).toBe(50);
   expect(many(50).prune(30_000, { smallCount: 40 }).size).toBe(50);
   expect(many(50).prune(86_400_003, { smallCount: 40 }).actors).toEqual(many(50).actors.slice(3));
 });
 
-/** The actors that advanced at `atMs` or later: what is left when all others go. */
+/** Returns the actors that advanced at or after `atMs`, by pruning all others. */
 const since = (c: VectorClock, atMs: number): string =>
   c.prune(atMs, { smallCount: 0, bigCount: 0, youngMs: 1 }).actors.join('');
-/** When each actor advanced last. */
+/** Returns when each actor last advanced. */
 const timesOf = (c: VectorClock): Record<string, number> =>
   Object.fromEntries(
     c.actors.map((actor) => [actor, [...Array(100).keys()].findLast((t) => since(c, t).includes(actor))!]),
   );
 
-test('a merge takes the time of the larger counter, and of equal counters the later', () => {
+test('merge takes the time of the larger counter, or the later time for equal counters', () => {
   const a = VectorClock.empty.advance('x', 1, 50).advance('x', 1, 20).advance('y', 1, 10).advance('z', 1, 40);
   const b = VectorClock.empty.advance('w', 1, 5).advance('x', 1, 90).advance('y', 1, 30);
-  // x is 2 at 50: 90 is the time of an older x.
+  // x is 2 at time 50. The time 90 belongs to a lower counter of x.
   const both = { w: 5, x: 50, y: 30, z: 40 };
   expect([timesOf(a.merge(b)), timesOf(b.merge(a))]).toEqual([both, both]);
 });
 
-test('an actor whose time nobody gave advanced before all others, whatever it is merged with', () => {
+test('an actor without a time counts as the oldest after any merge', () => {
   const untimed = clock({ a: 1, x: 2 });
   const timed = VectorClock.empty.advance('x', 1, 50).advance('y', 1, 60);
   const both = { a: 0, x: 0, y: 60 };
@@ -134,18 +134,18 @@ test('an actor whose time nobody gave advanced before all others, whatever it is
     x: 0,
   });
   expect(timesOf(untimed)).toEqual({ a: 0, x: 0 });
-  // Equal counters: the time that is known.
+  // For equal counters, the known time wins.
   expect(timesOf(clock({ x: 1 }).merge(timed))).toEqual({ x: 50, y: 60 });
 });
 
-test('a clock with times is not copied either when nothing is added, to its counters or to its times', () => {
+test('a merge that adds no counters or times returns the same instance', () => {
   const timed = VectorClock.empty.advance('x', 1, 50).advance('y', 1, 60);
   for (const less of [timed, VectorClock.empty, clock({ x: 1 }), VectorClock.empty.advance('y', 1, 60)])
     expect(timed.merge(less)).toBe(timed);
   expect(timesOf(timed.merge(VectorClock.empty.advance('x', 1, 51)))).toEqual({ x: 51, y: 60 });
 });
 
-test('what comes of a clock leaves it as it was, and keeps the times of the actors that are left', () => {
+test('operations leave the original unchanged and keep the remaining actors’ times', () => {
   const before = VectorClock.empty.advance('x', 1, 50).advance('y', 1, 60);
   expect(timesOf(before.advance('x', 1, 70).advance('a', 1, 80))).toEqual({ a: 80, x: 70, y: 60 });
   expect(timesOf(before)).toEqual({ x: 50, y: 60 });
@@ -153,13 +153,13 @@ test('what comes of a clock leaves it as it was, and keeps the times of the acto
   expect(timesOf(pruned.advance('a', 1, 80))).toEqual({ a: 80, y: 60 });
 });
 
-test('a pruned clock costs a false sibling, never a false order', () => {
+test('pruning can cause a false sibling but never a false order', () => {
   const whole = touched(1, 2, 3, 4, 5, 6);
   const pruned = whole.prune(5000, limits);
   expect(pruned.advance('f').compare(whole)).toBe('concurrent');
 });
 
-test('an actor with half of a surrogate pair is refused at once: the clock could not be sent any more', () => {
+test('rejects an actor with a lone surrogate immediately', () => {
   const half = 'x\ud83d';
   for (const make of [
     () => VectorClock.empty.advance(half),
@@ -171,7 +171,7 @@ test('an actor with half of a surrogate pair is refused at once: the clock could
     expect(make).toThrow(/an actor must be well-formed text/);
 });
 
-test('actors that are called by numbers are called by their texts', () => {
+test('converts numeric actors to strings', () => {
   const name = (actor: unknown): string => actor as string;
   const clock = VectorClock.empty.advance(name(10)).advance(name(9)).advance('9');
   expect(clock.toString()).toBe('{10:1, 9:2}');

@@ -1,28 +1,29 @@
 /**
- * Vector clock (and version vector: the same value, advanced by writes instead of by all events). One counter per actor; exact about causality:
- * a happened before b if and only if a < b, and neither if they were concurrent.
+ * Vector clock: one counter per actor. It captures causality exactly: a happened before b if and only if a < b, and
+ * concurrent events are incomparable. A version vector is the same structure, advanced only by writes.
  *
- * Fidge, "Timestamps in Message-Passing Systems That Preserve the Partial Ordering", 1988; Mattern, "Virtual Time and Global States of
- * Distributed Systems", 1989. Parker et al., "Detection of Mutual Inconsistency in Distributed Systems", 1983 (version vectors).
- * Pruning: DeCandia et al., "Dynamo", SOSP 2007, section 4.4, in the form of Riak's four limits.
+ * Fidge, "Timestamps in Message-Passing Systems That Preserve the Partial Ordering", 1988; Mattern, "Virtual Time and
+ * Global States of Distributed Systems", 1989; Parker et al., "Detection of Mutual Inconsistency in Distributed
+ * Systems", 1983 (version vectors). Pruning follows DeCandia et al., "Dynamo", SOSP 2007, section 4.4, with Riak's four
+ * limits.
  *
- * Immutable. Actors are kept sorted, so that merge and compare are one pass over two arrays, without a hash table. A counter
- * of 0 is never stored: an absent actor is an actor at 0.
+ * Immutable. Actors are sorted, so merge and compare take one pass over two arrays. An absent actor has the counter 0,
+ * and zeros are never stored.
  */
 import { assert, type ByteReader, type ByteWriter, expectWellFormed, textKey } from '../base/index.ts';
 import { placeOf, withInserted, withReplaced } from './sorted-names.ts';
 
 export type CausalOrder = 'before' | 'after' | 'equal' | 'concurrent';
 
-/** Riak's limits and defaults. */
+/** Limits for {@link VectorClock.prune}, with Riak's defaults. */
 export interface PruneLimits {
   /** Never prune at or below this many actors. Default 50. */
   readonly smallCount?: number;
-  /** Above this many, prune actors that are not young. Default 50. */
+  /** Above this many actors, prune all that are older than `youngMs`. Default 50. */
   readonly bigCount?: number;
-  /** An actor that advanced less than this ago is kept. Default 20,000. */
+  /** Never prune an actor that advanced within this many milliseconds. Default 20,000. */
   readonly youngMs?: number;
-  /** One that advanced longer ago than this goes, as soon as there are more than `smallCount`. Default 86,400,000. */
+  /** Above `smallCount` actors, prune those that have not advanced for this many milliseconds. Default 86,400,000. */
   readonly oldMs?: number;
 }
 
@@ -31,11 +32,11 @@ const NONE: readonly never[] = [];
 export class VectorClock {
   static readonly empty: VectorClock = new VectorClock(NONE, NONE, undefined);
 
-  /** Sorted as strings (UTF-16 units), none twice. */
+  /** The actors, distinct and sorted by UTF-16 code unit. */
   readonly actors: readonly string[];
-  /** The counter of the actor at the same place. Safe integers > 0. */
+  /** The counters, parallel to `actors`. Each is a positive safe integer. */
   readonly counters: readonly number[];
-  /** When the actor at the same place last advanced, milliseconds since the epoch; undefined when nobody said. No part of the clock's meaning. */
+  /** When each actor last advanced, in milliseconds since the epoch, if provided. Used only for pruning. */
   readonly #touchedMs: readonly number[] | undefined;
 
   private constructor(
@@ -48,7 +49,9 @@ export class VectorClock {
     this.#touchedMs = touchedMs;
   }
 
-  /** A clock of these counters; zeros are left out. Throws on an actor named twice or on a counter that is not a safe integer ≥ 0. */
+  /**
+   * Creates a clock, omitting zeros. Throws for a duplicate actor or a counter that is not a non-negative safe integer.
+   */
   static of(entries: Iterable<readonly [actor: string, counter: number]>): VectorClock {
     let clock = VectorClock.empty;
     for (const [actor, counter] of entries) {
@@ -58,12 +61,12 @@ export class VectorClock {
     return clock;
   }
 
-  /** How many actors have a counter above 0. */
+  /** The number of actors with a counter above 0. */
   get size(): number {
     return this.actors.length;
   }
 
-  /** The actor's counter, 0 when it has none. O(log n). */
+  /** Returns the actor's counter, or 0 if it has none. O(log n). */
   get(actor: string): number {
     const at = placeOf(this.actors, textKey(actor, 'an actor'));
     return at < 0 ? 0 : this.counters[at]!;
@@ -74,8 +77,8 @@ export class VectorClock {
   }
 
   /**
-   * The clock after `by` more events of `actor`; `atMs`, milliseconds since the epoch, is needed only where clocks are pruned. Throws for an actor that is
-   * no well-formed text: the clock could not be sent any more. O(n).
+   * Returns the clock after `by` more events of `actor`. `atMs` (milliseconds since the epoch) is needed only for
+   * pruning. Throws if the actor is not a well-formed string, because the clock could not be encoded. O(n).
    */
   advance(actor: string, by: number = 1, atMs?: number): VectorClock {
     assert(Number.isSafeInteger(by) && by > 0, 'a vector clock advances by a safe integer above 0');
@@ -98,11 +101,11 @@ export class VectorClock {
     );
   }
 
-  /** The least clock that is at or after both: the larger counter of each actor. Returns `this` when `other` adds nothing. O(n + m). */
+  /** Returns the pointwise maximum of both clocks, or `this` if `other` adds nothing. O(n + m). */
   merge(other: VectorClock): VectorClock {
     if (other === this || other.actors.length === 0) return this;
     if (this.actors.length === 0) return other;
-    // The times matter only to pruning; without them, what adds nothing is found without allocating.
+    // Without pruning times to merge, the no-change case can be detected without allocating.
     const timeless = this.#touchedMs === undefined && other.#touchedMs === undefined;
     if (timeless && this.descends(other)) return this;
     const actors: string[] = [];
@@ -133,7 +136,7 @@ export class VectorClock {
     return isMore ? new VectorClock(actors, counters, touched) : this;
   }
 
-  /** Whether everything in `other` is in this clock: this is equal to it or after it. O(n + m), no allocation. */
+  /** Returns whether this clock is equal to or after `other`. O(n + m), no allocation. */
   descends(other: VectorClock): boolean {
     if (other.actors.length > this.actors.length) return false;
     let i = 0;
@@ -146,7 +149,7 @@ export class VectorClock {
     return true;
   }
 
-  /** How this clock compares with `other`. O(n + m), no allocation. */
+  /** Returns this clock's causal order relative to `other`. O(n + m), no allocation. */
   compare(other: VectorClock): CausalOrder {
     if (this === other) return 'equal';
     let less = false;
@@ -178,15 +181,15 @@ export class VectorClock {
   }
 
   /**
-   * This clock without the actors that advanced longest ago, while there are too many. Costs exactness: against a pruned clock, what is an
-   * ancestor may look concurrent (a false sibling, never a lost write). Deterministic (by time, then by actor), so that replicas prune alike.
-   * O(n log n).
+   * Removes the least recently advanced actors while the limits are exceeded. An ancestor of a pruned clock may appear
+   * concurrent with it, which causes a false sibling but no lost write. The order is deterministic (by time, then by
+   * actor), so replicas prune alike. O(n log n).
    */
   prune(nowMs: number, limits: PruneLimits = {}): VectorClock {
     const { smallCount = 50, bigCount = 50, youngMs = 20_000, oldMs = 86_400_000 } = limits;
     const touched = (at: number): number => this.#touchedMs?.[at] ?? 0;
     if (this.size <= smallCount) return this;
-    // The sort is stable: those that advanced at the same time stay in the order of their names.
+    // The sort is stable, so actors with equal times stay in name order.
     const oldestFirst = [...this.actors.keys()].sort((a, b) => touched(a) - touched(b));
     const gone = new Set<number>();
     for (const at of oldestFirst) {
@@ -201,7 +204,7 @@ export class VectorClock {
     return new VectorClock(kept(this.actors), kept(this.counters), this.#touchedMs && kept(this.#touchedMs));
   }
 
-  /** Appends the clock: a count, then actor and counter of each. Times are not written. */
+  /** Appends the number of actors, then each actor and its counter. Pruning times are not written. */
   write(writer: ByteWriter): void {
     writer.uint(this.actors.length);
     for (let i = 0; i < this.actors.length; i++) {
@@ -210,7 +213,10 @@ export class VectorClock {
     }
   }
 
-  /** Reads what `write` wrote. Throws `BytesError` when truncated, `InvariantError` when actors are out of order or a counter is 0. */
+  /**
+   * Reads a clock written by `write`. Throws `BytesError` if it is truncated, and `InvariantError` if actors are out of
+   * order or a counter is 0.
+   */
   static read(reader: ByteReader): VectorClock {
     const count = reader.count(2);
     const actors: string[] = [];
@@ -226,12 +232,12 @@ export class VectorClock {
     return count === 0 ? VectorClock.empty : new VectorClock(actors, counters, undefined);
   }
 
-  /** `{a:1, b:2}`, for people. */
+  /** Formats the clock for display, such as `{a:1, b:2}`. */
   toString(): string {
     return `{${this.actors.map((actor, at) => `${actor}:${this.counters[at]}`).join(', ')}}`;
   }
 
-  /** The times after a change, or none when neither this clock nor `atMs` has one. */
+  /** Applies `change` to the pruning times. Returns undefined if this clock has none and `atMs` is not given. */
   #timed(
     atMs: number | undefined,
     change: (timesMs: readonly number[]) => readonly number[],

@@ -1,8 +1,8 @@
 import { type RandomNumber, randomBelow, randomSample } from '../base/index.ts';
 import type { World, WorldOptions } from './world.fixture.ts';
 
-/** Everything that a network and its machines may do to a protocol, and then quiet: what is right must come back by itself. */
-export class Trouble {
+/** Injects network and process faults, then stops, so that a test can check that the protocol recovers. */
+export class Faults {
   readonly #random: RandomNumber;
   #cut: ReadonlySet<string> = new Set();
   #lossRate = 0;
@@ -22,7 +22,10 @@ export class Trouble {
     };
   }
 
-  /** Cuts, heals, loses, delays, blocks and restarts until then. `restart` puts a new run of the member into the world. */
+  /**
+   * Injects partitions, loss, delays, pauses and restarts until `until`. `restart` must add a new instance of the
+   * member.
+   */
   play(world: World<never> | World<unknown>, names: readonly string[], until: number, restart: (name: string) => void) {
     const random = this.#random;
     while (world.now < until) {
