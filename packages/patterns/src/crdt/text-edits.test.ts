@@ -25,14 +25,14 @@ test('never splits a surrogate pair', () => {
 
 test('rejects invalid arguments', () => {
   expect(() => replaced('milk', -1, 0, 'a')).toThrow('an index in a text must be a non-negative integer, not -1');
-  expect(() => replaced('milk', 0, 0.5, 'a')).toThrow(
-    'a number of characters must be a non-negative integer, not 0.5',
-  );
+  expect(() => replaced('milk', 0, 0.5, 'a')).toThrow('a number of characters must be a non-negative integer, not 0.5');
   expect(() => replaced('milk', '1' as never, 0, 'a')).toThrow('non-negative integer, not "1"');
   expect(() => replaced('milk', Number.POSITIVE_INFINITY, 0, 'a')).toThrow(
     'not Infinity: to reach the end, pass the length',
   );
-  expect(() => replaced('milk', 0, 0, 5 as never)).toThrow('what is inserted must be a string, not 5: convert it first');
+  expect(() => replaced('milk', 0, 0, 5 as never)).toThrow(
+    'what is inserted must be a string, not 5: convert it first',
+  );
   expect(() => changedPart('milk', 5 as never)).toThrow('the new text must be a string, not 5');
   expect(() => changedPart('milk', ['a'] as never)).toThrow('the new text must be a string, not an array');
   expect(() => text.insert(of('milk'), 0.5, 'a', 'b')).toThrow(

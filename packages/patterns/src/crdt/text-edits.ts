@@ -52,7 +52,9 @@ export function replaceInText(state: TextState, { index, count, inserted }: Chan
 
 function expectText(given: unknown, what: string): void {
   if (typeof given !== 'string')
-    throw new TypeError(`${what} must be a string, not ${shownValue(given)}: convert it first, for example with String(…)`);
+    throw new TypeError(
+      `${what} must be a string, not ${shownValue(given)}: convert it first, for example with String(…)`,
+    );
 }
 
 function expectWhole(given: number, what: string): void {

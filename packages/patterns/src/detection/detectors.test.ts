@@ -243,19 +243,16 @@ describe('every detector', () => {
       );
     },
   );
-  test.each(makers)(
-    '%s: a pause extends the deadline, at most to that of a heartbeat received now',
-    (_name, make) => {
-      const detector = make();
-      detector.stalled(50, at(0));
-      expect(detector.deadline).toBeUndefined();
-      detector.heartbeat(at(0));
-      const whole = detector.deadline!;
-      detector.stalled(200, at(1000));
-      expect(detector.deadline).toBeCloseTo(whole + 200, 6);
-      detector.stalled(-5, at(1000));
-      detector.stalled(5000, at(1000));
-      expect(detector.deadline).toBeCloseTo(whole + 1000, 6);
-    },
-  );
+  test.each(makers)('%s: a pause extends the deadline, at most to that of a heartbeat received now', (_name, make) => {
+    const detector = make();
+    detector.stalled(50, at(0));
+    expect(detector.deadline).toBeUndefined();
+    detector.heartbeat(at(0));
+    const whole = detector.deadline!;
+    detector.stalled(200, at(1000));
+    expect(detector.deadline).toBeCloseTo(whole + 200, 6);
+    detector.stalled(-5, at(1000));
+    detector.stalled(5000, at(1000));
+    expect(detector.deadline).toBeCloseTo(whole + 1000, 6);
+  });
 });

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
+import { Faults } from './faults.fixture.ts';
 import {
   AllToAllHeartbeat,
   CentralHeartbeat,
@@ -15,7 +16,6 @@ import {
   RingHeartbeat,
   TimeoutDetector,
 } from './index.ts';
-import { Faults } from './faults.fixture.ts';
 import { World } from './world.fixture.ts';
 
 const at = Instant.of;

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
+import { Faults } from './faults.fixture.ts';
 import {
   type MemberState,
   type MemberUpdate,
@@ -10,7 +11,6 @@ import {
   type SwimInput,
   type SwimOptions,
 } from './index.ts';
-import { Faults } from './faults.fixture.ts';
 import { World } from './world.fixture.ts';
 
 const HOUR = 3_600_000;
@@ -175,40 +175,43 @@ test('rejects invalid numbers by name and changes nothing', () => {
 
 describe('after partitions, restarts, pauses, message loss, delay and duplication', () => {
   const names = ['a', 'b', 'c', 'd', 'e'];
-  test.each(Array.from({ length: 20 }, (_, seed) => seed + 1))('all members see each other as alive: seed %d', (seed) => {
-    const random = seeded(seed);
-    const faults = new Faults(random);
-    const world = new World<never>(faults.network);
-    const nodes = new Map<string, Swim>();
-    const epochs = new Map<string, number>();
-    const start = (self: string): void => {
-      const epoch = (epochs.get(self) ?? 0) + 1;
-      epochs.set(self, epoch);
-      const swim = new Swim({ self, epoch, random }, Instant.of(world.now));
-      nodes.set(self, swim);
-      const step = (input: SwimInput) => {
-        const out: SwimEffect[] = [];
-        swim.step(input, Instant.of(world.now), out);
-        return out.filter((effect) => effect.kind === 'send') as never[];
+  test.each(Array.from({ length: 20 }, (_, seed) => seed + 1))(
+    'all members see each other as alive: seed %d',
+    (seed) => {
+      const random = seeded(seed);
+      const faults = new Faults(random);
+      const world = new World<never>(faults.network);
+      const nodes = new Map<string, Swim>();
+      const epochs = new Map<string, number>();
+      const start = (self: string): void => {
+        const epoch = (epochs.get(self) ?? 0) + 1;
+        epochs.set(self, epoch);
+        const swim = new Swim({ self, epoch, random }, Instant.of(world.now));
+        nodes.set(self, swim);
+        const step = (input: SwimInput) => {
+          const out: SwimEffect[] = [];
+          swim.step(input, Instant.of(world.now), out);
+          return out.filter((effect) => effect.kind === 'send') as never[];
+        };
+        world.add(self, {
+          get deadline() {
+            return swim.deadline;
+          },
+          step: (from, message) =>
+            step(message === undefined ? { kind: 'tick' } : { kind: 'message', from: from!, message }),
+        });
+        world.revive(self);
+        world.deliver(self, step({ kind: 'join', seeds: ['a', 'b'] }));
       };
-      world.add(self, {
-        get deadline() {
-          return swim.deadline;
-        },
-        step: (from, message) =>
-          step(message === undefined ? { kind: 'tick' } : { kind: 'message', from: from!, message }),
-      });
-      world.revive(self);
-      world.deliver(self, step({ kind: 'join', seeds: ['a', 'b'] }));
-    };
-    for (const name of names) start(name);
-    faults.play(world, names, 20 * 60_000, start);
-    world.run(world.now + 5 * 60_000);
-    for (const swim of nodes.values())
-      expect([...swim.members.entries()].map(([name, { rank }]) => `${name} ${rank}`).sort()).toEqual(
-        names.map((name) => `${name} alive`),
-      );
-  });
+      for (const name of names) start(name);
+      faults.play(world, names, 20 * 60_000, start);
+      world.run(world.now + 5 * 60_000);
+      for (const swim of nodes.values())
+        expect([...swim.members.entries()].map(([name, { rank }]) => `${name} ${rank}`).sort()).toEqual(
+          names.map((name) => `${name} alive`),
+        );
+    },
+  );
 });
 
 test('a stale update never revives a member, in any delivery order', () => {

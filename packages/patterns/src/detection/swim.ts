@@ -166,7 +166,8 @@ export class Swim {
   #gossip(now: Instant, out: SwimEffect[]): void {
     const { relays = 3, gossipMs = 0, self } = this.#options;
     this.#gossipAt = Instant.add(now, gossipMs);
-    for (const to of this.#order.others(relays, self)) this.#send(to, { kind: 'news', updates: this.#piggyback(to) }, out);
+    for (const to of this.#order.others(relays, self))
+      this.#send(to, { kind: 'news', updates: this.#piggyback(to) }, out);
   }
 
   #expireSuspicions(now: Instant, out: SwimEffect[]): void {

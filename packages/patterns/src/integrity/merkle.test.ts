@@ -158,26 +158,20 @@ test('rejects malformed requests, responses of the wrong length and short digest
   expect(() => tree.add(0, new Uint8Array(8))).toThrow('16 bytes, not 8');
 });
 
-test.each([1, 3, 20, 5000])(
-  'resumed comparisons of %i buckets find every differing bucket once',
-  (bucketsMax) => {
-    const [asker, answerer] = [1, 2].map(() => new MerkleTree({ levels: 3, digest: SHA256 })) as [
-      MerkleTree,
-      MerkleTree,
-    ];
-    const differing = [...new Set(Array.from({ length: 200 }, (_, key) => bucketOf(asker, key)))].sort((a, b) => a - b);
-    for (const bucket of differing) asker.add(bucket, item(bucket, 1));
-    const found: number[] = [];
-    for (let from: number | undefined = 0; from !== undefined; ) {
-      const diff: MerkleDiff = new MerkleDiff(asker, { bucketsMax, from });
-      while (diff.question !== undefined) diff.accept(answerMerkle(answerer, diff.question));
-      expect(diff.buckets.length).toBeLessThanOrEqual(bucketsMax);
-      found.push(...diff.buckets);
-      from = diff.next;
-    }
-    expect(found).toEqual(differing);
-  },
-);
+test.each([1, 3, 20, 5000])('resumed comparisons of %i buckets find every differing bucket once', (bucketsMax) => {
+  const [asker, answerer] = [1, 2].map(() => new MerkleTree({ levels: 3, digest: SHA256 })) as [MerkleTree, MerkleTree];
+  const differing = [...new Set(Array.from({ length: 200 }, (_, key) => bucketOf(asker, key)))].sort((a, b) => a - b);
+  for (const bucket of differing) asker.add(bucket, item(bucket, 1));
+  const found: number[] = [];
+  for (let from: number | undefined = 0; from !== undefined; ) {
+    const diff: MerkleDiff = new MerkleDiff(asker, { bucketsMax, from });
+    while (diff.question !== undefined) diff.accept(answerMerkle(answerer, diff.question));
+    expect(diff.buckets.length).toBeLessThanOrEqual(bucketsMax);
+    found.push(...diff.buckets);
+    from = diff.next;
+  }
+  expect(found).toEqual(differing);
+});
 
 test('rejects a fractional bucket and an invalid bucketsMax', () => {
   const tree = new MerkleTree({ levels: 1, digest: SHA256 });
