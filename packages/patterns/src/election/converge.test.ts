@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { assert, Instant, randomBelow } from '../base/index.ts';
-import { Trouble } from '../detection/faults.fixture.ts';
+import { Faults } from '../detection/faults.fixture.ts';
 import { World } from '../detection/world.fixture.ts';
 import { seeded } from '../testing/random.fixture.ts';
 import {
@@ -39,7 +39,7 @@ interface Sent<Message> {
 describe('advisory elections', () => {
   test.each(seeds)('bully: the highest leads; seed %d', (seed) => {
     const random = seeded(seed);
-    const trouble = new Trouble(random);
+    const trouble = new Faults(random);
     const world = new World<BullyMessage>(trouble.network);
     const nodes = new Map<string, Bully>();
     const start = (self: string): void => {
@@ -69,7 +69,7 @@ describe('advisory elections', () => {
   test.each(seeds)('ring: the highest leads; seed %d', (seed) => {
     type Envelope = { readonly id: number; readonly message: RingMessage | undefined };
     const random = seeded(seed);
-    const trouble = new Trouble(random);
+    const trouble = new Faults(random);
     const world = new World<Envelope>(trouble.network);
     const nodes = new Map<string, RingElection>();
     const ring = ['c', 'a', 'e', 'b', 'd'];
@@ -123,7 +123,7 @@ describe('advisory elections', () => {
 
 test.each(seeds)('emergent leader: all live members agree on one leader; seed %d', (seed) => {
   const random = seeded(seed);
-  const trouble = new Trouble(random);
+  const trouble = new Faults(random);
   const world = new World<EmergentMessage>(trouble.network);
   const nodes = new Map(names.map((self) => [self, new EmergentLeader({ self, founders: names, retryMs: 1000 })]));
   const byToken = new Map<number, string>();
@@ -166,7 +166,7 @@ describe('elections in a store', () => {
   test.each(seeds)('lease: never two at a time, and one in the end; seed %d', (seed) => {
     type Message = LeaseElectionEffect | LeaseElectionInput;
     const random = seeded(seed);
-    const trouble = new Trouble(random);
+    const trouble = new Faults(random);
     const world = new World<Message>(trouble.network);
     const nodes = new Map<string, LeaseElection>();
     const lease = { leader: '', token: 0, until: 0 };
@@ -230,7 +230,7 @@ describe('elections in a store', () => {
           readonly token: number | undefined;
         };
     const random = seeded(seed);
-    const trouble = new Trouble(random);
+    const trouble = new Faults(random);
     const world = new World<Message>(trouble.network);
     const sessionMs = 10_000;
     /** The candidates by session, in order of arrival. */

@@ -1,7 +1,7 @@
 /** Gossip among members that are cut, healed, restarted and paused, with losses, delays and repetitions. */
 import { describe, expect, test } from 'vitest';
 import { Instant, randomSample } from '../base/index.ts';
-import { Trouble } from '../detection/faults.fixture.ts';
+import { Faults } from '../detection/faults.fixture.ts';
 import { World } from '../detection/world.fixture.ts';
 import { seeded } from '../testing/random.fixture.ts';
 import {
@@ -27,7 +27,7 @@ const MINUTE = 60_000;
 
 test.each(seeds)('anti-entropy: all have the newest of everything afterwards; seed %d', (seed) => {
   const random = seeded(seed);
-  const trouble = new Trouble(random);
+  const trouble = new Faults(random);
   const world = new World<AntiEntropyMessage<string>>(trouble.network);
   const nodes = new Map<string, AntiEntropy<string>>();
   let version = 0;
@@ -66,7 +66,7 @@ test.each(seeds)('anti-entropy: all have the newest of everything afterwards; se
 
 test.each(seeds)('rumours: what is told once all is quiet reaches all; seed %d', (seed) => {
   const random = seeded(seed);
-  const trouble = new Trouble(random);
+  const trouble = new Faults(random);
   const world = new World<RumourMessage<string>>(trouble.network);
   const nodes = new Map<string, RumourMonger<string>>();
   const feed = (self: string, input: RumourInput<string>) => {
@@ -98,7 +98,7 @@ test.each(seeds)('rumours: what is told once all is quiet reaches all; seed %d',
 
 test.each(seeds)('push-sum: the first epoch that begins in quiet gives the mean to all; seed %d', (seed) => {
   const random = seeded(seed);
-  const trouble = new Trouble(random);
+  const trouble = new Faults(random);
   const world = new World<PushSumShare>(trouble.network);
   const nodes = new Map<string, PushSum>();
   let epoch = 0;
