@@ -29,7 +29,7 @@ class Bench {
     return ids.flatMap((id) => this.step(now, { kind: 'join', host: { id } }));
   }
 
-  /** Releases all that is to be released, until nothing is. */
+  /** Releases revoked partitions until no revocation is pending. */
   settle(now: number, effects: DirectoryEffect[]): DirectoryEffect[] {
     const all: DirectoryEffect[] = [];
     for (let open = effects; open.length > 0; ) {
@@ -48,8 +48,8 @@ class Bench {
 
 const kinds = (effects: DirectoryEffect[]): string[] => effects.map(({ kind, host }) => `${kind} ${host}`);
 
-describe('a directory of partitions', () => {
-  test('gives everything to the first host, and to the second its share, one after the other has been released', () => {
+describe('ActorDirectory', () => {
+  test('grants all partitions to the first host, and hands a share to the second after each is released', () => {
     const bench = new Bench({ movesMax: 2 });
     expect(kinds(bench.join(0, 'a'))).toEqual(Array(6).fill('grant a'));
     const revoked = bench.join(0, 'b');
@@ -59,7 +59,7 @@ describe('a directory of partitions', () => {
     expect(kinds(moved).filter((one) => one === 'grant b')).toHaveLength(3);
     expect([bench.owners.filter((owner) => owner === 'b').length, bench.directory.misplaced]).toEqual([3, 0]);
   });
-  test('one at a time, if so few may move at once', () => {
+  test('moves one partition at a time when movesMax is 1', () => {
     const bench = new Bench({ movesMax: 1 });
     bench.join(0, 'a');
     const revoked = bench.join(0, 'b');
@@ -77,7 +77,7 @@ describe('a directory of partitions', () => {
     const generations = effects.flatMap((effect) => (effect.kind === 'grant' ? [effect.generation] : []));
     expect(generations).toEqual(generations.map((_, i) => i + 1));
   });
-  test('gives nothing of a silent host away before its lease is over, and everything then', () => {
+  test('reassigns the partitions of a silent host only when its lease expires', () => {
     const bench = new Bench();
     bench.settle(0, bench.join(0, 'a', 'b'));
     bench.step(60, { kind: 'renew', host: 'b', id: 1 });
@@ -85,12 +85,12 @@ describe('a directory of partitions', () => {
     expect(kinds(bench.step(100, { kind: 'tick' }))).toEqual(['expired a', 'grant b', 'grant b', 'grant b']);
     expect(bench.step(101, { kind: 'renew', host: 'a', id: 2 })).toEqual([{ kind: 'unknown-host', host: 'a' }]);
   });
-  test('a renewal that comes too late is too late, also when no tick came before it', () => {
+  test('rejects a late renewal even if no tick preceded it', () => {
     const bench = new Bench();
     bench.join(0, 'a');
     expect(kinds(bench.step(100, { kind: 'renew', host: 'a', id: 1 }))).toEqual(['expired a', 'unknown-host a']);
   });
-  test('repeats with each renewal what has not been confirmed, and nothing else', () => {
+  test('resends only unconfirmed grants and revocations with each renewal', () => {
     const bench = new Bench({ partitions: 2 });
     const [first, second] = bench.join(0, 'a') as [DirectoryEffect & { kind: 'grant' }, DirectoryEffect];
     bench.step(1, { ...first, kind: 'confirmed' });
@@ -98,7 +98,7 @@ describe('a directory of partitions', () => {
     const [revoke] = bench.join(3, 'b');
     expect(bench.step(4, { kind: 'renew', host: 'a', id: 8 })).toContainEqual(revoke);
   });
-  test('news of an earlier generation changes nothing', () => {
+  test('ignores inputs from an earlier generation', () => {
     const bench = new Bench();
     const [grant] = bench.join(0, 'a') as [DirectoryEffect & { kind: 'grant' }];
     expect(bench.step(0, { ...grant, kind: 'released', generation: 99 })).toEqual([]);
@@ -106,7 +106,7 @@ describe('a directory of partitions', () => {
     expect(bench.step(0, { ...grant, kind: 'released' })).toEqual([]);
     expect(bench.directory.ownerOf(grant.partition)).toEqual({ host: 'a', generation: 7 });
   });
-  test('a host that leaves hands everything over, and is told when it may go', () => {
+  test('hands off all partitions of a leaving host, then reports that it has left', () => {
     const bench = new Bench();
     bench.settle(0, bench.join(0, 'a', 'b'));
     const effects = bench.settle(1, bench.step(1, { kind: 'leave', host: 'a' }));
@@ -117,13 +117,13 @@ describe('a directory of partitions', () => {
     expect([kinds(last).at(-1), bench.owners[0]]).toEqual(['left b', undefined]);
     expect(bench.step(3, { kind: 'leave', host: 'b' })).toEqual([{ kind: 'unknown-host', host: 'b' }]);
   });
-  test('restored, it goes on from what was kept, and gives every host its whole lease again', () => {
+  test('resumes from a snapshot and gives every host a full lease', () => {
     const first = new Bench();
     first.settle(0, first.join(0, 'a', 'b'));
     first.step(10, { kind: 'leave', host: 'b' });
     const second = new Bench({}, 1_000, JSON.parse(JSON.stringify(first.directory.snapshot)));
     expect([second.owners, second.directory.deadline]).toEqual([first.owners, 1_100]);
-    // The moves that were under way begin anew.
+    // Hand-offs that were in progress start again.
     expect(kinds(second.step(1_000, { kind: 'tick' }))).toEqual(Array(3).fill('revoke b'));
     expect(kinds(second.step(1_050, { kind: 'renew', host: 'a', id: 1 })).slice(0, 2)).toEqual([
       'renewed a',
@@ -134,7 +134,7 @@ describe('a directory of partitions', () => {
       generation: first.directory.snapshot.generation + 1,
     });
   });
-  test('bounds and wrong use are named', () => {
+  test('enforces its limits and rejects invalid options', () => {
     const bench = new Bench({ hostsMax: 1 });
     bench.join(0, 'a');
     expect(bench.join(0, 'b')).toEqual([{ kind: 'refused', host: 'b' }]);
@@ -145,7 +145,7 @@ describe('a directory of partitions', () => {
   });
 });
 
-describe('placements of partitions', () => {
+describe('partition placement', () => {
   const nodes = ['a', 'b', 'c'].map((id) => ({ id }));
   const nowhere = Array<undefined>(300).fill(undefined);
   const movedBy = (place: typeof placeEvenly): { counts: number[]; moved: number; needless: number } => {
@@ -158,18 +158,18 @@ describe('placements of partitions', () => {
       needless: moved.filter((owner) => owner !== 'd').length,
     };
   };
-  test('evenly: to within one, and a new host takes its share and nothing else moves', () => {
+  test('placeEvenly balances to within one and moves only the share of a new host', () => {
     expect(movedBy(placeEvenly)).toEqual({ counts: [75, 75, 75, 75], moved: 75, needless: 0 });
   });
-  test('by hash: as even as chance, and nothing moves but to the new host', () => {
+  test('placeByHash balances statistically and moves partitions only to a new host', () => {
     const { counts, moved, needless } = movedBy(placeByHash());
     expect([needless, moved]).toEqual([0, counts[3]]);
     for (const count of counts) expect(Math.abs(count - 75)).toBeLessThan(30);
   });
 });
 
-describe('a table of fences', () => {
-  test('admits what does not come before what was admitted: by generation, then by activation', () => {
+describe('FenceTable', () => {
+  test('rejects tokens lower than the highest seen, by generation and then activation', () => {
     const fences = new FenceTable<string>({ keysMax: 2 });
     const admit = (generation: number, activation?: number) =>
       fences.admit('x', activation === undefined ? { generation } : { generation, activation });
@@ -184,7 +184,7 @@ describe('a table of fences', () => {
     ]);
     expect([fences.highest('x'), fences.highest('y')]).toEqual([{ generation: 3, activation: 1 }, undefined]);
   });
-  test('keeps keys apart, and is bounded', () => {
+  test('tracks keys separately and enforces keysMax', () => {
     const fences = new FenceTable<number>({ keysMax: 2 });
     expect([fences.admit(1, { generation: 9 }), fences.admit(2, { generation: 1 })]).toEqual([true, true]);
     expect(() => fences.admit(3, { generation: 1 })).toThrow(/at most 2/);

@@ -3,7 +3,7 @@ import { Instant } from '../base/index.ts';
 import { partitionOf } from '../partitioning/fixed-partitions.ts';
 import { ActorHost, type ActorHostOptions, type HostEffect, type HostInput } from './index.ts';
 
-/** A host that has one partition, of two, and a certain lease. */
+/** A host with a valid lease that owns one of two partitions. */
 class Bench {
   readonly host: ActorHost<string>;
   now = 0;
@@ -59,7 +59,7 @@ class Bench {
     return this.step({ kind, actor, activation: this.#activations.get(actor)! });
   }
 
-  /** Awake and idle. */
+  /** Activates the actor and leaves it idle. */
   awake(...actors: string[]): this {
     for (const actor of actors) {
       this.tell(actor, 'hello');
@@ -75,12 +75,12 @@ const [a, b, c] = names.filter((name) => partitionOf(name, 2) === 0) as [string,
 const [foreign] = names.filter((name) => partitionOf(name, 2) === 1) as [string];
 
 describe('an actor', () => {
-  test('is woken by its first message, and gets what comes meanwhile in order', () => {
+  test('is activated by its first message and receives buffered messages in order', () => {
     const bench = new Bench();
     expect([bench.tell(a, '1'), bench.tell(a, '2')]).toEqual([[`activate ${a} 0/5/1`], []]);
     expect([bench.say('activated', a), bench.tell(a, '3')]).toEqual([[`${a} 1`, `${a} 2`], [`${a} 3`]]);
   });
-  test('sleeps after it has had nothing to do for long enough, and wakes as another activation', () => {
+  test('is deactivated after idleMs, and reactivated with a new activation number', () => {
     const bench = new Bench().awake(a);
     bench.tell(a, 'work');
     expect([bench.tick(60), bench.host.deadline]).toEqual([[], 300]);
@@ -89,7 +89,7 @@ describe('an actor', () => {
     expect(bench.say('deactivated', a)).toEqual([`activate ${a} 0/5/2`]);
     expect(bench.say('activated', a)).toEqual([`${a} early`]);
   });
-  test('whose state cannot be read hands its messages back', () => {
+  test('has its messages rejected if activation fails', () => {
     const bench = new Bench();
     bench.tell(a, '1');
     expect([bench.say('activation-failed', a), bench.host.awake, bench.host.buffered]).toEqual([
@@ -98,13 +98,13 @@ describe('an actor', () => {
       0,
     ]);
   });
-  test('that ends by itself is woken by the next message', () => {
+  test('is reactivated by the next message after deactivating itself', () => {
     const bench = new Bench().awake(a);
     expect([bench.say('deactivated', a), bench.tell(a, '2')]).toEqual([[], [`activate ${a} 0/5/2`]]);
     bench.step({ kind: 'activated', actor: a, activation: 1 });
     expect(bench.say('activated', a)).toEqual([`${a} 2`]);
   });
-  test('gets nothing whose deadline has come', () => {
+  test('does not receive expired messages', () => {
     const bench = new Bench();
     bench.now = 10;
     expect(bench.tell(a, '1', 10)).toEqual(['1 expired']);
@@ -116,20 +116,20 @@ describe('an actor', () => {
 });
 
 describe('bounds', () => {
-  test('when too many are awake the one that was used longest ago falls asleep, and only then another wakes', () => {
+  test('evicts the least recently used actor before activating another when full', () => {
     const bench = new Bench({ actorsMax: 2 }).awake(a);
     bench.now = 5;
     bench.awake(b);
     expect([bench.tell(c, '1'), bench.host.awake]).toEqual([[`evicted ${a}`], 2]);
     expect(bench.say('deactivated', a)).toEqual([`activate ${c} 0/5/3`]);
   });
-  test('when all are at work the next one waits until one has done', () => {
+  test('queues an activation while all actors are busy', () => {
     const bench = new Bench({ actorsMax: 1 }).awake(a);
     bench.tell(a, 'work');
     expect([bench.tell(b, '1'), bench.say('handled', a)]).toEqual([[], [`evicted ${a}`]]);
     expect(bench.say('deactivated', a)).toEqual([`activate ${b} 0/5/2`]);
   });
-  test('who is called while it falls asleep for another comes back after that one', () => {
+  test('reactivates an evicted actor after the actor that displaced it', () => {
     const bench = new Bench({ actorsMax: 1 }).awake(a);
     bench.tell(b, '1');
     bench.tell(a, 'again');
@@ -137,7 +137,7 @@ describe('bounds', () => {
     expect([bench.say('activated', b), bench.say('handled', b)]).toEqual([[`${b} 1`], [`evicted ${b}`]]);
     expect(bench.say('deactivated', b)).toEqual([`activate ${a} 0/5/3`]);
   });
-  test('who was waiting for a place and is no more wakes nobody up, and sends nobody to sleep', () => {
+  test('neither activates nor evicts for a queued actor that was removed', () => {
     const bench = new Bench({ actorsMax: 1 }).awake(a);
     bench.step({ kind: 'grant', partition: 1, generation: 6 });
     bench.tell(a, 'work');
@@ -145,7 +145,7 @@ describe('bounds', () => {
     expect(bench.step({ kind: 'revoke', partition: 1, generation: 6 })).toEqual(['1 moving', 'released 1/6']);
     expect([bench.say('handled', a), bench.host.awake]).toEqual([[], 1]);
   });
-  test('messages that wait are bounded', () => {
+  test('limits the number of buffered messages', () => {
     const bench = new Bench({ bufferedMax: 2 });
     expect([bench.tell(a, '1'), bench.tell(b, '2'), bench.tell(a, '3'), bench.tell(c, '4')].slice(2)).toEqual([
       ['3 full'],
@@ -157,10 +157,10 @@ describe('bounds', () => {
 });
 
 describe('ownership', () => {
-  test('messages for actors of other partitions are handed back', () => {
+  test('rejects messages for partitions that it does not own', () => {
     expect(new Bench().tell(foreign, '1')).toEqual(['1 not-owner']);
   });
-  test('a partition is released when its last actor has finished, and takes no new messages before', () => {
+  test('rejects messages for a revoked partition and releases it when its last actor stops', () => {
     const bench = new Bench().awake(a);
     bench.tell(b, 'waiting');
     expect(bench.step({ kind: 'revoke', partition: 0, generation: 5 })).toEqual([
@@ -175,10 +175,10 @@ describe('ownership', () => {
     ]);
     expect([bench.say('deactivated', b), bench.tell(a, '2')]).toEqual([['released 0/5'], ['2 not-owner']]);
   });
-  test('one that nobody uses is released at once', () => {
+  test('releases an unused partition immediately', () => {
     expect(new Bench().step({ kind: 'revoke', partition: 0, generation: 5 })).toEqual(['released 0/5']);
   });
-  test('a grant may be repeated, but does not bring back what was released', () => {
+  test('accepts a repeated grant, but not one for a released generation', () => {
     const bench = new Bench();
     expect(bench.step({ kind: 'grant', partition: 0, generation: 5 })).toEqual(['confirmed 0/5']);
     bench.step({ kind: 'revoke', partition: 0, generation: 5 });
@@ -188,25 +188,25 @@ describe('ownership', () => {
     ]);
     expect(bench.step({ kind: 'grant', partition: 0, generation: 8 })).toEqual(['confirmed 0/8']);
     expect(bench.tell(a, '2')).toEqual([`activate ${a} 0/8/1`]);
-    // Late, of before: the newer ownership stays.
+    // A late message from an earlier generation does not affect the newer ownership.
     expect([bench.step({ kind: 'revoke', partition: 0, generation: 5 }), bench.tell(a, '3')]).toEqual([
       ['released 0/5'],
       [],
     ]);
   });
-  test('what is owned already cannot be granted in another generation', () => {
+  test('ignores a grant of another generation for an owned partition', () => {
     const bench = new Bench();
     expect(bench.step({ kind: 'grant', partition: 0, generation: 9 })).toEqual([]);
     expect(bench.tell(a, '1')).toEqual([`activate ${a} 0/5/1`]);
   });
-  test('an activation that has ended holds nothing, also while its actor waits to be woken again', () => {
+  test('isHeld is false for an ended activation while its actor is queued again', () => {
     const bench = new Bench({ actorsMax: 1 }).awake(a);
     bench.tell(b, '1');
     bench.tell(a, 'again');
     bench.say('deactivated', a);
     expect([bench.host.isHeld(a, 1, Instant.of(0)), bench.host.isHeld(b, 2, Instant.of(0))]).toEqual([false, true]);
   });
-  test('a revoke that overtakes its grant makes the grant void', () => {
+  test('ignores a grant that arrives after its revocation', () => {
     const bench = new Bench();
     expect(bench.step({ kind: 'revoke', partition: 1, generation: 9 })).toEqual(['released 1/9']);
     expect(bench.step({ kind: 'grant', partition: 1, generation: 9 })).toEqual([]);
@@ -214,7 +214,7 @@ describe('ownership', () => {
 });
 
 describe('the lease', () => {
-  test('counts from when it was asked for, less the margin, and is renewed in time', () => {
+  test('is measured from the request minus the margin, and is renewed in time', () => {
     const bench = new Bench();
     expect([bench.host.deadline, bench.tick(299), bench.tick(300)]).toEqual([300, [], ['renew 2']]);
     bench.now = 600;
@@ -226,7 +226,7 @@ describe('the lease', () => {
       ['1 no-lease', `lost ${a}`, 'renew 4'],
     ]);
   });
-  test('when it is not certain any more all is lost at once, and comes back with it', () => {
+  test('loses all activations on expiry, and resumes after a renewal', () => {
     const bench = new Bench().awake(a);
     bench.now = 799;
     expect(bench.host.isHeld(a, 1, Instant.of(799))).toBe(true);
@@ -237,7 +237,7 @@ describe('the lease', () => {
     bench.step({ kind: 'renewed', id: 2 });
     expect([bench.tell(a, '2'), bench.say('deactivated', a)]).toEqual([[], [`activate ${a} 0/5/2`]]);
   });
-  test('an answer to an old question counts from that question, and a very old one not at all', () => {
+  test('is extended from the send time of a late renewal, and not by a very old one', () => {
     const bench = new Bench();
     for (const now of [300, 600, 900, 1_200, 1_500]) bench.tick(now);
     bench.step({ kind: 'renewed', id: 2 });
@@ -249,7 +249,7 @@ describe('the lease', () => {
       bench.host.isHeld(a, 1, Instant.of(1_700)),
     ]).toEqual([[`activate ${a} 0/5/1`], true, false]);
   });
-  test('an answer that comes when its time is over changes nothing', () => {
+  test('ignores a renewal that arrives after the period it covers', () => {
     const bench = new Bench();
     bench.tick(300);
     bench.now = 2_000;
@@ -257,7 +257,7 @@ describe('the lease', () => {
     expect(bench.step({ kind: 'renewed', id: 2 })).toEqual([]);
     expect([bench.host.deadline, bench.tell(a, '1')]).toEqual([2_300, ['1 no-lease']]);
   });
-  test('without options a fifth of the lease is left as a margin, and it is renewed three times', () => {
+  test('defaults to a margin of one fifth and three renewals per lease', () => {
     const host = new ActorHost<string>({ partitions: 1, leaseMs: 900 });
     host.step({ kind: 'start' }, Instant.of(0), []);
     host.step({ kind: 'renewed', id: 1 }, Instant.of(0), []);
@@ -269,19 +269,19 @@ describe('the lease', () => {
       false,
     ]);
   });
-  test('who is lost twice at once is told once, and who is lost while it falls asleep is told', () => {
+  test('reports a lost activation once, even during deactivation', () => {
     const bench = new Bench().awake(a, b);
     bench.step({ kind: 'revoke', partition: 0, generation: 5 });
     bench.now = 800;
     expect(bench.step({ kind: 'unknown-host' })).toEqual([`lost ${a}`, `lost ${b}`, 'excluded']);
   });
-  test('who is excluded has lost everything, for good', () => {
+  test('an excluded host loses all its partitions permanently', () => {
     const bench = new Bench().awake(a);
     expect([bench.step({ kind: 'unknown-host' }), bench.host.deadline]).toEqual([[`lost ${a}`, 'excluded'], undefined]);
     bench.step({ kind: 'renewed', id: 1 });
     expect([bench.tell(a, '1'), bench.say('deactivated', a), bench.host.awake]).toEqual([['1 no-lease'], [], 0]);
   });
-  test('wrong options are named', () => {
+  test('rejects invalid options and inputs', () => {
     for (const wrong of [{ marginMs: 0 }, { marginMs: 900 }, { renewMs: 301 }, { actorsMax: 0 }, { bufferedMax: 0 }])
       expect(() => new Bench(wrong)).toThrow(Object.keys(wrong)[0]);
     const bench = new Bench().awake(a);

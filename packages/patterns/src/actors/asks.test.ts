@@ -27,8 +27,8 @@ const asking = (options?: AsksOptions) => {
 };
 const failed = (tag: string, outcome: string, why: string) => ({ kind: 'failed', tag, failure: { outcome, why } });
 
-describe('a question', () => {
-  test('gets the answer that belongs to it, whatever the order', () => {
+describe('an ask', () => {
+  test('is matched with its reply in any order', () => {
     const { asks, step, ask } = asking();
     expect(ask(0, 'x', 100)).toEqual([{ kind: 'send', id: 1, to: 'b', message: '?', deadline: 100, remainingMs: 100 }]);
     ask(0, 'y', 100);
@@ -36,7 +36,7 @@ describe('a question', () => {
     expect(step(2, { kind: 'reply', id: 1, reply: 'for x' })).toEqual([{ kind: 'answered', tag: 'x', reply: 'for x' }]);
     expect([asks.size, asks.deadline]).toEqual([0, undefined]);
   });
-  test('that is not answered in time has an unknown outcome, and its late answer is counted and ignored', () => {
+  test('times out with an unknown outcome, and its late reply is counted and ignored', () => {
     const { asks, step, ask } = asking();
     ask(0, 'x', 100);
     expect([step(99, { kind: 'tick' }), asks.deadline]).toEqual([[], 100]);
@@ -44,20 +44,20 @@ describe('a question', () => {
     expect(step(101, { kind: 'reply', id: 1, reply: 'late' })).toEqual([]);
     expect(asks.counts).toEqual({ asked: 1, answered: 0, failed: 1, late: 1 });
   });
-  test('answered twice is answered once', () => {
+  test('ignores a duplicate reply', () => {
     const { asks, step, ask } = asking();
     ask(0, 'x', 100);
     step(1, { kind: 'reply', id: 1, reply: 'a' });
     expect([step(2, { kind: 'reply', id: 1, reply: 'b' }), asks.counts.late]).toEqual([[], 1]);
   });
-  test('that was refused has certainly not been carried out', () => {
+  test('is not applied when refused', () => {
     const { step, ask } = asking();
     ask(0, 'x', 100);
     expect(step(1, { kind: 'refused', id: 1, why: 'mailbox full' })).toEqual([
       { kind: 'failed', tag: 'x', failure: { outcome: 'not-applied', why: 'refused', because: 'mailbox full' } },
     ]);
   });
-  test('to somebody who is lost, or of somebody who is gone, has an unknown outcome', () => {
+  test('has an unknown outcome when the callee is lost or the caller cancels', () => {
     const { asks, step, ask } = asking();
     for (const tag of ['x', 'y', 'z']) ask(0, tag, 100);
     step(0, { kind: 'ask', to: 'c', message: '?', tag: 'to c', timeoutMs: 100 });
@@ -71,7 +71,7 @@ describe('a question', () => {
     ]);
     expect([asks.size, asks.counts.late]).toEqual([1, 0]);
   });
-  test('is not even sent when there is no time for it, or too many wait', () => {
+  test('is not sent if no time is left or too many are pending', () => {
     const { ask } = asking({ waitingMax: 1, marginMs: 5 });
     expect([ask(10, 'x', 5), ask(10, 'y', 100, 15), ask(10, 'z', Number.NaN)]).toEqual(
       ['x', 'y', 'z'].map((tag) => [failed(tag, 'not-applied', 'no-time-left')]),
@@ -83,7 +83,7 @@ describe('a question', () => {
   });
 });
 
-test('along a chain of calls no deadline is later than the caller’s, as long as no way takes longer than the margin', () => {
+test('deadlines never grow along a call chain if transit stays within the margin', () => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ timeoutMs: fc.nat(50), workMs: fc.nat(8), wayMs: fc.nat(3), skewMs: fc.nat(1000) }), {
@@ -91,7 +91,7 @@ test('along a chain of calls no deadline is later than the caller’s, as long a
         maxLength: 8,
       }),
       (hops) => {
-        // Times are of one clock that nobody has; each hop sees it with a skew of its own.
+        // Times are on a reference clock, and each hop has its own skew.
         let now = 0;
         let callerDeadline = Number.POSITIVE_INFINITY;
         for (const { timeoutMs, workMs, wayMs, skewMs } of hops) {
@@ -111,7 +111,7 @@ test('along a chain of calls no deadline is later than the caller’s, as long a
   );
 });
 
-test('whatever happens, each question ends once and only once', () => {
+test('every ask completes exactly once under random inputs', () => {
   const move = fc.record({
     kind: fc.constantFrom('ask', 'ask', 'reply', 'refused', 'cancel', 'lost', 'tick'),
     id: fc.nat(6),

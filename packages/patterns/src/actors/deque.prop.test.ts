@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Deque } from './deque.ts';
 import { same } from './same.fixture.ts';
 
-test('a deque is an array, whatever is put in and taken out at its ends, also far past its first size', () => {
+test('a deque behaves like an array under random operations, including growth', () => {
   const move = fc.record({
     kind: fc.constantFrom('push', 'push', 'pushFront', 'pushFront', 'shift', 'pop'),
     times: fc.integer({ min: 1, max: 12 }),
@@ -31,7 +31,7 @@ test('a deque is an array, whatever is put in and taken out at its ends, also fa
   );
 });
 
-test('nothing can be taken from an empty one', () => {
+test('an empty deque throws on shift and pop', () => {
   const deque = new Deque<number>();
   expect([deque.size, deque.first]).toEqual([0, undefined]);
   expect(() => deque.shift()).toThrow(/deque is empty/);

@@ -29,7 +29,7 @@ const codeOf = (outcome: { error?: unknown }): unknown[] => {
 };
 
 describe('local actors', () => {
-  test('handle one message at a time, also when the handler waits in between', async () => {
+  test('handle one message at a time, even when the handler awaits', async () => {
     const gate = new Deferred<void>();
     const seen: string[] = [];
     const bench = new Bench().spawn('a', async (message) => {
@@ -47,12 +47,12 @@ describe('local actors', () => {
       ['1 begins', '1 ends', '2 begins', '2 ends'],
     ]);
   });
-  test('answer at once when their handler does', async () => {
+  test('reply immediately if the handler is synchronous', async () => {
     const bench = new Bench().spawn('a', (message, { self }) => `${self} ${message}`);
     expect(await bench.actors.ask('a', 'x')).toBe('a x');
     expect(bench.time.pending).toBeLessThanOrEqual(1);
   });
-  test('leave no timer behind that would keep a process from its end', async () => {
+  test('leave no timer that keeps the process alive', async () => {
     const gate = new Deferred<string>();
     const bench = new Bench().spawn('a', () => gate.promise);
     const answer = bench.actors.ask('a', 'x');
@@ -62,7 +62,7 @@ describe('local actors', () => {
     expect(await answer).toBe('here');
     expect(bench.time.pending).toBe(0);
   });
-  test('a question that is not answered in time fails as unknown, and its answer is late', async () => {
+  test('a timed-out ask has an unknown outcome, and its reply counts as late', async () => {
     const gate = new Deferred<string>();
     const bench = new Bench().spawn('a', () => gate.promise);
     const outcome = outcomeOf(bench.actors.ask('a', 'x', 100));
@@ -74,7 +74,7 @@ describe('local actors', () => {
     await settle();
     expect(bench.actors.lateAnswers).toBe(1);
   });
-  test('a question asked on the way has no more time than its asker, and the asker’s own time goes by', async () => {
+  test('a nested ask inherits the deadline of its caller', async () => {
     const deadlines: unknown[] = [];
     const never = new Deferred<string>();
     const bench = new Bench()
@@ -88,10 +88,10 @@ describe('local actors', () => {
     expect([deadlines, codeOf(outcome)]).toEqual([[100], ['timed-out', 'unknown']]);
     const late = outcomeOf(bench.actors.ask('outer', 'y', 50));
     await bench.time.advance(50);
-    // `inner` handles the first still: the second question was never handled.
+    // `inner` is still handling the first ask, so the second never started.
     expect([late.state, deadlines.length]).toEqual(['failed', 1]);
   });
-  test('who asks an actor that waits for it is told at once, with the circle', async () => {
+  test('a call back into a waiting actor is rejected immediately with the cycle', async () => {
     const bench = new Bench()
       .spawn('a', (_, context: Context) => context.ask('b', '?'))
       .spawn('b', (_, context: Context) => context.ask('a', '?'));
@@ -99,7 +99,7 @@ describe('local actors', () => {
     expect([error.code, error.cause.cause.circle]).toEqual(['failed', ['a', 'b', 'a']]);
     expect(bench.time.now).toBe(0);
   });
-  test('actors that wait for each other in two chains are found after a while, and one of them goes on', async () => {
+  test('a deadlock across two call chains is detected, and one chain continues', async () => {
     const gate = new Deferred<void>();
     const asking =
       (other: string): Handler<string, string> =>
@@ -114,7 +114,7 @@ describe('local actors', () => {
     await bench.time.advance(500);
     expect((await answers).sort()).toEqual(['deadlock: b waits for a waits for b', 'fine']);
   });
-  test('a reentrant actor answers who it waits for', async () => {
+  test('a reentrant actor handles a call from the actor that it awaits', async () => {
     const bench = new Bench()
       .spawn('a', (message, context: Context) => (message === 'back' ? 'yes' : context.ask('b', '?')), {
         reentrancy: 'call-chain',
@@ -122,7 +122,7 @@ describe('local actors', () => {
       .spawn('b', (_, context: Context) => context.ask('a', 'back'));
     expect(await bench.actors.ask('a', 'x')).toBe('yes');
   });
-  test('a deadlock is found also when it leads through a reentrant actor that handles the request', async () => {
+  test('a deadlock is detected through a reentrant actor that is handling the request', async () => {
     const gate = new Deferred<void>();
     const through =
       (other: string): Handler<string, string> =>
@@ -137,10 +137,10 @@ describe('local actors', () => {
     const outcomes = ['a', 'b'].map((actor) => outcomeOf(bench.actors.ask(actor, 'root', 60_000)));
     gate.resolve();
     await bench.time.advance(600);
-    // The turn of `m` is the last of the circle: its question is given up, and so it fails.
+    // The turn of `m` is the last in the cycle, so its ask is cancelled and it fails.
     expect(outcomes.map(({ value }) => value)).toEqual(['m failed', 'm failed']);
   });
-  test('a handler runs to its end, or to where it waits, before the next one begins', async () => {
+  test('a handler runs until it returns or awaits before the next starts', async () => {
     const seen: string[] = [];
     const bench = new Bench()
       .spawn('a', (message, context: Context) => {
@@ -156,7 +156,7 @@ describe('local actors', () => {
     bench.actors.tell('a', 'x');
     expect(seen).toEqual(['a begins', 'a ends', 'b']);
   });
-  test('a long run of turns that end at once is no deep recursion', () => {
+  test('many synchronous turns do not overflow the stack', () => {
     let handled = 0;
     const bench = new Bench({ turnsPerTick: 100_000 }).spawn(
       'a',
@@ -170,12 +170,12 @@ describe('local actors', () => {
     bench.actors.tell('a', 'first');
     expect([handled, bench.deadLetters, bench.actors.has('a')]).toEqual([20_001, [], true]);
   });
-  test('an answer may be nothing', async () => {
+  test('a reply may be undefined', async () => {
     const actors = new LocalActors<string, undefined>(new FakeTime(), { name: 'here' });
     actors.spawn('a', () => () => undefined);
     expect(await actors.ask('a', 'x')).toBeUndefined();
   });
-  test('an actor that was full goes on when there is room', async () => {
+  test('an actor accepts messages again once its mailbox has space', async () => {
     const gate = new Deferred<string>();
     const bench = new Bench().spawn('a', () => gate.promise, { mailbox: { messagesMax: 1 } });
     for (const message of ['1', '2', '3']) bench.actors.tell('a', message);
@@ -183,7 +183,7 @@ describe('local actors', () => {
     await settle();
     expect([bench.actors.has('a'), await bench.actors.ask('a', '4')]).toEqual([true, 'done']);
   });
-  test('there are so many actors at most, and none twice', () => {
+  test('enforce actorsMax and reject duplicate ids', () => {
     const bench = new Bench({ actorsMax: 1 }).spawn('a', () => 'first').spawn('b', () => '');
     expect([bench.actors.has('a'), bench.actors.has('b')]).toEqual([true, false]);
     expect(() => bench.spawn('a', () => 'second')).toThrow(/actor a exists/);
@@ -206,7 +206,7 @@ describe('local actors', () => {
     for (const message of ['open', 'late']) bench.actors.tell('a', message);
     expect([await early, seen]).toEqual(['early', ['early', 'late']]);
   });
-  test('what cannot be handled is said to whoever asked, and is a dead letter otherwise', async () => {
+  test('a rejected ask fails, and a rejected tell becomes a dead letter', async () => {
     const never = new Deferred<string>();
     const bench = new Bench().spawn('a', () => never.promise, { mailbox: { messagesMax: 1 } });
     bench.actors.tell('a', '1');
@@ -224,7 +224,7 @@ describe('local actors', () => {
       false,
     ]);
   });
-  test('after so many turns everything else has its chance', async () => {
+  test('yield to the event loop after turnsPerTick turns', async () => {
     let handled = 0;
     const bench = new Bench({ turnsPerTick: 10 }).spawn('a', (_, { self, tell }) => {
       handled += 1;
@@ -256,7 +256,7 @@ describe('a handler that throws', () => {
     expect(codeOf(failed)).toEqual(['failed', 'unknown']);
     return next.value ?? codeOf(next);
   };
-  test('is made anew, goes on as it is, or is no more, and keeps what waits as long as it is there', async () => {
+  test('is restarted, resumed or stopped, and keeps its mailbox unless stopped', async () => {
     expect([await after(undefined), await after('restart'), await after('resume'), await after('stop')]).toEqual([
       '1',
       '1',
@@ -264,7 +264,7 @@ describe('a handler that throws', () => {
       ['stopped', 'not-applied'],
     ]);
   });
-  test('at once, without a promise, has failed just the same', async () => {
+  test('is treated the same when it throws synchronously', async () => {
     const bench = new Bench();
     bench.actors.spawn('a', () => () => {
       throw new Error('on purpose');
@@ -272,7 +272,7 @@ describe('a handler that throws', () => {
     const error = await bench.actors.ask('a', 'x').catch((reason) => reason);
     expect([error.code, error.cause.message, bench.actors.has('a')]).toEqual(['failed', 'on purpose', true]);
   });
-  test('too often within the time is no more', async () => {
+  test('is stopped when it exceeds the restart intensity', async () => {
     const bench = new Bench({ intensity: { restartsMax: 2, withinMs: 1_000 } });
     bench.actors.spawn('a', counting);
     for (let i = 0; i < 3; i++) {
@@ -283,7 +283,7 @@ describe('a handler that throws', () => {
   });
 });
 
-test('closed, all who wait are told, and nothing more is taken', async () => {
+test('closing rejects pending and new asks', async () => {
   const never = new Deferred<string>();
   const bench = new Bench().spawn('a', () => never.promise);
   const waiting = outcomeOf(bench.actors.ask('a', '1'));
@@ -298,8 +298,8 @@ test('closed, all who wait are told, and nothing more is taken', async () => {
   ]);
 });
 
-describe('what is passed in and throws', () => {
-  test('a handler that cannot be made again stops its actor, and nobody waits for it', async () => {
+describe('user callbacks that throw', () => {
+  test('an actor whose handler cannot be recreated is stopped, and its asks are rejected', async () => {
     let made = 0;
     const bench = new Bench();
     bench.actors.spawn('a', () => {
@@ -321,7 +321,7 @@ describe('what is passed in and throws', () => {
     expect(await bench.actors.ask('b', 'z')).toBe('z');
   });
 
-  test('one that can be made at the second attempt goes on, if it may be restarted as often', async () => {
+  test('a failed restart is retried within the restart intensity', async () => {
     let made = 0;
     const bench = new Bench({ intensity: { restartsMax: 2 } });
     bench.actors.spawn('a', () => {
@@ -338,7 +338,7 @@ describe('what is passed in and throws', () => {
     expect(await bench.actors.ask('a', 'x')).toBe('3 x');
   });
 
-  test('an actor whose failure nobody can judge is stopped, and what was queued goes on', async () => {
+  test('an actor is stopped if onFailure throws, and queued work continues', async () => {
     const bench = new Bench({
       onFailure: () => {
         throw new Error('faulty');

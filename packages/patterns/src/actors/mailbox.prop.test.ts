@@ -3,7 +3,7 @@ import { test } from 'vitest';
 import { Mailbox, type Overflow } from './index.ts';
 import { same } from './same.fixture.ts';
 
-/** The same in the dumbest way: one list, searched from end to end. */
+/** The reference model: one list with linear search. */
 class ListMailbox {
   waiting: { message: number; priority: number }[] = [];
   first: number[] = [];
@@ -69,7 +69,7 @@ const move = fc.oneof(
   fc.constant({ kind: 'room', message: 0, priority: 0 }),
 );
 
-test('a mailbox does what a searched list does, whatever happens in whatever order, and nothing is lost uncounted', () => {
+test('a mailbox matches the model under random operations and counts every dropped message', () => {
   fc.assert(
     fc.property(
       fc.constantFrom<Overflow>('refuse', 'drop-oldest', 'drop-newest'),

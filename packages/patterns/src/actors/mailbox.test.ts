@@ -9,7 +9,7 @@ const filled = (options: ConstructorParameters<typeof Mailbox>[0], messages: str
 const drain = (mailbox: Mailbox<string, string>): string => mailbox.clear().join('');
 
 describe('a full mailbox', () => {
-  test('that refuses says so, counts it, and says once when there is room again', () => {
+  test('refuses and counts a message, then signals once when it has space', () => {
     const mailbox = filled({ messagesMax: 4 }, 'abcd');
     expect(mailbox.takeRoom()).toBe(false);
     expect([mailbox.offer('e'), mailbox.offer('f')]).toEqual([{ kind: 'refused' }, { kind: 'refused' }]);
@@ -19,17 +19,17 @@ describe('a full mailbox', () => {
     expect([mailbox.size, mailbox.takeRoom(), mailbox.takeRoom()]).toEqual([2, true, false]);
     expect(mailbox.counts).toMatchObject({ taken: 4, refused: 2, droppedOldest: 0, droppedNewest: 0 });
   });
-  test('that drops its oldest keeps the latest', () => {
+  test('keeps the latest messages with drop-oldest', () => {
     const mailbox = filled({ messagesMax: 2, overflow: 'drop-oldest' }, 'ab');
     expect(mailbox.offer('c')).toEqual({ kind: 'dropped', which: 'waiting', message: 'a' });
     expect([mailbox.counts.droppedOldest, drain(mailbox)]).toEqual([1, 'bc']);
   });
-  test('that drops the newest keeps the earliest', () => {
+  test('keeps the earliest messages with drop-newest', () => {
     const mailbox = filled({ messagesMax: 2, overflow: 'drop-newest' }, 'ab');
     expect(mailbox.offer('c')).toEqual({ kind: 'dropped', which: 'offered', message: 'c' });
     expect([mailbox.counts.droppedNewest, drain(mailbox)]).toEqual([1, 'ab']);
   });
-  test('never loses an urgent message for a less urgent one', () => {
+  test('never drops a message for one of lower priority', () => {
     for (const overflow of ['drop-oldest', 'drop-newest'] as const) {
       const mailbox = new Mailbox<string>({ messagesMax: 2, overflow, priorities: 2 });
       mailbox.offer('urgent', 1);
@@ -39,7 +39,7 @@ describe('a full mailbox', () => {
       expect(mailbox.clear()).toEqual(['urgent', 'also urgent']);
     }
   });
-  test('still takes system messages, and these have a bound of their own', () => {
+  test('still accepts system messages, up to their own limit', () => {
     const mailbox = filled({ messagesMax: 1, systemMax: 2 }, 'a');
     expect(['stop', 'resume', 'stop'].map((signal) => mailbox.offerSystem(signal))).toEqual([true, true, false]);
     expect([mailbox.takeSystem(), mailbox.takeSystem(), mailbox.takeSystem()]).toEqual(['stop', 'resume', undefined]);
@@ -48,7 +48,7 @@ describe('a full mailbox', () => {
 });
 
 describe('a stash', () => {
-  test('comes back in front of everything, in its old order, also when some of it is stashed again', () => {
+  test('is restored to the front in order, even if some messages are stashed again', () => {
     const mailbox = filled({}, 'abcd');
     for (let i = 0; i < 3; i++) mailbox.stash(mailbox.take()!);
     expect([mailbox.size, mailbox.stashed]).toEqual([1, 3]);
@@ -57,7 +57,7 @@ describe('a stash', () => {
     mailbox.unstash();
     expect(drain(mailbox)).toBe('abcd');
   });
-  test('is bounded, and comes back into a full mailbox too', () => {
+  test('is bounded, and can be restored into a full mailbox', () => {
     const mailbox = filled({ messagesMax: 2, stashMax: 1 }, 'ab');
     expect([mailbox.stash(mailbox.take()!), mailbox.stash(mailbox.take()!)]).toEqual([true, false]);
     for (const message of 'cd') mailbox.offer(message);
@@ -66,7 +66,7 @@ describe('a stash', () => {
   });
 });
 
-test('without options a thousand of each may wait', () => {
+test('each queue holds 1,000 messages by default', () => {
   const mailbox = new Mailbox<number, number>();
   const taken = Array.from({ length: 1_001 }, (_, i) => [mailbox.offer(i).kind, mailbox.offerSystem(i)]);
   expect([taken[999], taken[1_000]]).toEqual([
@@ -79,14 +79,14 @@ test('without options a thousand of each may wait', () => {
   expect(mailbox.takeRoom()).toBe(true);
 });
 
-test('the highest priority comes first, of one priority the earliest', () => {
+test('delivers by priority, then in arrival order', () => {
   const mailbox = new Mailbox<number>({ priorities: 32 });
   for (const priority of [0, 31, 5, 31, 0]) mailbox.offer(priority, priority);
   expect(mailbox.clear()).toEqual([31, 31, 5, 0, 0]);
   expect(() => mailbox.offer(1, 32)).toThrow(/priority must be 0 to 31/);
 });
 
-test('wrong options are named', () => {
+test('rejects invalid options', () => {
   for (const [options, message] of [
     [{ messagesMax: 0 }, /messagesMax/],
     [{ messagesMax: 1.5 }, /messagesMax/],
@@ -99,8 +99,8 @@ test('wrong options are named', () => {
     expect(() => new Mailbox(options)).toThrow(message);
 });
 
-test('the cost of a message does not grow with how many wait', () => {
-  // The same mailbox, filled and emptied and then turned over three times: shifting an array would move 3 · 10^10 slots.
+test('the cost per message is independent of the queue length', () => {
+  // Fill the mailbox and cycle it three times. `Array.shift` would move 3 · 10^10 elements.
   const mailbox = new Mailbox<number>({ messagesMax: 100_000, overflow: 'drop-oldest' });
   for (let i = 0; i < 100_000; i++) mailbox.offer(i);
   for (let i = 0; i < 300_000; i++) mailbox.offer(i);

@@ -12,7 +12,7 @@ import {
 
 const at = Instant.of;
 
-test('a fence without a number is refused, and lets nobody in who was kept out', () => {
+test('an invalid fencing token is rejected and does not admit stale tokens', () => {
   const fences = new FenceTable<string>({ keysMax: 2 });
   fences.admit('a', { generation: 2 });
   for (const generation of [Number.NaN, Number.POSITIVE_INFINITY, undefined as unknown as number])
@@ -22,13 +22,13 @@ test('a fence without a number is refused, and lets nobody in who was kept out',
   expect(fences.admit('a', { generation: 1 })).toBe(false);
 });
 
-test('fences that a database gives as text are compared as the numbers they are', () => {
+test('fencing tokens given as strings are compared numerically', () => {
   const fences = new FenceTable<string>({ keysMax: 1 });
   const admitted = ['9', '10', '9', 11].map((text) => fences.admit('a', { generation: text as number }));
   expect([admitted, fences.highest('a')]).toEqual([[true, true, false, true], { generation: 11, activation: 0 }]);
 });
 
-test('without a time nobody is put to sleep, and no restart counts', () => {
+test('passivation and restart intensity reject a NaN time', () => {
   const passivation = new Passivation({ idleMs: 100 });
   passivation.idle('a', at(0));
   expect(() => passivation.takeDue(at(Number.NaN))).toThrow('now must be a finite number');
@@ -40,7 +40,7 @@ test('without a time nobody is put to sleep, and no restart counts', () => {
   expect([intensity.add(at(0)), intensity.add(at(1_000))]).toEqual([true, true]);
 });
 
-test('a directory that is given no time takes no host for dead', () => {
+test('a directory rejects a NaN time without expiring hosts', () => {
   const directory = new ActorDirectory({ partitions: 2, leaseMs: 100 }, at(0));
   const out: DirectoryEffect[] = [];
   directory.step({ kind: 'join', host: { id: 'a' } }, at(0), out);
@@ -52,13 +52,13 @@ test('a directory that is given no time takes no host for dead', () => {
   expect(again).toThrow('now must be a finite number of milliseconds');
 });
 
-test('a mailbox gives back all that it holds, also what stands behind undefined', () => {
+test('clear returns all messages, including those after an undefined one', () => {
   const mailbox = new Mailbox<number | undefined>();
   for (const message of [1, undefined, 2]) mailbox.offer(message);
   expect(mailbox.clear()).toEqual([1, undefined, 2]);
 });
 
-test('a handler whose promise calls back twice has one turn, and its actor goes on', async () => {
+test('a thenable that calls back twice completes only one turn', async () => {
   const time = {
     clock: { monotonic: () => at(0) },
     timers: { at: () => ({ [Symbol.dispose]: () => {} }) },

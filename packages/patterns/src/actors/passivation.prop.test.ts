@@ -4,7 +4,7 @@ import { Instant } from '../base/index.ts';
 import { Passivation } from './index.ts';
 import { same } from './same.fixture.ts';
 
-test('who sleeps next is who a sorted list would name, whatever becomes idle and busy when', () => {
+test('selects the same actors as a sorted list under random idle and busy events', () => {
   const move = fc.record({
     kind: fc.constantFrom('idle', 'idle', 'busy', 'due', 'oldest'),
     actor: fc.constantFrom('a', 'b', 'c', 'd'),
@@ -44,7 +44,7 @@ test('who sleeps next is who a sorted list would name, whatever becomes idle and
   );
 });
 
-test('without a time only the bound puts actors to sleep', () => {
+test('with an infinite idleMs, actors are deactivated only by eviction', () => {
   const passivation = new Passivation({ idleMs: Number.POSITIVE_INFINITY });
   passivation.idle('a', Instant.of(0));
   expect([passivation.deadline, passivation.takeDue(Instant.of(1e12)), passivation.takeOldest()]).toEqual([

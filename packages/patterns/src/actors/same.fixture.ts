@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 
-/** `expect(actual).toEqual(expected)` for plain data in hot loops: says the same, and costs a hundredth while all is well. */
+/** Equivalent to `expect(actual).toEqual(expected)` for plain data, but about 100 times faster when it passes. */
 export function same(actual: unknown, expected: unknown): void {
   if (actual === expected || JSON.stringify(actual) === JSON.stringify(expected)) return;
   expect(actual).toEqual(expected);

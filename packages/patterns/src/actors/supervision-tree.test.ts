@@ -43,7 +43,7 @@ class Forest {
     this.step({ kind: 'exited', path, generation, how });
   }
 
-  /** What is said from now on. */
+  /** Returns the effects emitted from now on. */
   after(act: () => void): string[] {
     this.said.length = 0;
     act();
@@ -55,7 +55,7 @@ class Forest {
   }
 }
 
-describe('a tree of supervisors', () => {
+describe('SupervisionTree', () => {
   const spec = branch('r', [branch('a', leaves('xy')), { id: 'm' }, branch('b', leaves('z'))]);
   test('starts depth first, in order, and stops in exactly the opposite order', () => {
     const forest = new Forest(spec);
@@ -64,29 +64,29 @@ describe('a tree of supervisors', () => {
     const stopped = forest.after(() => forest.step({ kind: 'stop' }));
     expect(stopped).toEqual(['stop b/z', 'stop m', 'stop a/y', 'stop a/x', 'down stopped']);
   });
-  test('deals with a failure as near to the leaves as it can', () => {
+  test('handles a failure as close to the leaves as possible', () => {
     const forest = new Forest(spec);
     forest.step({ kind: 'start' });
     expect(forest.fail('r/a/y')).toEqual(['start a/y']);
   });
-  test('hands it up when restarts are too many: the branch ends and is grown anew, with fresh counts', () => {
+  test('escalates excessive restarts, and restarts the subtree with fresh counters', () => {
     const forest = new Forest(spec);
     forest.step({ kind: 'start' });
     forest.fail('r/a/y');
     expect(forest.fail('r/a/y')).toEqual(['stop a/x', 'start a/x', 'start a/y']);
     expect(forest.fail('r/a/y')).toEqual(['start a/y']);
-    // The second time the root has had enough as well.
+    // The second time, the root exceeds its restart intensity too.
     expect(forest.fail('r/a/y')).toEqual(['stop a/x', 'stop b/z', 'stop m', 'down too-many-restarts']);
     expect(forest.alive.size).toBe(0);
   });
-  test('a failed branch takes others with it as its supervisor’s strategy says', () => {
+  test('restarts the siblings of a failed subtree according to the strategy', () => {
     const children = [branch('a', leaves('x')), branch('b', leaves('y')), branch('c', leaves('z'))];
     const forest = new Forest(branch('r', children, { strategy: 'rest-for-one' }));
     forest.step({ kind: 'start' });
     forest.fail('r/b/y');
     expect(forest.fail('r/b/y')).toEqual(['stop c/z', 'start b/y', 'start c/z']);
   });
-  test('news of a leaf of an earlier run of its supervisor is ignored, however often branches were grown', () => {
+  test('ignores events from a leaf of an earlier run of its supervisor', () => {
     const forest = new Forest(
       branch('r', [branch('a', [branch('b', leaves('x'))])], { intensity: { restartsMax: 9 } }),
     );
@@ -101,7 +101,7 @@ describe('a tree of supervisors', () => {
       expect(late).toEqual([]);
     }
   });
-  test('that is so also when every run begins with the same generations', () => {
+  test('ignores such events even when the runs use the same generations', () => {
     const failing = branch('a', leaves('x'), { intensity: { restartsMax: 0 } });
     const forest = new Forest(branch('r', [failing], { intensity: { restartsMax: 3 } }));
     forest.step({ kind: 'start' });
@@ -110,7 +110,7 @@ describe('a tree of supervisors', () => {
     const late = forest.after(() => forest.step({ kind: 'exited', path: 'r/a/x', generation: old, how: 'error' }));
     expect(late).toEqual([]);
   });
-  test('a branch that gives up has failed, and a temporary one is forgotten with its leaves', () => {
+  test('treats a subtree that gives up as failed, and removes a temporary one', () => {
     const once = { ...branch('a', leaves('xy'), { intensity: { restartsMax: 0 } }), restart: 'temporary' as const };
     const forest = new Forest(branch('r', [once, { id: 'm', restart: 'transient' }]));
     forest.step({ kind: 'start' });
@@ -122,7 +122,7 @@ describe('a tree of supervisors', () => {
     });
     expect([leaf, forest.after(() => forest.step({ kind: 'stop' }))]).toEqual([['ended m'], ['down stopped']]);
   });
-  test('a branch that cannot be started is one that its supervisor could not start', () => {
+  test('reports a subtree that cannot start as a start failure', () => {
     const tree = new SupervisionTree(branch('r', [{ id: 'm' }, branch('a', leaves('x'))]));
     const step = (input: TreeInput): TreeEffect[] => {
       const out: TreeEffect[] = [];
@@ -153,7 +153,7 @@ describe('a tree of supervisors', () => {
     expect(step(36, { ...start!, kind: 'exited', how: 'shutdown' })).toEqual([{ kind: 'down', reason: 'stopped' }]);
     expect(tree.deadline).toBeUndefined();
   });
-  test('a back-off draws from the random numbers of the tree; what has not begun cannot be stopped', () => {
+  test('uses its random source for backoff, and ignores stop before start', () => {
     const spec = branch('r', leaves('x'), { backoff: { baseMs: 100 } });
     const tree = new SupervisionTree(spec, () => 0.25);
     const step = (input: TreeInput): TreeEffect[] => {
@@ -167,7 +167,7 @@ describe('a tree of supervisors', () => {
     step({ ...start!, kind: 'exited', how: 'error' });
     expect(tree.deadline).toBe(25);
   });
-  test('wrong trees are named', () => {
+  test('rejects invalid trees', () => {
     expect(() => new SupervisionTree({ id: 'leaf' })).toThrow(/must be a supervisor/);
     expect(() => new SupervisionTree(branch('r', [{ id: 'a/b' }]))).toThrow(/slash/);
     const forest = new Forest(branch('r', leaves('x')));

@@ -9,15 +9,15 @@ interface Run {
   phase: 'starting' | 'up' | 'asked';
 }
 
-/** Children that start, fail, dawdle and exit at random, and what may never be seen of their supervisor. */
+/** Simulates children that start, fail, stall and exit at random, and checks the supervisor's invariants. */
 class Nursery {
   readonly #random: () => number;
   readonly #specs: readonly ChildSpec[];
   readonly #strategy: Strategy;
   readonly supervisor: Supervisor;
-  /** What is alive, by child: one run at most. */
+  /** The running instance of each child, at most one. */
   readonly alive = new Map<string, Run>();
-  /** Children that will not come back by themselves. */
+  /** Children that will not be restarted. */
   readonly #gone = new Set<string>();
   now = 0;
   down: string | undefined;
@@ -51,10 +51,10 @@ class Nursery {
   }
 
   #carry(effect: SupervisorEffect): void {
-    assert(this.down === undefined, 'nothing comes out after the end');
+    assert(this.down === undefined, 'no effect follows termination');
     if (effect.kind === 'up') this.isUp = true;
     else if (effect.kind === 'down') {
-      assert(this.alive.size === 0, 'nobody lives when it is down');
+      assert(this.alive.size === 0, 'no child runs once the supervisor is down');
       this.down = effect.reason;
     } else if (effect.kind === 'start') this.#start(effect);
     else if (effect.kind === 'stop' || effect.kind === 'kill') this.#stop(effect);
@@ -67,7 +67,7 @@ class Nursery {
 
   #start({ child, generation }: { child: string; generation: number }): void {
     assert(!this.alive.has(child), `two runs of ${child} at once`);
-    assert(this.supervisor.phase !== 'ending', 'nothing is started at the end');
+    assert(this.supervisor.phase !== 'ending', 'no child is started during shutdown');
     this.#gone.delete(child);
     if (this.#isOneByOne)
       for (const { id } of this.#specs.slice(0, this.#at(child)))
@@ -114,7 +114,7 @@ class Nursery {
 }
 
 for (const strategy of ['one-for-one', 'one-for-all', 'rest-for-one'] as const)
-  test(`${strategy}: never two runs of a child, always in order, nobody left behind, and all up again when nothing fails`, () => {
+  test(`${strategy}: runs each child at most once, keeps the order, leaks none, and recovers when failures stop`, () => {
     let ended = 0;
     let starts = 0;
     for (let seed = 1; seed <= 300; seed++) {

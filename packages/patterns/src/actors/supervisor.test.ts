@@ -59,7 +59,7 @@ class Bench {
     return this.step({ kind: 'failed', directive, ...this.of(child) });
   }
 
-  /** Until all that are starting have started. */
+  /** Reports `started` until no child is starting. */
   up(): this {
     this.step({ kind: 'start' });
     for (let more = true; more; ) {
@@ -75,7 +75,7 @@ class Bench {
 }
 
 describe('order', () => {
-  test('waits for no time before it is started', () => {
+  test('has no deadline before it is started', () => {
     const bench = new Bench('one-for-all', 'ab');
     expect([bench.supervisor.deadline, bench.tick(5), bench.supervisor.deadline]).toEqual([undefined, '', undefined]);
   });
@@ -90,7 +90,7 @@ describe('order', () => {
       'down stopped',
     ]);
   });
-  test('when one cannot be started, those that were are stopped in the opposite order, and the supervisor fails', () => {
+  test('a start failure stops the started children in reverse order and fails the supervisor', () => {
     const bench = new Bench('one-for-one', 'abc');
     bench.step({ kind: 'start' });
     bench.started('a');
@@ -101,7 +101,7 @@ describe('order', () => {
       'down start-failed c',
     ]);
   });
-  test('a child that does not stop in time is killed; one that is waited for is not; one to be killed is not asked', () => {
+  test('applies the stop policies ask, wait and kill', () => {
     const bench = new Bench('one-for-one', [
       { id: 'a', stop: { kind: 'kill' } },
       { id: 'b', stop: { kind: 'wait' } },
@@ -116,14 +116,14 @@ describe('order', () => {
       'down stopped',
     ]);
   });
-  test('a supervisor without children is up at once, and down at once', () => {
+  test('a supervisor without children starts and stops immediately', () => {
     const bench = new Bench('one-for-all', '');
     expect([bench.step({ kind: 'start' }), bench.step({ kind: 'stop' })]).toEqual(['up', 'down stopped']);
   });
 });
 
 describe('strategies', () => {
-  test('one for one: only who failed is restarted', () => {
+  test('one-for-one restarts only the failed child', () => {
     expect(new Bench('one-for-one', 'abc').up().exited('b')).toBe('start b');
   });
   test('one for all: the others are stopped from the last to the first, then all are started in order', () => {
@@ -140,12 +140,12 @@ describe('strategies', () => {
     expect([bench.exited('b'), bench.exited('d'), bench.exited('c')]).toEqual(['stop d', 'stop c', 'start b']);
     expect([bench.started('b'), bench.started('c'), bench.started('d')]).toEqual(['start c', 'start d', '']);
   });
-  test('who fails while all are being stopped is not a failure of its own', () => {
+  test('a failure while children are being stopped does not count separately', () => {
     const bench = new Bench('one-for-all', 'abc', { intensity: { restartsMax: 1 } }).up();
     bench.exited('b');
     expect([bench.exited('a'), bench.exited('c')]).toEqual(['', 'start a']);
   });
-  test('who fails before the others have been started again stops and starts them anew', () => {
+  test('a failure during a restart stops and restarts the others again', () => {
     const bench = new Bench('one-for-all', 'ab', { intensity: { restartsMax: 2 } }).up();
     bench.exited('b');
     bench.exited('a');
@@ -156,7 +156,7 @@ describe('strategies', () => {
       'start a',
     ]);
   });
-  test('news of who is down already, or of nobody, is ignored, and so is what comes after the end', () => {
+  test('ignores events from stopped or unknown children, and after termination', () => {
     const bench = new Bench('one-for-one', 'a', { intensity: { restartsMax: 1 }, backoff: {}, random: () => 0.5 }).up();
     const run = bench.of('a');
     expect([bench.exited('a'), bench.exited('a'), bench.supervisor.phase]).toEqual(['', '', 'running']);
@@ -167,7 +167,7 @@ describe('strategies', () => {
       '',
     ]);
   });
-  test('late news of an earlier run is ignored', () => {
+  test('ignores late events from an earlier run', () => {
     const bench = new Bench('one-for-one', 'a').up();
     const old = bench.of('a');
     bench.exited('a');
@@ -188,7 +188,7 @@ describe('restart types', () => {
       ['ended a', 'ended a', 'ended a'],
     ]);
   });
-  test('a temporary child is forgotten, also when it was stopped because of another', () => {
+  test('a temporary child is removed even when it was stopped because of a sibling', () => {
     const bench = new Bench('one-for-all', [{ id: 'a' }, { id: 'b', restart: 'temporary' }]).up();
     expect([bench.exited('a'), bench.exited('b')]).toEqual(['stop b', 'ended b, start a']);
     expect(bench.supervisor.children.map(({ id }) => id)).toEqual(['a']);
@@ -201,7 +201,7 @@ describe('restart types', () => {
       'start b',
     ]);
   });
-  test('a child that ends in order while others are still being started keeps nobody waiting', () => {
+  test('a child that exits normally during startup does not block the others', () => {
     const bench = new Bench('one-for-one', [{ id: 'a', restart: 'transient' }, { id: 'b' }]);
     bench.step({ kind: 'start' });
     expect([bench.started('a'), bench.exited('a', 'normal'), bench.started('b')]).toEqual(['start b', 'ended a', 'up']);
@@ -209,7 +209,7 @@ describe('restart types', () => {
 });
 
 describe('restart intensity', () => {
-  test('one restart more than permitted within the time ends it, children last to first', () => {
+  test('exceeding it shuts the supervisor down, stopping children in reverse order', () => {
     const bench = new Bench('one-for-one', 'abc', { intensity: { restartsMax: 2, withinMs: 100 } }).up();
     for (const now of [0, 50]) {
       bench.now = now;
@@ -249,7 +249,7 @@ describe('restart intensity', () => {
       'down too-many-restarts a',
     ]);
   });
-  test('as many as a list would count', () => {
+  test('matches a list-based model', () => {
     const random = seeded(3);
     for (let round = 0; round < 300; round++) {
       const restartsMax = randomBelow(random, 4);
@@ -266,8 +266,8 @@ describe('restart intensity', () => {
   });
 });
 
-describe('a child that stands still after a failure', () => {
-  test('goes on, is replaced, is stopped, or takes its supervisor with it', () => {
+describe('a child that is suspended after a failure', () => {
+  test('is resumed, restarted, stopped or escalated', () => {
     const bench = () => new Bench('one-for-one', 'ab').up();
     expect(bench().failed('a', 'resume')).toBe('resume a');
     const restarted = bench();
@@ -300,7 +300,7 @@ describe('back-off', () => {
     stableMs: 1_000,
     random: () => 0,
   } as const;
-  test('each failure in a row waits longer, up to a cap, and a child that ran long enough begins anew', () => {
+  test('grows with consecutive failures up to a cap, and resets after stableMs', () => {
     const bench = new Bench('one-for-one', 'a', options).up();
     const waits: (number | undefined)[] = [];
     for (let failure = 0; failure < 4; failure++) {
@@ -324,11 +324,11 @@ describe('back-off', () => {
     expect([waitOf(() => 0.25), waitOf(() => 0.5)]).toEqual([25, 50]);
     expect(() => new Bench('one-for-one', 'a', { backoff: {} })).toThrow(/random/);
   });
-  test('without a back-off a restart waits for nothing, whatever random numbers there are', () => {
+  test('without backoff, a restart is immediate', () => {
     const bench = new Bench('one-for-one', 'a', { random: () => 0.5 }).up();
     expect([bench.exited('a'), bench.supervisor.deadline]).toEqual(['start a', undefined]);
   });
-  test('a child that has ended for good holds up nobody’s time', () => {
+  test('a permanently stopped child does not affect the deadline', () => {
     const children: ChildSpec[] = [{ id: 'a', restart: 'transient' }, { id: 'b' }];
     const bench = new Bench('rest-for-one', children, options).up();
     bench.exited('a', 'normal');
@@ -348,8 +348,8 @@ describe('back-off', () => {
   });
 });
 
-describe('children that come and go', () => {
-  test('one more is started after the others, and is not there when that fails', () => {
+describe('dynamic children', () => {
+  test('an added child starts last, and is removed if it fails to start', () => {
     const bench = new Bench('one-for-one', 'a', { childrenMax: 2 }).up();
     expect([bench.step({ kind: 'add', spec: { id: 'b' } }), bench.started('b')]).toEqual(['start b', '']);
     expect(bench.step({ kind: 'add', spec: { id: 'c' } })).toBe('c full');
@@ -360,7 +360,7 @@ describe('children that come and go', () => {
     ]);
     expect(bench.supervisor.children.map(({ id }) => id)).toEqual(['a']);
   });
-  test('one that comes too late is not added, one that comes early is started with the others', () => {
+  test('a child cannot be added during shutdown, and one added early starts with the others', () => {
     const bench = new Bench('one-for-one', 'a');
     bench.step({ kind: 'add', spec: { id: 'b' } });
     expect([bench.step({ kind: 'start' }), bench.started('a'), bench.started('b')]).toEqual([
@@ -382,7 +382,7 @@ describe('children that come and go', () => {
     bench.started('b');
     expect([bench.exited('b'), bench.startFailed('b')]).toEqual(['start b', 'start b']);
   });
-  test('wrong use is named', () => {
+  test('rejects invalid use', () => {
     expect(() => new Bench('one-for-one', 'aa')).toThrow(/ids are unique/);
     expect(() => new Bench('one-for-one', 'ab', { childrenMax: 1 })).toThrow(/at most 1/);
     expect(() => new Bench('one-for-one', 'a').up().step({ kind: 'start' })).toThrow(/already been started/);

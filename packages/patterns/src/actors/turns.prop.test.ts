@@ -14,14 +14,14 @@ interface UnderWay {
 
 const ACTORS = ['a', 'b', 'c'];
 
-/** Actors that tell and call each other at random, with everything that happens checked against what a careful reader would note down. */
+/** Simulates actors that send messages at random, and checks every effect against a model. */
 class Crowd {
   readonly #random: () => number;
   readonly #scheduler: TurnScheduler<number>;
   readonly #reentrancy: Reentrancy;
   readonly #underWay = new Map<number, UnderWay>();
   #running: number | undefined;
-  /** Messages that were told and are neither handled nor handed back, by actor, in order. */
+  /** Messages that are neither handled nor rejected yet, by actor, in order. */
   readonly #waiting = new Map<string, number[]>(ACTORS.map((actor) => [actor, []]));
   #now = 0;
   #message = 0;
@@ -52,14 +52,14 @@ class Crowd {
     same(this.#running, undefined);
     const others = [...this.#underWay.values()].filter((one) => one.actor === actor);
     if (this.#reentrancy === 'none') same(others, []);
-    // One that is under way waits for this one: it stands in its chain.
+    // A turn in progress awaits this one if it is in this one's call chain.
     if (this.#reentrancy === 'call-chain' && others.length > 0)
       same(
         others.some((other) => chain.some((call) => call.turn === other.turn)),
         true,
       );
-    assert(others.length < 3, 'three turns of an actor at most are under way');
-    // First come, first served: reentrant calls may overtake, and nothing else.
+    assert(others.length < 3, 'at most three turns of an actor are in progress');
+    // Delivery is FIFO, except for reentrant calls.
     if (this.#reentrancy === 'none') same(this.#waiting.get(actor)![0], message);
     this.#forget(actor, message);
     this.handled += 1;
@@ -102,7 +102,7 @@ class Crowd {
     this.#step({ kind: 'finished', turn });
   }
 
-  /** Ends everything; then nothing may be left that waits. */
+  /** Finishes all turns and checks that no message is left. */
   settle(): void {
     this.#step({ kind: 'tick' });
     for (let i = 0; i < 10_000 && this.#underWay.size > 0; i++) {
@@ -114,9 +114,9 @@ class Crowd {
   }
 }
 
-describe('whatever is told, called, waited for and finished in whatever order', () => {
+describe('under random tells, calls, awaits and completions', () => {
   for (const reentrancy of ['none', 'call-chain', 'always'] as const)
-    test(`reentrancy ${reentrancy}: no turn interleaves that may not, and each message is handled or handed back once`, () => {
+    test(`reentrancy ${reentrancy}: turns interleave only as allowed, and each message is handled or rejected once`, () => {
       let handled = 0;
       let handedBack = 0;
       for (let seed = 1; seed <= 100; seed++) {
@@ -131,7 +131,7 @@ describe('whatever is told, called, waited for and finished in whatever order', 
     });
 });
 
-test('who is ready waits for at most `throughput` turns of each that stood before it', () => {
+test('a ready actor waits for at most `throughput` turns of each actor ahead of it', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 4 }),
@@ -152,14 +152,14 @@ test('who is ready waits for at most `throughput` turns of each that stood befor
             const waiting = told.get(effect.actor)!;
             const since = waiting.shift()!;
             if (since < 0) continue;
-            // The first of its messages to wait: from then on each other actor has had its turns at most once, the running one included.
+            // From when its first message is queued, each other actor may run at most one burst.
             for (const other of '0123')
               if (other !== effect.actor)
                 assert(
                   turnsOf.slice(since, -1).filter((one) => one === other).length <= throughput,
                   `${other} had more than its turns while ${effect.actor} was ready`,
                 );
-            // Its later messages wait since this one began.
+            // Measure the wait of its later messages from the start of this one.
             for (let i = 0; i < waiting.length; i++) waiting[i] = -1;
           }
         };

@@ -15,7 +15,7 @@ type Begun = TurnEffect<string, string> & { readonly kind: 'turn' };
 class Bench {
   readonly turns: TurnScheduler<string, string>;
   now = 0;
-  /** The handlers being called or waiting, the latest last. */
+  /** The turns that are running or awaiting, oldest first. */
   readonly begun: Begun[] = [];
 
   constructor(options: Partial<TurnSchedulerOptions> = {}) {
@@ -27,7 +27,7 @@ class Bench {
     return this;
   }
 
-  /** What comes out, in short. */
+  /** Steps the scheduler and returns a summary of the effects. */
   step(input: Input): string[] {
     const out: TurnEffect<string, string>[] = [];
     this.turns.step(input, Instant.of(this.now), out);
@@ -50,7 +50,7 @@ class Bench {
     return this.step({ kind, turn });
   }
 
-  /** Handles everything that is ready, one after the other; says what was handled. */
+  /** Runs all ready turns in sequence and returns the handled messages. */
   run(): string[] {
     const handled: string[] = [];
     while (this.begun.length > 0) {
@@ -69,7 +69,7 @@ describe('one message at a time', () => {
     expect([bench.end('waits', '1'), bench.tell('a', '3'), bench.turns.underWay('a')]).toEqual([[], [], 1]);
     expect([bench.end('finished', '1'), bench.end('finished', '2')]).toEqual([['a 2'], ['a 3']]);
   });
-  test('while one waits the others go on, but no two handlers are called at once', () => {
+  test('other actors run while one awaits, but only one handler runs at a time', () => {
     const bench = new Bench().spawn('ab');
     expect([bench.tell('a', '1'), bench.tell('b', '2')]).toEqual([['a 1'], []]);
     expect([bench.end('waits', '1'), bench.end('finished', '1')]).toEqual([['b 2'], []]);
@@ -81,7 +81,7 @@ describe('one message at a time', () => {
     expect(bench.step({ kind: 'signal', actor: 'a', signal: 'reload' })).toEqual([]);
     expect(bench.end('finished', '1')).toEqual(['a signal reload']);
   });
-  test('who expects a certain message stashes the others, and gets them back first', () => {
+  test('stashed messages are delivered first after unstash', () => {
     const bench = new Bench().spawn('a');
     bench.tell('a', 'early');
     bench.tell('a', 'opened');
@@ -91,7 +91,7 @@ describe('one message at a time', () => {
     expect(bench.end('finished', 'opened')).toEqual(['a early']);
     expect(bench.end('finished', 'early')).toEqual(['a late']);
   });
-  test('a full stash hands the message back', () => {
+  test('a full stash rejects the message', () => {
     const bench = new Bench().spawn('a', { mailbox: { stashMax: 0 } });
     bench.tell('a', '1');
     expect(bench.end('stash', '1')).toEqual(['1 stash-full']);
@@ -104,10 +104,10 @@ describe('fairness', () => {
     for (const actor of 'abc') for (let i = 0; i < 4; i++) bench.tell(actor, actor);
     return bench.run().join('');
   };
-  test('an actor takes as many turns in a row as it may, then the others have theirs', () => {
+  test('an actor runs at most `throughput` consecutive turns', () => {
     expect([flood(1), flood(2), flood(100)]).toEqual(['abcabcabcabc', 'aabbccaabbcc', 'aaaabbbbcccc']);
   });
-  test('who waits gives up its place', () => {
+  test('an awaiting actor yields to the next', () => {
     const bench = new Bench({ throughput: 10 }).spawn('ab');
     for (const actor of 'aab') bench.tell(actor, actor);
     expect([bench.end('waits', 'a'), bench.end('finished', 'a'), bench.end('finished', 'b')]).toEqual([
@@ -116,7 +116,7 @@ describe('fairness', () => {
       ['a a'],
     ]);
   });
-  test('who has waited in between begins its turns in a row anew, and so does the next', () => {
+  test('an await resets the count of consecutive turns', () => {
     const bench = new Bench({ throughput: 2 }).spawn('ab', { reentrancy: 'always' });
     bench.tell('a', 'a1');
     for (const message of ['b1', 'b2', 'b3']) bench.tell('b', message);
@@ -124,7 +124,7 @@ describe('fairness', () => {
     bench.tell('a', 'a3');
     expect([bench.end('waits', 'a1'), bench.run()]).toEqual([['b b1'], ['a1', 'b1', 'b2', 'a2', 'a3', 'b3']]);
   });
-  test('who is in line when the kernel pauses stands there once', () => {
+  test('an actor is queued only once across a pause', () => {
     const bench = new Bench({ turnsPerTick: 1, throughput: 3 }).spawn('ab');
     for (const message of ['a1', 'a2']) bench.tell('a', message);
     bench.tell('b', 'b1');
@@ -137,7 +137,7 @@ describe('fairness', () => {
     }
     expect(order).toEqual(['a a2', 'a a3', 'b b1', 'a a4', 'a a5']);
   });
-  test('after so many turns nothing begins before the next tick', () => {
+  test('no turn starts after turnsPerTick until the next tick', () => {
     const bench = new Bench({ turnsPerTick: 3 }).spawn('a');
     bench.now = 7;
     for (let i = 0; i < 5; i++) bench.tell('a', `${i}`);
@@ -147,7 +147,7 @@ describe('fairness', () => {
   });
 });
 
-describe('a call that comes back', () => {
+describe('a call back into a waiting actor', () => {
   /** `a` has called `b`, and both wait. */
   const nested = (options: ActorOptions): { bench: Bench; chain: CallChain } => {
     const bench = new Bench().spawn('ab', options);
@@ -157,7 +157,7 @@ describe('a call that comes back', () => {
     bench.end('waits', '2');
     return { bench, chain: bench.begun[1]!.chain };
   };
-  test('is refused at once, with the circle named, when the actor is not reentrant', () => {
+  test('is rejected with the cycle if the actor is not reentrant', () => {
     const { bench, chain } = nested({});
     const out: TurnEffect<string, string>[] = [];
     bench.turns.step({ kind: 'tell', actor: 'a', message: '3', chain }, Instant.of(0), out);
@@ -170,19 +170,19 @@ describe('a call that comes back', () => {
     bench.turns.step({ kind: 'tell', actor: 'b', message: '3', chain }, Instant.of(0), out);
     expect(out).toMatchObject([{ rejection: { why: 'deadlock', circle: ['b', 'b'] } }]);
   });
-  test('is let in before all that waits when the actor is reentrant in call chains, and nothing else is', () => {
+  test('is the only message admitted under call-chain reentrancy, ahead of the mailbox', () => {
     const { bench, chain } = nested({ reentrancy: 'call-chain' });
     expect([bench.tell('a', 'of another'), bench.tell('a', '3', { chain })]).toEqual([[], ['a 3']]);
     expect([bench.end('finished', '3'), bench.end('finished', '2')]).toEqual([[], []]);
     expect(bench.end('finished', '1')).toEqual(['a of another']);
   });
-  test('when the actor is always reentrant, anything is let in', () => {
+  test('any message is admitted if the actor is always reentrant', () => {
     const { bench, chain } = nested({ reentrancy: 'always' });
     expect(bench.tell('a', 'of another')).toEqual(['a of another']);
     bench.end('waits', 'of another');
     expect(bench.tell('a', '3', { chain })).toEqual(['a 3']);
   });
-  test('waits like any other when the turn that called has given up meanwhile', () => {
+  test('is queued normally if the calling turn has already ended', () => {
     const { bench, chain } = nested({});
     bench.end('finished', '1');
     bench.tell('a', 'another');
@@ -190,7 +190,7 @@ describe('a call that comes back', () => {
     expect(bench.tell('a', '3', { chain })).toEqual([]);
     expect(bench.end('finished', 'another')).toEqual(['a 3']);
   });
-  test('waits like any other when the turn that called gives up before it could begin', () => {
+  test('is queued normally if the calling turn ends before it starts', () => {
     const { bench, chain } = nested({ reentrancy: 'call-chain' });
     bench.tell('a', 'x', { chain });
     // From another branch of the same chain, while `x` runs.
@@ -216,7 +216,7 @@ describe('a call that comes back', () => {
     expect(bench.tell('d', 'from c', { chain: bench.begun[2]!.chain })).toEqual([]);
     expect(bench.end('finished', 'from b')).toEqual(['d from c']);
   });
-  test('a chain has a greatest length, and an actor a greatest number of turns under way', () => {
+  test('enforces depthMax and interleavedMax', () => {
     const bench = new Bench({ depthMax: 2, interleavedMax: 2 }).spawn('a', { reentrancy: 'always' });
     for (const [message, depth] of [
       ['1', 0],
@@ -232,14 +232,14 @@ describe('a call that comes back', () => {
   });
 });
 
-describe('what a message in a mailbox waits for', () => {
-  test('the turns of its actor that are under way', () => {
+describe('the blockers of a queued message', () => {
+  test('are the turns in progress of its actor', () => {
     const bench = new Bench().spawn('ab');
     expect([bench.turns.blockers('a'), bench.turns.blockers('z')]).toEqual([[], []]);
     bench.tell('a', '1');
     expect(bench.turns.blockers('a')).toEqual([1]);
   });
-  test('none of them, when it may begin all the same', () => {
+  test('are empty if the message may start anyway', () => {
     const bench = new Bench({ interleavedMax: 2 }).spawn('a', { reentrancy: 'call-chain' });
     bench.spawn('b', { reentrancy: 'always' });
     bench.tell('a', '1');
@@ -256,8 +256,8 @@ describe('what a message in a mailbox waits for', () => {
   });
 });
 
-describe('what is not handled', () => {
-  test('is handed back with the reason', () => {
+describe('an unhandled message', () => {
+  test('is rejected with a reason', () => {
     const bench = new Bench().spawn('a', { mailbox: { messagesMax: 1 } });
     expect(bench.tell('z', '0')).toEqual(['0 unknown-actor']);
     bench.tell('a', '1');
@@ -265,7 +265,7 @@ describe('what is not handled', () => {
     expect(bench.end('finished', '1')).toEqual(['a room', 'a 2']);
     expect(bench.turns.mailboxOf('a')!.counts.refused).toBe(1);
   });
-  test('is handed back when it made room for another', () => {
+  test('is rejected when it is dropped for another', () => {
     const bench = new Bench().spawn('a', { mailbox: { messagesMax: 1, overflow: 'drop-oldest' } });
     bench.tell('a', '1');
     expect([bench.tell('a', '2'), bench.tell('a', '3'), bench.end('finished', '1')]).toEqual([
@@ -274,14 +274,14 @@ describe('what is not handled', () => {
       ['a 3'],
     ]);
   });
-  test('is handed back when its deadline comes before its turn', () => {
+  test('is rejected when its deadline passes first', () => {
     const bench = new Bench().spawn('a');
     bench.tell('a', '1');
     for (const deadline of [10, 11]) bench.tell('a', `${deadline}`, { deadline: Instant.of(deadline) });
     bench.now = 10;
     expect(bench.end('finished', '1')).toEqual(['10 expired', 'a 11']);
   });
-  test('is handed back when the actor stops, after the turns that are under way', () => {
+  test('is rejected when the actor stops, after its current turns', () => {
     const bench = new Bench().spawn('a');
     bench.tell('a', '1');
     bench.tell('a', '2');
@@ -295,7 +295,7 @@ describe('what is not handled', () => {
     expect([bench.turns.size, bench.tell('a', '4')]).toEqual([0, ['4 unknown-actor']]);
     expect(bench.step({ kind: 'signal', actor: 'a', signal: 'x' })).toEqual(['a signal-rejected x']);
   });
-  test('is handed back when a reentrant call has not begun before its actor stopped', () => {
+  test('is rejected if it is a reentrant call that had not started when the actor stopped', () => {
     const bench = new Bench().spawn('a', { reentrancy: 'call-chain' });
     bench.tell('a', '1');
     bench.tell('a', 'nested', { chain: bench.begun[0]!.chain });
@@ -321,7 +321,7 @@ describe('a suspended actor', () => {
   });
 });
 
-test('wrong use is named', () => {
+test('rejects invalid use', () => {
   const bench = new Bench({ actorsMax: 1 }).spawn('a');
   expect(bench.step({ kind: 'spawn', actor: 'b' })).toEqual(['b not-spawned']);
   expect(() => bench.spawn('a')).toThrow(/actor a exists/);

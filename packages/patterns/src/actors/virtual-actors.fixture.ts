@@ -14,7 +14,7 @@ import {
   placeEvenly,
 } from './index.ts';
 
-/** Actors that count: each message adds one, reads nothing, and is done when the new value is stored. */
+/** The actors are counters: each message adds one and completes when the new value is stored. */
 type Letter =
   | { readonly kind: 'to-directory'; readonly input: DirectoryInput }
   | { readonly kind: 'to-host'; readonly input: HostInput<number> }
@@ -39,16 +39,16 @@ interface Send {
   readonly message: Letter;
 }
 
-/** What can be left out, to see that it is needed. */
+/** A safety mechanism to disable, to show that it is needed. */
 export type Omission =
   | 'nothing'
-  /** The store checks no fence. */
+  /** The store does not check fencing tokens. */
   | 'fence'
-  /** It checks none when it reads. */
+  /** The store does not check fencing tokens on reads. */
   | 'fence-on-read'
-  /** It does not tell activations of one generation apart. */
+  /** The store ignores the activation number. */
   | 'activation-in-fence'
-  /** The directory waits less long than hosts believe in their lease. */
+  /** The directory's lease is shorter than the hosts' lease. */
   | 'lease';
 
 const LEASE_MS = 1_000;
@@ -60,7 +60,7 @@ class Store {
   readonly #fences = new FenceTable<string>({ keysMax: ACTORS.length });
   readonly #omission: Omission;
   readonly values = new Map<string, number>(ACTORS.map((actor) => [actor, 0]));
-  /** Of the last write that was accepted. */
+  /** Identifies the last accepted write. */
   readonly #last = new Map<string, { from: string; fence: Fence; seq: number }>();
   readonly #hostOf = new Map<number, string>();
   readonly violations: string[] = [];
@@ -90,7 +90,7 @@ class Store {
     }
     if (isRead) return [{ to: from, message: { kind: 'loaded', actor, activation, value: this.values.get(actor)! } }];
     const last = this.#last.get(actor);
-    // One activation's writes arrive in order, as on a connection: a repetition is not written again.
+    // An activation's writes arrive in order, so a retry can be recognised and skipped.
     if (last?.from !== from || last.fence.activation !== activation || last.seq < message.seq)
       this.#accept(from, message);
     return [{ to: from, message: { kind: 'written', actor, activation, seq: message.seq } }];
@@ -120,7 +120,10 @@ interface Activation {
   retryAt: number;
 }
 
-/** A host and what it runs: reads an actor's value when it wakes, writes each new value, repeats what is not answered. */
+/**
+ * A host and its actors. It reads an actor's value on activation, writes each new value, and retries unanswered
+ * requests.
+ */
 class Machine {
   readonly host: ActorHost<number>;
   readonly id: string;
@@ -185,7 +188,7 @@ class Machine {
       }
       case 'deactivate': {
         const activation = this.activations.get(effect.actor);
-        // It has just ended by itself.
+        // The activation has just ended by itself.
         if (activation?.fence.activation !== effect.activation) return;
         activation.isClosing = true;
         if (effect.reason === 'lost' || activation.value === undefined) this.#drop(effect.actor, now, sends);
@@ -246,7 +249,7 @@ class Machine {
   }
 }
 
-/** A directory, a store, hosts that come, go, crash and stall, and a client that keeps adding. */
+/** A simulation with a directory, a store, a client, and hosts that join, leave, crash and pause. */
 export class VirtualActors {
   readonly random: RandomNumber;
   readonly world: World<Letter>;
@@ -269,7 +272,7 @@ export class VirtualActors {
     this.world = new World({
       random: this.random,
       lost: () => !this.isCalm && this.random() < 0.02,
-      // Now and then something stays in the network for longer than a lease.
+      // Occasionally delay a message for longer than a lease.
       latencyMs: () => (!this.isCalm && this.random() < 0.02 ? 500 + this.random() * 4_000 : 1 + this.random() * 9),
     });
     this.store = new Store(omission);
@@ -298,7 +301,7 @@ export class VirtualActors {
     return directory;
   }
 
-  /** The process of the directory crashes, and another goes on with what was kept. */
+  /** Crashes the directory and restores it from its snapshot. */
   restartDirectory(): void {
     this.world.revive('directory');
     this.#newDirectory();
@@ -347,7 +350,7 @@ export class VirtualActors {
     this.machines.set(machine.id, machine);
     this.world.add(machine.id, machine);
     const now = Instant.of(this.world.now);
-    // Joining is repeated by whoever starts a host; here it always arrives.
+    // A real host would retry the join. Here it is always delivered.
     this.world.deliver('directory', this.#directed({ kind: 'join', host: { id: machine.id } }, now));
     const sends: Send[] = [];
     machine.feed({ kind: 'start' }, now, sends);
@@ -373,7 +376,7 @@ export class VirtualActors {
     this.world.deliver('client', [{ to: 'directory', message: { kind: 'where', actor, op: this.#op } }]);
   }
 
-  /** No two hosts may act for the same actor, whatever they believe. */
+  /** Checks that no two hosts act for the same actor. */
   checkHeld(): void {
     const now = Instant.of(this.world.now);
     for (const actor of ACTORS) {
@@ -385,7 +388,7 @@ export class VirtualActors {
     }
   }
 
-  /** Something goes wrong. */
+  /** Injects a random fault. */
   disturb(): void {
     const ids = [...this.machines.keys()];
     const id = ids[randomBelow(this.random, Math.max(1, ids.length))];
@@ -399,7 +402,7 @@ export class VirtualActors {
     this.replaceExcluded();
   }
 
-  /** Who was excluded starts anew, as another host. */
+  /** Restarts excluded hosts under new ids. */
   replaceExcluded(): void {
     for (const machine of [...this.machines.values()]) if (machine.excluded) this.crash(machine.id);
     if (this.machines.size === 0) this.join();

@@ -7,8 +7,8 @@ const violationsOf = (seed: number, omission: Omission, ms: number): readonly st
   return cluster.store.violations;
 };
 
-describe('hosts that come, go, crash and stall, a directory that restarts, messages that are lost and late', () => {
-  test('no write of a former owner is accepted, no addition is lost, and all is well again when nothing fails', () => {
+describe('under host churn, crashes, pauses, directory restarts, and lost or delayed messages', () => {
+  test('accepts no write from a former owner, loses no update, and recovers when faults stop', () => {
     let acknowledged = 0;
     let fenced = 0;
     for (let seed = 1; seed <= 10; seed++) {
@@ -31,19 +31,19 @@ describe('hosts that come, go, crash and stall, a directory that restarts, messa
     expect(acknowledged).toBeGreaterThan(2_000);
     expect(fenced).toBeGreaterThan(0);
   });
-  // The seed with which the search begins is one that was found.
+  // The search starts at a seed that is known to fail.
   for (const [omission, first] of [
     ['fence', 1],
     ['fence-on-read', 19],
     ['activation-in-fence', 1],
   ] as const)
-    test(`it takes the ${omission}: without it writes are overwritten`, () => {
+    test(`writes are overwritten without the ${omission}`, () => {
       let seed: number = first;
       while (seed < 100 && violationsOf(seed, omission, 15_000).length === 0) seed += 1;
       expect(violationsOf(seed, omission, 15_000)).not.toEqual([]);
       expect(violationsOf(seed, 'nothing', 15_000)).toEqual([]);
     });
-  test('it takes a directory that waits for the whole lease: otherwise two act at once, and only the fence keeps their writes apart', () => {
+  test('two hosts overlap if the directory does not wait out the lease, and only fencing protects the writes', () => {
     let both = 0;
     for (let seed = 1; seed <= 5; seed++) {
       const cluster = new VirtualActors(seed, 'lease');

@@ -5,18 +5,18 @@ import { type Probe, type WaitForEffect, WaitForGraph, type WaitForInput } from 
 
 const SCHEDULERS = ['p', 'q', 'r'];
 
-/** Turns on three machines that ask each other and answer, with the whole graph in one hand. */
+/** Simulates turns on three machines that call each other, with a global view of the wait-for graph. */
 class Waits {
   readonly #random: () => number;
   readonly #graphs = new Map<string, WaitForGraph>();
-  /** Which turn waits for which: the id of a request, and at both ends `scheduler turn`. */
+  /** The wait-for edges by request id. Each end is `scheduler turn`. */
   readonly edges = new Map<string, { from: string; to: string }>();
   readonly #mail: { to: string; probe: Probe }[] = [];
   readonly turns: readonly string[];
   #now = 0;
   #request = 0;
   isLossy = true;
-  /** What was found, and whether it was there. */
+  /** The reported deadlocks, and whether each was real. */
   readonly found: { turn: string; isTrue: boolean }[] = [];
   probes = 0;
 
@@ -35,7 +35,7 @@ class Waits {
       if (effect.kind !== 'deadlock') continue;
       const turn = `${scheduler} ${effect.turn}`;
       this.found.push({ turn, isTrue: this.isInCircle(turn) });
-      assert(this.edges.has(effect.request), 'only what is waited for can be given up');
+      assert(this.edges.has(effect.request), 'only an awaited request can be cancelled');
       assert(effect.circle[0] === effect.circle.at(-1), 'a circle ends where it begins');
       this.settle(effect.request);
     }
@@ -83,12 +83,12 @@ class Waits {
     const fate = this.#random();
     const one = this.turns[randomBelow(this.#random, this.turns.length)]!;
     const other = this.turns[randomBelow(this.#random, this.turns.length)]!;
-    // A turn that waits asks nothing more; one that asks may ask several at once.
+    // An awaiting turn makes no further requests, but a turn may make several at once.
     if (fate < 0.2 && !this.isWaiting(one)) {
       this.ask(one, other);
       if (this.#random() < 0.3) this.ask(one, this.turns[randomBelow(this.#random, this.turns.length)]!);
     } else if (fate < 0.5) {
-      // Who waits for nothing can answer.
+      // A turn that awaits nothing can reply.
       const answerable = [...this.edges].filter(([, { to }]) => !this.isWaiting(to));
       if (answerable.length > 0) this.settle(answerable[randomBelow(this.#random, answerable.length)]![0]);
     } else if (fate < 0.8) this.deliver();
@@ -100,7 +100,7 @@ class Waits {
     for (const scheduler of SCHEDULERS) this.#step(scheduler, { kind: 'tick' });
   }
 
-  /** Lets all probes arrive, several rounds of them. */
+  /** Delivers all probes for several rounds. */
   quiesce(): void {
     this.isLossy = false;
     for (let round = 0; round < 2 * this.turns.length; round++) {
@@ -111,7 +111,7 @@ class Waits {
 }
 
 describe('three machines whose turns wait for each other', () => {
-  test('what is found is a circle: while nobody gives up, nothing else is ever reported', () => {
+  test('reports no false deadlocks while no request is cancelled', () => {
     let found = 0;
     for (let seed = 1; seed <= 400; seed++) {
       const waits = new Waits(seed, 7);
@@ -121,7 +121,7 @@ describe('three machines whose turns wait for each other', () => {
     }
     expect(found).toBeGreaterThan(200);
   });
-  test('every circle is found in the end, even if probes are lost on the way', () => {
+  test('eventually detects every cycle, even if probes are lost', () => {
     let found = 0;
     for (let seed = 1; seed <= 100; seed++) {
       const waits = new Waits(1000 + seed, 9);
@@ -132,14 +132,14 @@ describe('three machines whose turns wait for each other', () => {
     }
     expect(found).toBeGreaterThan(50);
   });
-  test('one turn of a circle finds it, the last, and the probes of one round are at most as many as its edges', () => {
+  test('only the last turn of a cycle detects it, with a bounded number of probes per round', () => {
     const waits = new Waits(1, 9);
     for (let turn = 0; turn < 9; turn++) waits.ask(waits.turns[turn]!, waits.turns[(turn + 4) % 9]!);
     waits.isLossy = false;
     waits.tick(10);
     for (let i = 0; i < 200; i++) waits.deliver();
     expect(waits.found).toEqual([{ turn: 'r 8', isTrue: true }]);
-    // Nine begin, and each passes those before it until one comes after it.
+    // Nine turns initiate. Each probe passes earlier turns and stops at the first later one.
     expect(waits.probes).toBeLessThanOrEqual((9 * 10) / 2);
   });
 });
@@ -157,7 +157,7 @@ describe('single steps', () => {
   const asked = (turn: number, request: string, to = 'q') =>
     ({ kind: 'asked', turn, actor: `actor ${turn}`, request, to }) as const;
 
-  test('who does not wait long asks nobody', () => {
+  test('sends no probe before probeAfterMs', () => {
     const { one, step } = graph();
     step(0, asked(1, 'x'));
     expect([step(9, { kind: 'tick' }), one.deadline]).toEqual([[], 10]);
@@ -165,7 +165,7 @@ describe('single steps', () => {
     step(9, { kind: 'settled', request: 'x' });
     expect([step(10, { kind: 'tick' }), one.deadline, one.size]).toEqual([[], undefined, 0]);
   });
-  test('who waits for several asks after each, and names the one that leads back', () => {
+  test('probes each awaited request and reports the one in the cycle', () => {
     const { step } = graph();
     step(0, asked(1, 'x'));
     step(0, asked(1, 'y'));
@@ -193,7 +193,7 @@ describe('single steps', () => {
     expect(step(2, { kind: 'probe', probe, blockers: [1] })).toEqual([]);
     expect(step(3, { kind: 'probe', probe: { ...probe, round: 2 }, blockers: [1] })).toHaveLength(1);
   });
-  test('of turns with the same number, the scheduler whose name comes last finds the circle', () => {
+  test('breaks ties between equal turn numbers by scheduler name', () => {
     const probe = (scheduler: string): Probe => {
       return { initiator: { scheduler, turn: 1 }, first: 'f', round: 1, request: 'z', path: ['first'] };
     };
@@ -204,7 +204,7 @@ describe('single steps', () => {
     };
     expect([passes('p'), passes('r')]).toEqual([0, 1]);
   });
-  test('bounds: hops of a probe, and turns that are watched', () => {
+  test('enforces hopsMax and waitingMax', () => {
     const { one, step } = graph({ hopsMax: 2, waitingMax: 1 });
     step(0, asked(1, 'x'));
     step(0, asked(2, 'y'));

@@ -5,7 +5,7 @@ import { type Handler, LocalActors, type LocalActorsOptions } from './index.ts';
 
 const user = new AsyncLocalStorage<string>();
 
-/** Users each send messages with their own name to `a`; what it sees around it, beside that name. */
+/** Each user sends its name to actor `a`, which records it together with the async context that it sees. */
 async function seenBy(
   send: (actors: LocalActors<string, string>, name: string) => unknown,
   options: Partial<LocalActorsOptions> = {},
@@ -48,26 +48,26 @@ async function seenBy(
 
 const own = ['ann as ann', 'ben as ben', 'cat as cat'];
 
-test('a handler sees what is kept for whoever asked, also when the question had to wait', async () => {
+test('a handler runs in the async context of the asker, even if the message had to wait', async () => {
   expect(await seenBy((actors, name) => actors.ask('a', name))).toEqual(own);
   expect(await seenBy((actors, name) => actors.ask('between', name))).toEqual(own);
 });
 
-test('and for whoever told it something', async () => {
+test('a handler runs in the async context of the sender of a tell', async () => {
   expect(await seenBy((actors, name) => actors.tell('a', name))).toEqual(own);
   expect(await seenBy((actors, name) => actors.tell('passes on', name))).toEqual(own);
 });
 
-test('also when so much is to be done that it waits for a timer', async () => {
+test('the async context survives a yield to the event loop', async () => {
   expect(await seenBy((actors, name) => actors.tell('passes on', name), { turnsPerTick: 1 })).toEqual(own);
   expect(await seenBy((actors, name) => actors.ask('sync', name), { turnsPerTick: 1 })).toEqual(own);
 });
 
-test('also when the message was put aside first', async () => {
+test('the async context survives stashing', async () => {
   expect(await seenBy((actors, name) => actors.tell('stashes', name))).toEqual(own);
 });
 
-test('a question asked on the way sees what is kept around it', async () => {
+test('a nested ask uses the async context in which it was made', async () => {
   const seen: (string | undefined)[] = [];
   const actors = new LocalActors<string, string>(new FakeTime(), { name: 'here' });
   actors.spawn('inner', () => (message) => {

@@ -17,7 +17,7 @@ export const table: CellTable = CellTable.of(['a', 'a', 'b', 'b']);
 export const keys: readonly string[] = Array.from({ length: 60 }, (_, i) => `k${i}`);
 export const keyIn = (bucket: number): string => keys.find((key) => table.bucketOf(key) === bucket)!;
 
-/** A migration and its cells, which do at once what they are told, unless held up. */
+/** A migration and its cells. The cells execute commands immediately unless they are blocked. */
 export class Bench {
   readonly gates = new Map(['a', 'b', 'c'].map((cell) => [cell, CellGate.first(cell, table)]));
   readonly said: string[] = [];
@@ -45,7 +45,7 @@ export class Bench {
         this.#durable = { version: effect.version, snapshot };
       }
       if (!('after' in effect)) continue;
-      // Nobody hears of anything that a crash would undo.
+      // No effect may depend on state that is not yet durable.
       expect(effect.after).toBe(this.#durable.version);
       expect(unheard(this.#durable.snapshot)).toEqual(unheard(snapshot));
     }
@@ -81,7 +81,7 @@ export class Bench {
     return this.after(() => this.step({ kind: 'tick' }));
   }
 
-  /** What is said from now on. */
+  /** Returns the effects emitted from now on. */
   after(act: () => void): string[] {
     this.said.length = 0;
     act();

@@ -8,7 +8,7 @@ describe('a gate', () => {
     gate.step(input, out);
     return out.map((effect) => (effect.kind === 'confirm' ? effect.confirmation.kind : effect.kind));
   };
-  test('fences when what it let in has ended, and lets nothing in meanwhile', () => {
+  test('admits nothing while fencing, and confirms the fence once requests have drained', () => {
     const gate = CellGate.first('a', table);
     const request = { key: keyIn(0), epoch: 1 };
     const fence = { kind: 'fence', unit: '#0', move: 1, to: 'b' } as const;
@@ -22,7 +22,7 @@ describe('a gate', () => {
     ]);
     expect(() => step(gate, finished)).toThrow(/in flight/);
   });
-  test('a key that is pinned out of a bucket waits for its own requests only, those let in as the bucket’s included', () => {
+  test('fencing a key waits only for requests to that key, including those admitted under its bucket', () => {
     const gate = CellGate.first('a', table);
     const [key, other] = keys.filter((one) => table.bucketOf(one) === 0) as [string, string];
     for (const one of [key, other]) gate.admit({ key: one, epoch: 1 });
@@ -34,7 +34,7 @@ describe('a gate', () => {
     ]);
     expect(step(gate, { kind: 'finished', unit: '#0', key })).toEqual(['persist', 'fenced']);
   });
-  test('goes on from its records after a restart, where nothing is under way any more', () => {
+  test('resumes from its records after a restart, with no requests in flight', () => {
     const gate = CellGate.first('a', table);
     gate.admit({ key: keyIn(0), epoch: 1 });
     const fence = { kind: 'fence', unit: '#0', move: 1, to: 'b' } as const;
@@ -45,7 +45,7 @@ describe('a gate', () => {
       ['persist', 'fenced'],
     ]);
   });
-  test('knows nothing of what was never its own, and makes a router with an old table look again', () => {
+  test('rejects units that it never owned, and requests routed by a stale table', () => {
     const gate = CellGate.first('a', table);
     expect(gate.admit({ key: keyIn(2), epoch: 1 })).toEqual({ kind: 'not-here' });
     step(gate, { kind: 'receive', unit: '#2', move: 1, from: 'b' });
@@ -58,7 +58,7 @@ describe('a gate', () => {
   });
 });
 
-describe('commands that come at the wrong time', () => {
+describe('late and out-of-order commands', () => {
   const gate = () => CellGate.first('a', table);
   const step = (one: CellGate, ...inputs: GateInput[]): string[] => {
     const out: GateEffect[] = [];
@@ -69,7 +69,7 @@ describe('commands that come at the wrong time', () => {
   };
   const kindOf = (one: CellGate, bucket: number): string => one.admit({ key: keyIn(bucket), epoch: 9 }).kind;
 
-  test('copies that are done are confirmed for the move that asked for them only', () => {
+  test('a finished copy is confirmed only for the move that requested it', () => {
     const one = gate();
     const copied = (kind: 'received' | 'caught-up', move: number): GateInput => ({ kind, unit: '#2', move });
     expect(step(one, copied('received', 1))).toEqual([]);
@@ -81,7 +81,7 @@ describe('commands that come at the wrong time', () => {
     expect(step(one, { kind: 'catch-up', unit: '#2', move: 1 }, { kind: 'catch-up', unit: '#0', move: 1 })).toEqual([]);
     expect(step(one, { kind: 'receive', unit: '#2', move: 3, from: 'c' })).toEqual([]);
   });
-  test('what is not here is not fenced, what is not fenced is not forwarded, and what is not moved is not deleted', () => {
+  test('fence, forward and clean have no effect in the wrong state', () => {
     const one = gate();
     expect(step(one, { kind: 'fence', unit: '#2', move: 1, to: 'b' })).toEqual([]);
     const forward = { kind: 'forward', unit: '#0', move: 1, to: 'b', epoch: 2 } as const;
@@ -92,7 +92,7 @@ describe('commands that come at the wrong time', () => {
     expect(step(one, forward, forward)).toEqual(['forwarded', 'forwarded']);
     expect([step(one, { kind: 'discard', unit: '#0', move: 1 }), kindOf(one, 0)]).toEqual([['discarded'], 'moved']);
   });
-  test('a copy is deleted when it is discarded, and what was moved when it is cleaned, once', () => {
+  test('discard and clean each delete the data once', () => {
     const one = gate();
     step(one, { kind: 'receive', unit: '#2', move: 1, from: 'b' });
     const discard = { kind: 'discard', unit: '#2', move: 1 } as const;
@@ -114,7 +114,7 @@ describe('commands that come at the wrong time', () => {
       'not-here',
     ]);
   });
-  test('what was fenced is as it was when the move is called off: a bucket, a key of a bucket, a pinned key, and what is not drained yet', () => {
+  test('a rollback restores a fenced bucket, key, pinned key or draining unit', () => {
     const one = gate();
     const key = keyIn(0);
     one.admit({ key, epoch: 1 });
@@ -141,20 +141,20 @@ describe('commands that come at the wrong time', () => {
       { kind: 'accept', unit: keyUnit(keyIn(2)) },
     ]);
   });
-  test('an activation of another move than the one that copied activates nothing', () => {
+  test('activate is ignored for a different move than the copy', () => {
     const one = gate();
     step(one, { kind: 'receive', unit: '#2', move: 2, from: 'b' });
     expect([step(one, { kind: 'activate', unit: '#2', move: 3, epoch: 2 }), kindOf(one, 2)]).toEqual([[], 'try-later']);
     expect(step(one, { kind: 'activate', unit: '#3', move: 1, epoch: 2 })).toEqual([]);
   });
-  test('a fence that comes after its move was called off fences nothing', () => {
+  test('a fence that arrives after its rollback is ignored', () => {
     const one = gate();
     expect(
       step(one, { kind: 'unfence', unit: '#0', move: 1 }, { kind: 'fence', unit: '#0', move: 1, to: 'b' }),
     ).toEqual(['unfenced']);
     expect(kindOf(one, 0)).toBe('accept');
   });
-  test('a key is merged into a bucket that is here, and into no other', () => {
+  test('a key is merged only into a bucket that this cell owns', () => {
     expect(step(gate(), { kind: 'merge', unit: keyUnit(keyIn(2)), move: 1 })).toEqual([]);
     expect(step(gate(), { kind: 'merge', unit: keyUnit(keyIn(0)), move: 1 })).toEqual(['merged']);
   });

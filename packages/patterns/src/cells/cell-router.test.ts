@@ -8,7 +8,7 @@ describe('a router', () => {
   const sent = (sends: number, more = {}) =>
     ({ kind: 'send', cell: 'a', request: { key, epoch: 1 }, sends, ...more }) as const;
 
-  test('goes where the table says, and where it is told to ask, once', () => {
+  test('routes by the table and follows an ask redirect once', () => {
     const one = router();
     expect(one.route(key)).toEqual(sent(1));
     const asked = one.next(sent(1), { kind: 'ask', to: 'b', move: 7 });
@@ -19,7 +19,7 @@ describe('a router', () => {
       { kind: 'served' },
     ]);
   });
-  test('gets a newer table when it is told that there is one, and uses it when it has it already', () => {
+  test('refreshes its table on a redirect, unless it already has a newer one', () => {
     const one = router();
     for (const answer of [
       { kind: 'moved', to: 'b', epoch: 2 },
@@ -35,7 +35,7 @@ describe('a router', () => {
     for (const answer of [{ kind: 'moved', to: 'b', epoch: 2 }, { kind: 'not-here' }] as const)
       expect(one.next(sent(1), answer)).toEqual({ kind: 'send', cell: 'b', request: { key, epoch: 2 }, sends: 2 });
   });
-  test('never crosses cells silently: a cell that is down is unavailable, and a fallback is asked for, named and counted', () => {
+  test('reports a cell that is down as unavailable, and uses and counts a fallback only on request', () => {
     const one = router();
     one.mark('a', 'down');
     expect([one.route(key), one.route(keyIn(2)).kind]).toEqual([{ kind: 'unavailable', cell: 'a' }, 'send']);
@@ -46,7 +46,7 @@ describe('a router', () => {
     one.mark('a', 'up');
     expect(one.route(key).kind).toBe('send');
   });
-  test('forgets that a cell is down that is no cell any more, sends five times unless told otherwise, and does not wait for who is down', () => {
+  test('drops the health of removed cells, sends five times by default, and does not wait for a cell that is down', () => {
     const one = new CellRouter(table);
     one.mark('b', 'down');
     one.mark('nowhere', 'down');
@@ -68,7 +68,7 @@ describe('a router', () => {
     ]);
     expect(() => new CellRouter(table, { sendsMax: 0 })).toThrow(/sendsMax/);
   });
-  test('finds a key that moves while it is on its way', () => {
+  test('reaches a key that moves during the request', () => {
     const bench = new Bench();
     const one = new CellRouter(table, { sendsMax: 4 });
     bench.held.add('activate');

@@ -3,7 +3,7 @@ import { keyIn, table } from './bench.fixture.ts';
 import { CellGate, CellTable, keyUnit, PINS_MAX, planBuckets } from './index.ts';
 
 describe('a cell table', () => {
-  test('says where keys are by their buckets, and where pinned keys are', () => {
+  test('maps keys to cells by bucket or pin', () => {
     const key = keyIn(0);
     const pinned = table.move(keyUnit(key), 'c').move('#1', 'b');
     expect([pinned.homeOf(key), pinned.homeOf(keyIn(1)), pinned.homeOf(keyIn(2))]).toEqual([
@@ -23,14 +23,14 @@ describe('a cell table', () => {
     const stored = table.move(keyUnit('x'), 'c').move('#3', 'a');
     expect(CellTable.restore(JSON.parse(JSON.stringify(stored.data))).data).toEqual(stored.data);
   });
-  test('a key is unpinned where its bucket is, and nowhere else', () => {
+  test('unpins a key only in the cell of its bucket', () => {
     const key = keyIn(0);
     const away = table.move(keyUnit(key), 'b');
     expect(() => away.unpin(key)).toThrow(/must be moved to a/);
     const home = away.move(keyUnit(key), 'a').unpin(key);
     expect([home.pins, home.unitOf(key), home.epoch]).toEqual([[], '#0', 4]);
   });
-  test('so many keys can be pinned, and a pinned one can still move', () => {
+  test('limits the number of pins, and still moves pinned keys at the limit', () => {
     const pins = Array.from({ length: PINS_MAX }, (_, i) => [`p${i}`, { cell: 'c', since: 1 }] as const);
     const full = CellTable.restore({ ...table.data, pins });
     expect(full.move(keyUnit('p0'), 'b').homeOf('p0').cell).toBe('b');
@@ -39,7 +39,7 @@ describe('a cell table', () => {
       /at most/,
     );
   });
-  test('wrong tables and units are named', () => {
+  test('rejects invalid tables and units', () => {
     expect(() => CellTable.of([])).toThrow(/1 to 65536/);
     expect(() => CellTable.of(Array<string>(65_537).fill('a'))).toThrow(/1 to 65536/);
     expect(() => table.move('#4', 'a')).toThrow(/no bucket #4/);
@@ -47,7 +47,7 @@ describe('a cell table', () => {
 });
 
 describe('a plan of buckets', () => {
-  test('moves as few as give each cell its share', () => {
+  test('uses the fewest moves that give each cell its share', () => {
     const plan = planBuckets(
       table,
       ['a', 'b', 'c', 'd'].map((id) => ({ id })),
@@ -55,12 +55,12 @@ describe('a plan of buckets', () => {
     if (plan.kind !== 'moves') throw new Error(plan.kind);
     expect(plan.moves.map(({ from, to }) => `${from}${to}`).sort()).toEqual(['ac', 'bd'].sort());
   });
-  test('empties cells that are not listed, and does nothing when all is well', () => {
+  test('empties unlisted cells, and plans no moves when balanced', () => {
     const plan = planBuckets(table, [{ id: 'b' }]);
     expect(plan).toMatchObject({ kind: 'moves', moves: [{ unit: '#0', from: 'a', to: 'b' }, { unit: '#1' }] });
     expect(planBuckets(table, [{ id: 'a' }, { id: 'b' }])).toEqual({ kind: 'moves', moves: [] });
   });
-  test('says when a cell would be larger than it may', () => {
+  test('reports cells that would exceed bucketsMax', () => {
     expect(
       planBuckets(table, [
         { id: 'a', bucketsMax: 1 },
@@ -82,14 +82,14 @@ describe('a plan of buckets', () => {
   });
 });
 
-test('what is neither a bucket nor a key has no home', () => {
+test('homeOfUnit rejects a malformed unit', () => {
   const table = CellTable.of(['a', 'b', 'c', 'd', 'e', 'f']);
   for (const unit of ['', '#', 'x5', '5', '# 5', '#5.0', '#6', '#-1'])
     expect(() => table.homeOfUnit(unit)).toThrow(`there is no bucket ${unit}`);
   expect(table.homeOfUnit('#5').cell).toBe('f');
 });
 
-test('a tenant whose name is a number is the one that is named by its digits, pinned or not, for routers and cells', () => {
+test('routers and cells treat a numeric key like its decimal string', () => {
   const tenant = 7 as unknown as string;
   const pinned = CellTable.of(['a', 'a']).move(keyUnit(tenant), 'b');
   expect([pinned.homeOf(tenant).cell, pinned.unitOf(tenant)]).toEqual(['b', '=7']);

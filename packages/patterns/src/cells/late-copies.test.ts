@@ -17,8 +17,8 @@ const table = CellTable.of(['a']);
 const KEY = 'k';
 
 /**
- * One bucket that moves about, whose copies take their time: each puts what the source had when it began in the place of what is there, when it ends.
- * Messages are late, lost and repeated, cells restart, moves are called off.
+ * Simulates one bucket that moves repeatedly with slow copies. When a copy ends, it overwrites the target with the
+ * source's data as of its start. Messages are delayed, lost and duplicated, cells restart, and moves are rolled back.
  */
 class World {
   readonly #random: () => number;
@@ -28,7 +28,7 @@ class World {
     moves: [],
   });
   readonly #gates = new Map(CELLS.map((cell) => [cell as string, CellGate.first(cell, table)]));
-  /** How many of all writes each cell has: they are made one after the other. */
+  /** The number of writes that each cell has. Writes are sequential. */
   readonly #data = new Map<string, number>(CELLS.map((cell) => [cell, 0]));
   #later: { at: number; of: string | undefined; act: () => void }[] = [];
   readonly #isCareless: boolean;
@@ -36,13 +36,13 @@ class World {
   ended = 0;
   now = 0;
 
-  /** `isCareless`: a cell begins a copy whenever it is told to. */
+  /** `isCareless` injects a bug: a cell starts a copy for every command. */
   constructor(random: () => number, isCareless: boolean) {
     this.#random = random;
     this.#isCareless = isCareless;
   }
 
-  /** Things happen `ms` later, unless the cell they belong to has restarted by then. */
+  /** Schedules an action after `ms`, unless its cell restarts first. */
   #in(ms: number, of: string | undefined, act: () => void): void {
     this.#later.push({ at: this.now + ms, of, act });
   }
@@ -93,7 +93,7 @@ class World {
     this.#later = this.#later.filter(({ of }) => of !== cell);
   }
 
-  /** A client writes where it is let in. What is missing there is named. */
+  /** Writes to whichever cell admits the request, and reports any earlier writes that it lacks. */
   write(): void {
     const { epoch } = this.#migration.table;
     for (const cell of CELLS) {
@@ -137,13 +137,13 @@ function live(seed: number, isCareless = false): World {
   return world;
 }
 
-describe('copies that take longer than it takes to ask for them again', () => {
-  test('never end in a cell that serves: whoever serves has all that was accepted, and every move ends', () => {
+describe('copies that outlast the resend interval', () => {
+  test('never overwrite a serving cell, so no write is lost and every move finishes', () => {
     let accepted = 0;
     for (let seed = 1; seed <= 40; seed++) accepted += live(seed).accepted;
     expect(accepted).toBeGreaterThan(10_000);
   });
-  test('are found out when a cell begins one whenever it is told to', () => {
+  test('cause a detected violation if a cell starts a copy for every command', () => {
     expect(() => {
       for (let seed = 1; seed <= 40; seed++) live(seed, true);
     }).toThrow(/serves without/);

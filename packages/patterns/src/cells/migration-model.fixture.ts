@@ -16,8 +16,8 @@ import {
 } from './index.ts';
 
 /**
- * All states of one bucket with two keys, some cells and a migration, with messages that are lost, late and repeated at will (what was sent once may arrive at any time, as
- * often as it likes, or never), clients with any table that there has been, and crashes between any two steps.
+ * A model checker for a migration of one bucket with two keys. A sent message may arrive at any time, repeatedly or
+ * never. Clients may use any past table, and crashes may occur between any two steps.
  */
 interface State {
   readonly migration: MigrationSnapshot;
@@ -26,13 +26,13 @@ interface State {
   readonly sent: readonly string[];
   /** Writes that were accepted, by key. */
   readonly accepted: Data;
-  /** Requests that may be on their way, each to a cell: by any table that there has been, and by whatever a cell has answered. Sorted. */
+  /** Requests that may be in flight, sorted. They include those routed by any past table or redirect. */
   readonly clients: readonly string[];
   readonly rollBacks: number;
   readonly planned: number;
 }
 
-/** What was written, by key: how many writes of it, and that it has all of them, is all there is to know. */
+/** A cell's data, modelled as the number of writes per key. */
 type Data = Readonly<Record<string, readonly number[]>>;
 
 interface Cell {
@@ -40,19 +40,19 @@ interface Cell {
   readonly data: Data;
 }
 
-/** The next of the plan: a unit and where it goes, or a key that is to be unpinned. */
+/** One step of the plan: move a unit, or unpin a key. */
 export type Planned = { readonly unit: Unit; readonly to: string } | { readonly unpin: string };
 
 /** A deliberate bug. */
 export type Bug =
   | 'none'
-  /** The cell confirms the fence and lets writes in. */
+  /** The cell confirms the fence but still admits writes. */
   | 'no-fence'
   /** The fence is forgotten in a crash. */
   | 'forgotten-fence'
-  /** The decision is made without what was changed last. */
+  /** The move commits without the final changes. */
   | 'no-catch-up'
-  /** Calling off is possible after the decision. */
+  /** A move can be rolled back after it has committed. */
   | 'late-roll-back'
   /** Commands are obeyed whatever move they belong to. */
   | 'no-move-numbers'
@@ -62,18 +62,18 @@ export type Bug =
 interface Limits {
   readonly writes: number;
   readonly rollBacks: number;
-  /** One after the other. */
+  /** The steps, executed in sequence. */
   readonly plan: readonly Planned[];
   readonly bug: Bug;
 }
 
 /** `s` has the bucket at first. */
 const CELLS: readonly string[] = ['s', 't', 'u'];
-/** Both are in the one bucket there is. */
+/** Both keys hash to the only bucket. */
 const KEYS: readonly string[] = ['j', 'k'];
 const NOTHING: Data = Object.fromEntries(KEYS.map((key) => [key, []]));
 const NEVER = Instant.of(0);
-/** Late enough for everything that waits for a time. */
+/** A time after every deadline. */
 const LATER = Instant.of(1e12);
 
 function firstState(): State {
@@ -90,12 +90,12 @@ function firstState(): State {
   };
 }
 
-/** What clients send by a table. */
+/** Returns the requests that clients send when using a table. */
 function byTable(table: CellTable): string[] {
   return KEYS.map((key) => JSON.stringify({ key, epoch: table.epoch, at: table.homeOf(key).cell }));
 }
 
-/** All states that can follow. */
+/** Returns all successor states. */
 function successors(state: State, limits: Limits): State[] {
   const states = [
     ...planned(state, limits),
@@ -127,7 +127,7 @@ function rolledBack(state: State, { rollBacks, bug }: Limits): State[] {
 }
 
 function afterMigration(state: State, input: MigrationInput, now: Instant): State {
-  // Made anew from what is durable for each step: a crash between any two.
+  // Rebuild from durable state for each step, which models a crash between any two steps.
   const migration = new Migration({ redirectMs: 1, fencedMaxMs: Number.POSITIVE_INFINITY }, NEVER, state.migration);
   const out: MigrationEffect[] = [];
   migration.step(input, now, out);
@@ -167,7 +167,7 @@ function delivered(state: State, message: Message, { bug }: Limits): State[] {
   return [atCell(next, to, (gate, out) => gate.step({ ...command, kind: 'activate', epoch: 1 }, out))];
 }
 
-/** As if the cell took this move for the one that it waits for. */
+/** Rewrites a command as if it belonged to the move that the cell expects. */
 function withoutNumbers(state: State, cell: string, { move }: CellCommand): State {
   const { records, data } = state.cells[cell]!;
   const renumbered = records.map(([bucket, record]): [number, BucketRecord] => {
@@ -182,7 +182,7 @@ function confirmed(state: State, cell: string, confirmation: CellConfirmation): 
   return { ...state, sent: withSent(state.sent, [{ cell, confirmation }]) };
 }
 
-/** One step of a cell, with all that it leads to at once: copying, for which it reads the other cell's data as it is now. */
+/** Runs one step of a cell and its effects atomically. A copy reads the source's current data. */
 function atCell(state: State, cell: string, step: (gate: CellGate, out: GateEffect[]) => void): State {
   const gate = new CellGate(1, state.cells[cell]!.records);
   const out: GateEffect[] = [];
@@ -201,14 +201,14 @@ function atCell(state: State, cell: string, step: (gate: CellGate, out: GateEffe
   return { ...next, cells: { ...next.cells, [cell]: { records: gate.records, data } } };
 }
 
-/** The keys of a unit at a cell: of a bucket, those that it knows nothing special of. */
+/** Returns a unit's keys in a cell. For a bucket, these are the keys without their own record. */
 function keysOf(unit: Unit, { records }: Pick<Cell, 'records'>): readonly string[] {
   const key = keyOf(unit);
   const pinned = new Set((records[0]?.[1].keys ?? []).map(([name]) => name));
   return key === undefined ? KEYS.filter((name) => !pinned.has(name)) : [key];
 }
 
-/** A client writes: at any cell, by any table that there has been, sent there by an `ask` or not. */
+/** Models a client write to any cell, with any past table, and with or without an `ask` redirect. */
 function written(state: State, limits: Limits): State[] {
   const writes = Object.values(state.accepted).flat().length;
   if (writes === limits.writes) return [];
@@ -225,7 +225,7 @@ function written(state: State, limits: Limits): State[] {
   );
 }
 
-/** Which cells let somebody in, by key. */
+/** Returns the cells that admit a request, by key. */
 function serving(state: State): ReadonlyMap<string, ReadonlySet<string>> {
   const gates = gatesOf(state);
   const cells = new Map(KEYS.map((key) => [key, new Set<string>()]));
@@ -236,7 +236,7 @@ function serving(state: State): ReadonlyMap<string, ReadonlySet<string>> {
   return cells;
 }
 
-/** Clients that are told to ask elsewhere may do so at any time: whatever can be sent counts as sent at once. */
+/** A client may follow an `ask` redirect at any time, so add every possible request immediately. */
 function withAsked(state: State): State {
   const gates = gatesOf(state);
   const more = state.clients.flatMap((client) => {
@@ -264,7 +264,7 @@ function requestOf(client: string): Client {
 }
 
 function crashed(state: State, { bug }: Limits): State[] {
-  // What the migration had heard is forgotten. Cells keep what is durable, which is all that they have.
+  // The migration loses unpersisted confirmations. All the state of a cell is durable.
   const moves = state.migration.moves.map((move) => ({ ...move, heard: [] }));
   const states: State[] = [{ ...state, migration: { ...state.migration, moves } }];
   const own = state.cells['s']!.records[0]?.[1].own;
@@ -275,7 +275,7 @@ function crashed(state: State, { bug }: Limits): State[] {
   return states;
 }
 
-/** What is wrong with a state, if anything is. */
+/** Returns the invariant that a state violates, if any. */
 function violation(state: State): string | undefined {
   for (const [key, cells] of serving(state)) {
     if (cells.size > 1) return `two cells serve ${key}`;
@@ -286,7 +286,7 @@ function violation(state: State): string | undefined {
   return undefined;
 }
 
-/** Nothing is under way, and the cells that the table names serve. */
+/** Whether no move is active and the cells in the table serve their keys. */
 function isSettled(state: State): boolean {
   if (state.migration.moves.length > 0) return false;
   const table = CellTable.restore(state.migration.table);
@@ -299,14 +299,14 @@ function isSettled(state: State): boolean {
 interface Exploration {
   readonly states: number;
   readonly settled: number;
-  /** The first that was found, and how it came to it. */
+  /** The first violation found, with its trace. */
   readonly violation: string | undefined;
   readonly steps: number;
-  /** States from which nothing settled can be reached. */
+  /** States from which no settled state is reachable. */
   readonly stuck: number;
 }
 
-/** Visits all states, nearest first. Ends at the first violation. */
+/** Explores all states breadth first, stopping at the first violation. */
 export function explore(limits: Limits): Exploration {
   const first = firstState();
   const known = new Map<string, number>([[JSON.stringify(first), 0]]);
@@ -345,7 +345,7 @@ export function explore(limits: Limits): Exploration {
   };
 }
 
-/** How many states lead to one of these. */
+/** Counts the states from which one of these is reachable. */
 function reaching(settled: readonly number[], cameFrom: readonly number[][]): number {
   const seen = new Set(settled);
   const open = [...settled];

@@ -4,16 +4,16 @@ import { type Bug, explore, type Planned } from './migration-model.fixture.ts';
 const t = { unit: '#0', to: 't' };
 const s = { unit: '#0', to: 's' };
 
-describe('all states of a bucket that moves, with messages lost, late and repeated, clients with old tables, and crashes anywhere', () => {
+describe('model check of a migration under message loss, delay and duplication, stale tables and crashes', () => {
   const isSound = (plan: readonly Planned[], writes: number, rollBacks: number): number => {
     const found = explore({ writes, rollBacks, plan, bug: 'none' });
     expect(found).toMatchObject({ violation: undefined, stuck: 0 });
     return found.states;
   };
-  test('one move, which may be called off: no two cells serve, nothing accepted is lost, and it can always be settled', () => {
+  test('one move with optional rollback: no two cells serve a key, no write is lost, and the move can always finish', () => {
     expect(isSound([t], 2, 1)).toBeGreaterThan(300);
   });
-  test('there and back, with all the old messages still on their way', () => {
+  test('a move and its reverse, with old messages still in flight', () => {
     expect(isSound([t, s], 1, 1)).toBeGreaterThan(500);
   });
   test('a key is pinned elsewhere, then the rest of its bucket moves', () => {
@@ -40,7 +40,7 @@ describe('all states of a bucket that moves, with messages lost, late and repeat
       ),
     ).toBeGreaterThan(1_000);
   });
-  test('a pinned key comes home, is unpinned, and moves with its bucket', () => {
+  test('a pinned key returns to its bucket, is unpinned, and moves with it', () => {
     expect(isSound([{ unit: '=k', to: 't' }, { unit: '=k', to: 's' }, { unpin: 'k' }, t], 1, 0)).toBeGreaterThan(200);
   });
   for (const bug of [

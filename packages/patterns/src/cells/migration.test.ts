@@ -4,7 +4,7 @@ import { Bench, keyIn, table } from './bench.fixture.ts';
 import { bucketUnit, keyUnit, Migration, type MigrationEffect, PINS_MAX } from './index.ts';
 
 describe('a migration', () => {
-  test('copies, fences, catches up, decides, redirects, cleans', () => {
+  test('copies, fences, catches up, commits, redirects and cleans', () => {
     const bench = new Bench();
     const said = bench.after(() => bench.step({ kind: 'move', unit: '#0', to: 'b' }));
     expect(said.filter((one) => !one.startsWith('epoch'))).toEqual([
@@ -23,7 +23,7 @@ describe('a migration', () => {
       undefined,
     ]);
   });
-  test('can be called off until it is decided, and not afterwards', () => {
+  test('can be rolled back only before it commits', () => {
     for (const [held, outcome] of [
       ['receive', '1 rolled-back'],
       ['fence', '1 rolled-back'],
@@ -38,7 +38,7 @@ describe('a migration', () => {
       expect(isServing).toBe(outcome === '1 rolled-back');
     }
   });
-  test('is called off when the unit is served by nobody for too long', () => {
+  test('rolls back after fencedMaxMs', () => {
     const bench = new Bench();
     bench.held.add('catch-up');
     bench.step({ kind: 'move', unit: '#0', to: 'b' });
@@ -46,13 +46,13 @@ describe('a migration', () => {
     expect(bench.tick(50)).toEqual(['a unfence #0', 'b discard #0', '1 rolled-back']);
     expect(bench.gates.get('a')!.admit({ key: keyIn(0), epoch: 1 }).kind).toBe('accept');
   });
-  test('is called off when copying takes too long, if that was asked for', () => {
+  test('rolls back after copyMaxMs, if set', () => {
     const bench = new Bench({ copyMaxMs: 500 });
     bench.held.add('receive');
     bench.step({ kind: 'move', unit: '#0', to: 'b' });
     expect(bench.tick(500)).toEqual(['a unfence #0', 'b discard #0', '1 rolled-back']);
   });
-  test('goes on after a restart at any step, and repeats what was not confirmed', () => {
+  test('resumes after a restart at any step, and resends unconfirmed commands', () => {
     for (const held of ['receive', 'fence', 'catch-up', 'activate', 'forward', 'clean']) {
       const bench = new Bench();
       bench.held.add(held);
@@ -64,7 +64,7 @@ describe('a migration', () => {
       expect([held, said.includes('1 moved'), bench.migration.moves]).toEqual([held, true, []]);
     }
   });
-  test('says again what was not confirmed, no more than that, and no more often than it should', () => {
+  test('resends only unconfirmed commands, once per resendMs', () => {
     const bench = new Bench();
     bench.held.add('forward');
     bench.step({ kind: 'move', unit: '#0', to: 'b' });
@@ -77,7 +77,7 @@ describe('a migration', () => {
     ]);
     expect(bench.migration.deadline).toBe(300);
   });
-  test('what is planned is durable before it begins, and what cannot be is not planned', () => {
+  test('persists a move before starting it, and does not plan an invalid one', () => {
     const bench = new Bench({ movesMax: 1 });
     bench.held.add('receive');
     for (const unit of ['#0', '#1']) bench.step({ kind: 'move', unit, to: 'c' });
@@ -88,7 +88,7 @@ describe('a migration', () => {
     bench.step({ kind: 'roll-back', move: 1 });
     expect(bench.migration.moves.map(({ move, step }) => `${move} ${step}`)).toEqual(['2 copying']);
   });
-  test('what was only planned when it crashed is begun by the next tick, which it asks for', () => {
+  test('starts a move that was queued before a crash on the next tick', () => {
     const waiting = {
       move: 1,
       kind: 'move',
@@ -104,7 +104,7 @@ describe('a migration', () => {
     migration.step({ kind: 'tick' }, Instant.of(7), []);
     expect(migration.moves).toMatchObject([{ step: 'copying', from: 'a' }]);
   });
-  test('that goes on at no time is refused: it would say nothing again, ever', () => {
+  test('rejects a NaN start time', () => {
     const again = (): unknown =>
       new Migration({}, Instant.of(Number.NaN), { table: table.data, lastMove: 0, moves: [] });
     expect(again).toThrow('now must be a finite number of milliseconds');
@@ -122,7 +122,7 @@ describe('a migration', () => {
     bench.step({ kind: 'roll-back', move: 1 });
     expect(bench.migration.moves.map(({ unit, step }) => `${unit} ${step}`)).toEqual([`=${key} copying`, '#1 copying']);
   });
-  test('so many are under way at once, so many wait, and more are refused', () => {
+  test('enforces movesMax and waitingMax', () => {
     const bench = new Bench({ movesMax: 1, waitingMax: 1 });
     bench.held.add('receive');
     const said = bench.after(() => {
@@ -131,7 +131,7 @@ describe('a migration', () => {
     expect(said).toEqual(['c receive #0', 'refused #2']);
     expect(bench.after(() => bench.step({ kind: 'roll-back', move: 2 }))).toEqual(['2 rolled-back']);
   });
-  test('what is there already has been moved, and a key that is not pinned cannot be unpinned', () => {
+  test('reports a unit already in place as moved, and cannot unpin an unpinned key', () => {
     const bench = new Bench();
     expect(bench.after(() => bench.step({ kind: 'move', unit: '#0', to: 'a' }))).toEqual(['1 moved']);
     expect(bench.after(() => bench.step({ kind: 'unpin', key: 'x' }))).toEqual(['2 not-possible']);
@@ -139,7 +139,7 @@ describe('a migration', () => {
     bench.tick(2_000);
     expect(bench.after(() => bench.step({ kind: 'unpin', key: keyIn(0) }))).toEqual(['4 not-possible']);
   });
-  test('when as many keys are pinned as may be, no more are, and those that are can move', () => {
+  test('adds no pin at the limit, but still moves pinned keys', () => {
     const pins = Array.from({ length: PINS_MAX }, (_, i) => [`p${i}`, { cell: 'c', since: 1 }] as const);
     const full = { table: { ...table.data, pins }, lastMove: 0, moves: [] };
     const migration = new Migration({}, Instant.of(0), full);
@@ -164,7 +164,7 @@ describe('a migration', () => {
     for (const key of buckets) migration.step({ kind: 'move', unit: keyUnit(key), to: 'd' }, Instant.of(0), []);
     expect(migration.moves.map(({ step }) => step)).toEqual(['copying', 'copying']);
   });
-  test('without options four are under way at once, and a unit that is not served goes back after ten seconds', () => {
+  test('defaults to four concurrent moves and a fence timeout of ten seconds', () => {
     const migration = new Migration({}, Instant.of(0), { table: table.data, lastMove: 0, moves: [] });
     const out: MigrationEffect[] = [];
     const units = ['#0', '#1', '#2', '#3', keyUnit(keyIn(0))];
@@ -199,7 +199,7 @@ describe('a migration', () => {
     ]);
     expect(bench.gates.get('a')!.admit({ key, epoch: 4 })).toEqual({ kind: 'accept', unit: bucketUnit(0) });
   });
-  test('wrong options and units are named', () => {
+  test('rejects invalid options and units', () => {
     for (const wrong of [{ movesMax: 0 }, { waitingMax: 0 }, { resendMs: 0 }, { fencedMaxMs: 0 }])
       expect(() => new Bench(wrong)).toThrow(Object.keys(wrong)[0]);
     expect(() => new Bench().step({ kind: 'move', unit: '#9', to: 'a' })).toThrow(/no bucket/);

@@ -17,7 +17,7 @@ const workers = (count: number, zones = 1) =>
 const one = (count: number, perZone: number) => ({ zones: [count], perZone });
 const shared = (a: readonly string[], b: readonly string[]): number => a.filter((worker) => b.includes(worker)).length;
 
-/** All subsets of so many of the first n numbers. */
+/** Returns all subsets of a given size of the first n integers. */
 const choose = (n: number, k: number, from = 0): number[][] =>
   k === 0
     ? [[]]
@@ -25,7 +25,7 @@ const choose = (n: number, k: number, from = 0): number[][] =>
         choose(n, k - 1, first + 1).map((rest) => [first, ...rest]),
       );
 
-describe('how much hands have in common', () => {
+describe('overlap between hands', () => {
   test('eight workers, two in a hand: 28 hands, and 3.6 % of the others share both (AWS)', () => {
     expect([handCount(one(8, 2)), overlapCounts(one(8, 2))]).toEqual([28n, [15n, 12n, 1n]]);
     expect((overlapShares(one(8, 2))[2]! * 100).toFixed(1)).toBe('3.6');
@@ -42,14 +42,14 @@ describe('how much hands have in common', () => {
   test('2048 name servers, four in a hand: 730 billion hands (AWS, Route 53)', () => {
     expect(Number(handCount(one(2_048, 4))) / 1e9).toBeCloseTo(730.9, 0);
   });
-  test('counts what counting all hands one by one counts, with zones too', () => {
+  test('matches brute-force enumeration, with and without zones', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 }),
         fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 1, maxLength: 3 }),
         (perZone, extra) => {
           const zones = extra.map((more) => perZone + more);
-          // A hand as numbers: workers of a zone are numbered from zone · 10 on.
+          // Represent a hand as numbers. The workers of a zone are numbered from zone · 10.
           const hands = zones.reduce<number[][]>(
             (all, size, zone) =>
               all.flatMap((hand) =>
@@ -68,17 +68,17 @@ describe('how much hands have in common', () => {
       { numRuns: 60, seed: 4 },
     );
   });
-  test('shares add up to one, also where no double holds the number of hands', () => {
+  test('probabilities sum to one, even when the number of hands overflows a double', () => {
     for (const deck of [one(8, 2), one(10_000, 300), { zones: [7, 9, 30], perZone: 3 }])
       expect(overlapShares(deck).reduce((sum, share) => sum + share, 0)).toBeCloseTo(1, 12);
     expect(binomial(5, 6)).toBe(0n);
   });
-  test('the blast radius: who has too few workers left, and whether there is anybody at all', () => {
+  test('blastRadius gives the affected fraction and the probability that any customer is affected', () => {
     const all = blastRadius(one(8, 2), 1_000);
     expect([all.share, all.customers]).toEqual([1 / 28, 1_000 / 28]);
     expect(all.any).toBeCloseTo(1 - (27 / 28) ** 1_000, 12);
     expect(blastRadius(one(8, 2), 10).any).toBeCloseTo(1 - (27 / 28) ** 10, 12);
-    // Who needs both is hit by whoever shares one.
+    // A customer that needs both workers is affected by any overlap.
     expect(blastRadius(one(8, 2), 1, 2).share).toBe(13 / 28);
     const tiny = blastRadius(one(2_048, 4), 1_000_000);
     expect([tiny.any / tiny.customers > 0.99999, tiny.any > 1e-6]).toEqual([true, true]);
@@ -91,8 +91,8 @@ describe('how much hands have in common', () => {
   });
 });
 
-describe('hands without a table', () => {
-  test('are the same for whoever knows the same workers, and have the right size in each zone', () => {
+describe('ShuffleShards', () => {
+  test('hands are deterministic and have the right size in each zone', () => {
     const shards = ShuffleShards.of(workers(12, 3), { perZone: 2 });
     const again = ShuffleShards.of([...workers(12, 3)].reverse(), { perZone: 2 });
     for (let i = 0; i < 100; i++) {
@@ -102,7 +102,7 @@ describe('hands without a table', () => {
       expect(new Set(hand).size).toBe(6);
     }
   });
-  test('share as many workers as chance would have it: measured over all pairs, against the closed form', () => {
+  test('the measured overlap of all pairs matches the closed form', () => {
     for (const [count, zones, perZone] of [
       [8, 1, 2],
       [12, 3, 2],
@@ -133,7 +133,7 @@ describe('hands without a table', () => {
       for (const worker of shards.handOf(`c${i}`)) loads.set(worker, (loads.get(worker) ?? 0) + 1);
     for (const load of loads.values()) expect(Math.abs(load - 3_000)).toBeLessThan(5 * Math.sqrt(10_000 * 0.3 * 0.7));
   });
-  test('when a worker comes or goes, hands change in that worker at most', () => {
+  test('adding or removing a worker changes at most that worker in each hand', () => {
     const before = ShuffleShards.of(workers(10), { perZone: 3 });
     const after = ShuffleShards.of(workers(11), { perZone: 3 });
     let changed = 0;
@@ -144,7 +144,7 @@ describe('hands without a table', () => {
     }
     expect(Math.abs(changed - 1_000 * (3 / 11))).toBeLessThan(80);
   });
-  test('customers whose 32-bit hashes collide have hands of their own', () => {
+  test('customers with colliding 32-bit hashes get different hands', () => {
     // Found by trying names until two had the same hash.
     const byHash = new Map<number, string>();
     const pairs: [string, string][] = [];
@@ -157,21 +157,21 @@ describe('hands without a table', () => {
     const shards = ShuffleShards.of(workers(1_000), { perZone: 4 });
     for (const [name, other] of pairs) expect(shared(shards.handOf(name), shards.handOf(other))).toBeLessThan(2);
   });
-  test('a hand is the beginning of a ranking', () => {
+  test('a hand is a prefix of the ranking', () => {
     const shards = ShuffleShards.of(workers(30, 3), { perZone: 4 });
     for (let i = 0; i < 50; i++)
       expect(shards.rankingOf(`c${i}`).flatMap((zone) => zone.slice(0, 4))).toEqual(shards.handOf(`c${i}`));
     expect(shards.rankingOf('c').map((zone) => zone.length)).toEqual([10, 10, 10]);
   });
-  test('zones can be left out of account, and wrong workers are named', () => {
+  test('can ignore zones, and rejects invalid workers', () => {
     expect(ShuffleShards.of(workers(6, 3), { perZone: 4, isLattice: false }).handOf('x')).toHaveLength(4);
     expect(() => ShuffleShards.of(workers(6, 3), { perZone: 3 })).toThrow(/at least 3 workers/);
     expect(() => ShuffleShards.of([{ id: 'a' }, { id: 'a' }], { perZone: 1 })).toThrow(/must differ/);
   });
 });
 
-describe('hands with a promise', () => {
-  test('never share more than promised; the first ones are those that would have been dealt without', () => {
+describe('AssignedShards', () => {
+  test('never exceeds overlapMax, and its first hands equal the stateless ones', () => {
     for (const [count, zones, perZone, overlapMax] of [
       [20, 1, 4, 1],
       [12, 3, 1, 1],
@@ -193,7 +193,7 @@ describe('hands with a promise', () => {
       if (zones === 1) expect(hands.length).toBeLessThanOrEqual(handsAtMost(count, perZone, overlapMax));
     }
   });
-  test('says exhausted only when there is no such hand: checked by trying all', () => {
+  test('reports exhausted only if brute force finds no valid hand', () => {
     for (let seed = 0; seed < 30; seed++) {
       const assigned = new AssignedShards(workers(7), { perZone: 3, overlapMax: 1 });
       const hands: (readonly string[])[] = [];
@@ -208,12 +208,12 @@ describe('hands with a promise', () => {
         }
         hands.push(assignment.hand);
       }
-      // The Fano plane has seven, and no more can be had.
+      // The Fano plane has seven, which is the maximum.
       expect(hands.length).toBeLessThanOrEqual(handsAtMost(7, 3, 1));
       expect(handsAtMost(7, 3, 1)).toBe(7);
     }
   });
-  test('as many as published packings have at most', () => {
+  test('handsAtMost matches published packing numbers', () => {
     // D(8, 3, 2), D(16, 4, 2) and D(7, 3, 2) of Brouwer's tables; the bound is exact for these.
     expect([handsAtMost(8, 3, 1), handsAtMost(16, 4, 1), handsAtMost(7, 3, 1), handsAtMost(5, 2, 0)]).toEqual([
       8, 20, 7, 2,
@@ -234,7 +234,7 @@ describe('hands with a promise', () => {
     ]).toEqual([true, false, 'assigned', 'known']);
     expect([assigned.size, assigned.handOf('a'), assigned.handOf('c')?.length]).toEqual([2, undefined, 2]);
   });
-  test('bounds: customers, and how long is searched', () => {
+  test('enforces handsMax and stepsMax', () => {
     const full = new AssignedShards(workers(8), { perZone: 2, overlapMax: 1, handsMax: 1 });
     expect([full.assign('a').kind, full.assign('b').kind]).toEqual(['assigned', 'full']);
     const hasty = new AssignedShards(workers(8), { perZone: 2, overlapMax: 0, stepsMax: 2 });

@@ -19,7 +19,7 @@ test('a reader gets what was pushed, in order, until the source ends', async () 
   expect(ended).toHaveBeenCalledOnce();
 });
 
-test('a reader that is too slow is told so, and its memory is given back', async () => {
+test('a slow reader gets an error, and its buffer is freed', async () => {
   const { ended, feed } = open();
   for (let i = 0; i <= 10_000; i++) feed.push(i);
   await expect(feed.next()).rejects.toThrow('10000 wait');
@@ -27,7 +27,7 @@ test('a reader that is too slow is told so, and its memory is given back', async
   expect(ended).toHaveBeenCalledOnce();
 });
 
-test('a failure reaches who waits, or who reads next', async () => {
+test('a failure reaches a waiting reader or the next read', async () => {
   const waiting = open().feed;
   const next = waiting.next();
   waiting.fail(new Error('away'));
@@ -39,14 +39,14 @@ test('a failure reaches who waits, or who reads next', async () => {
   await expect(later.next()).rejects.toThrow('away');
 });
 
-test('who breaks off a loop is listened for no more', async () => {
+test('leaving the loop ends the feed', async () => {
   const { ended, feed } = open();
   feed.push(1);
   for await (const _ of feed) break;
   expect(ended).toHaveBeenCalledOnce();
 });
 
-test('of items whose size is known it holds many small ones, and few large ones', async () => {
+test('the buffer is limited by bytes when item sizes are given', async () => {
   const feed = new Feed<number>({ ended() {}, tooSlow: (held) => new Error(`${held} wait`) });
   for (let i = 0; i < 100_000; i++) feed.push(i, 10);
   for (let i = 0; i < 100_000; i++) if ((await feed.next()).value !== i) expect.unreachable();
@@ -54,7 +54,7 @@ test('of items whose size is known it holds many small ones, and few large ones'
   await expect(feed.next()).rejects.toThrow('64 wait');
 });
 
-test('an error that is thrown into it ends it', async () => {
+test('throw() ends the feed', async () => {
   const { ended, feed } = open();
   await expect(feed.throw(new Error('gone'))).rejects.toThrow('gone');
   expect(ended).toHaveBeenCalledOnce();

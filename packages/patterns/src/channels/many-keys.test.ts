@@ -3,7 +3,7 @@ import { deleteMany, getMany, scan, setMany } from './many-keys.ts';
 
 const KEYS = Array.from({ length: 1000 }, (_, i) => `key ${i}`);
 
-test('values come in the order of their keys, and not all are asked for at once', async () => {
+test('getMany returns values in key order, with bounded concurrency', async () => {
   let [underWay, most] = [0, 0];
   const get = async (key: string): Promise<string> => {
     most = Math.max(most, ++underWay);
@@ -15,7 +15,7 @@ test('values come in the order of their keys, and not all are asked for at once'
   expect(most).toBe(256);
 });
 
-test('a scan leaves out what is gone when its turn comes', async () => {
+test('scan skips keys that are deleted before they are read', async () => {
   const values = new Map(KEYS.map((key) => [key, 1]));
   const found: string[] = [];
   for await (const [key] of scan(
@@ -28,7 +28,7 @@ test('a scan leaves out what is gone when its turn comes', async () => {
   expect(found).toEqual(KEYS.slice(0, -1));
 });
 
-test('nothing is written when one value is bad, or when the keys are one text', async () => {
+test('nothing is written if a value is invalid or the keys are a single string', async () => {
   const written: string[] = [];
   const write = async (key: string): Promise<unknown> => written.push(key);
   const entries = Object.entries({ ann: 1, ben: Number.NaN });

@@ -1,4 +1,4 @@
-/** A batch against the plainest list that could do the same. */
+/** Compares `RequestBatch` with a model based on a plain list. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant, InvariantError } from '../base/index.ts';
@@ -65,7 +65,7 @@ const act = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom('wait' as const, 'clear' as const), by: fc.nat(3) }) },
 );
 
-test('whatever comes, waits, leaves and is answered: batches, bounds and deadlines are those of a plain list', () => {
+test('batches, limits and deadlines match the model under random operations', () => {
   fc.assert(
     fc.property(options, fc.array(act, { maxLength: 80, size: 'max' }), (bounds, acts) => {
       const model = new Model(bounds);
@@ -89,7 +89,7 @@ test('whatever comes, waits, leaves and is answered: batches, bounds and deadlin
   );
 });
 
-describe('a batch that could never leave, or never wait, is not made', () => {
+describe('rejects limits that would prevent sending or queueing', () => {
   test.each([
     { itemsMax: 0 },
     { bytesMax: 0 },
@@ -102,7 +102,7 @@ describe('a batch that could never leave, or never wait, is not made', () => {
   });
 });
 
-test('the bounds by default are those that are documented', () => {
+test('the default limits match the documentation', () => {
   const filled = (sizeBytes: number): RequestBatch<number> => {
     const batch = new RequestBatch<number>();
     for (let i = 0; i < 10_000; i++) expect(batch.add(i, sizeBytes, Instant.of(0))).toBe(true);

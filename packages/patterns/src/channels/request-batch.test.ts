@@ -10,7 +10,7 @@ const add = (batch: RequestBatch<string>, items: string, now = 0): boolean[] =>
 const take = (batch: RequestBatch<string>, now = 0): string | undefined => batch.take(t(now))?.join('');
 
 describe('a request batch', () => {
-  test('natural: one goes at once, what comes while it is under way is the next', () => {
+  test('sends a lone item immediately, and batches those that arrive while it is in flight', () => {
     const batch = new RequestBatch<string>();
     add(batch, 'a');
     expect(take(batch)).toBe('a');
@@ -22,13 +22,13 @@ describe('a request batch', () => {
     expect(batch.deadline).toBeUndefined();
   });
 
-  test('that lingers takes no item at no time: nobody would know when it leaves', () => {
+  test('rejects a NaN time when lingerMs is set', () => {
     const batch = new RequestBatch<string>({ lingerMs: 5 });
     expect(() => add(batch, 'a', Number.NaN)).toThrow('now must be a finite number of milliseconds');
     expect([batch.queued, batch.deadline]).toEqual([0, undefined]);
   });
 
-  test('by size: no batch has more items, or bytes, than it may, but for one item that is larger by itself', () => {
+  test('respects itemsMax and bytesMax, and sends an oversized item alone', () => {
     const items = new RequestBatch<string>({ itemsMax: 3, inFlightMax: 9 });
     add(items, 'abcdefgh');
     expect([take(items), take(items), take(items), take(items)]).toEqual(['abc', 'def', 'gh', undefined]);
@@ -45,7 +45,7 @@ describe('a request batch', () => {
     expect(bytes.queuedBytes).toBe(0);
   });
 
-  test('by time: one that is not full waits for its first item to be old enough', () => {
+  test('holds a partial batch for lingerMs after its first item', () => {
     const batch = new RequestBatch<string>({ lingerMs: 5, itemsMax: 3, inFlightMax: 9 });
     add(batch, 'a', 10);
     add(batch, 'b', 12);
@@ -56,7 +56,7 @@ describe('a request batch', () => {
     expect(take(batch, 25)).toBe('f');
   });
 
-  test('has as many under way as may be, and time changes nothing then', () => {
+  test('sends nothing and has no deadline at inFlightMax', () => {
     const batch = new RequestBatch<string>({ lingerMs: 5, itemsMax: 1, inFlightMax: 2 });
     add(batch, 'abc');
     expect([take(batch), take(batch), take(batch, 100), batch.deadline]).toEqual(['a', 'b', undefined, undefined]);
@@ -64,14 +64,14 @@ describe('a request batch', () => {
     expect(take(batch, 100)).toBe('c');
   });
 
-  test('refuses past its bound, and gives back what waits', () => {
+  test('refuses items beyond queuedMax, and clear returns the queued ones', () => {
     const batch = new RequestBatch<string>({ queuedMax: 2 });
     expect(add(batch, 'abc')).toEqual([true, true, false]);
     expect(batch.clear()).toEqual(['a', 'b']);
     expect(batch.queued).toBe(0);
   });
 
-  test('whatever the order of events, items leave once, in order, within the bounds', () => {
+  test('sends each item once, in order and within the limits, under random events', () => {
     const event = fc.oneof(
       fc.integer({ min: 1, max: 7 }).map((size) => ({ size })),
       fc.constant('take' as const),
@@ -113,7 +113,7 @@ describe('a request batch', () => {
   });
 });
 
-test('a size that is none is refused: it would let every bound pass', () => {
+test('rejects an invalid item size', () => {
   for (const sizeBytes of [Number.NaN, -1]) {
     expect(() => new RequestBatch<string>().add('a', sizeBytes, Instant.of(0))).toThrow(/sizeBytes must be >= 0/);
     expect(() => new RequestPipeline<string>().add('a', sizeBytes)).toThrow(/sizeBytes must be >= 0/);

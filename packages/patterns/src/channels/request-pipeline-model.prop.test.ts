@@ -1,4 +1,4 @@
-/** A pipeline against a plain queue and a plain list of what is under way. */
+/** Compares `RequestPipeline` with a model: a plain queue and a list of requests in flight. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { InvariantError } from '../base/index.ts';
@@ -23,7 +23,7 @@ const bounds = fc.record({
   queuedMax: fc.integer({ min: 1, max: 9 }),
 });
 
-test('whatever is sent, answered and lost: order, window, bounds and answers are those of plain lists', () => {
+test('order, window, limits and responses match the model under random operations', () => {
   fc.assert(
     fc.property(bounds, fc.array(act, { maxLength: 100, size: 'max' }), (options, acts) => {
       const pipeline = new RequestPipeline<number>(options);
@@ -47,7 +47,7 @@ test('whatever is sent, answered and lost: order, window, bounds and answers are
           if (next === undefined) continue;
           waiting.shift();
           underWay.push({ id: next.id, request: next.request, size: first!.size });
-          // A slot is reused as soon as it is free, and its id is another one each time.
+          // A free slot is reused immediately, with a new id each time.
           expect(next.id & 0xffff).toBeLessThan(options.windowMax);
           expect(given).not.toContain(next.id);
           given.push(next.id);
@@ -72,12 +72,12 @@ test('whatever is sent, answered and lost: order, window, bounds and answers are
   );
 });
 
-describe('a window through which nothing could pass is not made', () => {
+describe('rejects a window that is out of range', () => {
   test.each([{ windowMax: 0 }, { windowMax: 65_537 }, { windowBytesMax: 0 }, { queuedMax: 0 }])('%j', (options) => {
     expect(() => new RequestPipeline(options)).toThrow(InvariantError);
   });
 
-  test('and the smallest and the largest are', () => {
+  test('accepts the smallest and largest windows', () => {
     for (const windowMax of [1, 65_536]) {
       const pipeline = new RequestPipeline<number>({ windowMax, windowBytesMax: 1, queuedMax: 1 });
       expect(pipeline.add(1, 1)).toBe(true);
@@ -86,7 +86,7 @@ describe('a window through which nothing could pass is not made', () => {
   });
 });
 
-test('an id is in [0, 2^31), also when its slot has been used tens of thousands of times, and differs from those before', () => {
+test('ids stay in [0, 2^31) and keep changing when a slot is reused many times', () => {
   const pipeline = new RequestPipeline<number>();
   const ids = new Set<number>();
   for (let i = 0; i < 32_768; i++) {
@@ -99,7 +99,7 @@ test('an id is in [0, 2^31), also when its slot has been used tens of thousands 
   expect(ids.size).toBe(32_768);
 });
 
-test('the bounds by default are those that are documented', () => {
+test('the default limits match the documentation', () => {
   const pipeline = new RequestPipeline<number>();
   for (let i = 0; i < 10_000; i++) expect(pipeline.add(i, 1 << 18)).toBe(true);
   expect(pipeline.add(0, 1)).toBe(false);

@@ -9,7 +9,7 @@ const sendAll = (pipeline: RequestPipeline<string>): { id: number; request: stri
 };
 
 describe('a request pipeline', () => {
-  test('sends up to its window without an answer, and one more for each answer, in whatever order they come', () => {
+  test('fills its window, then sends one request per response in any order', () => {
     const pipeline = new RequestPipeline<string>({ windowMax: 2 });
     for (const request of 'abcd') pipeline.add(request, 1);
     const first = sendAll(pipeline);
@@ -20,7 +20,7 @@ describe('a request pipeline', () => {
     expect([pipeline.inFlight, pipeline.queued]).toEqual([1, 1]);
   });
 
-  test('has no more bytes under way than its window, but for one request that is larger by itself', () => {
+  test('respects windowBytesMax, and sends an oversized request alone', () => {
     const pipeline = new RequestPipeline<string>({ windowBytesMax: 10 });
     pipeline.add('large', 30);
     pipeline.add('small', 5);
@@ -31,7 +31,7 @@ describe('a request pipeline', () => {
     expect(pipeline.inFlightBytes).toBe(5);
   });
 
-  test('knows no second answer, and none for an id that it has not given or that was void when the slot was used again', () => {
+  test('ignores duplicate, unknown and stale ids', () => {
     const pipeline = new RequestPipeline<string>();
     pipeline.add('a', 1);
     const [a] = sendAll(pipeline);
@@ -46,7 +46,7 @@ describe('a request pipeline', () => {
     expect(pipeline.answered(b!.id)).toBe('b');
   });
 
-  test('when the line is down tells what was sent from what was not, both in order, and starts anew', () => {
+  test('reset returns sent and unsent requests in order, and empties the pipeline', () => {
     const pipeline = new RequestPipeline<string>({ windowMax: 3 });
     for (const request of 'abcdef') pipeline.add(request, 1);
     const sent = sendAll(pipeline);
@@ -59,12 +59,12 @@ describe('a request pipeline', () => {
     expect(sent.map(({ id }) => pipeline.answered(id))).toEqual([undefined, undefined, undefined]);
   });
 
-  test('refuses past the bound of its queue', () => {
+  test('refuses requests beyond queuedMax', () => {
     const pipeline = new RequestPipeline<string>({ queuedMax: 1 });
     expect([pipeline.add('a', 1), pipeline.add('b', 1)]).toEqual([true, false]);
   });
 
-  test('every answer finds its own request, and ids that are under way differ, over many turns of the slots', () => {
+  test('matches every response and keeps in-flight ids distinct as slots are reused', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 4 }), { maxLength: 200 }), (events) => {
         const pipeline = new RequestPipeline<number>({ windowMax: 4, queuedMax: 5 });

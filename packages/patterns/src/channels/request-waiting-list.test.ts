@@ -12,7 +12,7 @@ describe('conditions', () => {
   const run = (condition: WaitCondition<string>, said: string): Verdict[] =>
     said.split(' ').map((one) => condition.answered(one[0]!, one[1] === '+'));
 
-  test('a majority of five is met by the third good answer, and impossible after the third bad one', () => {
+  test('a majority of five is met by three successes, and impossible after three failures', () => {
     expect(run(QuorumOf.majority('abcde'), 'a+ b- c+ d- e+')).toEqual([
       'pending',
       'pending',
@@ -22,7 +22,7 @@ describe('conditions', () => {
     ]);
     expect(run(QuorumOf.majority('abcde'), 'a- b- c+ d-')).toEqual(['pending', 'pending', 'pending', 'impossible']);
   });
-  test('a node counts once, and a stranger never', () => {
+  test('counts each node once and ignores unknown nodes', () => {
     expect(run(QuorumOf.majority('abc'), 'a+ a+ x+ a- b+')).toEqual([
       'pending',
       'pending',
@@ -35,7 +35,7 @@ describe('conditions', () => {
     expect(run(QuorumOf.majority('abcd'), 'a+ b+ c+')).toEqual(['pending', 'pending', 'met']);
     expect(run(QuorumOf.majority('abcd'), 'a- b-')).toEqual(['pending', 'impossible']);
   });
-  test('all of several must be met, and one that cannot be makes it impossible', () => {
+  test('AllOf requires every condition, and is impossible if any is', () => {
     const joint = (): AllOf<string> => new AllOf([QuorumOf.majority('abc'), QuorumOf.majority('cde')]);
     expect(run(joint(), 'a+ b+ c+ d+')).toEqual(['pending', 'pending', 'pending', 'met']);
     expect(run(joint(), 'a+ c+ d+')).toEqual(['pending', 'pending', 'met']);
@@ -47,7 +47,7 @@ describe('conditions', () => {
 });
 
 describe('a request waiting list', () => {
-  test('ends a request when enough have answered, with their answers, and ignores the later ones', () => {
+  test('completes a request with its responses once the condition is met, and ignores later ones', () => {
     const list = new RequestWaitingList<number, string, number>();
     const ends: Ends = [];
     list.add(1, QuorumOf.majority('abc'), 100, t(0));
@@ -69,7 +69,7 @@ describe('a request waiting list', () => {
     expect([list.size, list.deadline]).toEqual([0, undefined]);
   });
 
-  test('ends requests at their own times, earliest first', () => {
+  test('times out requests in deadline order', () => {
     const list = new RequestWaitingList<number, string, number>();
     const ends: Ends = [];
     for (const [id, timeoutMs] of [
@@ -87,7 +87,7 @@ describe('a request waiting list', () => {
     expect([kinds(ends), list.deadline]).toEqual([[], 300]);
   });
 
-  test('a node that is lost is a bad answer for all that it has not answered', () => {
+  test('counts a lost node as a failure for every request it has not answered', () => {
     const list = new RequestWaitingList<number, string, number>();
     const ends: Ends = [];
     list.add(1, new QuorumOf('ab', 2), 100, t(0));
@@ -102,7 +102,7 @@ describe('a request waiting list', () => {
     expect(kinds(ends)).toEqual(['impossible 2']);
   });
 
-  test('is bounded, forgets what is cancelled, and refuses an id that waits', () => {
+  test('is bounded, removes cancelled requests, and rejects duplicate ids', () => {
     const list = new RequestWaitingList<number, string, number>({ waitingMax: 1 });
     expect(list.add(1, QuorumOf.majority('abc'), 100, t(0))).toBe(true);
     expect(list.add(2, QuorumOf.majority('abc'), 100, t(0))).toBe(false);
@@ -110,7 +110,7 @@ describe('a request waiting list', () => {
     expect([list.cancel(1), list.cancel(1), list.size, list.deadline]).toEqual([true, false, 0, undefined]);
   });
 
-  test('whatever comes, every request ends exactly once', () => {
+  test('completes every request exactly once under random inputs', () => {
     const event = fc.record({
       id: fc.integer({ min: 0, max: 4 }),
       kind: fc.constantFrom('good', 'bad', 'lost', 'tick'),

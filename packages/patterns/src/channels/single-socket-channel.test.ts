@@ -35,7 +35,7 @@ describe('frames', () => {
     expect(writer.take()).toBeUndefined();
   });
 
-  test('come out as they went in, however the stream is cut', () => {
+  test('round-trip however the stream is split into chunks', () => {
     const payload = fc.uint8Array({ maxLength: 20 });
     fc.assert(
       fc.property(
@@ -60,7 +60,7 @@ describe('frames', () => {
     );
   });
 
-  test('that are longer than may be, or too short to have an id, are refused before anything is allocated for them', () => {
+  test('with an invalid length are rejected before any allocation', () => {
     const read = (...header: number[]): void => new FrameReader(100).read(new Uint8Array(header), () => {});
     expect(() => read(0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0)).toThrow(FrameError);
     expect(() => read(0, 0, 0, 105, 0, 0, 0, 0)).toThrow('expected 4 to 104');
@@ -82,7 +82,7 @@ describe('a single-socket channel', () => {
     expect([asking.inFlight, answering.unanswered]).toEqual([0, 0]);
   });
 
-  test('answers leave in the order of their requests, though they are ready in another', () => {
+  test('sends responses in request order, even if they are ready in another', () => {
     const [asking, answering] = [new AskingChannel<string>(), new AnsweringChannel()];
     for (const name of ['a', 'b', 'c']) asking.ask(name, bytes(name));
     const [a, b, c] = requestsOf(answering, asking.flush());
@@ -106,7 +106,7 @@ describe('a single-socket channel', () => {
     expect(answersOf(asking, answering.flush())).toEqual(['a=1']);
   });
 
-  test('sends no more than its window, and asks the peer to be paused past the answers it may owe', () => {
+  test('respects its window, and reports congestion at unansweredMax', () => {
     const [asking, answering] = [
       new AskingChannel<string>({ windowMax: 2, queuedMax: 3 }),
       new AnsweringChannel({ unansweredMax: 2 }),
@@ -121,7 +121,7 @@ describe('a single-socket channel', () => {
     expect(requestsOf(answering, asking.flush())).toHaveLength(1);
   });
 
-  test('when the connection breaks, what was sent is unknown and what was not has no effect', () => {
+  test('reports sent requests as unknown and unsent ones as not applied when the connection breaks', () => {
     const asking = new AskingChannel<string>({ windowMax: 1 });
     asking.ask('sent', bytes('x'));
     asking.ask('unsent', bytes('y'));
@@ -136,7 +136,7 @@ describe('a single-socket channel', () => {
     expect(asking.ask('late', bytes('z'))).toBe(false);
   });
 
-  test('an answer to nothing, or bytes that are no frame, break it, and end every request', () => {
+  test('fails all requests on an unmatched response or malformed frame', () => {
     const asking = new AskingChannel<string>();
     asking.ask('a', bytes('x'));
     asking.flush();
@@ -151,7 +151,7 @@ describe('a single-socket channel', () => {
   });
 });
 
-test('an answer that the other side would refuse is refused here, and costs no other request its answer', () => {
+test('an oversized response is rejected locally without affecting other requests', () => {
   const asking = new AskingChannel<string>({ payloadMaxBytes: 4 });
   const answering = new AnsweringChannel({ payloadMaxBytes: 4 });
   asking.ask('a', bytes('hi'));

@@ -6,7 +6,7 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 30; i++) await Promise.resolve();
 }
 
-/** Applies when told to. */
+/** A queue whose batches are completed manually. */
 class Log {
   readonly batches: (readonly number[])[] = [];
   #release: (() => void) | undefined;
@@ -25,7 +25,7 @@ class Log {
 }
 
 describe('a singular update queue', () => {
-  test('is idle once nothing is queued or being applied, and tells all who wait for that, each time', async () => {
+  test('idle() resolves for all waiters each time the queue drains', async () => {
     const log = new Log();
     const queue = new SingularUpdateQueue(log.apply);
     const heard: string[] = [];
@@ -47,7 +47,7 @@ describe('a singular update queue', () => {
     await queue.idle();
   });
 
-  test('takes a thousand updates in one batch, and ten thousand that wait, unless told otherwise', async () => {
+  test('defaults to 1,000 updates per batch and 10,000 queued', async () => {
     const log = new Log();
     const queue = new SingularUpdateQueue(log.apply);
     const runs = Array.from({ length: 10_000 }, (_, n) => queue.submit(n));
@@ -59,7 +59,7 @@ describe('a singular update queue', () => {
     void queue.room().then(() => {
       room = true;
     });
-    // Room is at half of it: five batches later.
+    // `room` resolves at half of that, five batches later.
     for (let batches = 2; batches <= 6; batches++) {
       expect([room, queue.queued]).toEqual([false, 10_000 - 1000 * (batches - 2)]);
       await log.release();
@@ -75,7 +75,7 @@ describe('a singular update queue', () => {
     await queue.idle();
   });
 
-  test.each([-1, 4, 5])('is not made with room at %i of four', (roomAt) => {
+  test.each([-1, 4, 5])('rejects roomAt %i with queuedMax 4', (roomAt) => {
     expect(() => new SingularUpdateQueue(() => [], { queuedMax: 4, roomAt })).toThrow(InvariantError);
   });
 
@@ -97,7 +97,7 @@ describe('a singular update queue', () => {
     await queue.idle();
   });
 
-  test('never applies two batches at once, and keeps the order, so that updates that wait do not meet', async () => {
+  test('applies one batch at a time, in order', async () => {
     let running = 0;
     let state = '';
     const queue = new SingularUpdateQueue<string, string>(
@@ -121,7 +121,7 @@ describe('a singular update queue', () => {
     expect(state).toBe('abcdefg');
   });
 
-  test('refuses past its bound, and tells producers when there is room again', async () => {
+  test('rejects beyond queuedMax, and wakes producers when there is space', async () => {
     const log = new Log();
     const queue = new SingularUpdateQueue(log.apply, { queuedMax: 4, roomAt: 1, batchMax: 2 });
     const runs = [queue.submit(0)];
@@ -155,12 +155,12 @@ describe('a singular update queue', () => {
     expect(ends.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'fulfilled']);
   });
 
-  test('a batch whose results do not fit is a defect, told to all who wait', async () => {
+  test('rejects the whole batch if the number of results is wrong', async () => {
     const queue = new SingularUpdateQueue<number, number>(() => []);
     await expect(queue.submit(1)).rejects.toThrow('1 updates need as many results, not 0');
   });
 
-  test('closing ends what waits without effect, lets the running batch end, and wakes producers', async () => {
+  test('close rejects queued updates, lets the current batch finish, and wakes producers', async () => {
     const log = new Log();
     const queue = new SingularUpdateQueue(log.apply, { queuedMax: 1 });
     const running = queue.submit(1);
@@ -177,7 +177,7 @@ describe('a singular update queue', () => {
   });
 });
 
-test('a bound that is none is named', () => {
+test('rejects an invalid queuedMax', () => {
   for (const queuedMax of [0, Number.NaN])
     expect(() => new SingularUpdateQueue(() => [], { queuedMax })).toThrow(`queuedMax must be >= 1, not ${queuedMax}`);
 });

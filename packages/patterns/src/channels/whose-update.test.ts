@@ -5,7 +5,7 @@ import { SingularUpdateQueue } from './singular-update-queue.ts';
 const user = new AsyncLocalStorage<string>();
 
 test.each([1, 2, 1_000])(
-  'a batch of up to %i updates sees what is kept for whoever submitted its first',
+  'a batch of up to %i updates runs in the async context of its first submitter',
   async (batchMax) => {
     const batches: string[] = [];
     const queue = new SingularUpdateQueue(

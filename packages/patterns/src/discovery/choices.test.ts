@@ -14,7 +14,7 @@ import { populate } from './traffic.fixture.ts';
 
 const at = Instant.of;
 
-/** Puts n balls that never leave into n bins and says how full the fullest is. */
+/** Places n balls into n bins and returns the maximum load. */
 function fullestOf(n: number, choices: number, seed: number): number {
   const endpoints = populate(new Endpoints({ endpointsMax: n }), n);
   const metric = new OutstandingRequests(endpoints);
@@ -29,7 +29,7 @@ function fullestOf(n: number, choices: number, seed: number): number {
 }
 
 describe('two choices', () => {
-  test('keep the fullest of n within ln ln n / ln 2 and two more', () => {
+  test('keep the maximum load within ln ln n / ln 2 + 2', () => {
     for (const n of [1000, 30_000])
       for (const seed of [1, 2]) expect(fullestOf(n, 2, seed)).toBeLessThanOrEqual(Math.log2(Math.log(n)) + 2);
   });
@@ -60,7 +60,7 @@ describe('two choices', () => {
     );
   });
 
-  test('have nothing to say without endpoints', () => {
+  test('return NO_SLOT without endpoints', () => {
     const endpoints = new Endpoints();
     const metric = new OutstandingRequests(endpoints);
     for (const picker of [
@@ -74,7 +74,7 @@ describe('two choices', () => {
 });
 
 describe('least request with weights', () => {
-  test('takes turns by weight while nothing is outstanding', () => {
+  test('picks in proportion to weight while nothing is outstanding', () => {
     const endpoints = new Endpoints();
     for (const [id, weight] of [
       ['a', 1],
@@ -103,7 +103,7 @@ describe('least request with weights', () => {
     expect(turnsOf(0)).toBe('aaaaaaaabb'); // 4 against 1
   });
 
-  test('gives no turn to one that is ill, and turns again when it is well', () => {
+  test('skips an unhealthy endpoint until it recovers', () => {
     const endpoints = populate(new Endpoints(), 4, () => ({ weight: 2 }));
     const picker = new LeastRequest(seeded(1), { endpoints });
     picker.pick(at(0));
@@ -115,7 +115,7 @@ describe('least request with weights', () => {
     expect(turns().filter((slot) => slot === ill)).toHaveLength(2);
   });
 
-  test('lets those that stay keep their turns when one comes', () => {
+  test('keeps the schedule of existing endpoints when one is added', () => {
     const endpoints = new Endpoints();
     for (const [id, weight] of [
       ['a', 2],
@@ -129,7 +129,7 @@ describe('least request with weights', () => {
   });
 });
 
-describe('turns', () => {
+describe('round robin', () => {
   test('smooth weighted round robin gives nginx’s sequence a a b a c a a', () => {
     const endpoints = new Endpoints();
     for (const [id, weight] of [
@@ -143,13 +143,13 @@ describe('turns', () => {
     expect(turns).toBe('aabacaaaabacaa');
   });
 
-  test('round robin gives everybody a turn before anybody has two', () => {
+  test('round robin picks every endpoint once before any twice', () => {
     const endpoints = populate(new Endpoints(), 5);
     const picker = new RoundRobin(seeded(3), { endpoints });
     expect(new Set(Array.from({ length: 5 }, () => picker.pick())).size).toBe(5);
   });
 
-  /** Of nine endpoints that stay, while a tenth changes its health every third request: how many requests each of the nine gets, and the tenth. */
+  /** Returns the request counts of nine stable endpoints and of a tenth whose health flips every third request. */
   const shares = (
     pickerOf: (endpoints: Endpoints) => { pick(now: Instant): number },
     flapping: string,
@@ -172,18 +172,18 @@ describe('turns', () => {
     ['smooth round robin', 1, (endpoints: Endpoints) => new SmoothRoundRobin({ endpoints })],
     ['round robin', 1, (endpoints: Endpoints) => new RoundRobin(seeded(3), { endpoints })],
     ['least request with weights', 2, (endpoints: Endpoints) => new LeastRequest(seeded(1), { endpoints })],
-  ])('%s goes on where it was when an endpoint comes or goes', (_name, weight, pickerOf) => {
+  ])('%s continues its rotation when an endpoint is added or removed', (_name, weight, pickerOf) => {
     for (const flapping of ['e0', 'e4', 'e9']) {
       const { steady, flapping: own } = shares(pickerOf, flapping, weight);
       expect(Math.max(...steady) / Math.min(...steady)).toBeLessThan(1.1);
-      // It is there half of the time.
+      // It is healthy half of the time.
       expect(own).toBeGreaterThan(300);
       expect(own).toBeLessThan(Math.max(...steady));
     }
   });
 
   test.each([4, 5, 7, 9])(
-    'least request with weights gives turns among %i also to who is away at every other pick',
+    'weighted least request among %i endpoints does not starve one that is unavailable at every other pick',
     (size) => {
       const endpoints = populate(new Endpoints({ panicShare: 0 }), size);
       endpoints.add({ id: 'e0', weight: 2 }, at(0));
@@ -197,7 +197,7 @@ describe('turns', () => {
     },
   );
 
-  test('smooth round robin lets a new endpoint in among the others, in whatever slot, and whatever was owed there', () => {
+  test('smooth round robin gives a new endpoint a fair start, whatever credit its slot had', () => {
     const endpoints = populate(new Endpoints(), 3);
     const picker = new SmoothRoundRobin({ endpoints });
     for (let i = 0; i < 300; i++) {
@@ -209,7 +209,7 @@ describe('turns', () => {
     }
   });
 
-  test('smooth round robin pays out no more than one round of what was saved up among many', () => {
+  test('smooth round robin limits accumulated credit to one round when the set shrinks', () => {
     const endpoints = populate(new Endpoints({ panicShare: 0 }), 100);
     const picker = new SmoothRoundRobin({ endpoints });
     for (let i = 0; i < 50; i++) picker.pick(at(i));

@@ -73,7 +73,7 @@ function registryOf(
 
 const instances = fc.array(instance, { maxLength: 5 });
 
-test('what does not exist has nothing below it (RFC 8020)', () => {
+test('no name exists below an NXDOMAIN (RFC 8020)', () => {
   fc.assert(
     fc.property(instances, name, label, type, (of, parent, child, asked) => {
       const view = { catalog: registryOf(of).catalog, freshness: FRESH };
@@ -85,7 +85,7 @@ test('what does not exist has nothing below it (RFC 8020)', () => {
   );
 });
 
-test('whatever is asked: it fits, the spelling does not matter, only healthy ones are answered unless that is said', () => {
+test('every response fits, ignores case, and lists only healthy instances outside panic mode', () => {
   fc.assert(
     fc.property(instances, name, type, transport, (of, question, asked, by) => {
       const { catalog } = registryOf(of);
@@ -101,7 +101,7 @@ test('whatever is asked: it fits, the spelling does not matter, only healthy one
         answers: reply.answers.map(({ data }) => data),
       });
       expect(reply.answers.length).toBeLessThanOrEqual(zone.answersMax);
-      // Either answers, or SOA, or a refusal.
+      // A response has answers, an SOA record, or is refused.
       expect(reply.answers.length > 0 || reply.authorities.length === 1 || reply.rcode === 'REFUSED').toBe(true);
       for (const answer of reply.answers) {
         expect([answer.type, 'HINFO']).toContain(asked === 'ANY' ? 'HINFO' : asked);
@@ -110,7 +110,7 @@ test('whatever is asked: it fits, the spelling does not matter, only healthy one
         const target = catalog.get(service, id)!;
         expect(target.status !== 'critical' || reply.isPanic).toBe(true);
         expect(target.ports.some(({ port }) => port === answer.data.port)).toBe(true);
-        // The target can be looked up, and says what the additional records said.
+        // The target resolves to the addresses in the additional records.
         const addresses = ['A', 'AAAA'].flatMap(
           (each) => answerDns({ name: answer.data.target, type: each }, view, zone, seeded(1), by).answers,
         );

@@ -51,7 +51,7 @@ class Bench {
     const view = { catalog: this.registry.catalog, freshness };
     return answerDns({ name, type }, view, dnsZone(options), this.random, transport);
   }
-  /** Of all answers what they say, sorted. */
+  /** Returns the sorted data of all answers. */
   data(name: string, type: string, options: Parameters<Bench['ask']>[2] = {}): unknown[] {
     return this.ask(name, type, options)
       .answers.map(({ data }) => (typeof data === 'object' && 'target' in data ? `${data.target}:${data.port}` : data))
@@ -80,7 +80,7 @@ describe('a service', () => {
     expect(bench.data('web.service.quorate', 'AAAA')).toEqual(['2001:db8::1', '2001:db8::3']);
   });
 
-  test('has SRV records with the first port of each, and the addresses of the targets besides (RFC 2782)', () => {
+  test('has SRV records for the first port of each instance, with addresses as additional records (RFC 2782)', () => {
     const reply = three().ask('web.service.quorate', 'SRV');
     expect(reply.answers).toHaveLength(3);
     const first = reply.answers.find(({ data }) => typeof data === 'object' && 'port' in data && data.port === 8080);
@@ -108,7 +108,7 @@ describe('a service', () => {
     expect(new Set(additionals.map((record) => JSON.stringify(record))).size).toBe(additionals.length);
   });
 
-  test('whose instances have numbers for ids is found by what its records say', () => {
+  test('resolves SRV targets whose instance ids are numeric', () => {
     const bench = new Bench();
     bench.registry.step(
       {
@@ -128,13 +128,13 @@ describe('a service', () => {
     expect(bench.data('4711.web.node.quorate', 'A')).toEqual(['10.0.0.1']);
   });
 
-  test('by a tag, whatever its case', () => {
+  test('can be filtered by tag, ignoring case', () => {
     const bench = three();
     expect(bench.data('blue.web.service.quorate', 'A')).toEqual(['10.0.0.1']);
     expect(bench.ask('red.web.service.quorate', 'A').rcode).toBe('NXDOMAIN');
   });
 
-  test('by the form of RFC 2782, with a protocol or a tag', () => {
+  test('resolves RFC 2782 names with a protocol or a tag', () => {
     const bench = three();
     expect(bench.data('_web._tcp.service.quorate', 'SRV')).toEqual([
       'a.web.node.quorate:8080',
@@ -146,7 +146,7 @@ describe('a service', () => {
     expect(bench.ask('_web._tcp.service.quorate', 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] });
   });
 
-  test('by the name of a port; ports without one have no record', () => {
+  test('resolves named ports, and has no record for unnamed ones', () => {
     const bench = three();
     expect(bench.data('_http._tcp.web.service.quorate', 'SRV')).toEqual([
       'a.web.node.quorate:8080',
@@ -156,13 +156,13 @@ describe('a service', () => {
     expect(bench.ask('_http._udp.web.service.quorate', 'SRV').rcode).toBe('NXDOMAIN');
   });
 
-  test('is answered for in the spelling of the question (RFC 4343), and targets in ours', () => {
+  test('preserves the case of the query (RFC 4343), but not in targets', () => {
     const reply = three().ask('WeB.sErVice.QUORATE.', 'SRV');
     expect(new Set(reply.answers.map(({ name }) => name))).toEqual(new Set(['WeB.sErVice.QUORATE']));
     expect(reply.additionals.every(({ name }) => name === name.toLowerCase())).toBe(true);
   });
 
-  test('of a name server may be given with its zone; one elsewhere has no addresses that the zone could tell', () => {
+  test('accepts a name server with the zone as suffix, and rejects one outside the zone', () => {
     const addresses = ['10.0.0.53'];
     for (const name of ['ns1', 'ns1.quorate', 'NS1.Quorate.']) {
       const options = { nameServers: [{ name, addresses }] };
@@ -173,7 +173,7 @@ describe('a service', () => {
       expect(() => dnsZone({ nameServers: [{ name, addresses }] })).toThrow(/one label below quorate/);
   });
 
-  test('in another zone is not ours to answer; the zone can have several labels', () => {
+  test('is refused outside the zone, which may have several labels', () => {
     const bench = three();
     expect(bench.ask('web.service.consul', 'A')).toMatchObject({ rcode: 'REFUSED', isAuthoritative: false });
     expect(bench.ask('notquorate', 'A').rcode).toBe('REFUSED');
@@ -182,7 +182,7 @@ describe('a service', () => {
 });
 
 describe('health', () => {
-  test('decides who is answered; a warning is well enough unless it is said not to be', () => {
+  test('filters the answers, and includes warnings unless onlyPassing is set', () => {
     const bench = three();
     bench.report('a', 'warning');
     expect(bench.data('web.service.quorate', 'A')).toEqual(['10.0.0.1', '10.0.0.2']);
@@ -191,7 +191,7 @@ describe('health', () => {
     expect(bench.data('web.service.quorate', 'A')).toEqual(['10.0.0.2']);
   });
 
-  test('is disregarded when too few have it, and the reply says so', () => {
+  test('is ignored in panic mode, and the response reports it', () => {
     const bench = three();
     for (const id of ['a', 'b']) bench.report(id, 'critical');
     expect(bench.ask('web.service.quorate', 'A')).toMatchObject({ isPanic: true });
@@ -211,7 +211,7 @@ describe('health', () => {
 });
 
 describe('an instance', () => {
-  test('has its addresses, and what it says of itself as TXT; what does not fit into a string is left out', () => {
+  test('has address records, and TXT records for the metadata that fits a string', () => {
     const bench = three();
     expect(bench.data('a.web.node.quorate', 'AAAA')).toEqual(['2001:db8::1']);
     expect(bench.ask('b.web.node.quorate', 'TXT').answers).toMatchObject([{ type: 'TXT', data: ['version=7'] }]);
@@ -229,10 +229,10 @@ describe('an instance', () => {
   });
 });
 
-describe('no', () => {
+describe('a negative response', () => {
   const soa = (reply: DnsReply): unknown => reply.authorities.map(({ type, name, ttl }) => ({ type, name, ttl }));
 
-  test('is NXDOMAIN where there is no such name, with SOA and the negative time to live (RFC 2308)', () => {
+  test('is NXDOMAIN with an SOA and the negative TTL for an unknown name (RFC 2308)', () => {
     const bench = three();
     const reply = bench.ask('api.service.quorate', 'A', { negativeTtlSeconds: 7 });
     expect(reply).toMatchObject({ rcode: 'NXDOMAIN', answers: [], isAuthoritative: true });
@@ -245,7 +245,7 @@ describe('no', () => {
     });
   });
 
-  test('is NODATA where there is one, but nothing of this type, nobody who is well, or only something below', () => {
+  test('is NODATA for a name with no records of the type, no healthy instances, or only descendants', () => {
     const bench = three();
     for (const id of ['a', 'b', 'c']) bench.report(id, 'critical');
     for (const [name, type] of [
@@ -268,16 +268,16 @@ describe('no', () => {
     }
   });
 
-  test('is NXDOMAIN for the ports of a protocol of which none has a name', () => {
+  test('is NXDOMAIN for a protocol without named ports', () => {
     expect(three().ask('_udp.web.service.quorate', 'SRV').rcode).toBe('NXDOMAIN');
   });
 
-  test('has no SOA where there is an answer', () => {
+  test('is the only kind that carries an SOA', () => {
     expect(three().ask('web.service.quorate', 'A').authorities).toEqual([]);
   });
 });
 
-test('a time to live is what 31 bits hold (RFC 2181, section 8)', () => {
+test('a TTL must fit in 31 bits (RFC 2181, section 8)', () => {
   for (const ttl of [-1, Number.NaN, 2 ** 31])
     for (const name of ['ttlSeconds', 'negativeTtlSeconds', 'staleTtlSeconds'])
       expect(() => dnsZone({ [name]: ttl })).toThrow(`${name} must be `);
@@ -297,7 +297,7 @@ describe('the zone itself', () => {
     expect(bench.ask('ns1.quorate', 'A').rcode).toBe('NXDOMAIN');
   });
 
-  test('answers ANY with one record that says no more (RFC 8482), and no class but IN', () => {
+  test('answers ANY with a single HINFO record (RFC 8482), and serves only class IN', () => {
     const bench = three();
     expect(bench.ask('web.service.quorate', 'ANY').answers).toMatchObject([
       { type: 'HINFO', data: { cpu: 'RFC8482' } },
@@ -310,7 +310,7 @@ describe('the zone itself', () => {
 });
 
 describe('order', () => {
-  test('is drawn anew for each answer, the first place by weight', () => {
+  test('is a weighted shuffle for each response', () => {
     const random = seeded(2);
     const items = [1, 2, 5];
     const firsts = [0, 0, 0];
@@ -320,7 +320,7 @@ describe('order', () => {
     );
   });
 
-  test('and the second by weight among those that are left', () => {
+  test('picks the second position by weight among the remaining instances', () => {
     const random = seeded(3);
     let twoThenFive = 0;
     let twoFirst = 0;
@@ -332,7 +332,7 @@ describe('order', () => {
     expect(twoThenFive / twoFirst).toBeCloseTo(5 / 6, 1);
   });
 
-  test('decides who is left out when there are more than the bound, which is no truncation', () => {
+  test('selects the records beyond answersMax to omit, without setting TC', () => {
     const bench = new Bench();
     for (let i = 1; i <= 20; i++) bench.add(`w${i}`, { addresses: [`10.0.1.${i}`] });
     const seen = new Set<unknown>();
@@ -345,7 +345,7 @@ describe('order', () => {
     expect(seen.size).toBe(20);
   });
 
-  test('puts lower priorities first in SRV, and gives no addresses of others', () => {
+  test('lists lower priority values first in SRV, and returns addresses only for the lowest', () => {
     const bench = new Bench();
     for (let i = 1; i <= 4; i++) bench.add(`w${i}`, { addresses: [`10.0.1.${i}`], priority: i % 2 });
     const priorities = bench
@@ -365,7 +365,7 @@ describe('size', () => {
     return bench;
   };
 
-  test('is at most 512 bytes over UDP, as much as the asker says up to 1,232, and 65,535 over TCP', () => {
+  test('is limited to 512 bytes over UDP, 1,232 with EDNS, and 65,535 over TCP', () => {
     expect(messageBytesMax({ kind: 'udp' })).toBe(512);
     expect([100, 800, 4096].map((payloadBytes) => messageBytesMax({ kind: 'udp', payloadBytes }))).toEqual([
       512, 800, 1232,
@@ -373,12 +373,12 @@ describe('size', () => {
     expect(messageBytesMax(TCP)).toBe(65_535);
   });
 
-  test('drops additional records first, and does not call that truncated (RFC 2181, section 9)', () => {
+  test('drops additional records first, without setting TC (RFC 2181, section 9)', () => {
     const reply = big().ask('web.service.quorate', 'SRV', { transport: { kind: 'udp', payloadBytes: 1000 } });
     expect([reply.answers.length, reply.additionals.length, reply.isTruncated]).toEqual([8, 0, false]);
   });
 
-  test('drops answers when it must, and says so', () => {
+  test('sets TC when answers are dropped', () => {
     const question = { name: 'web.service.quorate', type: 'SRV' };
     const reply = big().ask(question.name, question.type, { transport: { kind: 'udp' } });
     expect(reply.isTruncated).toBe(true);
@@ -386,7 +386,7 @@ describe('size', () => {
     expect(replyBytes(reply, question, false)).toBeLessThanOrEqual(512);
   });
 
-  test('by hand: one A record is 12 + 21 + 4 + 21 + 10 + 4 bytes', () => {
+  test('is 12 + 21 + 4 + 21 + 10 + 4 bytes for one A record', () => {
     const bench = new Bench();
     bench.add('a');
     const question = { name: 'web.service.quorate', type: 'A' };
@@ -394,16 +394,16 @@ describe('size', () => {
   });
 });
 
-describe('an answer from a copy that has not heard of the registry', () => {
+describe('a response from a stale catalog', () => {
   const stale = { ageMs: 60_000, isStale: true };
 
-  test('is marked, with its age, and lives for half a minute instead of not at all (RFC 8767)', () => {
+  test('is marked with its age and has a TTL of 30 seconds (RFC 8767)', () => {
     const reply = three().ask('web.service.quorate', 'A', { freshness: stale });
     expect(reply).toMatchObject({ isStale: true, ageMs: 60_000, extendedErrors: [{ code: 3 }] });
     expect(reply.answers.every(({ ttl }) => ttl === 30)).toBe(true);
   });
 
-  test('is marked also when it is no', () => {
+  test('is marked even when negative', () => {
     const bench = three();
     expect(bench.ask('api.service.quorate', 'A', { freshness: stale })).toMatchObject({
       rcode: 'NXDOMAIN',
@@ -415,7 +415,7 @@ describe('an answer from a copy that has not heard of the registry', () => {
     });
   });
 
-  test('is not given when the copy is too old, or when there never was one', () => {
+  test('is SERVFAIL if the catalog is too old or was never loaded', () => {
     const bench = three();
     const old = { ageMs: 86_400_001, isStale: true };
     expect(bench.ask('web.service.quorate', 'A', { freshness: old })).toMatchObject({

@@ -37,8 +37,8 @@ const action = fc.record({
   weight: fc.constantFrom(0.5, 1, 1, 2, 4),
 });
 
-describe('turns by the earliest deadline', () => {
-  test('go to whom a list searched each time gives them', () => {
+describe('the earliest-deadline scheduler', () => {
+  test('matches a model with linear search', () => {
     fc.assert(
       fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
         const turns = new EarliestDeadline(6);
@@ -65,7 +65,7 @@ describe('turns by the earliest deadline', () => {
     );
   });
 
-  test('never leave anybody more than one turn behind its share', () => {
+  test('never leaves an item more than one pick behind its share', () => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom(1, 2, 3, 5), { minLength: 2, maxLength: 6 }), (weightsOf) => {
         const turns = new EarliestDeadline(weightsOf.length);

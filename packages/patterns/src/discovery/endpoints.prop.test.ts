@@ -21,7 +21,7 @@ describe('endpoints', () => {
     expect(endpoints.pendingOf(a)).toBe(0);
   });
 
-  test('know one again that comes back before its last request has ended', () => {
+  test('reuse the slot of one that is added again before its last request ends', () => {
     const endpoints = new Endpoints();
     const a = endpoints.add({ id: 'a' }, at(0));
     const generation = endpoints.generationOf(a);
@@ -41,7 +41,7 @@ describe('endpoints', () => {
     expect(endpoints.generationOf(a)).toBeGreaterThan(before);
   });
 
-  test('are all picked from when fewer than half are healthy, and that is said', () => {
+  test('are all candidates in panic mode, when fewer than half are healthy', () => {
     const endpoints = new Endpoints();
     const slots = ['a', 'b', 'c', 'd'].map((id) => endpoints.add({ id }, at(0)));
     endpoints.setHealthy(slots[0]!, false, at(1));
@@ -53,7 +53,7 @@ describe('endpoints', () => {
     expect([endpoints.isPanicking, endpoints.healthy, endpoints.candidates.size]).toEqual([false, 2, 2]);
   });
 
-  test('are warm since they came or were last ill, whether or not they were ejected', () => {
+  test('restart slow start when added or recovered, but not when readmitted', () => {
     const endpoints = new Endpoints();
     const a = endpoints.add({ id: 'a' }, at(10));
     endpoints.setEjected(a, true);
@@ -64,7 +64,7 @@ describe('endpoints', () => {
     expect(endpoints.warmSince(a)).toBe(30);
   });
 
-  test('of zones beyond the bound count as having none', () => {
+  test('beyond zonesMax belong to the default zone', () => {
     const endpoints = new Endpoints({ zonesMax: 2 });
     endpoints.add({ id: 'a', zone: 'x' }, at(0));
     endpoints.add({ id: 'b' }, at(0));
@@ -73,7 +73,7 @@ describe('endpoints', () => {
     expect(idsOf(endpoints, endpoints.candidatesOf(''))).toEqual(['b', 'c']);
   });
 
-  test('refuse the end of what has not begun', () => {
+  test('reject end() without begin()', () => {
     const endpoints = new Endpoints();
     const a = endpoints.add({ id: 'a' }, at(0));
     expect(() => endpoints.end(a)).toThrow('end() was called without a matching begin()');
@@ -94,7 +94,7 @@ const action = fc.record({
   weight: fc.constantFrom(1, 1, 2),
 });
 
-test('against a list that is searched each time: the same ones are candidates, in each zone', () => {
+test('the candidates of each zone match a model with linear search', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), fc.constantFrom(0, 0.5, 0.8), (actions, panicShare) => {
       const endpoints = new Endpoints({ endpointsMax: 8, panicShare });

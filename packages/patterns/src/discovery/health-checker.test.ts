@@ -24,7 +24,7 @@ class Bench {
   add(check: HealthCheck, key = 'a', ms = 0): void {
     this.at(ms, { kind: 'add', key, check });
   }
-  /** Lets a probe begin and gives it a result; what became of the status. */
+  /** Starts a probe, reports its result, and returns the status changes. */
   probe(ms: number, status: CheckStatus): CheckStatus | undefined {
     const probe = this.at(ms, { kind: 'tick' }).find((effect) => effect.kind === 'probe');
     if (probe === undefined) throw new Error(`no probe at ${ms}`);
@@ -33,8 +33,8 @@ class Bench {
   }
 }
 
-describe('a check that is probed', () => {
-  test('is probed once in an interval, whenever the answers come', () => {
+describe('an active check', () => {
+  test('is probed once per interval, regardless of response time', () => {
     const bench = new Bench();
     bench.add(http);
     expect(bench.checker.deadline).toBe(0);
@@ -44,7 +44,7 @@ describe('a check that is probed', () => {
     }
   });
 
-  test('believes its first result at once', () => {
+  test('applies its first result immediately', () => {
     for (const status of ['passing', 'warning', 'critical'] as const) {
       const bench = new Bench();
       bench.add(http);
@@ -53,7 +53,7 @@ describe('a check that is probed', () => {
     }
   });
 
-  test('is critical after three failures in a row, and well after two successes in a row', () => {
+  test('becomes critical after three consecutive failures, and healthy after two successes', () => {
     const bench = new Bench();
     bench.add(http);
     const results = [
@@ -74,7 +74,7 @@ describe('a check that is probed', () => {
     expect(changes).toEqual(['passing', none, none, none, none, none, 'critical', none, none, none, 'passing']);
   });
 
-  test('takes a warning for healthy, and shows it at once', () => {
+  test('treats a warning as healthy and reports it immediately', () => {
     const bench = new Bench();
     bench.add({ ...http, rise: 1 });
     expect(['passing', 'warning', 'passing'].map((status, i) => bench.probe(i * 1_000, status as CheckStatus))).toEqual(
@@ -82,7 +82,7 @@ describe('a check that is probed', () => {
     );
   });
 
-  test('counts no answer in time as a failure, and ignores the answer that comes late', () => {
+  test('counts a timeout as a failure and ignores the late result', () => {
     const bench = new Bench();
     bench.add({ ...http, fall: 1 });
     expect(bench.at(0, { kind: 'tick' })).toEqual([{ kind: 'probe', key: 'a', probe: 1, check: { ...http, fall: 1 } }]);
@@ -105,7 +105,7 @@ describe('a check that is probed', () => {
     expect(bench.at(2, { kind: 'result', key: 'a', probe: 2, status: 'passing', output: '' })).toHaveLength(1);
   });
 
-  test('does not make up for probes that were missed while the loop stood still', () => {
+  test('does not catch up on probes missed during a pause', () => {
     const bench = new Bench();
     bench.add(http);
     bench.probe(0, 'passing');
@@ -134,7 +134,7 @@ describe('a check that is probed', () => {
     expect(bench.at(5_000, { kind: 'tick' })).toEqual([]);
   });
 
-  test('beyond the bound is refused', () => {
+  test('is refused beyond checksMax', () => {
     const bench = new Bench(() => 0, 1);
     bench.add(http);
     expect(bench.at(0, { kind: 'add', key: 'b', check: http })).toEqual([{ kind: 'refused', key: 'b', why: 'full' }]);
@@ -142,11 +142,11 @@ describe('a check that is probed', () => {
   });
 });
 
-describe('a check that reports by itself', () => {
+describe('a TTL check', () => {
   const report = (bench: Bench, ms: number, status: CheckStatus): HealthCheckerEffect[] =>
     bench.at(ms, { kind: 'report', key: 'a', status, output: 'ok' });
 
-  test('is what it says, and critical when it says nothing', () => {
+  test('has the reported status, and becomes critical when reports stop', () => {
     const bench = new Bench();
     bench.add({ kind: 'ttl', ttlMs: 500 });
     expect(report(bench, 100, 'passing')).toMatchObject([{ status: 'passing' }]);
@@ -160,20 +160,20 @@ describe('a check that reports by itself', () => {
     expect(report(bench, 2_000, 'passing')).toMatchObject([{ status: 'passing' }]);
   });
 
-  test('is critical when it never said anything', () => {
+  test('becomes critical if it never reports', () => {
     const bench = new Bench();
     bench.add({ kind: 'ttl', ttlMs: 500 });
     expect(bench.at(500, { kind: 'tick' })).toMatchObject([{ kind: 'status', status: 'critical' }]);
   });
 
-  test('is the only kind that can', () => {
+  test('is the only kind that accepts reports', () => {
     const bench = new Bench();
     bench.add(http);
     expect(report(bench, 1, 'passing')).toEqual([]);
   });
 });
 
-test('a check without a time, or with counts that are none, is refused', () => {
+test('rejects invalid ttlMs, rise and fall', () => {
   const checker = new HealthChecker(() => 0.5);
   const add = (check: HealthCheck) => () => checker.step({ kind: 'add', key: 'k', check }, Instant.of(0), []);
   for (const ttlMs of [0, Number.NaN]) expect(add({ kind: 'ttl', ttlMs })).toThrow(`ttlMs must be > 0, not ${ttlMs}`);

@@ -5,7 +5,7 @@ import { LoadBand } from './index.ts';
 
 const at = Instant.of;
 
-/** Keeps so many outstanding, one request of a millisecond after the other, for a time. */
+/** Keeps a fixed number of 1 ms requests outstanding for a period. */
 function load(band: LoadBand, outstanding: number, fromMs: number, forMs: number): void {
   for (let i = 0; i < outstanding; i++) band.begin(at(fromMs));
   for (let ms = 1; ms < forMs; ms++) {
@@ -16,7 +16,7 @@ function load(band: LoadBand, outstanding: number, fromMs: number, forMs: number
 }
 
 describe('a load band', () => {
-  test('smooths by hand: 10 outstanding for half of a time constant make 10 · (1 − e^−0.5) = 3.93', () => {
+  test('smooths 10 outstanding requests over half a time constant to 10 · (1 − e^−0.5) = 3.93', () => {
     const band = new LoadBand({ sizeMax: 100, smoothMs: 1_000 }, at(0));
     for (let i = 0; i < 10; i++) band.begin(at(0));
     expect(band.mean).toBe(0);
@@ -24,19 +24,19 @@ describe('a load band', () => {
     expect(band.mean).toBeCloseTo(3.9347, 4);
   });
 
-  test('does not take one request after a long silence for a load', () => {
+  test('does not mistake one request after a long idle period for load', () => {
     const band = new LoadBand({ sizeMax: 100, smoothMs: 1_000 }, at(0));
     band.begin(at(1_000_000));
     expect(band.mean).toBe(0);
   });
 
-  test('takes as many as keep each at the upper end, one at a time', () => {
+  test('grows one backend at a time until the load is below `high`', () => {
     const band = new LoadBand({ sizeMax: 100 }, at(0));
     load(band, 40, 0, 60_000);
     expect(band.size).toBe(20);
   });
 
-  test('gives them back when the load falls below the lower end, and not before', () => {
+  test('shrinks only when the load falls below `low`', () => {
     const band = new LoadBand({ sizeMax: 100 }, at(0));
     load(band, 40, 0, 60_000);
     load(band, 12, 60_000, 60_000);
@@ -55,7 +55,7 @@ describe('a load band', () => {
   });
 });
 
-test('under a steady load the size comes to rest, within the band', () => {
+test('under steady load the size settles within the band', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 60 }), fc.integer({ min: 1, max: 60 }), (first, then) => {
       const band = new LoadBand({ sizeMax: 1_000, smoothMs: 100 }, at(0));

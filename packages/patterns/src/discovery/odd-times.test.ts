@@ -47,17 +47,17 @@ const CALLS: Readonly<Record<string, (now: Instant) => unknown>> = {
   'CatalogCopy.hear': (now) => new CatalogCopy().hear({ kind: 'progress', revision: 1 }, now),
 };
 
-test.each(Object.entries(CALLS))('%s refuses a time that is none', (_name, call) => {
+test.each(Object.entries(CALLS))('%s rejects a non-finite time', (_name, call) => {
   call(at(5));
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => call(at(now))).toThrow('now must be a finite number of milliseconds');
 });
 
-test('an endpoint of which nobody knows since when it is there gets its whole share', () => {
+test('an endpoint of unknown age gets its full weight', () => {
   expect(new SlowStart({ windowMs: 1000 }).factor(Number.NaN)).toBe(1);
 });
 
-test('a setting that is no number is refused by its name: nothing would be above it, or below', () => {
+test('a NaN option is rejected by name', () => {
   const none = Number.NaN;
   expect(() => new CatalogCopy({ staleAfterMs: none })).toThrow('staleAfterMs must be >= 0, not NaN');
   expect(() => new HealthChecker(seeded(1), { checksMax: none })).toThrow('checksMax must be > 0, not NaN');

@@ -39,7 +39,7 @@ class Bench {
   }
 }
 
-describe('failures in a row', () => {
+describe('consecutive failures', () => {
   test('eject at the fifth, not at the fourth', () => {
     const bench = new Bench(3);
     expect(bench.record(1, 'server-error', 4)).toEqual([]);
@@ -49,14 +49,14 @@ describe('failures in a row', () => {
     expect([bench.detector.isEjected(1), bench.detector.ejected]).toEqual([true, 1]);
   });
 
-  test('begin anew with a success', () => {
+  test('are reset by a success', () => {
     const bench = new Bench(3);
     bench.record(1, 'server-error', 4);
     bench.record(1, 'success');
     expect(bench.record(1, 'server-error', 4)).toEqual([]);
   });
 
-  test('of gateways are only reported unless they are to be enforced, and then come before the 5xx that they are too', () => {
+  test('of gateways are only reported unless enforced, and then take precedence over 5xx', () => {
     const gentle = new Bench(3);
     expect(gentle.kinds(gentle.record(0, 'gateway-error', 5))).toEqual([
       'spared 0 consecutive-gateway-failure',
@@ -69,7 +69,7 @@ describe('failures in a row', () => {
     expect(strict.kinds(strict.record(0, 'gateway-error', 2))).toEqual(['eject 0 consecutive-gateway-failure']);
   });
 
-  test('of gateways begin anew with another server error, which counts on as a 5xx', () => {
+  test('of gateways are reset by another server error, which still counts as a 5xx', () => {
     const bench = new Bench(3, { consecutiveGatewayFailure: 3, consecutive5xx: 6 });
     bench.record(0, 'gateway-error', 2);
     bench.record(0, 'server-error');
@@ -80,18 +80,18 @@ describe('failures in a row', () => {
     ]);
   });
 
-  test('without an answer count as gateway errors, together with the others', () => {
+  test('without a response count as gateway errors', () => {
     const bench = new Bench(3);
     bench.record(0, 'local-failure', 2);
     bench.record(0, 'server-error', 2);
     expect(bench.kinds(bench.record(0, 'local-failure'))).toEqual(['eject 0 consecutive-5xx']);
   });
 
-  test('without an answer count by themselves when split', () => {
+  test('without a response are counted separately with splitLocalFailures', () => {
     const bench = new Bench(3, { splitLocalFailures: true });
     bench.record(0, 'server-error', 4);
     expect(bench.record(0, 'local-failure', 4)).toEqual([]);
-    // An answer, even a bad one, shows that the endpoint can be reached.
+    // Any response shows that the endpoint is reachable.
     expect(bench.kinds(bench.record(0, 'server-error'))).toEqual(['eject 0 consecutive-5xx']);
     const other = new Bench(3, { splitLocalFailures: true });
     expect(other.kinds(other.record(0, 'local-failure', 5))).toEqual(['eject 0 consecutive-local-failure']);
@@ -111,7 +111,7 @@ describe('the success rate', () => {
     }
   };
 
-  test('ejects at the tick whoever is below it', () => {
+  test('ejects endpoints below the threshold at the next tick', () => {
     const bench = new Bench(5);
     for (let slot = 0; slot < 4; slot++) load(bench, slot, 200, 0);
     load(bench, 4, 100, 100);
@@ -131,7 +131,7 @@ describe('the success rate', () => {
     expect(few.tick(20_000)).toEqual([]);
   });
 
-  test('in split mode leaves failures without an answer out of the rate of answers', () => {
+  test('excludes local failures with splitLocalFailures', () => {
     const bench = new Bench(5, { splitLocalFailures: true });
     for (let slot = 0; slot < 5; slot++) load(bench, slot, 200, 0);
     for (let i = 0; i < 100; i++) {
@@ -148,7 +148,7 @@ describe('the failure percentage', () => {
     consecutive5xx: 1000,
     successRateHostsMin: 99,
   };
-  test('ejects who fails at least 85 of 100 times, whatever the others do', () => {
+  test('ejects an endpoint that fails at least 85 % of requests, regardless of the others', () => {
     const bench = new Bench(5, { ...options, maxEjectionPercent: 100 });
     for (let slot = 0; slot < 5; slot++) {
       const failures = [84, 85, 86, 85, 0][slot]!;
@@ -172,7 +172,7 @@ describe('the failure percentage', () => {
     );
   });
 
-  test('does not eject again whom the success rate has ejected in the same tick', () => {
+  test('does not eject an endpoint already ejected for success rate in the same tick', () => {
     const bench = new Bench(5, { ...options, successRateHostsMin: 5, maxEjectionPercent: 100 });
     for (let slot = 0; slot < 4; slot++) bench.record(slot, 'success', 100);
     bench.record(4, 'server-error', 100);
@@ -187,7 +187,7 @@ describe('an ejection', () => {
     return effect?.kind === 'eject' ? effect.forMs : -1;
   };
 
-  test('lasts as many times the base as there were in a row, up to the maximum', () => {
+  test('lasts the base time multiplied by the consecutive ejections, up to the maximum', () => {
     const bench = new Bench(10, { intervalMs: 1_000, baseEjectionMs: 1_000, maxEjectionMs: 2_500 });
     expect(ejectAt(bench, 0)).toBe(1_000);
     expect(bench.kinds(bench.tick(1_000))).toEqual(['readmit 0']);
@@ -197,20 +197,20 @@ describe('an ejection', () => {
     expect(ejectAt(bench, 4_100)).toBe(2_500);
   });
 
-  test('in a row is forgotten one tick at a time', () => {
+  test('multiplier decays by one per tick', () => {
     const bench = new Bench(10, { intervalMs: 1_000, baseEjectionMs: 1_000 });
     ejectAt(bench, 0);
     bench.tick(1_000); // readmitted
     ejectAt(bench, 1_000);
-    bench.tick(3_000); // readmitted, after two in a row
-    bench.tick(4_000); // one is forgotten
+    bench.tick(3_000); // readmitted after the second ejection
+    bench.tick(4_000); // the multiplier falls by one
     expect(ejectAt(bench, 4_500)).toBe(2_000);
     bench.tick(7_000); // readmitted
     for (const ms of [8_000, 9_000, 10_000]) bench.tick(ms);
     expect(ejectAt(bench, 10_500)).toBe(1_000);
   });
 
-  test('counts in a row no further than the maximum needs', () => {
+  test('multiplier stops growing at the maximum duration', () => {
     const bench = new Bench(10, { intervalMs: 1_000, baseEjectionMs: 1_000, maxEjectionMs: 2_000 });
     let now = 0;
     for (let i = 0; i < 20; i++) {
@@ -232,7 +232,7 @@ describe('an ejection', () => {
     expect(bench.kinds(bench.tick(1_500))).toEqual(['readmit 0']);
   });
 
-  test('ends at once when a health check passes, and counts failures anew', () => {
+  test('ends when a health check passes, and resets the failure counts', () => {
     const bench = new Bench(10);
     bench.record(0, 'gateway-error', 5);
     const out: OutlierEffect[] = [];
@@ -241,7 +241,7 @@ describe('an ejection', () => {
     expect(bench.record(0, 'server-error', 4)).toEqual([]);
   });
 
-  test('is forgotten with the endpoint, whose last requests count for nobody', () => {
+  test('is cleared when the endpoint is removed, and its late results are ignored', () => {
     const bench = new Bench(10);
     bench.record(0, 'server-error', 5);
     bench.detector.remove(0);
@@ -253,15 +253,15 @@ describe('an ejection', () => {
   });
 });
 
-describe('of all endpoints', () => {
-  test('no more than the maximum percentage are out at a time', () => {
+describe('across all endpoints', () => {
+  test('at most maxEjectionPercent are ejected at a time', () => {
     const bench = new Bench(20, { maxEjectionPercent: 10 });
     const effects = [0, 1, 2].flatMap((slot) => bench.record(slot, 'server-error', 5));
     expect(effects.map((effect) => effect.kind)).toEqual(['eject', 'eject', 'spared']);
     expect(effects[2]).toMatchObject({ why: 'too-many' });
   });
 
-  test('one may be ejected even from a few, unless that is switched off', () => {
+  test('one may be ejected from a small cluster unless alwaysEjectOne is false', () => {
     const few = new Bench(3);
     expect(few.kinds([0, 1].flatMap((slot) => few.record(slot, 'server-error', 5)))).toEqual([
       'eject 0 consecutive-5xx',
@@ -271,13 +271,13 @@ describe('of all endpoints', () => {
     expect(none.record(0, 'server-error', 5)).toMatchObject([{ kind: 'spared', why: 'too-many' }]);
   });
 
-  test('those spared are counted anew and reported again', () => {
+  test('a spared endpoint is counted from zero and reported again', () => {
     const bench = new Bench(3, { alwaysEjectOne: false });
     expect(bench.record(0, 'server-error', 10)).toHaveLength(2);
   });
 });
 
-test('whatever happens, the ejected are counted right and never more than allowed', () => {
+test('the ejected count is correct and within the limit under random inputs', () => {
   const action = fc.record({
     kind: fc.constantFrom('add', 'remove', 'fail', 'fail', 'win', 'tick', 'check'),
     slot: fc.integer({ min: 0, max: 5 }),
@@ -322,7 +322,7 @@ test('whatever happens, the ejected are counted right and never more than allowe
   );
 });
 
-test('with endpoints and two choices: a failing one of ten loses its requests within five of them', () => {
+test('with TwoChoices, a failing endpoint among ten is ejected after five requests', () => {
   const endpoints = new Endpoints();
   const random = seeded(9);
   const detector = new OutlierDetector(random, endpoints.endpointsMax, at(0));

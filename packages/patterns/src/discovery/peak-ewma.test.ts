@@ -4,7 +4,7 @@ import { Endpoints, PENALTY, PeakEwma } from './index.ts';
 
 const at = Instant.of;
 
-describe('peak EWMA, by hand', () => {
+describe('peak EWMA', () => {
   const one = (decayMs = 10_000): { metric: PeakEwma; slot: number; endpoints: Endpoints } => {
     const endpoints = new Endpoints();
     const slot = endpoints.add({ id: 'a' }, at(0));
@@ -15,21 +15,21 @@ describe('peak EWMA, by hand', () => {
     metric.end(slot, at(from), at(to));
   };
 
-  test('believes a slower answer at once', () => {
+  test('adopts a higher latency immediately', () => {
     const { metric, slot } = one();
     answer(metric, slot, 0, 10);
     answer(metric, slot, 10, 210);
     expect(metric.costMs(slot, at(210))).toBe(200);
   });
 
-  test('believes a faster one by 1 − e^(−t/τ)', () => {
+  test('weights a lower latency by 1 − e^(−t/τ)', () => {
     const { metric, slot } = one(1000);
     answer(metric, slot, 0, 100);
     answer(metric, slot, 580, 600); // 500 ms after the last: w = e^-0.5 = 0.60653
     expect(metric.costMs(slot, at(600))).toBeCloseTo(100 * 0.60653 + 20 * 0.39347, 3);
   });
 
-  test('multiplies the cost by what is outstanding and one more', () => {
+  test('multiplies the cost by outstanding requests plus one', () => {
     const { metric, slot } = one();
     answer(metric, slot, 0, 50);
     metric.begin(slot, at(50));
@@ -37,13 +37,13 @@ describe('peak EWMA, by hand', () => {
     expect(metric.load(slot, at(50))).toBe(50 * 3);
   });
 
-  test('halves what it knows in τ ln 2 of not being asked', () => {
+  test('halves the cost after τ ln 2 without requests', () => {
     const { metric, slot } = one(10_000);
     answer(metric, slot, 0, 80);
     expect(metric.load(slot, at(80 + 10_000 * Math.LN2))).toBeCloseTo(40, 9);
   });
 
-  test('does not change by being looked at', () => {
+  test('is unchanged by reading the load', () => {
     const { metric, slot } = one(1000);
     const twin = one(1000);
     answer(metric, slot, 0, 100);
@@ -63,7 +63,7 @@ describe('peak EWMA, by hand', () => {
     expect(metric.load(slot, at(5))).toBe(5);
   });
 
-  test('takes silence for the time that some request has waited', () => {
+  test('counts the time without a response as latency', () => {
     const { metric, slot } = one(10_000);
     answer(metric, slot, 0, 10);
     metric.begin(slot, at(1000));
@@ -76,7 +76,7 @@ describe('peak EWMA, by hand', () => {
     expect(metric.costMs(slot, at(1950))).toBe(350);
   });
 
-  test('does not take an answer within one tick of the clock for free', () => {
+  test('gives a response within one clock tick a non-zero cost', () => {
     const { metric, slot } = one();
     answer(metric, slot, 5, 5);
     metric.begin(slot, at(5));
@@ -85,7 +85,7 @@ describe('peak EWMA, by hand', () => {
     expect(metric.load(slot, at(5))).toBeGreaterThan(loadOfOne);
   });
 
-  test('knows nothing of a successor in the same slot', () => {
+  test('resets when a slot is reused', () => {
     const { metric, slot, endpoints } = one();
     answer(metric, slot, 0, 900);
     endpoints.remove('a');
@@ -93,7 +93,7 @@ describe('peak EWMA, by hand', () => {
     expect(metric.load(slot, at(900))).toBe(0);
   });
 
-  test('counts what is outstanding by weight', () => {
+  test('divides outstanding requests by weight', () => {
     const endpoints = new Endpoints();
     const slot = endpoints.add({ id: 'a', weight: 2 }, at(0));
     const metric = new PeakEwma(endpoints);

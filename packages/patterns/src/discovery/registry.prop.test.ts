@@ -52,7 +52,7 @@ const statusOf = (m: Model): InstanceStatus => {
   return m.draining ? 'draining' : all.includes('warning') ? 'warning' : 'passing';
 };
 
-test('against a table that is searched each time: the same instances, with the same status, at any time; and a copy has them too', () => {
+test('the registry and a cached copy always match a model with linear search', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), fc.constantFrom(0, 2, 100), (actions, changesMax) => {
       const registry = new ServiceRegistry({ removeCriticalMs: REMOVE_MS, expiriesPerSecondMax: 1e9, changesMax });

@@ -47,7 +47,7 @@ class Bench {
   status(id: string): string | undefined {
     return this.registry.catalog.get('web', id)?.status;
   }
-  /** Everything that a watcher hears, and the watcher. */
+  /** Starts a watch and returns the watcher with its notifications. */
   watch(
     service: string | undefined,
     from: number,
@@ -73,7 +73,7 @@ describe('an instance', () => {
     expect(bench.status('a')).toBe('passing');
   });
 
-  test('stays as long as it renews, and renewing is no change', () => {
+  test('stays registered while it renews, without new revisions', () => {
     const bench = new Bench();
     bench.register(0, 'a');
     for (let ms = 9_000; ms < 100_000; ms += 9_000) {
@@ -85,7 +85,7 @@ describe('an instance', () => {
     expect(bench.registry.catalog.revision).toBe(1);
   });
 
-  test('is lost when its lease runs out, well again with the next renewal, and removed after ten minutes', () => {
+  test('is lost when its lease expires, recovers on renewal, and is otherwise removed after ten minutes', () => {
     const bench = new Bench();
     bench.register(0, 'a');
     expect(bench.registry.deadline).toBe(10_000);
@@ -104,7 +104,7 @@ describe('an instance', () => {
     ]);
   });
 
-  test('is as well as its worst check, and critical until all have been reported', () => {
+  test('has the status of its worst check, and is critical until all have reported', () => {
     const bench = new Bench();
     bench.at(0, { kind: 'register', registration: web('a', { checks: ['disk', 'http'] }) });
     const report = (check: string, status: 'passing' | 'warning' | 'critical'): string | undefined => {
@@ -118,7 +118,7 @@ describe('an instance', () => {
     expect(report('http', 'critical')).toBe('critical');
   });
 
-  test('does not change by a check that says the same again', () => {
+  test('is unchanged when a check repeats its status', () => {
     const bench = new Bench();
     bench.at(0, { kind: 'register', registration: web('a', { checks: ['http'] }) });
     bench.at(1, { kind: 'report', service: 'web', id: 'a', check: 'http', status: 'passing', output: '3 ms' });
@@ -127,7 +127,7 @@ describe('an instance', () => {
     expect(bench.registry.catalog.get('web', 'a')?.checks[0]?.output).toBe('3 ms');
   });
 
-  test('keeps what is known of its checks when it registers again, and when it came first', () => {
+  test('keeps its check states and creation revision when it registers again', () => {
     const bench = new Bench();
     bench.at(0, { kind: 'register', registration: web('a', { checks: ['http', 'disk'] }) });
     bench.at(1, { kind: 'report', service: 'web', id: 'a', check: 'http', status: 'passing' });
@@ -140,7 +140,7 @@ describe('an instance', () => {
     });
   });
 
-  test('that drains is not given to anybody, and critical is worse', () => {
+  test('is not selected while draining, and critical takes precedence', () => {
     const bench = new Bench();
     bench.register(0, 'a');
     bench.at(1, { kind: 'drain', service: 'web', id: 'a' });
@@ -153,7 +153,7 @@ describe('an instance', () => {
     expect(bench.status('a')).toBe('passing');
   });
 
-  test('is gone at once when it says so', () => {
+  test('is removed immediately on deregistration', () => {
     const bench = new Bench();
     bench.register(0, 'a');
     expect(bench.at(1, { kind: 'deregister', service: 'web', id: 'a' })).toEqual([
@@ -162,7 +162,7 @@ describe('an instance', () => {
     expect(bench.registry.deadline).toBeUndefined();
   });
 
-  test('is not accepted beyond the bound, but may register again', () => {
+  test('is refused when the catalog is full, unless it is already registered', () => {
     const bench = new Bench({ instancesMax: 2 });
     bench.register(0, 'a', 'b');
     expect(bench.at(1, { kind: 'register', registration: web('c') })).toMatchObject([{ kind: 'refused', why: 'full' }]);
@@ -198,7 +198,7 @@ describe('an instance', () => {
     ]);
   });
 
-  test('is well formed as the registry wants it', () => {
+  test('is validated by a custom faultOf', () => {
     const bench = new Bench({ faultOf: ({ id }) => (id === 'Älter' ? undefined : 'id must be "Älter"') });
     const register = (id: string): ServiceRegistryEffect[] =>
       bench.at(0, { kind: 'register', registration: web(id, { addresses: [] }) });
@@ -209,13 +209,13 @@ describe('an instance', () => {
   });
 });
 
-describe('who asks for a service', () => {
+describe('selectInstances', () => {
   const selected = (bench: Bench, query: object = {}): string =>
     selectInstances(bench.registry.catalog, { service: 'web', ...query })
       .instances.map(({ id }) => id)
       .join('');
 
-  test('gets the healthy ones, with warnings unless he does not want them', () => {
+  test('returns healthy instances, including warnings unless onlyPassing is set', () => {
     const bench = new Bench();
     for (const id of ['a', 'b', 'c']) bench.at(0, { kind: 'register', registration: web(id, { checks: ['x'] }) });
     for (const [id, status] of [
@@ -230,7 +230,7 @@ describe('who asks for a service', () => {
     expect(selected(bench)).toBe('ab');
   });
 
-  test('gets those with a tag, whatever its case, or of a zone', () => {
+  test('filters by zone, or by tag ignoring case', () => {
     const bench = new Bench();
     bench.at(0, { kind: 'register', registration: web('a', { tags: ['Blue'], zone: 'x' }) });
     bench.at(0, { kind: 'register', registration: web('b', { tags: ['green'], zone: 'x' }) });
@@ -241,7 +241,7 @@ describe('who asks for a service', () => {
     ]);
   });
 
-  test('gets all when the registry has lost more than half of them, and hears of it', () => {
+  test('returns all instances and reports panic when more than half are lost', () => {
     const bench = new Bench();
     bench.register(0, 'a', 'b', 'c');
     bench.at(5_000, { kind: 'renew', service: 'web', id: 'a' });
@@ -252,7 +252,7 @@ describe('who asks for a service', () => {
     expect(selected(bench, { panicShare: 0 })).toBe('a');
   });
 
-  test('does not get those that drain, not even in panic; they are not missed either', () => {
+  test('neither returns nor counts draining instances, even in panic mode', () => {
     const bench = new Bench();
     bench.register(0, 'a', 'b', 'c');
     for (const id of ['a', 'b']) bench.at(1, { kind: 'drain', service: 'web', id });
@@ -261,7 +261,7 @@ describe('who asks for a service', () => {
     expect(selected(bench)).toBe('');
   });
 
-  test('learns that there is no such service', () => {
+  test('reports an unknown service', () => {
     expect(selectInstances(new Bench().registry.catalog, { service: 'web' })).toMatchObject({
       isKnown: false,
       isPanic: false,
@@ -270,7 +270,7 @@ describe('who asks for a service', () => {
 });
 
 describe('a watcher', () => {
-  test('hears of every change of its service, in order', () => {
+  test('receives every change of its service in order', () => {
     const bench = new Bench();
     const { heard } = bench.watch('web', 1);
     bench.register(0, 'a', 'b');
@@ -281,7 +281,7 @@ describe('a watcher', () => {
     expect(changesIn(heard)).toEqual(['1 a passing', '2 b passing', '4 b draining', '5 a gone']);
   });
 
-  test('that was away goes on where it stopped', () => {
+  test('resumes from its last revision', () => {
     const bench = new Bench();
     bench.register(0, 'a', 'b');
     const first = bench.watch('web', 1);
@@ -294,7 +294,7 @@ describe('a watcher', () => {
     expect(changesIn(second.heard)).toEqual(['3 a draining']);
   });
 
-  test('that was away for longer than is remembered is told so', () => {
+  test('is cancelled if its revision was compacted', () => {
     const bench = new Bench({ changesMax: 2 });
     bench.register(0, 'a', 'b', 'c', 'd');
     expect(bench.registry.catalog.compactRevision).toBe(3);
@@ -305,7 +305,7 @@ describe('a watcher', () => {
     expect(changesIn(good.heard)).toEqual(['3 c passing', '4 d passing']);
   });
 
-  test('or nobody at all: the memory is bounded either way', () => {
+  test('history is bounded with or without watchers', () => {
     const bench = new Bench({ changesMax: 10 });
     for (let i = 0; i < 100; i++) bench.register(i, 'a');
     expect(bench.registry.catalog.log.size).toBe(10);
@@ -319,7 +319,7 @@ describe('a watcher', () => {
 });
 
 describe('a registry that takes over from another', () => {
-  test('gives all leases their full time and more, and goes on with the revisions', () => {
+  test('restarts all leases with an extension, and continues the revisions', () => {
     const old = new Bench();
     old.register(0, 'a', 'b');
     old.at(1, { kind: 'drain', service: 'web', id: 'b' });
@@ -333,7 +333,7 @@ describe('a registry that takes over from another', () => {
     expect(next.registry.catalog.get('web', 'a')?.createdRevision).toBe(1);
   });
 
-  test('removes what was lost before only after the whole time', () => {
+  test('restarts the removal timer of lost instances', () => {
     const old = new Bench();
     old.register(0, 'a');
     old.tick(10_000);
@@ -343,7 +343,7 @@ describe('a registry that takes over from another', () => {
     expect(next.tick(51_000)).toEqual(['removed a']);
   });
 
-  test('lets watchers go on that had heard everything, and tells others that they have missed something', () => {
+  test('keeps current watchers and cancels those that are behind', () => {
     const bench = new Bench();
     bench.register(0, 'a');
     const instances = [...bench.registry.catalog.all()];
@@ -360,11 +360,11 @@ describe('a registry that takes over from another', () => {
   });
 });
 
-describe('a copy', () => {
+describe('CatalogCopy', () => {
   const follow = (bench: Bench, copy: CatalogCopy, now: { ms: number }): Watcher<InstanceChange> =>
     bench.registry.watch(undefined, copy.resumeFrom, (notice) => copy.hear(notice, at(now.ms)));
 
-  test('follows, says how old it is, and calls itself stale', () => {
+  test('follows the registry and reports its age and staleness', () => {
     const bench = new Bench();
     const copy = new CatalogCopy({ staleAfterMs: 5_000 });
     const now = { ms: 100 };
@@ -384,7 +384,7 @@ describe('a copy', () => {
     expect(copy.freshness(at(7_000))).toEqual({ ageMs: 0, isStale: false });
   });
 
-  test('asks for a snapshot when what it missed is forgotten, and answers with what it has meanwhile', () => {
+  test('requests a snapshot after compaction, and serves its old data meanwhile', () => {
     const bench = new Bench({ changesMax: 1 });
     const copy = new CatalogCopy();
     const now = { ms: 0 };
@@ -397,7 +397,7 @@ describe('a copy', () => {
     expect([copy.needsSnapshot, copy.resumeFrom, copy.catalog.size]).toEqual([false, 4, 3]);
   });
 
-  test('is not fresh because a watch was accepted, while there are changes it has not heard', () => {
+  test('is not refreshed by a created notice while changes are pending', () => {
     const copy = new CatalogCopy();
     copy.load([], 0, at(0));
     copy.hear({ kind: 'created', revision: 3 }, at(9_000));
@@ -406,7 +406,7 @@ describe('a copy', () => {
     expect(copy.freshness(at(9_000)).ageMs).toBe(0);
   });
 
-  test('passes over what it has heard already', () => {
+  test('skips duplicate changes', () => {
     const bench = new Bench();
     const copy = new CatalogCopy();
     copy.load([], 0, at(0));
@@ -419,7 +419,7 @@ describe('a copy', () => {
 });
 
 describe('endpoints that follow instances', () => {
-  test('come, change, drain and go, and those that are lost are set aside', () => {
+  test('are added, updated, drained and removed, and lost ones become unhealthy', () => {
     const bench = new Bench();
     const endpoints = new Endpoints({ endpointsMax: 3 });
     const follow = (ms: number): EndpointChanges =>
@@ -439,7 +439,7 @@ describe('endpoints that follow instances', () => {
     expect([endpoints.healthy, endpoints.size, endpoints.candidates.has(b)]).toEqual([1, 2, false]);
   });
 
-  test('say who joined and who left, so that outliers are looked for among the same', () => {
+  test('report joined and left slots for outlier detection', () => {
     const bench = new Bench();
     const endpoints = new Endpoints();
     const detector = new OutlierDetector(() => 0, endpoints.endpointsMax, at(0));

@@ -14,8 +14,8 @@ import { populate } from './traffic.fixture.ts';
 
 const at = Instant.of;
 
-describe('slow start, by hand', () => {
-  test('rises with the time since the endpoint came', () => {
+describe('slow start', () => {
+  test('rises with the age of the endpoint', () => {
     const slowStart = new SlowStart({ windowMs: 60_000 });
     expect([6_000, 15_000, 30_000, 59_999].map((ms) => slowStart.factor(ms))).toEqual([
       0.1,
@@ -30,7 +30,7 @@ describe('slow start, by hand', () => {
     expect([0, 1_000, 60_000, 1e9].map((ms) => slowStart.factor(ms))).toEqual([0.2, 0.2, 1, 1]);
   });
 
-  test('counts the first second as one second', () => {
+  test('treats an age below one second as one second', () => {
     const slowStart = new SlowStart({ windowMs: 4_000, minShare: 0.01 });
     expect([0, 500, 1_000].map((ms) => slowStart.factor(ms))).toEqual([0.25, 0.25, 0.25]);
     expect(new SlowStart({ windowMs: 500 }).factor(0)).toBe(1);
@@ -59,7 +59,7 @@ describe('a new endpoint among nine that are warm', () => {
     ['two choices', choices, 1],
     ['weighted least request', (endpoints: Endpoints) => new LeastRequest(seeded(5), { endpoints, slowStart }), 2],
     ['smooth round robin', (endpoints: Endpoints) => new SmoothRoundRobin({ endpoints, slowStart }), 1],
-  ] as const)('%s gives it its factor of a share', (_name, pickerOf, weight) => {
+  ] as const)('%s scales its share by the slow start factor', (_name, pickerOf, weight) => {
     for (const [ageMs, factor] of [
       [20_000, 0.2],
       [50_000, 0.5],
@@ -68,7 +68,7 @@ describe('a new endpoint among nine that are warm', () => {
       expect(shareAt(pickerOf, ageMs, weight)).toBeCloseTo(factor / (9 + factor), 2);
   });
 
-  test('and when all are new, all get the same', () => {
+  test('all get equal shares when all are new', () => {
     const endpoints = new Endpoints();
     for (let i = 0; i < 4; i++) endpoints.add({ id: `${i}` }, at(0));
     const picker = choices(endpoints);

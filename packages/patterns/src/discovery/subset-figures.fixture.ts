@@ -1,6 +1,6 @@
 import { type ApertureEndpoint, deterministicAperture, deterministicSubset, rendezvousSubset } from './index.ts';
 
-/** What a client connects to, given its number, the number of all clients, the backends and the size. */
+/** Returns a client's backends, given its index, the number of clients, all backends and the subset size. */
 type SubsetRule = (client: number, clients: number, backends: readonly string[], size: number) => ApertureEndpoint[];
 
 const alike = (ids: readonly string[]): ApertureEndpoint[] => ids.map((id) => ({ id, weight: 1 }));
@@ -30,7 +30,7 @@ interface Spread {
   readonly fewest: number;
   readonly most: number;
   readonly perClient: number;
-  /** Heaviest and lightest load against the mean, when each client divides one unit by the weights. */
+  /** The highest and lowest backend load relative to the mean, when each client splits one unit by weight. */
   readonly lightest: number;
   readonly heaviest: number;
 }
@@ -59,7 +59,7 @@ export function spreadOf(rule: SubsetRule, { clients, backends, size }: Setting)
   };
 }
 
-/** Connections that a client which stays opens anew, on average over all clients. */
+/** The mean number of new connections that each remaining client opens. */
 export function churnOf(rule: SubsetRule, before: Setting, after: Setting): number {
   const [from, to] = [backendsOf(before.backends), backendsOf(after.backends)];
   const staying = Math.min(before.clients, after.clients);

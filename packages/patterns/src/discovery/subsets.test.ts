@@ -11,7 +11,7 @@ const setting = fc.record({
 });
 
 test.each(Object.entries(SUBSET_RULES))(
-  '%s: at least so many as asked for, none twice, the same in whatever order they are known',
+  '%s: returns at least `size` distinct backends, regardless of input order',
   (_name, rule) => {
     fc.assert(
       fc.property(setting, ({ clients, backends, size }) => {
@@ -30,7 +30,7 @@ test.each(Object.entries(SUBSET_RULES))(
 );
 
 describe('deterministic subsetting', () => {
-  test('deals all backends out once in each round', () => {
+  test('assigns every backend once per round', () => {
     const ids = backendsOf(12);
     for (const round of [0, 1, 2]) {
       const dealt = [0, 1, 2, 3].flatMap((nth) => deterministicSubset(ids, round * 4 + nth, 3));
@@ -39,7 +39,7 @@ describe('deterministic subsetting', () => {
     expect(deterministicSubset(ids, 0, 3)).not.toEqual(deterministicSubset(ids, 4, 3));
   });
 
-  test('gives those that are left over to some subsets, so that nobody is left out', () => {
+  test('distributes leftover backends, so that all are used', () => {
     const subsets = [0, 1, 2].map((client) => deterministicSubset(backendsOf(11), client, 3));
     expect(subsets.map((subset) => subset.length)).toEqual([3, 4, 4]);
     expect(new Set(subsets.flat()).size).toBe(11);
@@ -67,7 +67,7 @@ describe('deterministic subsetting', () => {
     expect(churnOf(rule, { ...from, backends: 99 }, { ...from, backends: 100 })).toBeGreaterThan(5);
   });
 
-  test('refuses clients without a number', () => {
+  test('rejects an invalid client index', () => {
     for (const client of [-1, 0.5, Number.NaN])
       expect(() => deterministicSubset(backendsOf(5), client, 2)).toThrow(RangeError);
     expect(() => deterministicSubset(backendsOf(5), 0, 0)).toThrow(RangeError);
@@ -93,7 +93,7 @@ describe('rendezvous subsetting', () => {
       expect(rendezvousSubset(ids, 'a', size + 1)).toEqual(expect.arrayContaining(rendezvousSubset(ids, 'a', size)));
   });
 
-  test('spreads as by chance: of 300 backends with 90 connections each, some have a fifth less, some a fifth more', () => {
+  test('balances statistically: 300 backends with 90 connections each vary by about a fifth', () => {
     const { fewest, most } = spreadOf(SUBSET_RULES['rendezvous']!, { clients: 300, backends: 300, size: 90 });
     expect(fewest).toBeLessThan(90 * 0.8);
     expect(most).toBeGreaterThan(90 * 1.2);
@@ -101,8 +101,8 @@ describe('rendezvous subsetting', () => {
 });
 
 describe('the deterministic aperture', () => {
-  test('by hand: three clients, four backends, two of them each', () => {
-    // Twelve units; a client's own part is four, and ⌈2 · 3 / 4⌉ = 2 of them make the arc.
+  test('matches a worked example: three clients, four backends, size two', () => {
+    // The ring has twelve units and a client's arc has four. The aperture is ⌈2 · 3 / 4⌉ = 2 arcs.
     const apertures = [0, 1, 2].map((client) => deterministicAperture(['a', 'b', 'c', 'd'], { client, clients: 3 }, 2));
     const weights = apertures.map((aperture) => aperture.map(({ weight }) => weight));
     expect(weights).toEqual([
@@ -112,7 +112,7 @@ describe('the deterministic aperture', () => {
     ]);
   });
 
-  test('loads all backends alike, to the last bit of the arithmetic', () => {
+  test('loads all backends equally, within rounding error', () => {
     fc.assert(
       fc.property(setting, (of) => {
         const { lightest, heaviest } = spreadOf(SUBSET_RULES['aperture']!, of);
@@ -122,14 +122,14 @@ describe('the deterministic aperture', () => {
     );
   });
 
-  test('is all backends when the subset is', () => {
+  test('contains all backends when the size covers them', () => {
     expect(deterministicAperture(['a', 'b'], { client: 3, clients: 7 }, 5).map(({ weight }) => weight)).toEqual([1, 1]);
     expect(deterministicAperture([], { client: 0, clients: 1 }, 5)).toEqual([]);
     expect(() => deterministicAperture(['a'], { client: 7, clients: 7 }, 1)).toThrow(RangeError);
   });
 });
 
-test('the figures in the README are those that come out', () => {
+test('the figures in the README are current', () => {
   const readme = readFileSync(new URL('./README.md', import.meta.url), 'utf8');
   for (const row of subsetFigures()) expect(readme).toContain(row);
 });

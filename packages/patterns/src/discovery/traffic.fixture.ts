@@ -6,9 +6,9 @@ export interface TrafficOptions {
   readonly picker: Picker;
   readonly metric: LoadMetric;
   readonly random: RandomNumber;
-  /** How long an endpoint works on a request; undefined: it never answers. */
+  /** Returns an endpoint's service time, or undefined if it never responds. */
   readonly serviceMs: (id: string, now: number) => number | undefined;
-  /** Requests that an endpoint works on at a time; the others wait there. */
+  /** Concurrent requests per endpoint. Further ones are queued. */
   readonly workers?: number;
   readonly requestsPerSecond: number;
 }
@@ -27,7 +27,7 @@ export class Traffic {
   readonly #answers: { readonly at: number; readonly request: Request }[] = [];
   now = 0;
   refused = 0;
-  /** By endpoint, when it was asked. */
+  /** The request times of each endpoint. */
   readonly asked: Map<string, number[]> = new Map();
   readonly latenciesMs: number[] = [];
 
@@ -87,7 +87,7 @@ export class Traffic {
     const at = this.now + serviceMs;
     let place = this.#answers.length;
     while (place > 0 && this.#answers[place - 1]!.at < at) place -= 1;
-    // The next one is last.
+    // Sorted so that the next event is last.
     this.#answers.splice(place, 0, { at, request });
   }
 
@@ -105,7 +105,7 @@ export class Traffic {
   }
 }
 
-/** Endpoints called e0, e1, …, all healthy and long since warm. */
+/** Returns endpoints e0, e1, …, all healthy and past slow start. */
 export function populate(endpoints: Endpoints, count: number, of: (i: number) => object = () => ({})): Endpoints {
   for (let i = 0; i < count; i++) endpoints.add({ id: `e${i}`, ...of(i) }, Instant.of(-1e9));
   return endpoints;

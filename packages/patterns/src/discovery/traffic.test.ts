@@ -49,13 +49,13 @@ describe('one endpoint of ten becomes a hundred times slower', () => {
     const traffic = run('peak-ewma');
     const before = traffic.count('e0', 0, slowAt);
     expect(before).toBeGreaterThan((slowAt / 1000) * 40 * 0.7);
-    // Its first slow answer comes after a second; by then its silence has said it, and afterwards the mean does.
+    // Its first slow response takes a second. Until then the time without a response raises its cost.
     const inFirstRoundTrip = traffic.count('e0', slowAt, slowAt + 1000);
     expect(inFirstRoundTrip).toBeLessThanOrEqual(4);
     expect(traffic.count('e0', slowAt + 1000)).toBeLessThanOrEqual(12); // of 3,600; the decay lets it be tried again
   });
 
-  test('and so hardly a request is slow, which least request and round robin cannot say', () => {
+  test('peak EWMA keeps tail latency low, unlike least request and round robin', () => {
     const slowShare = (kind: Parameters<typeof trafficOf>[0]): number => {
       const { latenciesMs } = run(kind);
       return latenciesMs.filter((ms) => ms > 100).length / latenciesMs.length;
@@ -71,13 +71,13 @@ describe('one endpoint of ten becomes a hundred times slower', () => {
 describe('one endpoint of ten takes requests and never answers', () => {
   const serviceMs = (id: string, now: number): number | undefined => (id === 'e0' && now >= 5000 ? undefined : TEN_MS);
 
-  test('peak EWMA leaves it alone, however long it is silent', () => {
+  test('peak EWMA avoids it for as long as it hangs', () => {
     const traffic = trafficOf('peak-ewma', serviceMs, { workers: 1000 });
     traffic.run(125_000);
     expect(traffic.count('e0', 5000)).toBeLessThanOrEqual(3);
   });
 
-  test('without the rule of silence it would have been asked again and again', () => {
+  test('the published rule keeps sending it requests', () => {
     const endpoints = populate(new Endpoints(), 10);
     const metric = new Finagle(endpoints);
     const picker = new TwoChoices(seeded(11), { endpoints, metric });
@@ -96,7 +96,7 @@ describe('one endpoint of ten takes requests and never answers', () => {
   });
 });
 
-/** The rule as it was published: looking ages the cost, silence does not count. */
+/** The published rule: reading the load decays the cost, and time without a response does not count. */
 class Finagle implements LoadMetric {
   readonly #endpoints: Endpoints;
   readonly #costs = new Map<number, number>();

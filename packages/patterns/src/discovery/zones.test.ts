@@ -17,8 +17,8 @@ import {
 const at = Instant.of;
 const amounts = (of: Record<string, number>): Map<string, number> => new Map(Object.entries(of));
 
-describe('zone-aware routing, by hand', () => {
-  test('keeps all in a zone that has at least its part of the capacity', () => {
+describe('zone-aware routing', () => {
+  test('keeps all traffic local if the zone has enough capacity', () => {
     const plan = planZoneRouting('x', amounts({ x: 1, y: 1 }), amounts({ x: 5, y: 3 }));
     expect(plan).toEqual({ localShare: 1, others: [] });
   });
@@ -37,7 +37,7 @@ describe('zone-aware routing, by hand', () => {
     expect(plan.others).toEqual([{ zone: 'y', share: 0.5 }]);
   });
 
-  test('sends everything away from a zone in which nobody can be picked', () => {
+  test('sends all traffic elsewhere if the local zone has no available endpoint', () => {
     const plan = planZoneRouting('x', amounts({ x: 1 }), amounts({ y: 3, z: 1 }));
     expect(plan).toEqual({
       localShare: 0,
@@ -48,7 +48,7 @@ describe('zone-aware routing, by hand', () => {
     });
   });
 
-  test('has each zone for the part of the uniform numbers that the plan gives it', () => {
+  test('pickZone selects each zone with its planned probability', () => {
     const plan = {
       localShare: 0.5,
       others: [
@@ -63,7 +63,7 @@ describe('zone-aware routing, by hand', () => {
 const amount = fc.constantFrom(0, 1, 1, 2, 5);
 const perZone = fc.record({ x: amount, y: amount, z: amount }).filter((of) => of.x + of.y + of.z > 0);
 
-test('amounts that are no numbers are refused: no request would find a zone', () => {
+test('rejects NaN amounts', () => {
   const one = new Map([['a', 1]]);
   expect(() => planZoneRouting('a', new Map([['a', Number.NaN]]), one)).toThrow(
     'the total over all zones must be a finite',
@@ -115,7 +115,7 @@ describe('a zone-aware picker', () => {
     return { endpoints, picker, sharesOf };
   };
 
-  test('stays at home, and lets requests flow over when endpoints there fall ill', () => {
+  test('stays local, and spills over when local endpoints become unhealthy', () => {
     const { endpoints, sharesOf } = setUp({ x: 4, y: 4 }, { x: 1, y: 1 });
     expect(sharesOf()).toEqual({ x: expect.closeTo(1, 6) });
     for (const id of ['x0', 'x1']) endpoints.setHealthy(endpoints.slotOf(id), false, at(0));
@@ -123,7 +123,7 @@ describe('a zone-aware picker', () => {
     expect(sharesOf()['x']).toBeCloseTo(2 / 3, 1);
   });
 
-  test('does not look at zones with fewer than six endpoints, nor in panic', () => {
+  test('ignores zones with fewer than six endpoints or in panic mode', () => {
     expect(setUp({ x: 2, y: 3 }, { x: 1, y: 1 }).sharesOf()['y']).toBeCloseTo(0.6, 1);
     const { endpoints, sharesOf } = setUp({ x: 4, y: 4 }, { x: 1, y: 1 });
     for (const id of ['x0', 'x1', 'x2', 'y0', 'y1']) endpoints.setHealthy(endpoints.slotOf(id), false, at(0));
@@ -137,7 +137,7 @@ describe('a zone-aware picker', () => {
     expect(sharesOf()['x']).toBeCloseTo(2 / 3, 1);
   });
 
-  test('as long as it knows of no other callers, loads all endpoints alike', () => {
+  test('loads all endpoints equally until other callers are known', () => {
     expect(setUp({ x: 2, y: 6 }).sharesOf()['x']).toBeCloseTo(0.25, 1);
   });
 
@@ -153,7 +153,7 @@ describe('a hash picker', () => {
   test.each([
     ['a ring', HashRing.of(nodes)],
     ['Maglev', Maglev.of(nodes, { tableSize: 1009 })],
-  ] as const)('over %s moves only the keys of the endpoint that fell ill, and moves them back', (_name, placement) => {
+  ] as const)('over %s moves only the keys of an unhealthy endpoint, and moves them back', (_name, placement) => {
     const endpoints = new Endpoints();
     for (const node of nodes) endpoints.add(node, at(0));
     const picker = new HashPicker({ endpoints, placement });
@@ -163,14 +163,14 @@ describe('a hash picker', () => {
     const during = keys.map((key) => picker.pick(key));
     expect(during.every((slot, i) => before[i] === ill || slot === before[i])).toBe(true);
     expect(during).not.toContain(ill);
-    // Nobody inherits them all.
+    // No single endpoint receives them all.
     const heirs = new Set(during.filter((_, i) => before[i] === ill));
     expect(heirs.size).toBeGreaterThan(6);
     endpoints.setHealthy(ill, true, at(0));
     expect(keys.map((key) => picker.pick(key))).toEqual(before);
   });
 
-  test('takes any that can be picked when all the owners it tried cannot', () => {
+  test('falls back to any available endpoint after triesMax', () => {
     const endpoints = new Endpoints({ panicShare: 0 });
     for (const node of nodes) endpoints.add(node, at(0));
     const picker = new HashPicker({ endpoints, placement: HashRing.of(nodes), triesMax: 1 });

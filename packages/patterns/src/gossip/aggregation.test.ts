@@ -27,7 +27,7 @@ describe('push-sum, Kempe et al. 2003', () => {
     expect(roundsUntil(sum, (size * (size + 1)) / 2, 0.01)).toBeLessThan(bound);
     expect(roundsUntil(count, size, 0.01)).toBeLessThan(bound);
   });
-  test('mass conservation: whatever is sent to whom, the sums of all and of all shares under way stay', () => {
+  test('conserves mass across members and shares in flight', () => {
     fc.assert(
       fc.property(
         fc.array(fc.integer({ min: -9, max: 9 }), { minLength: 2, maxLength: 6 }),
@@ -47,7 +47,7 @@ describe('push-sum, Kempe et al. 2003', () => {
       { numRuns: 100, seed: 5 },
     );
   });
-  test('a lost share bends the answer; a returned one does not', () => {
+  test('a lost share biases the estimate, but a returned one does not', () => {
     const node = new PushSum({ sum: 10, weight: 1 });
     node.receive(node.share());
     expect(node.estimate).toBe(10);
@@ -73,7 +73,7 @@ describe('extrema', () => {
   const extrema = fc
     .array(fc.integer({ min: -3, max: 3 }), { maxLength: 3 })
     .map((values) => values.reduce((all, value) => all.merge(Extrema.of(value)), Extrema.none));
-  test('merging is associative, commutative and idempotent, and nothing is its neutral element', () => {
+  test('merging is associative, commutative and idempotent, with Extrema.none as identity', () => {
     fc.assert(
       fc.property(extrema, extrema, extrema, (a, b, c) => {
         expect(a.merge(b.merge(c)).equals(a.merge(b).merge(c))).toBe(true);
@@ -86,12 +86,12 @@ describe('extrema', () => {
     expect([both.min, both.max, both.equals(Extrema.of(3))]).toEqual([-7, 3, false]);
     expect(() => Extrema.of(Number.NaN)).toThrow(/number/);
   });
-  test('the size of the network from the minima of exponential numbers, heard twice or not (Cardoso et al. 2009)', () => {
+  test('estimates the network size from exponential minima, despite duplicates (Cardoso et al. 2009)', () => {
     const random = seeded(8);
     for (const size of [1, 10, 1000]) {
       const parts = Array.from({ length: size }, () => SizeEstimate.ofMember(random, 1000));
       const all = [...parts, ...parts].reduce((one, other) => one.merge(other));
-      // 1/√998 is 3.2 %; four of these.
+      // Allow four standard deviations of 1/√998 = 3.2 %.
       expect(Math.abs(all.members / size - 1)).toBeLessThan(0.13);
       expect(all.merge(parts[0]!).equals(all)).toBe(true);
     }
@@ -103,7 +103,7 @@ describe('extrema', () => {
   });
 });
 
-test('a share that is no number is refused, and the mass stays', () => {
+test('rejects a non-finite share without changing the mass', () => {
   const member = new PushSum(pushSumStart.mean(6));
   expect(() => member.receive({ epoch: 0, sum: Number.NaN, weight: 1 })).toThrow(/share must be finite/);
   expect(() => member.receive({ epoch: 0, sum: 1, weight: -1 })).toThrow(/must not be negative/);

@@ -1,4 +1,4 @@
-/** Gossip among members that are cut, healed, restarted and paused, with losses, delays and repetitions. */
+/** Simulates gossip under partitions, restarts, pauses, and message loss, delay and duplication. */
 import { describe, expect, test } from 'vitest';
 import { Instant, randomSample } from '../base/index.ts';
 import { Faults } from '../detection/faults.fixture.ts';
@@ -25,7 +25,7 @@ const names = ['a', 'b', 'c', 'd', 'e'];
 const seeds = Array.from({ length: 20 }, (_, seed) => seed + 1);
 const MINUTE = 60_000;
 
-test.each(seeds)('anti-entropy: all have the newest of everything afterwards; seed %d', (seed) => {
+test.each(seeds)('anti-entropy converges after the faults end; seed %d', (seed) => {
   const random = seeded(seed);
   const trouble = new Faults(random);
   const world = new World<AntiEntropyMessage<string>>(trouble.network);
@@ -64,7 +64,7 @@ test.each(seeds)('anti-entropy: all have the newest of everything afterwards; se
   for (const content of contents) expect(content).toEqual(contents[0]);
 });
 
-test.each(seeds)('rumours: what is told once all is quiet reaches all; seed %d', (seed) => {
+test.each(seeds)('a rumour started after the faults end reaches all members; seed %d', (seed) => {
   const random = seeded(seed);
   const trouble = new Faults(random);
   const world = new World<RumourMessage<string>>(trouble.network);
@@ -96,7 +96,7 @@ test.each(seeds)('rumours: what is told once all is quiet reaches all; seed %d',
   for (const node of nodes.values()) expect([node.knows('quiet'), node.hot]).toEqual([true, 0]);
 });
 
-test.each(seeds)('push-sum: the first epoch that begins in quiet gives the mean to all; seed %d', (seed) => {
+test.each(seeds)('push-sum converges in the first epoch after the faults end; seed %d', (seed) => {
   const random = seeded(seed);
   const trouble = new Faults(random);
   const world = new World<PushSumShare>(trouble.network);
@@ -118,7 +118,7 @@ test.each(seeds)('push-sum: the first epoch that begins in quiet gives the mean 
         }
         if (now < nextAt) return [];
         nextAt = now + 1000;
-        // Its number comes from a durable counter.
+        // The epoch comes from a durable counter.
         if (self === 'a' && Math.floor(now / MINUTE) > epoch) {
           epoch = Math.floor(now / MINUTE);
           node.restart(value, epoch);
@@ -131,12 +131,12 @@ test.each(seeds)('push-sum: the first epoch that begins in quiet gives the mean 
   };
   for (const name of names) start(name);
   trouble.play(world as World<unknown>, names, 10 * MINUTE, start);
-  // Late messages of the trouble are over, and a whole epoch was quiet.
+  // By now all delayed messages have arrived, and a whole epoch has run without faults.
   world.run(Math.ceil(world.now / MINUTE + 3) * MINUTE - 1500);
   for (const { estimate } of nodes.values()) expect(estimate).toBeCloseTo(20, 2);
 });
 
-describe('what is no number', () => {
+describe('a non-finite number', () => {
   const none = at(Number.NaN);
   test('is refused by name', () => {
     const options = { self: 'a', members: names, random: () => 0.5, intervalMs: 1000 };
@@ -159,7 +159,7 @@ describe('what is no number', () => {
     expect(() => new PushSum(pushSumStart.mean(1), none)).toThrow(/epoch/);
     expect(() => new SizeEstimate(Float64Array.of(1, none, 1))).toThrow(/minima/);
   });
-  test('does not come of shares that nobody takes, however many', () => {
+  test('never results from repeated sharing without receiving', () => {
     const sum = new PushSum(pushSumStart.mean(7));
     for (let round = 0; round < 5000; round++) sum.share();
     expect(sum.estimate).toBe(7);

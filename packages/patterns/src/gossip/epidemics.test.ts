@@ -73,7 +73,7 @@ describe('rumour mongering, by the tables of Demers et al. 1987 for 1,000 sites'
     [3, 0.06, 2.8],
     [4, 0.021, 3.9],
   ])('table 2 (push, blind, coin), k = %d', (k, residue, traffic) => {
-    // Some rumours die at once here; the paper's table averages those in which it did not.
+    // Some rumours die out immediately. The paper's table averages only those that do not.
     const runs = Array.from({ length: 14 }, (_, seed) =>
       spread(1000, seed + 50, { k, stop: 'coin', feedback: false }),
     ).filter((one) => one.residue < 0.9);
@@ -114,7 +114,7 @@ describe('convergence in O(log N) rounds', () => {
     expect(rounds('push')).toBeLessThanOrEqual(Math.log2(size) + Math.log(size) + 5);
     expect(rounds('push-pull')).toBeLessThanOrEqual(Math.log2(size) + 3);
   });
-  test('the rounds grow with the logarithm: ten times the members, about as many rounds more each time', () => {
+  test('each tenfold increase in members adds about the same number of rounds', () => {
     const rounds = sizes.map((size) => mean(size, size > 1000 ? 1 : 4, { mode: 'push-pull', k: 3 }).rounds);
     for (const [at, more] of rounds.slice(1).entries()) expect(more - rounds[at]!).toBeLessThan(Math.log2(10) + 2.5);
     expect(rounds[3]! - rounds[0]!).toBeGreaterThan(3);
@@ -126,7 +126,7 @@ describe('rumour mongering, single steps', () => {
     new RumourMonger<number>({ self: 'a', members: ['a', 'b'], random: seeded(1), intervalMs: 10, ...options }, start);
   const rumour = (id: string) => ({ id, body: 1 });
 
-  test('what is heard is told once; what is known is answered as known', () => {
+  test('reports a new rumour once, and responds that a duplicate is known', () => {
     const node = monger();
     const out: RumourEffect<number>[] = [];
     const message = { kind: 'rumours', rumours: [rumour('r')], pull: false } as const;
@@ -136,7 +136,7 @@ describe('rumour mongering, single steps', () => {
     expect(out[2]).toMatchObject({ message: { kind: 'feedback', known: ['r'], fresh: [] } });
     expect(node.deadline).toBe(10);
   });
-  test('with nothing hot a pusher rests, and a new rumour wakes it', () => {
+  test('in push mode, has no deadline until a new rumour arrives', () => {
     const node = monger({ k: 1 });
     expect(node.deadline).toBeUndefined();
     node.step({ kind: 'spread', rumour: rumour('r') }, Instant.of(55), []);
@@ -156,7 +156,7 @@ describe('rumour mongering, single steps', () => {
     expect(() => monger({ intervalMs: 0 })).toThrow(/intervalMs/);
     expect(() => monger({ maxRumours: 0 })).toThrow(/maxRumours/);
   });
-  test('alone, or among new members, it talks to whom there is', () => {
+  test('gossips with the current members, or not at all when alone', () => {
     const node = monger({ members: ['a'], mode: 'push-pull' });
     const out: RumourEffect<number>[] = [];
     node.step({ kind: 'tick' }, Instant.of(10), out);
@@ -172,7 +172,7 @@ describe('anti-entropy, single rounds', () => {
     const members = ['a', 'b'];
     return new Map(
       members.map((self, at) => {
-        // Only a begins: b's first round is far away.
+        // Only a starts a round; b's first round is much later.
         const options = { self, members, random: seeded(at), intervalMs: at === 0 ? 1 : 1e9, mode, maxEntries };
         return [self, new AntiEntropy<string>(options, start)] as const;
       }),
@@ -196,7 +196,7 @@ describe('anti-entropy, single rounds', () => {
     const shown = (node: AntiEntropy<string>) => ['x', 'y', 'z'].flatMap((key) => node.get(key)?.value ?? []).join(' ');
     expect([shown(left), shown(right)]).toEqual([a, b]);
   });
-  test('older versions change nothing, equals cost one message, and a message is bounded', () => {
+  test('ignores older versions, needs one message when in sync, and respects maxEntries', () => {
     const nodes = pair('push-pull', 2);
     const left = nodes.get('a')!;
     for (const key of ['u', 'v', 'w', 'x', 'y']) put(left, key, 1);

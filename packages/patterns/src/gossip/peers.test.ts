@@ -4,7 +4,7 @@ import { choosePeers } from './index.ts';
 
 const members = Array.from({ length: 40 }, (_, i) => `m${i}`);
 
-test('peers are distinct, never oneself, and as many as there are', () => {
+test('peers are distinct, exclude self, and are limited by the membership', () => {
   const random = seeded(1);
   for (const count of [0, 1, 3, 9, 39, 100]) {
     const chosen = choosePeers(random, { self: 'm0', members }, count);
@@ -13,7 +13,7 @@ test('peers are distinct, never oneself, and as many as there are', () => {
   }
 });
 
-test('choosing ends also when numbers are not random, or members are named again and again', () => {
+test('terminates with a broken random source or duplicate members', () => {
   expect(choosePeers(() => 0, { self: 'm0', members }, 2)).toHaveLength(2);
   expect(choosePeers(() => 0.5, { self: 'x', members }, 3)).toHaveLength(3);
   const twins = Array.from({ length: 40 }, () => 'a');

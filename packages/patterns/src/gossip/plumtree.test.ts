@@ -98,7 +98,7 @@ describe('Leitão et al. 2007', () => {
       for (const times of overlay.delivered.get(id)!.values()) expect(times).toBe(1);
     }
   });
-  test('after the tree stands, its links are symmetric and just enough to connect all', () => {
+  test('the final tree has symmetric links and spans all members', () => {
     const overlay = new Overlay(60, seeded(2));
     for (const id of ['a', 'b', 'c', 'd']) overlay.broadcast('n0', id);
     let directed = 0;
@@ -106,16 +106,16 @@ describe('Leitão et al. 2007', () => {
     expect(directed / 2).toBeLessThan(62);
     expect(directed / 2).toBeGreaterThanOrEqual(59);
   });
-  test('a tree that broke is mended by grafts, before anybody has noticed the crash', () => {
+  test('grafts repair a broken tree before the crash is detected', () => {
     const overlay = new Overlay(100, seeded(3));
     for (const id of ['a', 'b']) overlay.broadcast('n0', id);
     for (let at = 10; at < 35; at++) overlay.crash(`n${at}`, false);
     overlay.broadcast('n0', 'after');
-    // Whoever is still connected to n0 gets it.
+    // Every member still connected to n0 receives it.
     expect(overlay.reached('after')).toBeGreaterThanOrEqual(72);
     expect(overlay.broadcast('n0', 'again')).toBeLessThan(100 + 40);
   });
-  test('neighbours that are known to be gone get nothing', () => {
+  test('sends nothing to peers that are down', () => {
     const overlay = new Overlay(30, seeded(4));
     overlay.broadcast('n0', 'a');
     overlay.crash('n9', true);
@@ -139,7 +139,7 @@ describe('single steps', () => {
     node.step(input, Instant.of(ms), out);
     return out;
   };
-  test('an announced body is asked for in time, then from the next announcer, then given up until announced again', () => {
+  test('requests a missing payload from each announcer in turn, then gives up until it is announced again', () => {
     const node = new Plumtree<string>({ graftAfterMs: 100, regraftAfterMs: 20 });
     const step = stepOf(node);
     for (const peer of ['b', 'c', 'd']) step(0, { kind: 'peer-up', peer });
@@ -151,14 +151,14 @@ describe('single steps', () => {
     expect(step(120, { kind: 'tick' })).toMatchObject([{ to: 'd', message: { kind: 'graft' } }]);
     expect([step(140, { kind: 'tick' }), node.deadline]).toEqual([[], undefined]);
   });
-  test('no more bodies are waited for at a time than are kept', () => {
+  test('tracks at most maxBodies missing payloads', () => {
     const node = new Plumtree<string>({ graftAfterMs: 100, regraftAfterMs: 20, maxBodies: 2 });
     const step = stepOf(node);
     step(0, { kind: 'peer-up', peer: 'b' });
     for (const id of ['x', 'y', 'z']) step(0, { kind: 'message', from: 'b', message: { kind: 'ihave', id, round: 1 } });
     expect(step(100, { kind: 'tick' })).toMatchObject([{ message: { id: 'x' } }, { message: { id: 'y' } }]);
   });
-  test('the store is bounded; strangers make no links; a body is broadcast once', () => {
+  test('bounds its store, links only known peers, and broadcasts an id once', () => {
     const node = new Plumtree<string>({ graftAfterMs: 100, regraftAfterMs: 20, maxBodies: 1 });
     const step = stepOf(node);
     step(0, { kind: 'message', from: 'x', message: { kind: 'gossip', id: 'a', body: 'a', round: 0 } });
@@ -173,7 +173,7 @@ describe('single steps', () => {
   });
 });
 
-test('a body that is forgotten is not given to who asks for it', () => {
+test('does not serve a forgotten payload', () => {
   const node = new Plumtree<string>({ graftAfterMs: 200, regraftAfterMs: 50 });
   const step = (input: PlumtreeInput<string>): PlumtreeEffect<string>[] => {
     const out: PlumtreeEffect<string>[] = [];

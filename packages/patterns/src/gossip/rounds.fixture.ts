@@ -9,8 +9,8 @@ interface RoundNode<Message> {
 }
 
 /**
- * Synchronous rounds, as in the papers: all act at once, and what they send and all answers to it arrive within the round. `lost` drops a message.
- * The number of messages sent.
+ * Runs synchronous rounds, as in the papers: all members act together, and their messages and replies arrive within the
+ * round. `lost` drops messages. Returns the number of messages sent.
  */
 export function playRound<Message>(
   nodes: ReadonlyMap<string, RoundNode<Message>>,

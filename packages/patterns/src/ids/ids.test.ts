@@ -27,7 +27,7 @@ const seeded = (seed: number): RandomFill => {
   const random = new SeededRandom(seed);
   return (target) => random.fill(target);
 };
-/** These 16-bit integers, and then zeros. */
+/** A random source that yields these 16-bit integers and then zeros. */
 const scripted = (...values: number[]): RandomFill => {
   let at = 0;
   return (target) => {
@@ -137,7 +137,7 @@ describe('UUID version 7, by RFC 9562', () => {
       '00000000-0005-7800-8000-000000000000',
     ]);
   });
-  test('other text is not a UUID, or not of version 7', () => {
+  test('rejects text that is not a UUID or not version 7', () => {
     for (const bad of [
       '',
       '017F22E2-79B0-4CC3-98C4-DC0C0C07398F',
@@ -164,7 +164,7 @@ describe.each([
   ['ULID', (options: object) => new UlidGenerator({ random: seeded(9), ...options }), ulidTime],
   ['UUID version 7', (options: object) => new UuidV7Generator({ random: seeded(9), ...options }), uuidV7Time],
 ] as const)('a generator of %s', (_name, make, timeOf) => {
-  test('rises always, whatever the clock does within the permitted step', () => {
+  test('is monotonic under clock jumps within backMaxMs', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(9), { minLength: 2, maxLength: 40 }), (times) => {
         const generator = make({ backMaxMs: 9 });
@@ -174,7 +174,7 @@ describe.each([
       }),
     );
   });
-  test('beyond it, refuses, or starts anew from the clock, as it is told', () => {
+  test('throws or restarts beyond backMaxMs, as configured', () => {
     const refusing = make({});
     refusing.next(at(1_000_000));
     expect(timeOf(refusing.next(at(990_000)))).toBe(1_000_000);
@@ -184,7 +184,7 @@ describe.each([
     restarting.next(at(1000));
     expect([995, 994, 995].map((ms) => timeOf(restarting.next(at(ms))))).toEqual([1000, 994, 995]);
   });
-  test('takes fractions of a millisecond as the millisecond, and no time that does not fit', () => {
+  test('truncates fractional milliseconds and rejects out-of-range times', () => {
     const generator = make({});
     expect(timeOf(generator.next(at(77.9)))).toBe(77);
     for (const bad of [-1, 2 ** 48, Number.NaN])
@@ -204,7 +204,7 @@ describe('KSUID, by segmentio/ksuid', () => {
     expect(ksuidFromBytes(Uint8Array.from(Buffer.from(raw, 'hex')))).toBe(text);
     expect(ksuidTime(text)).toBe((timestamp + 1_400_000_000) * 1000);
   });
-  test('its issue 25: what is greater than the greatest, or no digit, is refused', () => {
+  test('rejects values above the maximum and invalid digits (segmentio/ksuid#25)', () => {
     for (const bad of [
       'aaaaaaaaaaaaaaaaaaaaaaaaaaa',
       'aWgEPTl1tmebfsQzFP4bxwgy80!',
@@ -234,7 +234,7 @@ describe('KSUID, by segmentio/ksuid', () => {
   });
 });
 
-test('a time below zero is refused, also the one that stands for no id yet', () => {
+test('rejects negative times, including the initial value -1', () => {
   const random = (target: Uint8Array) => target.fill(7);
   for (const ms of [-1, -2]) {
     expect(() => new UlidGenerator({ random }).next(WallTime.of(ms))).toThrow(RangeError);
@@ -242,7 +242,7 @@ test('a time below zero is refused, also the one that stands for no id yet', () 
   }
 });
 
-test('a source of fractions, such as Math.random, is taken for what it is, and gives no two ids the same random part', () => {
+test('accepts Math.random as the random source, and still produces distinct random parts', () => {
   let next = 0;
   const random = (): number => {
     next = (next + 0.381966) % 1;

@@ -26,7 +26,7 @@ describe('published ids', () => {
   ])('%s: %s', (_source, text, layout, time, worker, sequence) => {
     const parts = snowflakeParts(SnowflakeId.parse(text)!, layout);
     expect({ ...parts, time: new Date(parts.time).toISOString() }).toEqual({ time, worker, sequence });
-    // And made again: the generator gives that id as its (sequence + 1)th of that millisecond.
+    // The generator reproduces it as id number sequence + 1 of that millisecond.
     const generator = new Snowflake({ worker, layout });
     let id: SnowflakeOutcome = generator.next(parts.time);
     for (let i = 0; i < sequence; i++) id = generator.next(parts.time);
@@ -48,7 +48,7 @@ test.each<[string, string, SnowflakeLayout, string]>([
     '00 0001 0101 0110 0101 1010 0001 0001 1111 0110 0010 00 01 0111 1010 0000 0000 0000',
   ],
 ])('%s: %s is made of the bits printed there', (_source, text, layout, printed) => {
-  // Wikipedia prints two zeros more in front than fit.
+  // Wikipedia prints two extra leading zeros.
   const bits = printed.replaceAll(' ', '').replace(/^0+/, '').padStart(64, '0');
   const id = SnowflakeId.parse(text)!;
   expect(id.toBigInt().toString(2).padStart(64, '0')).toBe(bits);
@@ -83,7 +83,7 @@ describe('an id is a 64-bit integer', () => {
       }),
     );
   });
-  test('and other text is none', () => {
+  test('and invalid text does not parse', () => {
     for (const bad of [
       '',
       '-1',
@@ -101,7 +101,7 @@ describe('an id is a 64-bit integer', () => {
   });
 });
 
-/** A small one: 16 ms of time units of 1 ms, four workers, four ids per millisecond. */
+/** A small layout with 1 ms units, four workers and four ids per millisecond. */
 const tiny: SnowflakeLayout = {
   epochMs: 1000,
   unitMs: 1,
@@ -118,7 +118,7 @@ describe('layouts', () => {
     SONYFLAKE_LAYOUT,
     tiny,
     { ...tiny, order: 'sequence-worker' as const, unitMs: 7 },
-  ])('%j: parts come back as they went in', (layout) => {
+  ])('%j: the parts round-trip', (layout) => {
     const worker = 2 ** layout.workerBits - 2;
     const generator = new Snowflake({ worker, layout });
     for (const unit of [0, 1, Math.floor(2 ** layout.timeBits / 3), 2 ** layout.timeBits - 1]) {
@@ -137,7 +137,7 @@ describe('layouts', () => {
     generator.next(now);
     expect(idOf(generator.next(now)).toBigInt()).toBe((2n << 24n) | (1n << 16n) | 0xabcdn);
   });
-  test('those that do not fit are refused', () => {
+  test('invalid layouts are rejected', () => {
     const make =
       (layout: Partial<SnowflakeLayout>, worker = 0) =>
       () =>
@@ -153,7 +153,7 @@ describe('layouts', () => {
   });
 });
 
-describe('when the clock is behind, or a unit is used up', () => {
+describe('when the clock is behind or the sequence is exhausted', () => {
   const run = (clock: ClockPolicy, ...times: number[]) => {
     const generator = new Snowflake({ worker: 1, layout: tiny, clock });
     return times.map((ms) => {
@@ -163,7 +163,7 @@ describe('when the clock is behind, or a unit is used up', () => {
       return `${time - 1000}.${sequence}`;
     });
   };
-  test('wait: says how long, and refuses what is too long', () => {
+  test('wait: returns the delay, and refuses beyond maxMs', () => {
     expect(run({ kind: 'wait', maxMs: 3 }, 9, 9, 9, 9, 9, 10, 8, 7, 6, 10)).toEqual([
       '9.0',
       '9.1',
@@ -177,7 +177,7 @@ describe('when the clock is behind, or a unit is used up', () => {
       '10.1',
     ]);
   });
-  test('borrow: goes on ahead of the clock, and no further than it may', () => {
+  test('borrow: runs ahead of the clock by at most maxMs', () => {
     expect(run({ kind: 'borrow', maxMs: 2 }, 9, 8, 7, 7, 7, 8, 8, 6, 10, 10)).toEqual([
       '9.0',
       '9.1',
@@ -205,7 +205,7 @@ describe('when the clock is behind, or a unit is used up', () => {
       { kind: 'wait', ms: 1 },
     ]);
   });
-  test('fractions of a unit are waited out exactly', () => {
+  test('the wait accounts for fractions of a unit', () => {
     const generator = new Snowflake({ worker: 1, layout: { ...tiny, unitMs: 10, sequenceBits: 1 } });
     for (let i = 0; i < 2; i++) generator.next(at(1033));
     expect(generator.next(at(1033))).toEqual({ kind: 'wait', ms: 7 });
@@ -213,7 +213,7 @@ describe('when the clock is behind, or a unit is used up', () => {
   });
 });
 
-test('whatever the clock and the policy do, ids rise, and are not further ahead of the clock than permitted', () => {
+test('ids are monotonic and within the borrowing limit for any clock and policy', () => {
   const policy = fc.oneof(
     fc.record({ kind: fc.constantFrom('wait', 'borrow' as const), maxMs: fc.nat(4) }),
     fc.constant({ kind: 'refuse' as const }),
@@ -225,7 +225,7 @@ test('whatever the clock and the policy do, ids rise, and are not further ahead 
       for (const ms of times) {
         let now = 1000 + ms;
         let outcome = generator.next(at(now));
-        // Once for the clock to catch up with the last id, and once more when its unit turns out to be used up.
+        // It may wait twice: for the clock to catch up, and again if that unit's sequence is exhausted.
         for (let turn = 0; outcome.kind === 'wait'; turn++) {
           expect(turn).toBeLessThan(2);
           expect(outcome.ms).toBeGreaterThan(0);
@@ -243,8 +243,8 @@ test('whatever the clock and the policy do, ids rise, and are not further ahead 
   );
 });
 
-describe('a number that somebody had before', () => {
-  test('starts behind what the last holder may have used, even if its clock is behind', () => {
+describe('a reused worker id', () => {
+  test('starts after the reservation of its previous holder, even if the clock is behind', () => {
     const first = new Snowflake({ worker: 1, layout: tiny });
     const used = idOf(first.next(at(1010)));
     expect(first.usedUntil).toBe(1010);
@@ -254,7 +254,7 @@ describe('a number that somebody had before', () => {
     expect(idOf(second.next(at(1011))).compare(used)).toBeGreaterThan(0);
     expect(new Snowflake({ worker: 1, layout: tiny, notBefore: at(5) }).usedUntil).toBeUndefined();
   });
-  test('gets no later time than is reserved', () => {
+  test('uses no timestamp beyond the reservation', () => {
     const generator = new Snowflake({
       worker: 1,
       layout: tiny,
@@ -269,7 +269,7 @@ describe('a number that somebody had before', () => {
   });
 });
 
-test('a limit of time that is no number is refused: it would be none', () => {
+test('rejects NaN for notBefore and notAfter', () => {
   const nothing = WallTime.of(Number.NaN);
   expect(() => new Snowflake({ worker: 1, notAfter: nothing })).toThrow(
     'notAfter must be a finite number of milliseconds, not NaN',
@@ -282,15 +282,15 @@ test('a limit of time that is no number is refused: it would be none', () => {
   );
 });
 
-describe('an id that comes from elsewhere', () => {
+describe('snowflakeParts', () => {
   const parts = { time: 1_462_015_105_796, worker: 32, sequence: 7 };
 
-  test('is taken apart as a database or JSON has it', () => {
+  test('decodes a bigint or a decimal string', () => {
     expect(snowflakeParts(175928847299117063n, DISCORD_LAYOUT)).toEqual(parts);
     expect(snowflakeParts('175928847299117063', DISCORD_LAYOUT)).toEqual(parts);
   });
 
-  test.each([175_928_847_299_117_060, 'x', -1n, 2n ** 64n, undefined, null])('is refused when it is none: %s', (id) => {
+  test.each([175_928_847_299_117_060, 'x', -1n, 2n ** 64n, undefined, null])('rejects the invalid id %s', (id) => {
     expect(() => snowflakeParts(id as unknown as string)).toThrow(/^id must be a SnowflakeId, or an integer/);
   });
 });

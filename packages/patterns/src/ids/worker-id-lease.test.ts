@@ -20,13 +20,13 @@ const machine = (lease = new WorkerIdLease(options)) => ({
   },
   workerAt: (ms: number) => lease.grant(Instant.of(ms))?.worker,
 });
-/** The wall clock shows ten thousand more. */
+/** The wall clock is 10,000 ms ahead of the monotonic clock. */
 const tick = (ms: number) => ({ kind: 'tick', wall: wall(10_000 + ms) }) as const;
 const start = { kind: 'start', wall: wall(10_000) } as const;
 const claimed = { kind: 'claimed', worker: 1, fencingToken: 7, notBefore: undefined } as const;
 
-describe('a leased number', () => {
-  test('is claimed, and used until the margin before the lease’s end, counted from when it was asked for', () => {
+describe('a leased worker id', () => {
+  test('is usable until the margin before expiry, measured from the request', () => {
     const { lease, step, workerAt } = machine();
     expect(step(0, start)).toEqual([{ kind: 'claim', worker: 1, ttlMs: 300, reservedUntil: 10_600 }]);
     expect(workerAt(0)).toBeUndefined();
@@ -34,7 +34,7 @@ describe('a leased number', () => {
     expect(lease.grant(Instant.of(50))).toEqual({ worker: 1, fencingToken: 7, notBefore: 9_000, notAfter: 10_600 });
     expect([workerAt(269), workerAt(270)]).toEqual([1, undefined]);
   });
-  test('is renewed after a third of the lease, which moves its end and what is reserved', () => {
+  test('is renewed after a third of the TTL, which extends the expiry and the reservation', () => {
     const { lease, step, workerAt } = machine();
     step(0, start);
     step(10, claimed);
@@ -47,7 +47,7 @@ describe('a leased number', () => {
     expect(lease.grant(Instant.of(200))?.notAfter).toBe(10_700);
     expect(lease.deadline).toBe(200);
   });
-  test('is not used any longer when renewals fail, and another one is claimed', () => {
+  test('is given up when renewals fail, and another is claimed', () => {
     const { lease, step, workerAt } = machine();
     step(0, start);
     step(0, claimed);
@@ -64,7 +64,7 @@ describe('a leased number', () => {
     step(280, { kind: 'renewed', fencingToken: 7 });
     expect(workerAt(280)).toBeUndefined();
   });
-  test('is not used longer than the registry grants when the answer to an earlier renewal comes late', () => {
+  test('is not overextended by a late response to an earlier renewal', () => {
     const { lease, step, workerAt } = machine();
     step(0, start);
     step(0, claimed);
@@ -76,7 +76,7 @@ describe('a leased number', () => {
     step(182, { kind: 'renewed', fencingToken: 7 });
     expect([workerAt(449), workerAt(450)]).toEqual([1, undefined]);
   });
-  test('is used as long as an answer says that names its renewal', () => {
+  test('is extended from the renewal that a response identifies', () => {
     const { step, workerAt } = machine();
     step(0, start);
     step(0, claimed);
@@ -87,7 +87,7 @@ describe('a leased number', () => {
     step(182, { kind: 'renewed', fencingToken: 7, sentAt: Instant.of(100) });
     expect([workerAt(449), workerAt(450)]).toEqual([1, undefined]);
   });
-  test('is renewed before it is used when the answer may be to a claim of long ago', () => {
+  test('is renewed before use if the grant might belong to an earlier claim', () => {
     const { lease, step, workerAt } = machine();
     step(0, start);
     step(300, tick(300));
@@ -111,7 +111,7 @@ describe('a leased number', () => {
       'wall must be a finite number of milliseconds',
     );
   });
-  test('is lost at once when the registry says so, but not for a token of the past', () => {
+  test('is lost when the registry says so, unless the token is stale', () => {
     const { lease, step, workerAt } = machine();
     step(0, start);
     step(0, claimed);
@@ -120,7 +120,7 @@ describe('a leased number', () => {
     expect(step(50, { kind: 'lost', fencingToken: 7 })).toEqual([{ kind: 'lose', worker: 1 }]);
     expect(workerAt(50)).toBeUndefined();
   });
-  test('that is taken leads to the next one, once around, and then to a pause', () => {
+  test('is sought among all ids in turn, with a delay if all are taken', () => {
     const { lease, step } = machine();
     step(0, start);
     const taken = (ms: number, worker: number) => step(ms, { kind: 'taken', worker, wall: wall(10_000 + ms) });
@@ -131,7 +131,7 @@ describe('a leased number', () => {
     expect(lease.deadline).toBe(103);
     expect(step(103, tick(103))).toMatchObject([{ kind: 'claim', worker: 1 }]);
   });
-  test('that is granted too late, or after the end, is given back untouched', () => {
+  test('is released unused if granted too late or after stop', () => {
     const { step, workerAt } = machine();
     step(0, start);
     expect(step(270, { ...claimed, notBefore: wall(9_000) })).toEqual([
@@ -143,7 +143,7 @@ describe('a leased number', () => {
     stopped.step(1, { kind: 'stop', used: wall(0) });
     expect(stopped.step(2, claimed)).toMatchObject([{ kind: 'release', fencingToken: 7 }]);
   });
-  test('is not used by an answer to an earlier claim, whether it is repeated or comes late', () => {
+  test('is not granted by a duplicate or late response to an earlier claim', () => {
     const { lease, step } = machine();
     step(0, start);
     step(1, claimed);
@@ -156,7 +156,7 @@ describe('a leased number', () => {
     expect(lease.grant(Instant.of(6))?.fencingToken).toBe(9);
     expect(() => step(7, { ...late, fencingToken: Number.NaN })).toThrow(/fencingToken/);
   });
-  test('is given back with what was used, or with what the last holder used when nothing was', () => {
+  test('is released with the last used time, or the previous reservation if unused', () => {
     const { lease, step } = machine();
     step(0, start);
     step(0, { ...claimed, notBefore: wall(9_500) });
@@ -168,7 +168,7 @@ describe('a leased number', () => {
     step(20, { ...claimed, fencingToken: 8, notBefore: wall(9_500) });
     expect(step(30, { kind: 'stop', used: wall(10_030) })).toMatchObject([{ reservedUntil: 10_030 }]);
   });
-  test('options without meaning are refused', () => {
+  test('rejects invalid options', () => {
     const make = (o: object) => () => new WorkerIdLease({ ...options, ...o });
     expect(make({ workers: 0 })).toThrow('workers must be');
     expect(make({ first: 3 })).toThrow('first must be from 0 to 2, not 3');
@@ -185,7 +185,7 @@ interface Held {
   reserved: number;
 }
 
-test('simulation: three processes, two numbers, slow and lost answers, wall clocks that jump: no two ids are the same', () => {
+test('simulation: three processes sharing two worker ids produce no duplicates under lost responses and clock jumps', () => {
   const layout: SnowflakeLayout = {
     epochMs: 0,
     unitMs: 10,
@@ -246,11 +246,11 @@ test('simulation: three processes, two numbers, slow and lost answers, wall cloc
         const out: WorkerIdLeaseEffect[] = [];
         process.lease.step(input, Instant.of(now), out);
         for (const effect of out) {
-          // Whoever asked gives up after 20 ms.
+          // The caller times out after 20 ms.
           if (delay >= 40 || lost)
             if ('fencingToken' in effect || effect.kind === 'claim')
               deliveries.push({ at: now + 20, run: () => step(who, { kind: 'error' }, 0, false) });
-          // The request arrives at once; it is the answer that is slow, or never comes.
+          // The request arrives immediately. Only the response is delayed or lost.
           const answer = ask(effect, wall(now + process.offset));
           if (answer !== undefined && !lost)
             deliveries.push({ at: now + delay, run: () => step(who, answer, 0, false) });

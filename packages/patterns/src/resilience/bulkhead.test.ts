@@ -7,7 +7,7 @@ import { Gate, GateWaiter } from './gate.ts';
 import { Deferred, outcomeOf, settle } from './world.fixture.ts';
 
 describe('a bulkhead', () => {
-  test('runs as many as may, lets so many wait in order of arrival, and refuses the others', async () => {
+  test('runs up to concurrentMax calls, queues up to waitersMax in order, and rejects the rest', async () => {
     const bulkhead = new Bulkhead({ concurrentMax: 2, waitersMax: 2 });
     const pipeline = compose(bulkhead);
     const operations = Array.from({ length: 5 }, () => new Deferred<number>());
@@ -32,7 +32,7 @@ describe('a bulkhead', () => {
     expect([bulkhead.running, bulkhead.waiting]).toEqual([2, 0]);
   });
 
-  test('a waiter that gives up costs nobody a place, and the next is served in its stead', async () => {
+  test('removes a cancelled waiter and serves the next', async () => {
     const bulkhead = new Bulkhead({ concurrentMax: 1, waitersMax: 3 });
     const pipeline = compose(bulkhead);
     const first = new Deferred<number>();
@@ -48,7 +48,7 @@ describe('a bulkhead', () => {
     expect([bulkhead.running, bulkhead.waiting]).toEqual([0, 0]);
   });
 
-  test('a policy further in that throws as it starts leaves no place taken, whether its call had waited or not', async () => {
+  test('releases the permit if an inner policy throws while starting', async () => {
     const bulkhead = new Bulkhead({ concurrentMax: 1, waitersMax: 1 });
     const broken: Policy = {
       bind: () => ({
@@ -67,7 +67,7 @@ describe('a bulkhead', () => {
     expect(bulkhead.running).toBe(0);
   });
 
-  test('a call that is cancelled before it asks for a place takes none, and does not wait', async () => {
+  test('neither admits nor queues a call that is already cancelled', async () => {
     const bulkhead = new Bulkhead({ concurrentMax: 1, waitersMax: 5 });
     const operation = new Deferred<number>();
     outcomeOf(compose(bulkhead).run(() => operation.promise));
@@ -83,7 +83,7 @@ describe('a bulkhead', () => {
     expect([bulkhead.running, bulkhead.waiting]).toEqual([1, 0]);
   });
 
-  test('a place is held until the operation ends, though its caller gave up', async () => {
+  test('holds a permit until the operation ends, even after cancellation', async () => {
     const bulkhead = new Bulkhead({ concurrentMax: 1 });
     const controller = new AbortController();
     const operation = new Deferred<number>();
@@ -95,7 +95,7 @@ describe('a bulkhead', () => {
     expect(bulkhead.running).toBe(0);
   });
 
-  test('ten thousand waiting operations that end at once need no deep stack', async () => {
+  test('runs 10,000 queued synchronous operations without overflowing the stack', async () => {
     const pipeline = compose(new Bulkhead({ concurrentMax: 1, waitersMax: 10_000 }));
     const first = new Deferred<number>();
     const runs = [pipeline.run(() => first.promise)];
@@ -105,7 +105,7 @@ describe('a bulkhead', () => {
   });
 });
 
-test('gate: under any sequence of arrivals, departures and surrenders, nobody overtakes, no place is lost, none is idle while somebody waits', () => {
+test('a gate is FIFO and never leaks or idles a permit under random arrivals, releases and cancellations', () => {
   const input = fc.constantFrom('ask', 'leave', 'give up first', 'give up last', 'grow', 'shrink');
   fc.assert(
     fc.property(fc.array(input, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), (inputs, limit) => {

@@ -69,7 +69,7 @@ describe('resilience4j, windows (SlidingTimeWindowMetricsTest, FixedSizeSlidingW
 });
 
 describe('a closed circuit opens', () => {
-  test('when the failure rate of the last calls reaches its threshold, not before enough of them are known', () => {
+  test('when the failure rate reaches its threshold, but not before callsMin', () => {
     const circuit = new Circuit({ window: { calls: 10 }, callsMin: 4, failureRate: 0.5 });
     calls(circuit, 'xx.');
     expect(circuit.state).toBe('closed');
@@ -81,7 +81,7 @@ describe('a closed circuit opens', () => {
     expect(circuit.state).toBe('open');
   });
 
-  test('by a count of failures in a row, whatever the rate', () => {
+  test('after failuresInARow consecutive failures, regardless of the rate', () => {
     const circuit = new Circuit({ failuresInARow: 3 });
     calls(circuit, 'xx.xx');
     expect(circuit.state).toBe('closed');
@@ -97,7 +97,7 @@ describe('a closed circuit opens', () => {
     expect(circuit.state).toBe('open');
   });
 
-  test('by the rate of the last seconds, not by failures that are long past', () => {
+  test('by the rate in a time window, ignoring older failures', () => {
     const circuit = new Circuit({ window: { windowMs: 1_000 }, callsMin: 4 });
     calls(circuit, 'xxx', 0);
     calls(circuit, '...', 1_500);
@@ -116,7 +116,7 @@ describe('an open circuit', () => {
     return circuit;
   };
 
-  test('refuses until its time is over, then lets as many probes through as it may, and closes when they succeed', () => {
+  test('rejects for openMs, then admits the probes, and closes when they succeed', () => {
     const circuit = opened();
     expect(circuit.admit(t(999))).toBe(REFUSED);
     const probes = [circuit.admit(t(1_000)), circuit.admit(t(1_000))];
@@ -129,7 +129,7 @@ describe('an open circuit', () => {
     expect(circuit.state).toBe('closed');
   });
 
-  test('opens again when the probes fail, twice as long each time up to the longest', () => {
+  test('reopens when the probes fail, doubling the period up to openMaxMs', () => {
     const circuit = opened({ openMaxMs: 3_000, probes: 1 });
     let now = 0;
     for (const openMs of [1_000, 2_000, 3_000, 3_000]) {
@@ -141,7 +141,7 @@ describe('an open circuit', () => {
     }
   });
 
-  test('ignores what calls answer that were sent before it opened', () => {
+  test('ignores results of calls admitted before it opened', () => {
     const circuit = new Circuit({ failuresInARow: 1, openMs: 1_000, probes: 1 });
     const [slow, slower] = [circuit.admit(t(0)), circuit.admit(t(0))];
     calls(circuit, 'x');
@@ -153,7 +153,7 @@ describe('an open circuit', () => {
     expect(circuit.state).toBe('closed');
   });
 
-  test('is not kept half-open for ever by a probe that never answers', () => {
+  test('does not stay half-open because of a hanging probe', () => {
     const circuit = opened({ probes: 1 });
     const lost = circuit.admit(t(1_000));
     expect(circuit.admit(t(1_999))).toBe(REFUSED);
@@ -164,13 +164,13 @@ describe('an open circuit', () => {
     expect(circuit.state).toBe('closed');
   });
 
-  test('gives the place of a probe that was cancelled to the next', () => {
+  test('admits another probe when one is cancelled', () => {
     const circuit = opened({ probes: 1 });
     circuit.cancel(circuit.admit(t(1_000)));
     expect(circuit.admit(t(1_000))).not.toBe(REFUSED);
   });
 
-  test('starts counting failures in a row anew once it is closed again', () => {
+  test('resets the consecutive failure count when it closes', () => {
     const circuit = new Circuit({ failuresInARow: 3, openMs: 1_000, probes: 1 });
     calls(circuit, 'xxx');
     calls(circuit, '.', 1_000);
@@ -191,7 +191,7 @@ describe('an open circuit', () => {
 });
 
 describe('a circuit breaker', () => {
-  test('refuses with the time after which it is worth asking again, and tells of its changes', async () => {
+  test('rejects with retryAfterMs and publishes state changes', async () => {
     const time = new FakeTime();
     const events = new Recorded();
     const breaker = new CircuitBreaker(time, { failuresInARow: 2, openMs: 1_000, probes: 1, name: 'db', events });
@@ -215,7 +215,7 @@ describe('a circuit breaker', () => {
     ]);
   });
 
-  test('counts only errors that say that the service is ill', async () => {
+  test('counts only errors that isFailure accepts', async () => {
     const breaker = new CircuitBreaker(new FakeTime(), {
       failuresInARow: 1,
       isFailure: (error) => (error as Error).message !== 'not found',
@@ -226,7 +226,7 @@ describe('a circuit breaker', () => {
     expect(breaker.state).toBe('open');
   });
 
-  test('does not count a call that its caller gave up, but does count one that a timeout around it ended', async () => {
+  test('ignores a call cancelled by its caller, but counts one ended by an outer timeout', async () => {
     const time = new FakeTime();
     const breaker = new CircuitBreaker(time, { failuresInARow: 1 });
     const controller = new AbortController();
@@ -245,7 +245,7 @@ describe('a circuit breaker', () => {
   });
 });
 
-test('a breaker that the last probe opens stays open for its time, though that one succeeded', async () => {
+test('a breaker opened by a successful last probe stays open for the full period', async () => {
   const time = new FakeTime();
   await time.advance(1_000_000);
   const breaker = new CircuitBreaker(time, { window: { calls: 4 }, callsMin: 4, openMs: 100, probes: 3 });
@@ -264,7 +264,7 @@ test('a breaker that the last probe opens stays open for its time, though that o
   expect(breaker.state).toBe('open');
 });
 
-test('a breaker learns nothing from users who gave up, and from calls that were never sent', async () => {
+test('a breaker ignores aborted calls and local rejections', async () => {
   const fail = async (breaker: CircuitBreaker, error: unknown): Promise<unknown> => {
     await compose(breaker)
       .run(() => Promise.reject(error))
@@ -277,7 +277,7 @@ test('a breaker learns nothing from users who gave up, and from calls that were 
   await fail(breaker, new Error('down'));
   expect(await fail(breaker, left)).toBe('closed');
   expect(await fail(breaker, ResilienceError.of('bulkhead-full', 'full'))).toBe('closed');
-  // Neither was a success: this is the second failure in a row.
+  // Neither counted as a success, so this is the second consecutive failure.
   expect(await fail(breaker, new Error('down'))).toBe('open');
   expect(await fail(new CircuitBreaker(time, { failuresInARow: 1, isFailure: () => true }), left)).toBe('open');
   const picky = new CircuitBreaker(time, { failuresInARow: 2, isFailure: (error) => error !== left });
@@ -286,7 +286,7 @@ test('a breaker learns nothing from users who gave up, and from calls that were 
   expect(await fail(picky, new Error('down'))).toBe('open');
 });
 
-test('a call that took long only because this process was busy is not slow', async () => {
+test('a call delayed only by a blocked event loop is not slow', async () => {
   const time = new FakeTime();
   let busyMs = 0;
   const loop = { delayMs: () => busyMs };
@@ -304,7 +304,7 @@ test('a call that took long only because this process was busy is not slow', asy
   expect(breaker.state).toBe('open');
 });
 
-test('a circuit refuses times that are none, and does not wait for a clock that was set back', () => {
+test('a circuit rejects non-finite times and tolerates a clock that goes backwards', () => {
   const circuit = new Circuit({ failuresInARow: 1, openMs: 1_000 });
   expect(() => circuit.record(circuit.admit(t(0)), true, 1, t(Number.NaN))).toThrow(/now must be a finite number/);
   circuit.record(circuit.admit(t(0)), true, 1, t(1_000_000));

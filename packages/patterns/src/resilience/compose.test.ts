@@ -8,11 +8,11 @@ import { Timeout } from './timeout.ts';
 import { Deferred, FakeTime, outcomeOf, settle } from './world.fixture.ts';
 
 const half = (): number => 0.5;
-/** Not a promise, but may be awaited. */
+/** A thenable that is not a promise. */
 const thenable = (value: unknown): unknown => ({ then: (resolve: (value: unknown) => void) => resolve(value) });
 
 describe('a pipeline', () => {
-  test('without policies gives what the operation gives, promise or not', async () => {
+  test('without policies returns the result of the operation, synchronous or not', async () => {
     const pipeline = compose();
     expect(await pipeline.run(() => 1)).toBe(1);
     expect(await pipeline.run(async () => 2)).toBe(2);
@@ -117,7 +117,7 @@ describe('a pipeline', () => {
     expect([outcome.error, attempts]).toEqual(['enough', 1]);
   });
 
-  test('never runs the operation of a call that a policy has cancelled, nor a child of it', async () => {
+  test('never runs the operation of a cancelled call or its child', async () => {
     const cancelling: Policy = {
       bind: (next) => ({
         start: (call, sink) => {
@@ -136,7 +136,7 @@ describe('a pipeline', () => {
     expect(started).toBe(false);
   });
 
-  test('ends when a policy says so while the operation runs, unless the policy promises to wait for its attempts', async () => {
+  test('lets a policy settle a running call, unless it declares endsWithAttempts', async () => {
     const hasty = (endsWithAttempts?: boolean): Policy => ({
       ...(endsWithAttempts !== undefined && { endsWithAttempts }),
       bind: (next) => ({
@@ -154,7 +154,7 @@ describe('a pipeline', () => {
     expect(bound.state).toBe('pending');
   });
 
-  test('follows whatever has a then, functions too, and no longer than until it has told', async () => {
+  test('follows any thenable, including functions, until its first result', async () => {
     const time = new FakeTime();
     const callable = (value: unknown) => Object.assign(() => {}, thenable(value));
     expect(await compose().run(() => callable(1))).toBe(1);
@@ -171,7 +171,7 @@ describe('a pipeline', () => {
     expect(bulkhead.running).toBe(0);
   });
 
-  test('goes on after its first attempt, however that and the later ones answer', async () => {
+  test('continues after the first attempt for synchronous and asynchronous results', async () => {
     const time = new FakeTime();
     const pipeline = compose(
       new Retry(time, half, { attemptsMax: 3, backoff: { baseMs: 10, jitter: { kind: 'none' } } }),
@@ -192,7 +192,7 @@ describe('a pipeline', () => {
     expect(outcomes.map(({ value, error }) => value ?? (error as Error).message)).toEqual([1, 2, 3, 'at once', 4]);
   });
 
-  test('ends once: what a policy says of a call that is over changes nothing', async () => {
+  test('settles once and ignores later outcomes', async () => {
     const again: Policy = {
       endsWithAttempts: true,
       bind: (next) => ({
@@ -225,7 +225,7 @@ describe('a pipeline', () => {
     await expect(compose({ bind: broken.bind }).run(() => 1)).rejects.toThrow('broken');
   });
 
-  test('makes no signal unless the operation looks, and then gives the same one', async () => {
+  test('creates the signal lazily and only once', async () => {
     const pipeline = compose();
     await pipeline.run((call) => {
       expect(call.signal).toBe(call.signal);
@@ -278,7 +278,7 @@ describe('a timeout', () => {
     expect(timeout.pending).toBe(0);
   });
 
-  test('does not count the time in which the process was busy: answers that are there are taken first', async () => {
+  test('processes pending responses first after the event loop was blocked', async () => {
     const time = new FakeTime();
     const breaker = new CircuitBreaker(time, { failuresInARow: 1 });
     const pipeline = compose(breaker, new Timeout(time, { timeoutMs: 100 }));
@@ -287,7 +287,7 @@ describe('a timeout', () => {
       outcomeOf(pipeline.run(() => of)),
     );
     time.block(130);
-    // Timers run first, and then what has arrived.
+    // Timers run before I/O callbacks.
     await time.advance(0);
     answer.resolve(1);
     await time.advance(29);
@@ -296,7 +296,7 @@ describe('a timeout', () => {
     expect(hung!.error).toMatchObject({ code: 'timed-out' });
   });
 
-  test('comes in the end also where the process is always busy', async () => {
+  test('fires eventually even if the event loop is always blocked', async () => {
     const time = new FakeTime();
     const hung = outcomeOf(compose(new Timeout(time, { timeoutMs: 100 })).run(() => new Promise(() => {})));
     for (let i = 0; i < 3; i++) {
@@ -306,7 +306,7 @@ describe('a timeout', () => {
     expect(hung.error).toMatchObject({ code: 'timed-out' });
   });
 
-  test('takes the answer of a call that came late, however often the process was busy before', async () => {
+  test('grants a later call its own grace period after earlier event-loop stalls', async () => {
     const time = new FakeTime();
     const pipeline = compose(new Timeout(time, { timeoutMs: 100 }));
     const hung = outcomeOf(pipeline.run(() => new Promise(() => {})));

@@ -12,7 +12,7 @@ import { Timeout } from './timeout.ts';
 import { FakeTime, outcomeOf } from './world.fixture.ts';
 
 const half = (): number => 0.5;
-/** As who reads `error.response.status` of an error without a response. */
+/** Throws like code that reads `error.response.status` on an error without a response. */
 const faulty = (): never => {
   throw new TypeError('the callback is faulty');
 };
@@ -28,7 +28,7 @@ const policies: Record<string, () => Policy> = {
 };
 
 describe.each(Object.entries(policies))('a callback of a %s that throws', (_name, make) => {
-  test('ends the call with what it threw, whatever is around it, and leaves no place taken', async () => {
+  test('fails the call with its exception and leaks no permit, under any outer policy', async () => {
     const bulkhead = new Bulkhead({ concurrentMax: 1 });
     const { signal } = new AbortController();
     const timeout = (): Timeout => new Timeout(time, { timeoutMs: 500 });
@@ -47,7 +47,7 @@ describe.each(Object.entries(policies))('a callback of a %s that throws', (_name
   });
 });
 
-test('a breaker whose callback threw counts a failure, and a limit gives the place to the next', async () => {
+test('when a callback throws, a breaker counts a failure and a limiter releases the permit', async () => {
   const breaker = new CircuitBreaker(time, { isFailure: faulty, failuresInARow: 1 });
   const limit = new LimitConcurrency(time, { isDrop: faulty });
   outcomeOf(compose(breaker).run(() => Promise.reject(new Error('ill'))));
@@ -56,7 +56,7 @@ test('a breaker whose callback threw counts a failure, and a limit gives the pla
   expect([breaker.state, limit.running]).toEqual(['open', 0]);
 });
 
-test('an event channel that throws costs one call its end, not the others their time', async () => {
+test('an event channel that throws affects one call, and the others still time out', async () => {
   const own = new FakeTime();
   let published = 0;
   const events = {

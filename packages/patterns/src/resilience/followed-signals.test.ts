@@ -3,7 +3,7 @@ import { compose } from './compose.ts';
 import { StaleWhileRevalidate } from './stale-while-revalidate.ts';
 import { FakeTime, outcomeOf, settle } from './world.fixture.ts';
 
-/** Counts who listens, as Node.js does before it warns of a leak. */
+/** Counts listeners, as Node.js does for its leak warning. */
 function counted(): { readonly controller: AbortController; readonly listeners: Set<unknown> } {
   const controller = new AbortController();
   const listeners = new Set<unknown>();
@@ -36,7 +36,7 @@ test('many calls with one signal have one listener, and all end with it', async 
   expect(calls.every(({ state, error }) => state === 'failed' && error === 'enough')).toBe(true);
 });
 
-test('a signal is left alone when nobody follows it any more', async () => {
+test('the listener is removed when no call uses the signal', async () => {
   const { controller, listeners } = counted();
   const { signal } = controller;
   await Promise.all([1, 2, 3].map((i) => compose().run(async () => i, { signal })));

@@ -21,7 +21,7 @@ class Replicas {
 }
 
 describe('a hedge', () => {
-  test('sends nothing more when the first answer comes in time', async () => {
+  test('sends no second attempt if the first responds in time', async () => {
     const time = new FakeTime();
     const replicas = new Replicas(time);
     const outcome = outcomeOf(compose(new Hedge(time, { after: { ms: 50 } })).run(replicas.ask));
@@ -33,7 +33,7 @@ describe('a hedge', () => {
     expect(replicas.attempts[0]!.signal.aborted).toBe(false);
   });
 
-  test('takes the answer that is first and cancels the other', async () => {
+  test('returns the first response and cancels the other attempt', async () => {
     const time = new FakeTime();
     const replicas = new Replicas(time);
     const events = new Recorded();
@@ -67,7 +67,7 @@ describe('a hedge', () => {
     expect(outcome.error).toEqual(new Error('two'));
   });
 
-  /** Attempts that fail as soon as they are told what with; when they started. */
+  /** Runs attempts that fail with the given errors, and records their start times. */
   const failing = (options: HedgeOptions, ...errors: (object | undefined)[]) => {
     const time = new FakeTime();
     const starts: number[] = [];
@@ -82,7 +82,7 @@ describe('a hedge', () => {
     return { time, starts, outcome };
   };
 
-  test('gRPC A6: after a pushback the next attempt starts when the service said, and the one after it has its full delay', async () => {
+  test('gRPC A6: a pushback delays the next attempt, and the one after it gets the full hedging delay', async () => {
     const { time, starts } = failing(
       { after: { ms: 50 }, attemptsMax: 3 },
       { retryAfterMs: 200 },
@@ -93,7 +93,7 @@ describe('a hedge', () => {
     expect(starts).toEqual([0, 200, 250]);
   });
 
-  test('gRPC A6: a pushback that says "not again" ends the hedging, not the attempts that run', async () => {
+  test('gRPC A6: a "do not retry" pushback stops hedging but not the running attempts', async () => {
     const refused = { retryAfterMs: -1 };
     const alone = failing({ after: { ms: 50 }, attemptsMax: 5 }, refused);
     await alone.time.advance(1_000);
@@ -103,7 +103,7 @@ describe('a hedge', () => {
     expect([second.starts, second.outcome.state]).toEqual([[0, 50], 'pending']);
   });
 
-  test('that is disposed of leaves no call behind that waits for its next attempt alone', async () => {
+  test('fails calls that are only waiting for their next attempt when disposed', async () => {
     const time = new FakeTime();
     const hedge = new Hedge(time, { after: { ms: 50 } });
     const busy = Object.assign(new Error('busy'), { retryAfterMs: 200 });
@@ -119,7 +119,7 @@ describe('a hedge', () => {
     expect(running.value).toBe(1);
   });
 
-  test('gRPC A6: only failures that are worth another attempt take a token', async () => {
+  test('gRPC A6: only retryable failures consume a token', async () => {
     const time = new FakeTime();
     const budget = new RetryThrottle();
     const pipeline = compose(new Hedge(time, { budget }));
@@ -132,7 +132,7 @@ describe('a hedge', () => {
     expect(budget.tokens).toBe(7);
   });
 
-  test('of a thousand calls that hang at once each says only that the delay was too short', async () => {
+  test('does not compound the delay when a thousand calls hang together', async () => {
     const time = new FakeTime();
     const hedge = new Hedge(time, { after: { quantile: 0.95, initialMs: 100 } });
     for (let i = 0; i < 1_000; i++) outcomeOf(compose(hedge).run(() => new Promise(() => {})));
@@ -142,7 +142,7 @@ describe('a hedge', () => {
     expect(hedge.delayMs).toBeGreaterThan(0);
   });
 
-  test('gRPC A6: an error that is final ends the call and its other attempts', async () => {
+  test('gRPC A6: a non-retryable error fails the call and cancels its other attempts', async () => {
     const time = new FakeTime();
     const replicas = new Replicas(time);
     const outcome = outcomeOf(compose(new Hedge(time, { after: { ms: 0 } })).run(replicas.ask));
@@ -154,7 +154,7 @@ describe('a hedge', () => {
     expect(replicas.attempts[0]!.signal.aborted).toBe(true);
   });
 
-  test('sends nothing more once an attempt has answered, though it answered at once', async () => {
+  test('sends no further attempt after a synchronous response', async () => {
     const time = new FakeTime();
     let attempts = 0;
     const pipeline = compose(new Hedge(time, { after: { ms: 5 }, attemptsMax: 4 }));
@@ -198,7 +198,7 @@ describe('a hedge', () => {
     expect(sent).toBe(220);
   });
 
-  test('learns after which time 95 % of the first answers are there, however fast the second attempts are', async () => {
+  test('learns the 95th percentile of first attempts, regardless of hedged responses', async () => {
     const time = new FakeTime();
     const hedge = new Hedge(time, { after: { quantile: 0.95, initialMs: 10_000 } });
     const pipeline = compose(hedge);
@@ -225,7 +225,7 @@ describe('a hedge', () => {
 });
 
 describe('a fallback', () => {
-  test('answers in place of errors that it handles', async () => {
+  test('replaces the errors that it handles', async () => {
     const events = new Recorded();
     const fallback = new Fallback({
       answer: (error, call) => `instead of ${(error as Error).message}, ${call.attempt}`,
@@ -239,12 +239,12 @@ describe('a fallback', () => {
     expect(events.events).toMatchObject([{ kind: 'fell-back' }]);
   });
 
-  test('is not asked for a user who gave up by a signal of his own', async () => {
+  test('is not used for an AbortError', async () => {
     const left = new DOMException('left', 'AbortError');
     await expect(compose(new Fallback({ answer: () => 1 })).run(() => Promise.reject(left))).rejects.toBe(left);
   });
 
-  test('may fail itself, and is not asked for a caller who left', async () => {
+  test('may fail itself, and is not used for a cancelled call', async () => {
     let asked = 0;
     const broken = new Fallback({
       answer: () => {

@@ -33,7 +33,7 @@ describe('SRE, chapter 21: a client-side throttle', () => {
     expect(throttle.admit(0.999, t(0))).toBe(true);
   });
 
-  test('counts what it refuses itself, so it gets stricter while nothing is accepted', () => {
+  test('counts local rejections, so it throttles more while nothing is accepted', () => {
     const throttle = new AdaptiveThrottle();
     for (let i = 0; i < 999; i++) throttle.admit(0, t(0));
     expect(throttle.refusalProbability(t(0))).toBe(0.999);
@@ -46,7 +46,7 @@ describe('SRE, chapter 21: a client-side throttle', () => {
     expect(throttle.refusalProbability(t(120_000))).toBe(0);
   });
 
-  test('sends about K times what the service takes', () => {
+  test('sends about K times as many requests as the service accepts', () => {
     const random = seeded(1);
     const throttle = new AdaptiveThrottle({ multiplier: 2 });
     let sent = 0;
@@ -66,7 +66,7 @@ describe('SRE, chapter 21: a client-side throttle', () => {
     expect(sent / 300).toBeLessThan(22);
   });
 
-  test('as a policy refuses before anything is sent, and counts errors that are no overload as accepted', async () => {
+  test('as a policy, rejects before sending and counts other errors as accepted', async () => {
     const time = new FakeTime();
     const shed = new ShedLoad(time, () => 0.5, { isOverload: (error) => (error as Error).message === '503' });
     const pipeline = compose(shed);
@@ -89,7 +89,7 @@ describe('SRE, chapter 21: a client-side throttle', () => {
   });
 });
 
-test('a throttle takes a caller who left for no refusal, but a timeout around it for one', async () => {
+test('a throttle counts a cancelled call as accepted, but not one ended by an outer timeout', async () => {
   const time = new FakeTime();
   const shed = new ShedLoad(time, () => 0.999, { isOverload: isTimeout });
   const fail = async (policies: readonly Policy[], abort: boolean): Promise<void> => {
@@ -133,7 +133,7 @@ describe('Netflix concurrency-limits', () => {
     expect(large.limit).toBe(10_024);
   });
 
-  test('Vegas does not grow while the limit is not used, shrinks on a drop, and looks for the shortest round trip anew', () => {
+  test('Vegas does not grow while underused, shrinks on a drop, and resets its minimum RTT', () => {
     const limit = new VegasLimit({ initial: 100, max: 200, probeMultiplier: 0.1 });
     limit.update(sample(10, 100));
     limit.update(sample(10, 49));
@@ -180,7 +180,7 @@ describe('Netflix concurrency-limits', () => {
     expect(limit.limit).toBe(90);
   });
 
-  test('Gradient2: tolerates what is half as slow again, not more', () => {
+  test('Gradient2: tolerates latency up to 1.5 times the average', () => {
     const after = (rttMs: number): number => {
       const limit = new GradientLimit({ initial: 100, longWindow: 1e9 });
       for (let i = 0; i < 10; i++) limit.update(sample(10, 0));
@@ -191,7 +191,7 @@ describe('Netflix concurrency-limits', () => {
     expect(after(30)).toBeLessThan(60);
   });
 
-  test('Gradient2: what was usual in a long overload is soon not usual any more', () => {
+  test('Gradient2: the long-term average recovers quickly after an overload', () => {
     const limit = new GradientLimit({ initial: 100 });
     for (let i = 0; i < 10; i++) limit.update(sample(100, 0));
     for (let i = 0; i < 60; i++) limit.update(sample(10, 0));
@@ -199,7 +199,7 @@ describe('Netflix concurrency-limits', () => {
     expect(limit.limit).toBeLessThan(100);
   });
 
-  test('Gradient2: stays within a few times of what a service can take that handles 50 at once, though what is usual drifts', () => {
+  test('Gradient2: stays within a small multiple of a capacity of 50 despite drift in the average', () => {
     const limit = new GradientLimit({ initial: 20 });
     for (let i = 0; i < 30; i++) limit.update(sample(10, 0));
     const found: number[] = [];
@@ -260,7 +260,7 @@ describe('an adaptive concurrency limit', () => {
     expect(policy.limit).toBe(9);
   });
 
-  test('lets calls wait in order if so configured; one that gives up leaves its place to the next', async () => {
+  test('queues calls in order if configured, and removes cancelled waiters', async () => {
     const time = new FakeTime();
     const policy = new LimitConcurrency(time, { limit: new AimdLimit({ initial: 1, min: 1, max: 1 }), waitersMax: 2 });
     const pipeline = compose(policy);
@@ -275,7 +275,7 @@ describe('an adaptive concurrency limit', () => {
     expect([left.error, next.value, policy.running]).toEqual(['left', 2, 0]);
   });
 
-  test('learns from full windows only: not before their time, not from too few calls', async () => {
+  test('updates only after both windowMs and samplesMin are reached', async () => {
     const time = new FakeTime();
     const events = new Recorded();
     const policy = new LimitConcurrency(time, {
@@ -295,7 +295,7 @@ describe('an adaptive concurrency limit', () => {
   });
 });
 
-test('a limit outlives samples that a coarse clock says took no time, and refuses options that are none', () => {
+test('a limit tolerates zero-duration samples and rejects invalid options', () => {
   const gradient = new GradientLimit();
   for (let i = 0; i < 20; i++) gradient.update({ rttMs: 0, inFlight: 30, dropped: false });
   expect(gradient.limit).toBeGreaterThan(20);
@@ -306,7 +306,7 @@ test('a limit outlives samples that a coarse clock says took no time, and refuse
   expect(() => new Bulkhead({ concurrentMax: 1.5 })).toThrow(/concurrentMax must be a whole number >= 1, not 1.5/);
 });
 
-test('a limit refuses samples that are none, and lets a rule of the user close it never', async () => {
+test('a limit rejects NaN samples and ignores a custom limit below 1', async () => {
   for (const limit of [new GradientLimit(), new VegasLimit(), new AimdLimit()])
     expect(() => limit.update({ rttMs: Number.NaN, inFlight: 1, dropped: false })).toThrow(
       'rttMs must be a finite number, not NaN',
@@ -318,7 +318,7 @@ test('a limit refuses samples that are none, and lets a rule of the user close i
   expect(() => new LimitConcurrency(new FakeTime(), { waitersMax: Number.NaN })).toThrow(/waitersMax must be >= 0/);
 });
 
-test('a throttle refuses a draw that is no fraction: it would send nothing, or all', () => {
+test('a throttle rejects a random number outside [0, 1)', () => {
   for (const draw of [Number.NaN, 4_000_000_000])
     expect(() => new AdaptiveThrottle().admit(draw, t(0))).toThrow(`draw must be a number in [0, 1), not ${draw}`);
 });

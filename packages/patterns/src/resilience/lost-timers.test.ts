@@ -8,7 +8,7 @@ import type { Time } from './world.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
 
-/** Timers of which those are lost that are asked for while `isFaked`, as when a test puts others in their place and takes them away again. */
+/** Timers that never fire if they are set while `isFaked`, like those discarded when a test restores real timers. */
 class Replaced implements Time {
   readonly fake = new FakeTime();
   readonly clock = this.fake.clock;
@@ -26,7 +26,7 @@ class Replaced implements Time {
   }
 }
 
-test.each([1, 49, 51, 1_000])('time-outs come again after timers were faked for %d ms', async (fakedMs) => {
+test.each([1, 49, 51, 1_000])('timeouts recover after timers were faked for %d ms', async (fakedMs) => {
   const time = new Replaced();
   const guarded = compose(new Timeout(time, { timeoutMs: 50 }));
   time.fakeTimers();
@@ -50,7 +50,7 @@ test('hedges start again once lost timers are noticed', async () => {
   expect(later.value).toBe(2);
 });
 
-test('who waits for a token gets it once lost timers are noticed, also when no more may wait', async () => {
+test('rate limit waiters recover from lost timers, even when the queue is full', async () => {
   const time = new Replaced();
   const limited = compose(new RateLimit(time, { ratePerSecond: 10, burst: 1, waitMaxMs: 100 }));
   await limited.run(() => 0);
@@ -65,7 +65,7 @@ test('who waits for a token gets it once lost timers are noticed, also when no m
   expect([lost.value, later.value]).toEqual([1, 3]);
 });
 
-test('a timer that is late because the process was busy still judges nobody at once', async () => {
+test('a timer delayed by a blocked event loop still grants a grace period', async () => {
   const time = new Replaced();
   const guarded = compose(new Timeout(time, { timeoutMs: 50 }));
   const answers: (() => void)[] = [];

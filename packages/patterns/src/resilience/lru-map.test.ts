@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LruMap } from './lru-map.ts';
 
-/** The keys in order of use, with their values: as slow as it is plain. */
+/** The reference model: a list of entries in order of use. */
 class Oracle {
   entries: [string, number][] = [];
   get(key: string): number | undefined {
@@ -20,7 +20,7 @@ class Oracle {
   }
 }
 
-test('holds what was used last, whatever is asked, put and taken out', () => {
+test('matches the model under random gets, sets and deletes', () => {
   const key = fc.constantFrom('a', 'b', 'c', 'd', 'e');
   const step = fc.record({ kind: fc.constantFrom('get', 'set', 'set', 'peek', 'delete'), key });
   fc.assert(

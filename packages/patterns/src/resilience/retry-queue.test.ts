@@ -18,7 +18,7 @@ const queueOf = (options: RetryQueueOptions = {}) => {
 };
 
 describe('a retry queue', () => {
-  test('tries an item with growing delays until it is dead', () => {
+  test('retries an item with backoff until it is dead-lettered', () => {
     const { queue, step } = queueOf();
     const error = new Error('no');
     expect(step(0, { kind: 'add', id: 'a', item: 'A' })).toEqual([{ kind: 'attempt', id: 'a', item: 'A', attempt: 1 }]);
@@ -36,7 +36,7 @@ describe('a retry queue', () => {
     expect([queue.size, queue.running, queue.deadline]).toEqual([0, 0, undefined]);
   });
 
-  test('lets other items pass one that is delayed, and runs no more at once than may', () => {
+  test('runs other items during a delay, up to runningMax', () => {
     const { queue, step } = queueOf();
     step(0, { kind: 'add', id: 'a', item: 'A' });
     expect(step(0, { kind: 'add', id: 'b', item: 'B' })).toEqual([]);
@@ -47,7 +47,7 @@ describe('a retry queue', () => {
     ]);
   });
 
-  test('gives up an attempt whose answer is lost, so that it holds no place for ever', () => {
+  test('times out an attempt whose result is lost', () => {
     const { queue, step } = queueOf({ attemptMaxMs: 1_000 });
     step(0, { kind: 'add', id: 'a', item: 'A' });
     step(0, { kind: 'add', id: 'b', item: 'B' });
@@ -62,7 +62,7 @@ describe('a retry queue', () => {
     expect([queue.size, queue.running, queue.deadline]).toEqual([0, 0, undefined]);
   });
 
-  test('tells a late answer from that of the attempt that runs, if it says which it is', () => {
+  test('distinguishes a late result from the running attempt by its number', () => {
     const { queue, step } = queueOf({ attemptMaxMs: 1_000 });
     const error = 'late';
     step(0, { kind: 'add', id: 'a', item: 'A' });
@@ -76,13 +76,13 @@ describe('a retry queue', () => {
     expect([queue.size, queue.deadline]).toEqual([0, undefined]);
   });
 
-  test('refuses a time and a count that are none', () => {
+  test('rejects an invalid time or attempt count', () => {
     const { step } = queueOf();
     expect(() => step(Number.NaN, { kind: 'tick' })).toThrow('now must be a finite number of milliseconds, not NaN');
     expect(() => step(0, { kind: 'add', id: 'a', item: 'A', attempts: -1 })).toThrow('attempts must be >= 0, not -1');
   });
 
-  test('refuses past its bound, and an id that it has; a final error is death at once', () => {
+  test('refuses items beyond itemsMax and duplicates, and dead-letters on a final error', () => {
     const { step } = queueOf({ itemsMax: 1 });
     step(0, { kind: 'add', id: 'a', item: 'A' });
     expect(step(0, { kind: 'add', id: 'a', item: 'A' })).toMatchObject([{ kind: 'refused', why: 'duplicate' }]);
@@ -90,7 +90,7 @@ describe('a retry queue', () => {
     expect(step(0, { kind: 'failed', id: 'a', error: 'e', isFinal: true })).toMatchObject([{ kind: 'dead' }]);
   });
 
-  test('goes on counting where a durable place left off, and ignores answers for what does not run', () => {
+  test('resumes a restored attempt count, and ignores results for items that are not running', () => {
     const { queue, step } = queueOf();
     expect(step(0, { kind: 'add', id: 'a', item: 'A', attempts: 2 })).toMatchObject([{ kind: 'attempt', attempt: 3 }]);
     step(0, { kind: 'add', id: 'b', item: 'B' });
@@ -99,7 +99,7 @@ describe('a retry queue', () => {
     expect(queue.size).toBe(2);
   });
 
-  test('every item ends exactly once, as success or dead, with no more attempts than may be', () => {
+  test('every item succeeds or is dead-lettered exactly once, within attemptsMax', () => {
     fc.assert(
       fc.property(
         fc.array(fc.boolean(), { minLength: 1, maxLength: 60 }),

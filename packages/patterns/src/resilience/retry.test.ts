@@ -48,8 +48,8 @@ describe('Brooker 2015: delays with base 5 and cap 100', () => {
 });
 
 /**
- * The article's model: clients write one row under optimistic concurrency, over a network with delays of N(10, 2) ms; who comes second has to try again.
- * Repeated with base 5 and cap 2,000 as there.
+ * The article's model: clients update one row with optimistic concurrency, over a network with N(10, 2) ms delays, and
+ * retry on conflict. It uses base 5 and cap 2,000, as the article does.
  */
 function contention(
   jitter: 'none' | 'full' | 'equal' | 'decorrelated',
@@ -128,7 +128,7 @@ describe('retry', () => {
     ]);
   });
 
-  test('gives up with the last error after as many attempts as may be', async () => {
+  test('rejects with the last error after attemptsMax attempts', async () => {
     const time = new FakeTime();
     const events = new Recorded();
     let attempts = 0;
@@ -140,7 +140,7 @@ describe('retry', () => {
     expect(events.events.at(-1)).toMatchObject({ kind: 'gave-up', attempts: 4, why: 'attempts' });
   });
 
-  test('does not repeat an error that says it is final', async () => {
+  test('does not retry a non-retryable error', async () => {
     const time = new FakeTime();
     let attempts = 0;
     const run = (error: object): Promise<unknown> =>
@@ -165,7 +165,7 @@ describe('retry', () => {
     expect(starts).toEqual([0, 700]);
   });
 
-  /** When attempts start that fail with these errors, one after the other. */
+  /** Returns the start times of attempts that fail with these errors in sequence. */
   const startsWith = async (options: RetryOptions, ...errors: object[]): Promise<number[]> => {
     const time = new FakeTime();
     const starts: number[] = [];
@@ -180,13 +180,13 @@ describe('retry', () => {
     return starts;
   };
 
-  test('gRPC A6: a pushback takes the place of the delay, and the next one begins anew', async () => {
+  test('gRPC A6: a pushback replaces the delay and resets the backoff', async () => {
     expect(await startsWith({}, {}, {}, { retryAfterMs: 50 }, {})).toEqual([0, 100, 300, 350, 450]);
     expect(await startsWith({ attemptsMax: 2 }, { retryAfterMs: 0 })).toEqual([0, 0]);
     expect(await startsWith({ attemptsMax: 2 }, { retryAfterMs: '250' })).toEqual([0, 250]);
   });
 
-  test('gRPC A6: a pushback that is negative or cannot be read means not to try again, and takes a token', async () => {
+  test('gRPC A6: a negative or unparsable pushback stops retries and consumes a token', async () => {
     for (const retryAfterMs of [-1, Number.NaN, 'soon', '', true, Number.POSITIVE_INFINITY]) {
       const budget = new RetryThrottle();
       expect(await startsWith({ budget }, { retryAfterMs }), String(retryAfterMs)).toEqual([0]);
@@ -194,7 +194,7 @@ describe('retry', () => {
     }
   });
 
-  test('gRPC A6: what is refused for good takes no token, nor does what was never sent', async () => {
+  test('gRPC A6: non-retryable errors and local rejections consume no token', async () => {
     const budget = new RetryThrottle();
     await startsWith({ budget }, { retryable: false });
     const time = new FakeTime();
@@ -204,7 +204,7 @@ describe('retry', () => {
     expect(budget.tokens).toBe(10);
   });
 
-  test('a user who gave up by a signal of his own gets no further attempt, unless told otherwise', async () => {
+  test('does not retry an AbortError by default', async () => {
     const runs = async (options: RetryOptions, reason: unknown): Promise<number> => {
       const time = new FakeTime();
       let attempts = 0;
@@ -219,14 +219,14 @@ describe('retry', () => {
     const left = new DOMException('left', 'AbortError');
     expect(await runs({}, left)).toBe(1);
     expect(await runs({ isRetryable: () => true }, left)).toBe(3);
-    // As the functions of Node.js say that the time of a signal was up.
+    // This is how Node.js APIs report a signal that timed out.
     const late = Object.assign(new Error('aborted', { cause: new DOMException('late', 'TimeoutError') }), {
       name: 'AbortError',
     });
     expect(await runs({}, late)).toBe(3);
   });
 
-  test('an open circuit further in ends a call at once, unless told otherwise', async () => {
+  test('does not retry circuit-open by default', async () => {
     const time = new FakeTime();
     const breaker = new CircuitBreaker(time, { failuresInARow: 2, openMs: 1_000 });
     let asked = 0;
@@ -262,7 +262,7 @@ describe('retry', () => {
 });
 
 describe('retry budget', () => {
-  test('Finagle: 20 % of the calls of the last ten seconds, and ten a second besides', () => {
+  test('Finagle: 20 % of the calls in the last ten seconds, plus ten per second', () => {
     const budget = new RetryBudget();
     const time = new FakeTime();
     expect(budget.balance(time.now)).toBe(100);
@@ -299,7 +299,7 @@ describe('retry budget', () => {
   });
 });
 
-test('a delay is a number that comes, whatever the base and the cap', () => {
+test('a delay is finite for any base and cap', () => {
   const none = { jitter: { kind: 'none' } } as const;
   const half = (): number => 0.5;
   expect(new Backoff({ baseMs: 0, ...none }).delayMs(2_000, 0, half)).toBe(0);
@@ -308,7 +308,7 @@ test('a delay is a number that comes, whatever the base and the cap', () => {
   );
 });
 
-test('random numbers that are none, or no fractions, are refused by name', () => {
+test('rejects random numbers outside [0, 1) and an invalid failure count', () => {
   for (const value of [Number.NaN, -0.1, 4_000_000_000])
     expect(() => new Backoff().delayMs(1, 0, () => value)).toThrow(
       `the result of random() must be a number in [0, 1), not ${value}`,
@@ -316,14 +316,14 @@ test('random numbers that are none, or no fractions, are refused by name', () =>
   expect(() => new Backoff().delayMs(Number.NaN, 0, at(0))).toThrow('failures must be >= 0, not NaN');
 });
 
-test('a throttle whose ratio is smaller than it can count recovers all the same', () => {
+test('a throttle with a tokenRatio below 0.001 still recovers', () => {
   const throttle = new RetryThrottle({ tokensMax: 2, tokenRatio: 0.000_1 });
   throttle.failed();
   for (let i = 0; i < 1_000; i++) throttle.succeeded();
   expect(throttle.tokens).toBe(2);
 });
 
-test('what will never be worth asking again is not asked again', async () => {
+test('does not retry a rejection with an infinite retryAfterMs', async () => {
   const time = new FakeTime();
   const events = new Recorded();
   const pipeline = compose(new Retry(time, () => 0.5, { events }), new RateLimit(time, { ratePerSecond: 0, burst: 1 }));

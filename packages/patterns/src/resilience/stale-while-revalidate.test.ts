@@ -19,7 +19,7 @@ const setUp = (options: Partial<StaleWhileRevalidateOptions<number>> = {}) => {
 };
 
 describe('RFC 5861', () => {
-  test('section 3: max-age=600, stale-while-revalidate=30: old for up to 30 more, fetched meanwhile', async () => {
+  test('section 3: max-age=600, stale-while-revalidate=30 serves stale data for 30 more while revalidating', async () => {
     const { time, cache, fetch, fetches } = setUp();
     expect(await cache.get('k', fetch)).toEqual({ value: 1, freshness: 'fresh', ageMs: 0 });
     await time.advance(599);
@@ -33,7 +33,7 @@ describe('RFC 5861', () => {
     expect(await cache.get('k', fetch)).toEqual({ value: 3, freshness: 'fresh', ageMs: 0 });
   });
 
-  test('section 4: max-age=600, stale-if-error=1200: old for up to 1200 more, when fetching fails', async () => {
+  test('section 4: max-age=600, stale-if-error=1200 serves stale data for 1200 more if fetching fails', async () => {
     const { time, cache, fetch, errors } = setUp();
     await cache.get('k', fetch);
     const fail = (): Promise<number> => Promise.reject(new Error('down'));
@@ -44,7 +44,7 @@ describe('RFC 5861', () => {
     await expect(cache.get('k', fail)).rejects.toThrow('down');
   });
 
-  test('a failure in the background is told, and the old value stays', async () => {
+  test('a background failure is reported, and the stale value is kept', async () => {
     const { time, cache, fetch, errors } = setUp();
     await cache.get('k', fetch);
     await time.advance(610);
@@ -56,7 +56,7 @@ describe('RFC 5861', () => {
 });
 
 describe('a stale-while-revalidate cache', () => {
-  test('fetches once however many ask, before and after it has a value', async () => {
+  test('coalesces concurrent fetches, with or without a cached value', async () => {
     const { time, cache, fetches, fetch } = setUp();
     const all = await Promise.all([cache.get('k', fetch), cache.get('k', fetch), cache.get('other', fetch)]);
     expect(all.map(({ value }) => value)).toEqual([1, 1, 2]);
@@ -66,7 +66,7 @@ describe('a stale-while-revalidate cache', () => {
     expect(fetches()).toBe(3);
   });
 
-  test('counts the age that a value had when it came, and shows what it has without a use', async () => {
+  test('accounts for the initial age of a value, and peek does not count as a use', async () => {
     const { time, cache, fetches, fetch } = setUp({ ageMs: (value) => value * 500 });
     expect([cache.peek('k'), (await cache.get('k', fetch)).value, cache.peek('k')]).toEqual([undefined, 1, 1]);
     await time.advance(99);
@@ -77,7 +77,7 @@ describe('a stale-while-revalidate cache', () => {
     expect([cache.peek('k'), fetches()]).toEqual([2, 2]);
   });
 
-  test('stops a fetch only when the last who waited for it has left', async () => {
+  test('cancels a fetch only when its last waiter cancels', async () => {
     const { cache } = setUp();
     const answer = new Deferred<number>();
     let signal: AbortSignal | undefined;
@@ -99,7 +99,7 @@ describe('a stale-while-revalidate cache', () => {
     expect(cache.size).toBe(0);
   });
 
-  test('a fetch that looks at its signal only after all have left finds it aborted, with their reason', async () => {
+  test('a signal first read after all waiters cancelled is aborted with their reason', async () => {
     const { cache } = setUp();
     const answer = new Deferred<number>();
     let late: AbortSignal | undefined;
@@ -118,7 +118,7 @@ describe('a stale-while-revalidate cache', () => {
     expect([outcome.error, late?.aborted, late?.reason]).toEqual(['left', true, 'left']);
   });
 
-  test('does not stop a fetch that began in the background, when somebody who joined it leaves', async () => {
+  test('does not cancel a background fetch when a waiter cancels', async () => {
     const { time, cache, fetch } = setUp();
     await cache.get('k', fetch);
     await time.advance(610);
@@ -155,7 +155,7 @@ describe('a stale-while-revalidate cache', () => {
       return { ...all, answer, signals };
     };
 
-    test('fetches anew once somebody has waited for it in vain, and tells all who wait', async () => {
+    test('starts a new fetch after a waiter cancels, and resolves all waiters', async () => {
       const { time, cache, fetch, signals } = await hung();
       await time.advance(100);
       const controller = new AbortController();
@@ -168,7 +168,7 @@ describe('a stale-while-revalidate cache', () => {
       expect([patient.value?.value, signals[0]?.aborted, cache.fetching]).toEqual([2, true, 0]);
     });
 
-    test('fetches anew after a time, also while it answers with what is old', async () => {
+    test('starts a new fetch after refreshMaxMs, even while serving stale data', async () => {
       const { time, cache, fetch } = await hung({ staleMs: 100_000, refreshMaxMs: 1_000 });
       await time.advance(1_000);
       expect((await cache.get('k', fetch)).value).toBe(1);
@@ -180,7 +180,7 @@ describe('a stale-while-revalidate cache', () => {
       expect((await cache.get('k', fetch)).value).toBe(2);
     });
 
-    test('takes its answer if that is the first after all, but not once the key was forgotten', async () => {
+    test('uses its result if it finishes first, unless the key was invalidated', async () => {
       for (const isForgotten of [false, true]) {
         const { time, cache, answer, fetch } = await hung();
         await time.advance(30_001);
@@ -199,7 +199,7 @@ describe('a stale-while-revalidate cache', () => {
     });
   });
 
-  test('fetches for who joined a fetch whose own caller gave up', async () => {
+  test('fetches again for a waiter if the original caller aborted', async () => {
     const { cache, fetch } = setUp();
     const left = new DOMException('left', 'AbortError');
     const outcomes = [cache.get('k', () => Promise.reject(left)), cache.get('k', fetch), cache.get('k', fetch)].map(
@@ -209,7 +209,7 @@ describe('a stale-while-revalidate cache', () => {
     expect(outcomes.map(({ error, value }) => error ?? value?.value)).toEqual([left, 1, 1]);
   });
 
-  test('drops the entry that was not used for longest', async () => {
+  test('evicts the least recently used entry', async () => {
     const { cache, fetch } = setUp({ entriesMax: 2 });
     for (const key of ['a', 'b', 'a', 'c']) await cache.get(key, fetch);
     expect(cache.size).toBe(2);
@@ -217,7 +217,7 @@ describe('a stale-while-revalidate cache', () => {
     expect((await cache.get('b', fetch)).value).toBe(4);
   });
 
-  test('does not keep what was fetched before the key was forgotten', async () => {
+  test('does not cache a fetch that started before the key was invalidated', async () => {
     const { cache, fetch } = setUp();
     const answer = new Deferred<number>();
     const old = cache.get('k', () => answer.promise);
@@ -229,7 +229,7 @@ describe('a stale-while-revalidate cache', () => {
   });
 });
 
-test('its keys are those that are kept or being fetched', async () => {
+test('keys() lists cached and in-flight keys', async () => {
   const { cache, fetch } = setUp({ entriesMax: 1 });
   for (const key of ['pushed out', 'kept']) await cache.get(key, fetch);
   void cache.get('fetched', () => new Promise(() => {}));

@@ -8,16 +8,16 @@ const readings = (...values: number[]): number[] => {
   return values.map(() => 0).map(() => time.now());
 };
 
-test('the time stands still for readings that are none', () => {
+test('non-finite clock readings leave the time unchanged', () => {
   expect(readings(5, Number.NaN, Number.POSITIVE_INFINITY, 6)).toEqual([5, 5, 5, 6]);
   expect(readings(Number.NaN, 7)).toEqual([0, 7]);
 });
 
-test('a clock that is set back goes on from where it was', () => {
+test('time continues from its last value when the clock goes backwards', () => {
   expect(readings(1_000, 10, 15, 3, 4)).toEqual([1_000, 1_000, 1_005, 1_005, 1_006]);
 });
 
-test('what is due after a clock was set back is asked of the timers in its new time', () => {
+test('timers are adjusted after the clock goes backwards', () => {
   let now = 1_000;
   const asked: number[] = [];
   const timers = { at: (when: number) => [asked.push(when), { [Symbol.dispose]: () => {} }][1] as Disposable };
@@ -28,7 +28,7 @@ test('what is due after a clock was set back is asked of the timers in its new t
   expect(asked).toEqual([25]);
 });
 
-test('a long wait asks for no timer that a platform cannot count to, and can be cancelled at any time', async () => {
+test('a long delay stays within the timer limit and can be cancelled at any time', async () => {
   const days = 24 * 3_600_000;
   const time = new FakeTime();
   const delays: number[] = [];
@@ -50,7 +50,7 @@ test('a long wait asks for no timer that a platform cannot count to, and can be 
   expect(Math.max(...delays)).toBeLessThan(2 ** 31);
 });
 
-test('a platform that calls up to a millisecond too early does not end a wait early', async () => {
+test('a timer that fires slightly early does not shorten a delay', async () => {
   const time = new FakeTime();
   const timers: typeof time.timers = { at: (when, fn) => time.timers.at(Instant.of(Math.floor(when)), fn) };
   const fired: number[] = [];
@@ -60,7 +60,7 @@ test('a platform that calls up to a millisecond too early does not end a wait ea
   expect(fired).toEqual([]);
 });
 
-test('timers that run ahead of a clock which stands still count', async () => {
+test('timers are trusted if the clock is frozen', async () => {
   const time = new FakeTime();
   const fired: number[] = [];
   new SteadyTime({ clock: { monotonic: () => Instant.of(0) }, timers: time.timers }).after(20, () =>

@@ -5,12 +5,12 @@ import { RateLimit } from './rate-limit.ts';
 import { NEVER, TokenBucket } from './token-bucket.ts';
 import { FakeTime, outcomeOf } from './world.fixture.ts';
 
-/** Times are in units of 100 ms, as there. */
+/** Times are in units of 100 ms, as in the Go tests. */
 const takes = (bucket: TokenBucket, rows: readonly (readonly [number, number, boolean])[]): void => {
   const answers = rows.map(([at, n]) => bucket.take(n, at * 100));
   expect(answers).toEqual(rows.map(([, , taken]) => taken));
 };
-/** When the tokens are there, or NEVER. */
+/** Returns when the tokens are available, or NEVER. */
 const reserve = (bucket: TokenBucket, at: number, n: number, maxMs?: number): number =>
   Math.round((at * 100 + bucket.reserve(n, at * 100, maxMs)) * 1e6) / 1e8;
 const bucketOf = (ratePerSecond: number, burst: number): TokenBucket => new TokenBucket({ ratePerSecond, burst });
@@ -117,7 +117,7 @@ describe('golang.org/x/time/rate, rate_test.go', () => {
   });
 });
 
-test('token bucket: in no stretch of time more is taken than burst + rate · time', () => {
+test('token bucket: no interval consumes more than burst + rate · time', () => {
   const step = fc.record({ gapMs: fc.constantFrom(0, 1, 7, 100, 250), n: fc.integer({ min: 1, max: 3 }) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
@@ -140,7 +140,7 @@ test('token bucket: in no stretch of time more is taken than burst + rate · tim
   );
 });
 
-test('token bucket: reservations that are all cancelled, in whatever order, have taken nothing', () => {
+test('token bucket: cancelling all reservations in any order refunds all tokens', () => {
   const counts = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 30 });
   fc.assert(
     fc.property(counts, fc.constantFrom(0.3, 1, 7, 1_000), fc.infiniteStream(fc.nat()), (all, rate, order) => {
@@ -157,7 +157,7 @@ test('token bucket: reservations that are all cancelled, in whatever order, have
   );
 });
 
-test('token bucket: so have those that found their tokens there', () => {
+test('token bucket: cancelling reservations that did not wait also refunds them', () => {
   const bucket = bucketOf(10, 8);
   const dueAt = [3, 3, 3].map((count) => 5 + bucket.reserve(count, 5));
   expect(dueAt).toEqual([5, 5, 105]);
@@ -165,7 +165,7 @@ test('token bucket: so have those that found their tokens there', () => {
   expect(bucket.tokens(5)).toBeCloseTo(8, 6);
 });
 
-test('token bucket: who stays is served no earlier than told, and those who come after the cancelled ones take their places', () => {
+test('token bucket: remaining reservations keep their times, and new ones reuse cancelled tokens', () => {
   const bucket = bucketOf(1, 1);
   bucket.take(1, 0);
   const [first, , third, fourth] = [1, 2, 3, 4].map(() => bucket.reserve(1, 0));
@@ -184,7 +184,7 @@ describe('a rate limit', () => {
     expect(outcomes[3]!.error).toMatchObject({ code: 'rate-limited', retryAfterMs: 300 });
   });
 
-  test('those who stop waiting leave their turns to the others', async () => {
+  test('cancelled waiters do not delay the others', async () => {
     const time = new FakeTime();
     const pipeline = compose(new RateLimit(time, { ratePerSecond: 1, burst: 1, waitMaxMs: 60_000 }));
     await pipeline.run(() => 0);
@@ -204,7 +204,7 @@ describe('a rate limit', () => {
     ]);
   });
 
-  test('holds after a time in which the process was busy, and nobody overtakes who waits', async () => {
+  test('keeps its rate and FIFO order after the event loop was blocked', async () => {
     const time = new FakeTime();
     const pipeline = compose(new RateLimit(time, { ratePerSecond: 10, burst: 2, waitMaxMs: 1_000 }));
     const started: [number, number][] = [];
@@ -226,7 +226,7 @@ describe('a rate limit', () => {
     ]);
   });
 
-  test('gives back the token of a call that stops waiting', async () => {
+  test('consumes no token for a cancelled waiter', async () => {
     const time = new FakeTime();
     const pipeline = compose(new RateLimit(time, { ratePerSecond: 10, burst: 1, waitMaxMs: 100 }));
     await pipeline.run(() => 0);
@@ -240,7 +240,7 @@ describe('a rate limit', () => {
   });
 });
 
-test('a reading of the clock that is no time is refused, and one that went back stops nothing', () => {
+test('rejects a non-finite time and tolerates a clock that goes backwards', () => {
   const bucket = new TokenBucket({ ratePerSecond: 10, burst: 5 });
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY]) {
     expect(() => bucket.take(5, now)).toThrow(`now must be a finite number of milliseconds, not ${now}`);
@@ -250,13 +250,13 @@ test('a reading of the clock that is no time is refused, and one that went back 
   expect([bucket.take(1, 0), bucket.take(1, 100)]).toEqual([false, true]);
 });
 
-test('a smaller burst holds at once', () => {
+test('a smaller burst applies immediately', () => {
   const bucket = new TokenBucket({ ratePerSecond: 10, burst: 100 });
   bucket.setBurst(1, 0);
   expect([bucket.take(1, 0), bucket.take(1, 0)]).toEqual([true, false]);
 });
 
-test('a rate without end is no limit, whatever is taken back', () => {
+test('an infinite rate never limits, even after cancellations', () => {
   const bucket = new TokenBucket({ ratePerSecond: Number.POSITIVE_INFINITY, burst: 1 });
   for (let i = 0; i < 3; i++) {
     expect(bucket.take(1, 0)).toBe(true);
@@ -264,7 +264,7 @@ test('a rate without end is no limit, whatever is taken back', () => {
   }
 });
 
-test('counts and rates that are none are refused, and take nothing', () => {
+test('rejects invalid counts and rates without consuming tokens', () => {
   const bucket = new TokenBucket({ ratePerSecond: 1, burst: 2 });
   for (const count of [Number.NaN, -5])
     expect(() => bucket.reserve(count, 0)).toThrow(`count must be >= 0, not ${count}`);
@@ -273,7 +273,7 @@ test('counts and rates that are none are refused, and take nothing', () => {
   expect(bucket.tokens(0)).toBe(2);
 });
 
-test('a token is there after the time that was said, whatever the rate', () => {
+test('a token is available after the reported wait, for any rate', () => {
   let refused = 0;
   for (let sevenths = 1; sevenths <= 300; sevenths++) {
     const bucket = new TokenBucket({ ratePerSecond: sevenths / 7, burst: 1 });
@@ -286,7 +286,7 @@ test('a token is there after the time that was said, whatever the rate', () => {
   expect(refused).toBe(0);
 });
 
-test('a rate that is no whole number is used in full by who asks in even steps', () => {
+test('a fractional rate is fully usable by evenly spaced requests', () => {
   const hourly = new TokenBucket({ ratePerSecond: 1 / 3600, burst: 1 });
   let taken = 0;
   for (let tenMinutes = 0; tenMinutes < 6 * 1000; tenMinutes++) if (hourly.take(1, tenMinutes * 600_000)) taken += 1;

@@ -16,7 +16,7 @@ const error = (fields: object, message = 'what'): Error => Object.assign(new Err
 const named = (name: string, message = 'what'): Error => Object.assign(new Error(message), { name });
 const response = (status: number): FailedAnswer => new FailedAnswer({ status });
 
-describe('what passes', () => {
+describe('isTransient accepts', () => {
   test.each([
     ...['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH', 'ENETDOWN'],
     ...['UND_ERR_CONNECT_TIMEOUT', 'ConnectionRefused', 'ECONNRESET', 'ECONNABORTED', 'ETIMEDOUT', 'ESOCKETTIMEDOUT'],
@@ -24,7 +24,7 @@ describe('what passes', () => {
     ...['ERR_HTTP2_STREAM_ERROR', 'UND_ERR_SOCKET', 'UND_ERR_HEADERS_TIMEOUT', 'UND_ERR_BODY_TIMEOUT'],
     ...['ConnectionClosed', 'PROTOCOL_CONNECTION_LOST', 'ER_LOCK_DEADLOCK', 'ER_LOCK_WAIT_TIMEOUT'],
     ...['08006', '40001', '40P01', '53300', '57P01', '57P02', '57P03', '55P03'],
-  ])('the code %s, also of a cause', (code) => {
+  ])('the code %s, on an error or its cause', (code) => {
     expect(isTransient(error({ code }))).toBe(true);
     expect(isTransient(new TypeError('what', { cause: error({ code }) }))).toBe(true);
   });
@@ -39,14 +39,14 @@ describe('what passes', () => {
     ['a deadlock, by Prisma', { code: 'P2034' }],
     ['a conflict in MongoDB', { code: 112, errorLabels: ['TransientTransactionError'] }],
     ['a slow Cassandra', { code: 0x1200 }],
-    ['a service that is not there, by gRPC', { code: 14, details: 'no connection' }],
-    ['a deadline, by gRPC', { code: 4, details: 'too slow' }],
+    ['gRPC UNAVAILABLE', { code: 14, details: 'no connection' }],
+    ['gRPC DEADLINE_EXCEEDED', { code: 4, details: 'too slow' }],
     [
-      'a quota that will be there again',
+      'an exhausted quota with a retry delay',
       { code: 8, details: 'quota', metadata: new Map([['grpc-retry-pushback-ms', ['70']]]) },
     ],
-    ['a busy server, by the API of a cloud', { code: 503 }],
-    ['a code that says nothing', { code: 0 }],
+    ['code 503 from a cloud API', { code: 503 }],
+    ['code 0', { code: 0 }],
     ['a command that failed', { code: 1, cmd: 'git fetch' }],
   ])('%s, also as a cause', (_what, fields) => {
     expect(isTransient(error(fields))).toBe(true);
@@ -54,15 +54,15 @@ describe('what passes', () => {
   });
 
   test.each([
-    ['a key that is there already in MongoDB', { code: 11_000, errorLabels: [] }],
+    ['a duplicate key in MongoDB', { code: 11_000, errorLabels: [] }],
     ['a wrong type in MongoDB', { code: 14 }],
-    ['a wrong argument, by gRPC', { code: 3, details: 'no such field' }],
-    ['a wrong password, by gRPC', { code: 16, details: 'bad token' }],
+    ['gRPC INVALID_ARGUMENT', { code: 3, details: 'no such field' }],
+    ['gRPC UNAUTHENTICATED', { code: 16, details: 'bad token' }],
     ['a quota that is used up', { code: 8, details: 'quota' }],
-    ['a quota that stays so', { code: 8, details: 'quota', metadata: new Map([['grpc-retry-pushback-ms', ['-1']]]) }],
-    ['a wrong name in SQL Server', { code: 'EREQUEST', number: 208 }],
-    ['a key that is there already in MySQL', { code: 'ER_DUP_ENTRY', errno: 1062, sqlState: '23000' }],
-    ['a broken rule of SQLite', { code: 'SQLITE_CONSTRAINT', errno: 19 }],
+    ['an exhausted quota with a negative pushback', { code: 8, details: 'quota', metadata: new Map([['grpc-retry-pushback-ms', ['-1']]]) }],
+    ['an invalid object name in SQL Server', { code: 'EREQUEST', number: 208 }],
+    ['a duplicate key in MySQL', { code: 'ER_DUP_ENTRY', errno: 1062, sqlState: '23000' }],
+    ['a constraint violation in SQLite', { code: 'SQLITE_CONSTRAINT', errno: 19 }],
   ])('not %s, nor as a cause', (_what, fields) => {
     expect(isTransient(error(fields))).toBe(false);
     expect(isTransient(new Error('what', { cause: error(fields) }))).toBe(false);
@@ -75,7 +75,7 @@ describe('what passes', () => {
     },
   );
 
-  test('the statuses that say so, of a response and of an error', () => {
+  test('transient HTTP statuses, on a response or an error', () => {
     const statuses = Array.from({ length: 500 }, (_, i) => i + 100);
     const passing = [408, 429, 502, 503, 504];
     expect(statuses.filter((status) => isTransient(response(status)))).toEqual(passing);
@@ -83,7 +83,7 @@ describe('what passes', () => {
     expect(isTransient(error({ statusCode: 404 }))).toBe(false);
     expect(isTransient(error({ response: { status: 404 } }))).toBe(false);
     expect(isTransient(error({ response: { statusCode: 404 } }))).toBe(false);
-    // No status of HTTP: it says nothing.
+    // Not an HTTP status, so it is ignored.
     for (const status of [99, 600, '404']) expect(isTransient(error({ status }))).toBe(true);
     expect(isTransient(new FailedAnswer('partial'))).toBe(true);
   });
@@ -98,19 +98,19 @@ describe('what passes', () => {
     'The Internet connection appears to be offline.',
     'error sending request for url (http://a/)',
     'terminated',
-  ])('what engines say of a lost connection: %s', (message) => {
+  ])('the fetch network error %s', (message) => {
     expect(isTransient(new TypeError(message))).toBe(true);
     expect(isTransient(new TypeError(`not ${message} at all`))).toBe(false);
   });
 
-  test('what does not say what it is, but no defect', () => {
+  test('unrecognised errors, but not programming errors', () => {
     for (const told of ['away', 7, null, undefined, new Error('away'), {}]) expect(isTransient(told)).toBe(true);
     for (const name of ['TypeError', 'ReferenceError', 'SyntaxError', 'RangeError', 'URIError', 'EvalError'])
       expect(isTransient(named(name))).toBe(false);
     expect(isTransient(new InvariantError('what'))).toBe(false);
   });
 
-  test('what an error says of itself comes first', () => {
+  test('the retryable property in preference to other fields', () => {
     expect(isTransient(error({ retryable: false }))).toBe(false);
     expect(isTransient(error({ retryable: true, status: 404 }))).toBe(true);
     expect(isTransient(named('AbortError'))).toBe(false);
@@ -119,7 +119,7 @@ describe('what passes', () => {
     expect(isTransient(ResilienceError.of('circuit-open', 'what'))).toBe(false);
   });
 
-  test('of a request that must not be sent twice only what had no effect', () => {
+  test('a non-idempotent request only if it had no effect', () => {
     for (const method of ['POST', 'patch']) {
       expect(isTransient(error({ code: 'ECONNREFUSED' }), method)).toBe(true);
       expect(isTransient(new TypeError('fetch failed', { cause: error({ code: 'ENOTFOUND' }) }), method)).toBe(true);
@@ -137,7 +137,7 @@ describe('what passes', () => {
       expect(isTransient(response(503), method)).toBe(true);
   });
 
-  test('client libraries tell the method', () => {
+  test('the method recorded by client libraries', () => {
     const request = { method: 'POST' };
     for (const fields of [
       { request },
@@ -153,7 +153,7 @@ describe('what passes', () => {
   });
 });
 
-describe('when to ask again', () => {
+describe('Retry-After', () => {
   const headers = (fields: Record<string, string>): object => ({ headers: new Map(Object.entries(fields)) });
   test.each([
     [{ 'retry-after': '7' }, 7_000],
@@ -171,7 +171,7 @@ describe('when to ask again', () => {
     expect(retryAfterMs(error({ response: headers(fields) }), noon)).toBe(ms);
   });
 
-  test('a date without a zone is one of Greenwich, wherever it is read', () => {
+  test('reads a date without a zone as GMT', () => {
     const parse = vi.spyOn(Date, 'parse');
     const ms = retryAfterMs(headers({ 'retry-after': 'Wed Oct 21 12:00:10 2015' }), noon);
     const [read] = parse.mock.calls[0]!;
@@ -179,16 +179,16 @@ describe('when to ask again', () => {
     expect([ms, read]).toEqual([10_000, 'Wed Oct 21 12:00:10 2015 GMT']);
   });
 
-  test('nothing, where there are no headers', () => {
+  test('is undefined without headers', () => {
     for (const value of [undefined, null, 'text', {}, { headers: null }, { headers: { get: () => null } }])
       expect(retryAfterMs(value, noon)).toBe(undefined);
   });
 });
 
-describe('an answer that tells of a failure', () => {
+describe('a failed response', () => {
   const busy = { status: 503, headers: { 'retry-after': '7' } };
 
-  test('is a response that was too slow, too busy, or failed', () => {
+  test('has status 408, 429 or 5xx', () => {
     expect(failedResponse(busy, noon)).toEqual(new FailedAnswer(busy, 7_000));
     const failing = (status: unknown): boolean => failedResponse({ status, headers: {} }, noon) !== undefined;
     expect([200, 404, 408, 428, 429, 499, 500, 501, 599, 600, '503', undefined].filter(failing)).toEqual([
@@ -198,7 +198,7 @@ describe('an answer that tells of a failure', () => {
       expect(failedResponse(other, noon)).toBe(undefined);
   });
 
-  test('is a failure to policies, and the answer to the caller', async () => {
+  test('counts as a failure for policies, but is returned to the caller', async () => {
     const failureIn = (answer: unknown): FailedAnswer | undefined =>
       answer === 'bad' ? new FailedAnswer(answer) : undefined;
     const seen: unknown[] = [];
@@ -228,7 +228,7 @@ describe('an answer that tells of a failure', () => {
     expect(await compose().run(() => 'bad')).toBe('bad');
   });
 
-  test('what asks for it may throw, and the call fails with that', async () => {
+  test('fails the call if failureIn throws', async () => {
     const problem = new Error('cannot tell');
     const guarded = new Pipeline([], {
       failureIn() {

@@ -17,7 +17,7 @@ import { FakeTime, settle } from './world.fixture.ts';
 const time = new FakeTime();
 const half = (): number => 0.5;
 const user = new AsyncLocalStorage<string>();
-/** For each kind of call that may run late: policies, and what the operation does. */
+/** For each kind of delayed call: the policies and the operation. */
 const hang = (): Promise<never> => new Promise(() => {});
 const pause = (ms: number): Promise<void> =>
   new Promise((resolve) => {
@@ -30,7 +30,7 @@ const fail = async (): Promise<never> => {
 const one = { limit: new AimdLimit({ initial: 1, min: 1, max: 1 }), waitersMax: 9 };
 const timeout = (): Timeout => new Timeout(time, { timeoutMs: 20 });
 const kinds: Record<string, [policies: () => Policy[], operation: (call: CallContext) => unknown, runs: number]> = {
-  'after waiting for a place': [() => [new Bulkhead({ concurrentMax: 1, waitersMax: 9 })], () => pause(30), 3],
+  'after waiting for a permit': [() => [new Bulkhead({ concurrentMax: 1, waitersMax: 9 })], () => pause(30), 3],
   'after waiting for an adaptive limit': [() => [new LimitConcurrency(time, one)], () => pause(30), 3],
   'after waiting for a token': [
     () => [new RateLimit(time, { ratePerSecond: 50, burst: 1, waitMaxMs: 1_000 })],
@@ -39,15 +39,15 @@ const kinds: Record<string, [policies: () => Policy[], operation: (call: CallCon
   ],
   'in every attempt': [() => [new Retry(time, half)], fail, 9],
   'in every attempt, after a time-out': [() => [new Retry(time, half), timeout()], hang, 9],
-  'in every attempt, when the operation is only like a promise': [
+  'in every attempt, when the operation returns a thenable': [
     () => [new Retry(time, half)],
     () => ({
       then: (_: unknown, reject: (error: Error) => void) => void pause(30).then(() => reject(new Error('no'))),
     }),
     9,
   ],
-  'in every attempt that hedges another': [() => [new Hedge(time, { after: { ms: 10 }, attemptsMax: 4 })], hang, 12],
-  'when a hedge waits as long as the service asks': [
+  'in every hedged attempt': [() => [new Hedge(time, { after: { ms: 10 }, attemptsMax: 4 })], hang, 12],
+  'when a hedge waits for a pushback': [
     () => [new Hedge(time, { after: { ms: 100 } })],
     async () => {
       await pause(5);
@@ -58,7 +58,7 @@ const kinds: Record<string, [policies: () => Policy[], operation: (call: CallCon
 };
 
 test.each(Object.entries(kinds))(
-  'an operation runs as its own caller %s',
+  'an operation runs in the async context of its caller %s',
   async (_kind, [policies, operation, runs]) => {
     const ranAs: (string | undefined)[] = [];
     const pipeline = compose(...policies());
@@ -77,7 +77,7 @@ test.each(Object.entries(kinds))(
   },
 );
 
-test('what a policy asks of a caller after a time-out is asked as that caller', async () => {
+test('policy callbacks run in the async context of the caller after a timeout', async () => {
   const asked: (string | undefined)[] = [];
   const ask = (): true => (asked.push(user.getStore()) > 0) as true;
   const pipeline = compose(
@@ -92,7 +92,7 @@ test('what a policy asks of a caller after a time-out is asked as that caller', 
   expect(asked).toEqual(['ann', 'ann', 'ann', 'bob', 'bob', 'bob'].sort());
 });
 
-test('a cache fetches as whoever asked, also in the background', async () => {
+test('a cache fetch runs in the async context of the caller, even in the background', async () => {
   const fetchedAs: (string | undefined)[] = [];
   const cache = new StaleWhileRevalidate<number>(time, { freshMs: 10, staleMs: 1_000 });
   const ask = (who: string) => user.run(who, () => cache.get('k', () => fetchedAs.push(user.getStore())));

@@ -4,7 +4,7 @@ import { CountWindow } from './call-window.ts';
 import { DueItem, DueList } from './due-list.ts';
 import { SlidingWindow } from './sliding-window.ts';
 
-test('a sliding window holds what came in its last buckets, whatever the gaps', () => {
+test('a sliding window counts its most recent buckets, with any gaps in time', () => {
   const step = fc.record({ gapMs: fc.constantFrom(0, 3, 10, 25, 99, 1_000), kind: fc.nat(1) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: -200, max: 200 }), (steps, startMs) => {
@@ -27,7 +27,7 @@ test('a sliding window holds what came in its last buckets, whatever the gaps', 
   );
 });
 
-test('a sliding window refuses times that are none, and begins anew on another clock', () => {
+test('a sliding window rejects non-finite times and resets when the clock jumps back', () => {
   const window = new SlidingWindow(100, 10, 1);
   for (const now of [Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => window.advance(now)).toThrow(/now must be a finite number/);
@@ -39,7 +39,7 @@ test('a sliding window refuses times that are none, and begins anew on another c
   expect(totals).toEqual([1, 2, 1, 2, 2]);
 });
 
-test('a window of calls holds the last ones', () => {
+test('a count window holds the most recent calls', () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.boolean(), fc.boolean()), { maxLength: 40 }),
@@ -61,7 +61,7 @@ test('a window of calls holds the last ones', () => {
   );
 });
 
-test('a due list gives items by time, and by arrival among equals, without those that were removed', () => {
+test('a due list yields items by due time, then in insertion order, without removed ones', () => {
   const input = fc.record({ dueAt: fc.nat(5), remove: fc.option(fc.nat(20), { nil: undefined }) });
   fc.assert(
     fc.property(fc.array(input, { maxLength: 20 }), (inputs) => {

@@ -7,11 +7,11 @@ interface Armed {
   readonly fn: () => void;
 }
 
-/** Time that moves when told to. */
+/** A manually advanced clock with timers. */
 export class FakeTime implements Time {
   #now = 0;
   #armed: Armed[] = [];
-  /** How often a timer was asked for. */
+  /** Number of timers created. */
   armings = 0;
 
   readonly clock: Time['clock'] = { monotonic: () => Instant.of(this.#now) };
@@ -36,12 +36,12 @@ export class FakeTime implements Time {
     return this.#armed.length;
   }
 
-  /** Time passes and nothing runs: the process is busy. */
+  /** Advances the clock without firing timers, as if the event loop were blocked. */
   block(ms: number): void {
     this.#now += ms;
   }
 
-  /** Fires what is due on the way, in order, and lets promises run after each. */
+  /** Advances the clock, firing due timers in order and flushing microtasks after each. */
   async advance(ms: number): Promise<void> {
     const end = this.#now + ms;
     await settle();
@@ -57,12 +57,12 @@ export class FakeTime implements Time {
   }
 }
 
-/** Lets everything run that waits for nothing but promises. */
+/** Flushes pending microtasks. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 30; i++) await Promise.resolve();
 }
 
-/** An operation that ends when told to. */
+/** An operation that is settled manually. */
 export class Deferred<T> {
   readonly promise: Promise<T>;
   resolve!: (value: T) => void;
@@ -76,7 +76,7 @@ export class Deferred<T> {
   }
 }
 
-/** How a promise ended, as a value; `pending` when it has not. */
+/** Exposes a promise's state as a value, which is `pending` until it settles. */
 export function outcomeOf<T>(promise: Promise<T>): { value?: T; error?: unknown; state: 'pending' | 'ok' | 'failed' } {
   const outcome: { value?: T; error?: unknown; state: 'pending' | 'ok' | 'failed' } = { state: 'pending' };
   promise.then(
