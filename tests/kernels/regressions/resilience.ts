@@ -61,8 +61,8 @@ export const resilience: readonly Regression[] = [
     name: 'a queued call resumes in the async context of the call that freed its slot',
     family: 'resilience',
     kernel: 'bulkhead',
-    file: 'patterns/dist/resilience/placed-call.js',
-    find: 'this.turn?.(this);',
+    file: 'patterns/dist/resilience/permit-call.js',
+    find: 'this.resume?.(this);',
     replace: 'this.begin();',
   },
 ];

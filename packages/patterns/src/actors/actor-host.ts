@@ -29,7 +29,7 @@ import { HostLease } from './host-lease.ts';
 import type { ActorHostOptions, DeactivationReason, HostEffect, HostInput, HostRejection } from './host-types.ts';
 import { Passivation } from './passivation.ts';
 
-type Letter<M> = HostInput<M> & { readonly kind: 'message' };
+type Message<M> = HostInput<M> & { readonly kind: 'message' };
 
 interface Owned {
   readonly partition: number;
@@ -46,10 +46,10 @@ interface Actor<M> {
   /** Unique within this host. */
   activation: number;
   /** Number of messages delivered but not yet handled. */
-  underWay: number;
+  inFlight: number;
   /** Whether it has been told to stop immediately. */
   isLost: boolean;
-  readonly letters: Deque<Letter<M>>;
+  readonly buffer: Deque<Message<M>>;
 }
 
 export class ActorHost<M> {
@@ -70,7 +70,7 @@ export class ActorHost<M> {
    * deactivating.
    */
   #awake = 0;
-  #falling = 0;
+  #deactivating = 0;
   #buffered = 0;
   #activation = 0;
 
@@ -139,13 +139,13 @@ export class ActorHost<M> {
       default: {
         const actor = this.#actors.get(input.actor);
         // Ignore events from earlier activations.
-        if (actor?.activation === input.activation && actor.state !== 'queued') this.#news(input.kind, actor, now, out);
+        if (actor?.activation === input.activation && actor.state !== 'queued') this.#onActivationEvent(input.kind, actor, now, out);
       }
     }
     this.#fill(out);
   }
 
-  #news(
+  #onActivationEvent(
     kind: 'activated' | 'activation-failed' | 'handled' | 'deactivated',
     actor: Actor<M>,
     now: Instant,
@@ -161,8 +161,8 @@ export class ActorHost<M> {
         this.#rejectAll(actor, 'not-activated', out);
         return this.#gone(actor, out);
       case 'handled':
-        assert(actor.underWay > 0, `actor ${actor.id} has no delivered message left to be handled`);
-        actor.underWay -= 1;
+        assert(actor.inFlight > 0, `actor ${actor.id} has no delivered message left to be handled`);
+        actor.inFlight -= 1;
         return this.#idleIfDone(actor, now);
       case 'deactivated':
         return this.#gone(actor, out);
@@ -205,26 +205,26 @@ export class ActorHost<M> {
     out.push({ kind: 'released', partition, generation });
   }
 
-  #message(letter: Letter<M>, now: Instant, out: HostEffect<M>[]): void {
-    const { deadline } = letter;
+  #message(pending: Message<M>, now: Instant, out: HostEffect<M>[]): void {
+    const { deadline } = pending;
     // Normalise the id, or 7 and '7' would get separate activations.
-    const id = textKey(letter.actor, 'an actor');
+    const id = textKey(pending.actor, 'an actor');
     const owned = this.#owned.get(partitionOf(id, this.#partitions));
-    if (!this.#lease.isCertain(now)) return reject(letter, 'no-lease', out);
-    if (owned === undefined) return reject(letter, 'not-owner', out);
-    if (owned.isLeaving) return reject(letter, 'moving', out);
-    if (deadline !== undefined && now >= deadline) return reject(letter, 'expired', out);
+    if (!this.#lease.isCertain(now)) return reject(pending, 'no-lease', out);
+    if (owned === undefined) return reject(pending, 'not-owner', out);
+    if (owned.isLeaving) return reject(pending, 'moving', out);
+    if (deadline !== undefined && now >= deadline) return reject(pending, 'expired', out);
     const actor = this.#actors.get(id);
-    if (actor?.state === 'active') return this.#deliver(actor, letter, out);
-    if (this.#buffered >= this.#bufferedMax) return reject(letter, 'full', out);
-    (actor ?? this.#add(id, owned)).letters.push(letter);
+    if (actor?.state === 'active') return this.#deliver(actor, pending, out);
+    if (this.#buffered >= this.#bufferedMax) return reject(pending, 'full', out);
+    (actor ?? this.#add(id, owned)).buffer.push(pending);
     this.#buffered += 1;
   }
 
   #add(id: string, owned: Owned): Actor<M> {
     const actor: Actor<M> = {
-      ...{ id, owned, state: 'queued', activation: 0, underWay: 0, isLost: false },
-      letters: new Deque(),
+      ...{ id, owned, state: 'queued', activation: 0, inFlight: 0, isLost: false },
+      buffer: new Deque(),
     };
     this.#actors.set(id, actor);
     owned.actors.add(id);
@@ -245,7 +245,7 @@ export class ActorHost<M> {
       // Skip actors that were removed while queued.
       if (actor.state === 'queued' && this.#actors.get(actor.id) === actor) this.#activate(actor, out);
     }
-    while (this.#queued > this.#falling) {
+    while (this.#queued > this.#deactivating) {
       const oldest = this.#passivation.takeOldest();
       if (oldest === undefined) return;
       this.#deactivate(this.#actors.get(oldest)!, 'evicted', out);
@@ -264,28 +264,28 @@ export class ActorHost<M> {
     out.push({ kind: 'activate', actor: actor.id, activation: actor.activation, fence });
   }
 
-  #deliver(actor: Actor<M>, { message, deadline }: Letter<M>, out: HostEffect<M>[]): void {
-    actor.underWay += 1;
+  #deliver(actor: Actor<M>, { message, deadline }: Message<M>, out: HostEffect<M>[]): void {
+    actor.inFlight += 1;
     this.#passivation.busy(actor.id);
     out.push({ kind: 'deliver', actor: actor.id, activation: actor.activation, message, deadline });
   }
 
   #deliverAll(actor: Actor<M>, now: Instant, out: HostEffect<M>[]): void {
-    while (actor.letters.size > 0) {
-      const letter = actor.letters.shift();
+    while (actor.buffer.size > 0) {
+      const pending = actor.buffer.shift();
       this.#buffered -= 1;
-      if (letter.deadline !== undefined && now >= letter.deadline) reject(letter, 'expired', out);
-      else this.#deliver(actor, letter, out);
+      if (pending.deadline !== undefined && now >= pending.deadline) reject(pending, 'expired', out);
+      else this.#deliver(actor, pending, out);
     }
   }
 
   #idleIfDone(actor: Actor<M>, now: Instant): void {
-    if (actor.state === 'active' && actor.underWay === 0) this.#passivation.idle(actor.id, now);
+    if (actor.state === 'active' && actor.inFlight === 0) this.#passivation.idle(actor.id, now);
   }
 
   #deactivate(actor: Actor<M>, reason: DeactivationReason, out: HostEffect<M>[]): void {
     if (actor.state === 'deactivating' && (reason !== 'lost' || actor.isLost)) return;
-    if (actor.state !== 'deactivating') this.#falling += 1;
+    if (actor.state !== 'deactivating') this.#deactivating += 1;
     actor.state = 'deactivating';
     actor.isLost = reason === 'lost';
     this.#passivation.busy(actor.id);
@@ -295,10 +295,10 @@ export class ActorHost<M> {
   /** Ends an activation. If messages arrived meanwhile, the actor is queued for another. */
   #gone(actor: Actor<M>, out: HostEffect<M>[]): void {
     this.#awake -= 1;
-    if (actor.state === 'deactivating') this.#falling -= 1;
+    if (actor.state === 'deactivating') this.#deactivating -= 1;
     this.#passivation.busy(actor.id);
-    actor.underWay = 0;
-    if (actor.letters.size > 0) this.#enqueue(actor);
+    actor.inFlight = 0;
+    if (actor.buffer.size > 0) this.#enqueue(actor);
     else this.#forget(actor);
     this.#releaseIfEmpty(actor.owned, out);
   }
@@ -310,7 +310,7 @@ export class ActorHost<M> {
   }
 
   #rejectAll(actor: Actor<M>, why: HostRejection, out: HostEffect<M>[]): void {
-    for (; actor.letters.size > 0; this.#buffered -= 1) reject(actor.letters.shift(), why, out);
+    for (; actor.buffer.size > 0; this.#buffered -= 1) reject(actor.buffer.shift(), why, out);
   }
 
   /** Stops all actors because the lease may have expired. */
@@ -331,6 +331,6 @@ export class ActorHost<M> {
   }
 }
 
-function reject<M>({ actor, message }: Letter<M>, why: HostRejection, out: HostEffect<M>[]): void {
+function reject<M>({ actor, message }: Message<M>, why: HostRejection, out: HostEffect<M>[]): void {
   out.push({ kind: 'rejected', actor, message, why });
 }

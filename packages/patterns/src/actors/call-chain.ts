@@ -15,7 +15,7 @@ export interface Call {
 export type CallChain = readonly Call[];
 
 /** Returns the cycle of actors that results from calling the actor at index `from` again. O(length). */
-export function circleOf(chain: CallChain, from: number): readonly string[] {
+export function cycleOf(chain: CallChain, from: number): readonly string[] {
   const circle = chain.slice(from).map(({ actor }) => actor);
   return [...circle, circle[0]!];
 }

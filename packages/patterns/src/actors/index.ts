@@ -10,7 +10,7 @@ export {
   type AsksOptions,
   deadlineOnArrival,
 } from './asks.ts';
-export { type Call, type CallChain, circleOf } from './call-chain.ts';
+export { type Call, type CallChain, cycleOf } from './call-chain.ts';
 export type {
   ActorDirectoryOptions,
   DirectoryEffect,
@@ -62,3 +62,4 @@ export {
   type WaitForGraphOptions,
   type WaitForInput,
 } from './wait-for-graph.ts';
+export { circleOf } from './deprecated.ts';

@@ -8,7 +8,7 @@
  * A handler runs in the sender's async context (`AsyncLocalStorage`), even if the message had to wait.
  */
 import { assert, Instant } from '../base/index.ts';
-import { type Turn, turnOf } from '../resilience/turn.ts';
+import { type Resume, captureResume } from '../resilience/async-context.ts';
 import type { Time } from '../resilience/world.ts';
 import { ActorError, deadlockError, errorOfFailure, errorOfRejection, NOT_APPLIED, UNKNOWN } from './actor-error.ts';
 import { type AskEffect, type AskInput, Asks } from './asks.ts';
@@ -54,10 +54,10 @@ interface Envelope<M> {
   ask: number | undefined;
   hasBegun: boolean;
   /** Restores the sender's async context. Set only if the message had to wait. */
-  begin: Turn<Begun<M>> | undefined;
+  begin: Resume<Begun<M>> | undefined;
 }
 
-interface Question<M, R> {
+interface PendingAsk<M, R> {
   readonly envelope: Envelope<M>;
   /** The calling turn, or undefined if the ask came from outside an actor. */
   readonly turn: number | undefined;
@@ -70,7 +70,7 @@ interface Question<M, R> {
 
 /** An ask in flight. */
 interface Asked<M, R> {
-  readonly question: Question<M, R>;
+  readonly pendingAsk: PendingAsk<M, R>;
   readonly actor: string;
   readonly chain: CallChain;
   /** The turn that handles it, once there is one. */
@@ -84,7 +84,7 @@ interface Actor<M, R> {
 }
 
 type Begun<M> = TurnEffect<Envelope<M>> & { readonly kind: 'turn' };
-type Ask<M, R> = AskInput<M, R, Question<M, R>>;
+type Ask<M, R> = AskInput<M, R, PendingAsk<M, R>>;
 
 const NO_CALLS: CallChain = [];
 const NOTHING = (): void => {};
@@ -93,7 +93,7 @@ export class LocalActors<M, R> implements Disposable {
   readonly #time: Time;
   readonly #options: LocalActorsOptions;
   readonly #turns: TurnScheduler<Envelope<M>>;
-  readonly #asks: Asks<M, R, Question<M, R>>;
+  readonly #asks: Asks<M, R, PendingAsk<M, R>>;
   readonly #graph: WaitForGraph;
   readonly #actors = new Map<string, Actor<M, R>>();
   readonly #asked = new Map<number, Asked<M, R>>();
@@ -136,7 +136,7 @@ export class LocalActors<M, R> implements Disposable {
 
   /** Sends a message without waiting for a reply. A rejected message goes to `onDeadLetter`. */
   tell(actor: string, message: M, priority: number = 0): void {
-    const envelope = sealed(message);
+    const envelope = envelopeOf(message);
     this.#told.push(envelope);
     this.#turn({ kind: 'tell', actor, message: envelope, priority });
   }
@@ -155,8 +155,8 @@ export class LocalActors<M, R> implements Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
-    for (const { question } of [...this.#asked.values()])
-      this.#settle(question, () => question.reject(new ActorError('closed', 'the actors were closed', UNKNOWN)));
+    for (const { pendingAsk } of [...this.#asked.values()])
+      this.#settle(pendingAsk, () => pendingAsk.reject(new ActorError('closed', 'the actors were closed', UNKNOWN)));
   }
 
   #ask(
@@ -168,11 +168,11 @@ export class LocalActors<M, R> implements Disposable {
   ): Promise<R> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) return reject(new ActorError('closed', 'the actors are closed', NOT_APPLIED));
-      const envelope = sealed(message);
-      const tag: Question<M, R> = { envelope, turn: asker?.turn, resolve, reject, because: undefined, id: 0 };
+      const envelope = envelopeOf(message);
+      const tag: PendingAsk<M, R> = { envelope, turn: asker?.turn, resolve, reject, because: undefined, id: 0 };
       const input: Ask<M, R> = { kind: 'ask', to: actor, message, tag, timeoutMs, callerDeadline: asker?.deadline };
       this.#do((now) => this.#stepAsks(input, now, chain, asker?.actor));
-      if (!envelope.hasBegun) envelope.begin = turnOf(this.#begin);
+      if (!envelope.hasBegun) envelope.begin = captureResume(this.#begin);
     });
   }
 
@@ -199,7 +199,7 @@ export class LocalActors<M, R> implements Disposable {
   #rejected(actor: string, { message, ask }: Envelope<M>, rejection: Rejection): void {
     if (ask === undefined) return this.#options.onDeadLetter?.(actor, message, rejection);
     const asked = this.#asked.get(ask);
-    if (asked !== undefined) asked.question.because = errorOfRejection(actor, rejection);
+    if (asked !== undefined) asked.pendingAsk.because = errorOfRejection(actor, rejection);
     this.#do((now) => this.#stepAsks({ kind: 'refused', id: ask, why: rejection.why }, now));
   }
 
@@ -230,7 +230,7 @@ export class LocalActors<M, R> implements Disposable {
 
   #over(turn: number, envelope: Envelope<M>, reply: R, isStashed: boolean): void {
     const { ask } = envelope;
-    if (isStashed) envelope.begin = turnOf(this.#begin);
+    if (isStashed) envelope.begin = captureResume(this.#begin);
     this.#turn({ kind: isStashed ? 'stash' : 'finished', turn });
     if (ask !== undefined && !isStashed) this.#do((now) => this.#stepAsks({ kind: 'reply', id: ask, reply }, now));
   }
@@ -240,7 +240,7 @@ export class LocalActors<M, R> implements Disposable {
     if (ask !== undefined) {
       const asked = this.#asked.get(ask);
       if (asked !== undefined)
-        asked.question.because = new ActorError('failed', `${actor} failed`, { outcome: 'unknown', cause: error });
+        asked.pendingAsk.because = new ActorError('failed', `${actor} failed`, { outcome: 'unknown', cause: error });
       this.#do((now) => this.#stepAsks({ kind: 'refused', id: ask, why: 'failed' }, now));
     }
     this.#do((now) => this.#supervise(actor, error, now));
@@ -271,7 +271,7 @@ export class LocalActors<M, R> implements Disposable {
   }
 
   #stepAsks(input: Ask<M, R>, now: Instant, chain: CallChain = NO_CALLS, asker: string = ''): void {
-    const out: AskEffect<M, R, Question<M, R>>[] = [];
+    const out: AskEffect<M, R, PendingAsk<M, R>>[] = [];
     this.#asks.step(input, now, out);
     for (const effect of out) {
       switch (effect.kind) {
@@ -288,25 +288,25 @@ export class LocalActors<M, R> implements Disposable {
   }
 
   #send(
-    effect: AskEffect<M, R, Question<M, R>> & { kind: 'send' },
-    question: Question<M, R>,
+    effect: AskEffect<M, R, PendingAsk<M, R>> & { kind: 'send' },
+    pendingAsk: PendingAsk<M, R>,
     chain: CallChain,
     asker: string,
   ): void {
     const { id, to: actor, deadline } = effect;
-    const { envelope } = question;
-    question.id = id;
+    const { envelope } = pendingAsk;
+    pendingAsk.id = id;
     envelope.ask = id;
-    this.#asked.set(id, { question, actor, chain, turn: undefined });
+    this.#asked.set(id, { pendingAsk, actor, chain, turn: undefined });
     this.#turn({ kind: 'tell', actor, message: envelope, chain, deadline });
-    const { turn } = question;
+    const { turn } = pendingAsk;
     if (turn !== undefined)
       this.#stepGraph({ kind: 'asked', turn, actor: asker, request: `${id}`, to: this.#options.name });
   }
 
-  #settle(question: Question<M, R>, how: () => void): void {
-    this.#asked.delete(question.id);
-    if (question.turn !== undefined) this.#stepGraph({ kind: 'settled', request: `${question.id}` });
+  #settle(pendingAsk: PendingAsk<M, R>, how: () => void): void {
+    this.#asked.delete(pendingAsk.id);
+    if (pendingAsk.turn !== undefined) this.#stepGraph({ kind: 'settled', request: `${pendingAsk.id}` });
     how();
   }
 
@@ -333,7 +333,7 @@ export class LocalActors<M, R> implements Disposable {
     const asked = this.#asked.get(id);
     if (asked === undefined) return;
     // The message may still be in a mailbox and be handled once the cycle is broken, so the outcome is unknown.
-    asked.question.because = deadlockError(circle, 'unknown');
+    asked.pendingAsk.because = deadlockError(circle, 'unknown');
     this.#do((now) => this.#stepAsks({ kind: 'cancel', id }, now));
   }
 
@@ -354,7 +354,7 @@ export class LocalActors<M, R> implements Disposable {
 
   #rest(): void {
     if (this.#told.length > 0) {
-      for (const envelope of this.#told) if (!envelope.hasBegun) envelope.begin = turnOf(this.#begin);
+      for (const envelope of this.#told) if (!envelope.hasBegun) envelope.begin = captureResume(this.#begin);
       this.#told = [];
     }
     this.#arm();
@@ -423,7 +423,7 @@ class TurnContext<M, R> implements ActorContext<M, R> {
 
 const NEVER: Instant = Instant.of(Number.POSITIVE_INFINITY);
 
-function sealed<M>(message: M): Envelope<M> {
+function envelopeOf<M>(message: M): Envelope<M> {
   return { message, ask: undefined, hasBegun: false, begin: undefined };
 }
 

@@ -7,7 +7,7 @@
  */
 import { assert, Instant } from '../base/index.ts';
 import type {
-  ChildNews,
+  ChildEvent,
   ChildSpec,
   DownReason,
   SupervisorEffect,
@@ -26,7 +26,7 @@ export interface TreeSpec extends ChildSpec {
 
 export type TreeInput =
   | { readonly kind: 'start' | 'stop' | 'tick' }
-  | (ChildNews & { readonly path: string; readonly generation: number });
+  | (ChildEvent & { readonly path: string; readonly generation: number });
 
 /** Like `SupervisorEffect`, but only for leaves. `up` and `down` refer to the root. */
 export type TreeEffect =
@@ -100,7 +100,7 @@ export class SupervisionTree {
       this.#feed(next[0], next[1], now, out);
   }
 
-  #hear(input: ChildNews & { readonly path: string; readonly generation: number }): void {
+  #hear(input: ChildEvent & { readonly path: string; readonly generation: number }): void {
     const { path, generation, ...news } = input;
     const cut = path.lastIndexOf('/');
     const branch = this.#branches.get(path.slice(0, cut));

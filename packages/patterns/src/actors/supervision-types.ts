@@ -53,14 +53,14 @@ export type ChildEnd = 'normal' | 'shutdown' | 'error';
 export type Directive = 'resume' | 'restart' | 'stop' | 'escalate';
 
 /** A lifecycle event of a child. `exited` is reported for every exit, including after `stop` and `kill`. */
-export type ChildNews =
+export type ChildEvent =
   | { readonly kind: 'started' | 'start-failed' }
   | { readonly kind: 'exited'; readonly how: ChildEnd }
   | { readonly kind: 'failed'; readonly directive: Directive };
 
 export type SupervisorInput =
   | { readonly kind: 'start' | 'stop' | 'tick' }
-  | (ChildNews & { readonly child: string; readonly generation: number })
+  | (ChildEvent & { readonly child: string; readonly generation: number })
   /** Appends a child. */
   | { readonly kind: 'add'; readonly spec: ChildSpec }
   | { readonly kind: 'remove'; readonly child: string };

@@ -25,7 +25,7 @@ import { Backoff } from '../resilience/backoff.ts';
 import { RestartIntensity } from './restart-intensity.ts';
 import type {
   ChildEnd,
-  ChildNews,
+  ChildEvent,
   ChildSpec,
   Directive,
   DownReason,
@@ -144,7 +144,7 @@ export class Supervisor {
     this.#reconcile(now, out);
   }
 
-  #heard(child: Child, input: ChildNews, now: Instant, out: SupervisorEffect[]): void {
+  #heard(child: Child, input: ChildEvent, now: Instant, out: SupervisorEffect[]): void {
     switch (input.kind) {
       case 'started':
         if (child.state === 'stopping') return;

@@ -21,7 +21,7 @@
  */
 import { assert, type Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
-import { type CallChain, circleOf } from './call-chain.ts';
+import { type CallChain, cycleOf } from './call-chain.ts';
 import { Deque } from './deque.ts';
 import { Mailbox } from './mailbox.ts';
 import type { ActorOptions, Reentrancy, Rejection, TurnEffect, TurnInput, TurnSchedulerOptions } from './turn-types.ts';
@@ -49,7 +49,7 @@ interface Turn<M, S> {
   readonly tell: Tell<M> | undefined;
 }
 
-const NOBODY: CallChain = [];
+const EMPTY_CHAIN: CallChain = [];
 
 export class TurnScheduler<M, S = never> {
   readonly #name: string;
@@ -61,7 +61,7 @@ export class TurnScheduler<M, S = never> {
   readonly #actors = new Map<string, Actor<M, S>>();
   /** Turns that are awaiting. Most turns are synchronous and skip this map, whose updates would dominate their cost. */
   readonly #waiting = new Map<number, Turn<M, S>>();
-  readonly #line: Deque<Actor<M, S>> = new Deque();
+  readonly #runQueue: Deque<Actor<M, S>> = new Deque();
   #lastTurn = 0;
   /** The turn whose handler is being called. */
   #running: Turn<M, S> | undefined;
@@ -104,7 +104,7 @@ export class TurnScheduler<M, S = never> {
    * Returns the turns that block a message in this actor's mailbox, for `WaitForGraph`. Empty if the message only needs
    * to be scheduled.
    */
-  blockers(id: string, chain: CallChain = NOBODY): readonly number[] {
+  blockers(id: string, chain: CallChain = EMPTY_CHAIN): readonly number[] {
     const actor = this.#actors.get(id);
     if (actor === undefined || this.#waitingFor(chain, actor) >= 0) return [];
     if (actor.reentrancy === 'always' && this.#underWay(actor) < this.#interleavedMax) return [];
@@ -162,12 +162,12 @@ export class TurnScheduler<M, S = never> {
 
   #tell(tell: Tell<M>, out: TurnEffect<M, S>[]): void {
     const actor = this.#actors.get(tell.actor);
-    const chain = tell.chain ?? NOBODY;
+    const chain = tell.chain ?? EMPTY_CHAIN;
     if (actor === undefined) return reject(tell, { why: 'unknown-actor' }, out);
     if (actor.isStopping) return reject(tell, { why: 'stopped' }, out);
     if (chain.length >= this.#depthMax) return reject(tell, { why: 'too-deep' }, out);
     const waiting = this.#waitingFor(chain, actor);
-    if (waiting >= 0) this.#tellNested(actor, tell, circleOf(chain, waiting), out);
+    if (waiting >= 0) this.#tellNested(actor, tell, cycleOf(chain, waiting), out);
     else this.#offer(actor, tell, out);
     this.#queue(actor);
   }
@@ -237,7 +237,7 @@ export class TurnScheduler<M, S = never> {
     if (!wasRunning) return this.#queue(actor);
     if (this.#burst < this.#throughput && this.#isReady(actor)) {
       actor.isQueued = true;
-      return this.#line.pushFront(actor);
+      return this.#runQueue.pushFront(actor);
     }
     this.#burst = 0;
     this.#queue(actor);
@@ -247,7 +247,7 @@ export class TurnScheduler<M, S = never> {
   #demoteNested(actor: Actor<M, S>, out: TurnEffect<M, S>[]): void {
     for (let left = actor.nested.size; left > 0; left--) {
       const tell = actor.nested.shift();
-      if (this.#waitingFor(tell.chain ?? NOBODY, actor) >= 0) actor.nested.push(tell);
+      if (this.#waitingFor(tell.chain ?? EMPTY_CHAIN, actor) >= 0) actor.nested.push(tell);
       else this.#offer(actor, tell, out);
     }
   }
@@ -275,16 +275,16 @@ export class TurnScheduler<M, S = never> {
   #queue(actor: Actor<M, S>): void {
     if (actor.isQueued || actor === this.#running?.actor || !this.#isReady(actor)) return;
     actor.isQueued = true;
-    this.#line.push(actor);
+    this.#runQueue.push(actor);
   }
 
   #advance(now: Instant, out: TurnEffect<M, S>[]): void {
-    while (this.#running === undefined && this.#line.size > 0) {
+    while (this.#running === undefined && this.#runQueue.size > 0) {
       if (this.#left === 0) {
         this.#pausedAt ??= now;
         return;
       }
-      const actor = this.#line.shift();
+      const actor = this.#runQueue.shift();
       actor.isQueued = false;
       // The actor's state may have changed since it was queued.
       if (!this.#isReady(actor)) this.#burst = 0;

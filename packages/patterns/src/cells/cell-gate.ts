@@ -52,7 +52,7 @@ export class CellGate {
   /** The buckets that this cell has records for. */
   readonly #buckets = new Map<number, Bucket>();
   /** Counts of admitted requests in flight, by unit and by key. Not persisted. */
-  readonly #underWay = new Map<string, number>();
+  readonly #inFlight = new Map<string, number>();
 
   /** `records` are the persisted bucket records. */
   constructor(bucketCount: number, records: Iterable<readonly [bucket: number, record: BucketRecord]> = []) {
@@ -89,7 +89,7 @@ export class CellGate {
         // The negated comparison also rejects a missing epoch.
         if (!(epoch >= record.since) && asking !== record.move) return { kind: 'stale-table', epoch: record.since };
         const unit = pinned === undefined ? bucketUnit(number) : keyUnit(key);
-        this.#countUnderWay(unit, key, 1);
+        this.#countInFlight(unit, key, 1);
         return { kind: 'accept', unit };
       }
       case 'fencing':
@@ -110,14 +110,14 @@ export class CellGate {
     const bucket = this.#buckets.get(number) ?? { over: 0, own: undefined, keys: new Map(), copy: undefined };
     this.#buckets.set(number, bucket);
     if (input.kind === 'finished') {
-      this.#countUnderWay(input.unit, input.key, -1);
+      this.#countInFlight(input.unit, input.key, -1);
       this.#drained(number, bucket, bucketUnit(number), out);
       this.#drained(number, bucket, keyUnit(input.key), out);
     } else if (input.kind === 'received' || input.kind === 'caught-up' || input.kind === 'copy-failed')
       this.#copied(number, bucket, input, out);
     else if (input.move > bucket.over) this.#command(number, bucket, input, out);
     // The move has finished here. Confirm a repeated final command, whose confirmation was lost, and ignore the others.
-    else if (ENDINGS.includes(input.kind)) confirm(CONFIRMATIONS[input.kind], input.unit, input.move, out);
+    else if (FINAL_COMMANDS.includes(input.kind)) confirm(CONFIRMATIONS[input.kind], input.unit, input.move, out);
   }
 
   #command(number: number, bucket: Bucket, command: CellCommand, out: GateEffect[]): void {
@@ -169,8 +169,8 @@ export class CellGate {
   /** Handles the end of a copy. After `copy-failed`, the next command starts another. */
   #copied(number: number, bucket: Bucket, { kind, unit, move }: Copied, out: GateEffect[]): void {
     const { copy } = bucket;
-    const wasUnderWay = copy?.unit === unit && copy.move === move && !copy.isDone;
-    if (wasUnderWay) bucket.copy = kind === 'copy-failed' ? undefined : { unit, move, isDone: true };
+    const wasInProgress = copy?.unit === unit && copy.move === move && !copy.isDone;
+    if (wasInProgress) bucket.copy = kind === 'copy-failed' ? undefined : { unit, move, isDone: true };
     const record = get(bucket, unit);
     if (record?.kind === 'receiving' && record.move === move) {
       if (kind === 'copy-failed') return;
@@ -178,7 +178,7 @@ export class CellGate {
       if (kind === 'caught-up' && record.hasAll !== true)
         this.#set(number, bucket, unit, { ...record, hasAll: true }, out);
       confirm(kind, unit, move, out);
-    } else if (wasUnderWay && (record === undefined || record.kind === 'receiving')) {
+    } else if (wasInProgress && (record === undefined || record.kind === 'receiving')) {
       // The move was rolled back during the copy. Delete the data that arrived after the rollback.
       out.push({ kind: 'delete', unit });
     }
@@ -203,7 +203,7 @@ export class CellGate {
   /** Completes the fence once all admitted requests have finished. The unit's data is then frozen. */
   #drained(number: number, bucket: Bucket, unit: Unit, out: GateEffect[]): void {
     const record = get(bucket, unit);
-    if (record?.kind !== 'fencing' || (this.#underWay.get(unit) ?? 0) > 0) return;
+    if (record?.kind !== 'fencing' || (this.#inFlight.get(unit) ?? 0) > 0) return;
     this.#set(number, bucket, unit, { ...record, kind: 'fenced' }, out);
     confirm('fenced', unit, record.move, out);
   }
@@ -250,18 +250,18 @@ export class CellGate {
     out.push({ kind: 'persist', bucket: number, record: recordOf(bucket) });
   }
 
-  #countUnderWay(unit: Unit, key: string, by: 1 | -1): void {
+  #countInFlight(unit: Unit, key: string, by: 1 | -1): void {
     // Also count per key, in case the key is fenced while a request admitted under its bucket is in flight.
     for (const counted of new Set([unit, keyUnit(key)])) {
-      const count = (this.#underWay.get(counted) ?? 0) + by;
+      const count = (this.#inFlight.get(counted) ?? 0) + by;
       assert(count >= 0, `no request for ${counted} is in flight`);
-      if (count === 0) this.#underWay.delete(counted);
-      else this.#underWay.set(counted, count);
+      if (count === 0) this.#inFlight.delete(counted);
+      else this.#inFlight.set(counted, count);
     }
   }
 }
 
-const ENDINGS: readonly string[] = ['activate', 'clean', 'unfence', 'discard', 'merge'];
+const FINAL_COMMANDS: readonly string[] = ['activate', 'clean', 'unfence', 'discard', 'merge'];
 
 function get(bucket: Bucket, unit: Unit): UnitRecord | undefined {
   const key = keyOf(unit);

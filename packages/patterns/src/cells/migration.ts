@@ -167,7 +167,7 @@ export class Migration {
     this.#moves.set(move.move, move);
     this.#time(move, now);
     this.#persist(out);
-    this.#say(move, out);
+    this.#sendCommands(move, out);
   }
 
   #time(move: MoveRecord, now: Instant): void {
@@ -183,7 +183,7 @@ export class Migration {
     else this.#stepUntil.set(move.move, now + ms);
   }
 
-  #say(move: MoveRecord, out: MigrationEffect[]): void {
+  #sendCommands(move: MoveRecord, out: MigrationEffect[]): void {
     for (const { cell, command, answer } of ordersOf(move))
       if (!move.heard.includes(answer)) out.push({ kind: 'command', cell, command, after: this.#version });
   }
@@ -207,7 +207,7 @@ export class Migration {
       case 'fencing':
         return next('catching-up');
       case 'catching-up':
-        return this.#decide(move, now, out);
+        return this.#commit(move, now, out);
       case 'cutting-over':
         return next('redirecting');
       case 'cleaning':
@@ -223,7 +223,7 @@ export class Migration {
     }
   }
 
-  #decide(move: MoveRecord, now: Instant, out: MigrationEffect[]): void {
+  #commit(move: MoveRecord, now: Instant, out: MigrationEffect[]): void {
     this.#table = this.#table.move(move.unit, move.to);
     const { epoch } = this.#table;
     this.#enter({ ...move, step: 'cutting-over', epoch, heard: [] }, now, out);
@@ -273,7 +273,7 @@ export class Migration {
     }
     if (now < this.#resendAt) return;
     this.#resendAt = now + this.#resendMs;
-    for (const move of this.#moves.values()) if (!said.has(move.move)) this.#say(move, out);
+    for (const move of this.#moves.values()) if (!said.has(move.move)) this.#sendCommands(move, out);
     this.#startWaiting(now, out);
   }
 

@@ -40,7 +40,7 @@ export class RequestPipeline<T> {
   readonly #ids: number[] = [];
   readonly #sizes: number[] = [];
   /** The send sequence number of each slot's request. */
-  readonly #leftAs: number[] = [];
+  readonly #sentOrder: number[] = [];
   readonly #free: number[] = [];
   #left = 0;
   #inFlight = 0;
@@ -112,7 +112,7 @@ export class RequestPipeline<T> {
    */
   reset(): { readonly sent: readonly T[]; readonly unsent: readonly T[] } {
     const slots = [...this.#slots.keys()].filter((slot) => this.#slots[slot] !== undefined);
-    slots.sort((a, b) => this.#leftAs[a]! - this.#leftAs[b]!);
+    slots.sort((a, b) => this.#sentOrder[a]! - this.#sentOrder[b]!);
     const sent = slots.map((slot) => this.answered(this.#ids[slot]!)!);
     const unsent = this.#queue.slice(this.#from);
     this.#queue = [];
@@ -128,7 +128,7 @@ export class RequestPipeline<T> {
     this.#slots[slot] = request;
     this.#ids[slot] = id;
     this.#sizes[slot] = sizeBytes;
-    this.#leftAs[slot] = this.#left;
+    this.#sentOrder[slot] = this.#left;
     this.#left += 1;
     this.#inFlight += 1;
     this.#inFlightBytes += sizeBytes;

@@ -6,7 +6,7 @@
  * The queue is bounded. `submit` rejects beyond `queuedMax`, and producers can await `room` for back-pressure.
  */
 import { assert, Instant } from '../base/index.ts';
-import { type Turn, turnOf } from '../resilience/turn.ts';
+import { type Resume, captureResume } from '../resilience/async-context.ts';
 import { RequestBatch } from './request-batch.ts';
 
 export interface SingularUpdateQueueOptions {
@@ -59,7 +59,7 @@ export class SingularUpdateQueue<U, R> {
   readonly #batchMax: number;
   readonly #roomAt: number;
   /** For each pending batch, a callback that starts it in the async context of its first submitter. */
-  readonly #turns: Turn<void>[] = [];
+  readonly #resumes: Resume<void>[] = [];
   #waiters: (() => void)[] = [];
   #idleWaiters: (() => void)[] = [];
   #isRunning = false;
@@ -100,11 +100,11 @@ export class SingularUpdateQueue<U, R> {
         return reject(
           new QueueFullError(`the queue is full with ${this.#queuedMax} updates: await room() before submitting`),
         );
-      if (isFirst) this.#turns.push(turnOf(this.#next));
+      if (isFirst) this.#resumes.push(captureResume(this.#next));
       if (this.#isRunning) return;
       this.#isRunning = true;
       // This starts in a microtask, so that updates submitted synchronously share a batch.
-      this.#goOn();
+      this.#startNext();
     });
   }
 
@@ -126,15 +126,15 @@ export class SingularUpdateQueue<U, R> {
   /** Rejects the queued updates and lets the current batch finish. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    this.#turns.length = 0;
+    this.#resumes.length = 0;
     for (const { reject } of this.#batch.clear())
       reject(new QueueClosedError('the queue was closed before this update was applied'));
     this.#wake();
   }
 
-  #goOn(): void {
-    const turn = this.#turns.shift();
-    if (turn !== undefined) return turn();
+  #startNext(): void {
+    const resume = this.#resumes.shift();
+    if (resume !== undefined) return resume();
     this.#isRunning = false;
     const waiters = this.#idleWaiters;
     this.#idleWaiters = [];
@@ -157,7 +157,7 @@ export class SingularUpdateQueue<U, R> {
       }
       this.#batch.answered();
     }
-    this.#goOn();
+    this.#startNext();
   }
 
   #wake(): void {

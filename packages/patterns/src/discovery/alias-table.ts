@@ -36,13 +36,13 @@ export class AliasTable {
       else work[--high] = item;
     }
     while (low > 0 && high < size) {
-      const poor = work[--low]!;
-      const rich = work[high]!;
-      this.#aliases[poor] = rich;
-      shares[rich] = shares[rich]! - (1 - shares[poor]!);
-      if (shares[rich]! < 1) {
+      const small = work[--low]!;
+      const large = work[high]!;
+      this.#aliases[small] = large;
+      shares[large] = shares[large]! - (1 - shares[small]!);
+      if (shares[large]! < 1) {
         high += 1;
-        work[low++] = rich;
+        work[low++] = large;
       }
     }
     // The remaining columns are exactly full, apart from rounding error.

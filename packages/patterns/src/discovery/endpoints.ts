@@ -38,7 +38,7 @@ export interface EndpointsOptions {
 export const NO_SLOT = -1;
 
 const PRESENT = 1;
-const ILL = 2;
+const UNHEALTHY = 2;
 const EJECTED = 4;
 const LEAVING = 8;
 
@@ -60,7 +60,7 @@ export class Endpoints {
   readonly #generations: Uint32Array;
   #present = 0;
   #healthy = 0;
-  #oddWeights = 0;
+  #nonUnitWeights = 0;
   #isPanicking = false;
 
   constructor(options: EndpointsOptions = {}) {
@@ -96,7 +96,7 @@ export class Endpoints {
 
   /** Whether any endpoint has a weight other than 1. */
   get isWeighted(): boolean {
-    return this.#oddWeights > 0;
+    return this.#nonUnitWeights > 0;
   }
 
   /** A new array with the ids of the endpoints that are not leaving. */
@@ -190,8 +190,8 @@ export class Endpoints {
   /** Sets the health reported by checks or the registry. Recovery restarts slow start. */
   setHealthy(slot: number, healthy: boolean, now: Instant): void {
     expectTime(now);
-    if (healthy && (this.#flags[slot]! & ILL) !== 0) this.#warmSince[slot] = now;
-    this.#mark(slot, ILL, !healthy);
+    if (healthy && (this.#flags[slot]! & UNHEALTHY) !== 0) this.#warmSince[slot] = now;
+    this.#mark(slot, UNHEALTHY, !healthy);
   }
 
   /** Sets whether outlier detection has ejected the endpoint. */
@@ -261,8 +261,8 @@ export class Endpoints {
   }
 
   #setWeight(slot: number, weight: number): void {
-    if (this.#weights[slot] !== 1) this.#oddWeights -= 1;
-    if (weight !== 1) this.#oddWeights += 1;
+    if (this.#weights[slot] !== 1) this.#nonUnitWeights -= 1;
+    if (weight !== 1) this.#nonUnitWeights += 1;
     this.#weights[slot] = weight;
   }
 

@@ -48,7 +48,7 @@ export class OutlierDetector {
   readonly #errors: Uint32Array;
   readonly #gatewayErrors: Uint32Array;
   readonly #localFailures: Uint32Array;
-  readonly #timesInARow: Uint32Array;
+  readonly #multipliers: Uint32Array;
   readonly #ejectedAt: Float64Array;
   readonly #readmittedAt: Float64Array;
   readonly #jitterMs: Float64Array;
@@ -69,7 +69,7 @@ export class OutlierDetector {
     this.#errors = new Uint32Array(slotsMax);
     this.#gatewayErrors = new Uint32Array(slotsMax);
     this.#localFailures = new Uint32Array(slotsMax);
-    this.#timesInARow = new Uint32Array(slotsMax);
+    this.#multipliers = new Uint32Array(slotsMax);
     this.#ejectedAt = new Float64Array(slotsMax);
     this.#readmittedAt = new Float64Array(slotsMax);
     this.#jitterMs = new Float64Array(slotsMax);
@@ -101,7 +101,7 @@ export class OutlierDetector {
     assert(this.#isPresent[slot] === 0, `slot ${slot} must be free`);
     this.#isPresent[slot] = 1;
     this.#size += 1;
-    this.#timesInARow[slot] = 0;
+    this.#multipliers[slot] = 0;
     this.#readmittedAt[slot] = NEVER;
     this.#rates.forget(slot);
     this.#localRates.forget(slot);
@@ -150,9 +150,9 @@ export class OutlierDetector {
     this.#rates.clear();
     this.#localRates.clear();
     for (let slot = 0; slot < this.#slotsMax; slot++) {
-      if (this.#isPresent[slot] !== 1 || this.isEjected(slot) || this.#timesInARow[slot] === 0) continue;
+      if (this.#isPresent[slot] !== 1 || this.isEjected(slot) || this.#multipliers[slot] === 0) continue;
       if (now - this.#readmittedAt[slot]! >= this.#settings.intervalMs)
-        this.#timesInARow[slot] = this.#timesInARow[slot]! - 1;
+        this.#multipliers[slot] = this.#multipliers[slot]! - 1;
     }
   }
 
@@ -236,8 +236,8 @@ export class OutlierDetector {
     this.#ejectedAt[slot] = now;
     this.#jitterMs[slot] = randomBelow(this.#random, settings.ejectionJitterMs + 1);
     // Cap the multiplier once it no longer lengthens the ejection, so that it decays in bounded time.
-    if (this.#timesInARow[slot]! * settings.baseEjectionMs < settings.maxEjectionMs + settings.baseEjectionMs)
-      this.#timesInARow[slot] = this.#timesInARow[slot]! + 1;
+    if (this.#multipliers[slot]! * settings.baseEjectionMs < settings.maxEjectionMs + settings.baseEjectionMs)
+      this.#multipliers[slot] = this.#multipliers[slot]! + 1;
     out.push({ kind: 'eject', slot, cause, forMs: this.#ejectionMs(slot) });
   }
 
@@ -250,7 +250,7 @@ export class OutlierDetector {
   }
 
   #ejectionMs(slot: number): number {
-    return Math.min(this.#settings.baseEjectionMs * this.#timesInARow[slot]!, this.#settings.maxEjectionMs);
+    return Math.min(this.#settings.baseEjectionMs * this.#multipliers[slot]!, this.#settings.maxEjectionMs);
   }
 
   #forgetFailures(slot: number): void {

@@ -34,7 +34,7 @@ interface Service {
   sorted: readonly Instance[] | undefined;
 }
 
-const NOBODY: readonly Instance[] = [];
+const NO_INSTANCES: readonly Instance[] = [];
 
 /** Returns an instance's watch key. The keys of one service form a contiguous range. */
 export function instanceKey(service: string, id: string): string {
@@ -102,7 +102,7 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
   /** Returns the service's instances, sorted by id. The array is cached until the service changes. */
   instancesOf(service: string): readonly Instance[] {
     const known = this.#services.get(service);
-    if (known === undefined) return NOBODY;
+    if (known === undefined) return NO_INSTANCES;
     known.sorted ??= [...known.byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
     return known.sorted;
   }
@@ -114,7 +114,7 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
 
   /** Returns the instances at an address, given as its `reverseName`. */
   withReverseName(name: string): Iterable<Instance> {
-    return this.#byAddress.get(name) ?? NOBODY;
+    return this.#byAddress.get(name) ?? NO_INSTANCES;
   }
 
   /**

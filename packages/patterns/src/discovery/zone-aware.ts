@@ -64,7 +64,7 @@ export class ZoneAware implements Picker {
     let picker = this.#pickers.get(zone);
     if (picker === undefined) {
       const candidates = this.#options.endpoints.candidatesOf(zone);
-      if (candidates === undefined) return NOBODY;
+      if (candidates === undefined) return EMPTY_PICKER;
       picker = this.#options.pickerOf(candidates);
       this.#pickers.set(zone, picker);
     }
@@ -83,4 +83,4 @@ export class ZoneAware implements Picker {
   }
 }
 
-const NOBODY: Picker = { pick: () => NO_SLOT };
+const EMPTY_PICKER: Picker = { pick: () => NO_SLOT };

@@ -11,7 +11,7 @@ import { expectAtLeast } from '../base/numbers.ts';
 import type { Policy, Sink, Stage } from './call.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
 import { Gate } from './gate.ts';
-import { PlacedCall } from './placed-call.ts';
+import { PermitCall } from './permit-call.ts';
 import { ResilienceError } from './resilience-error.ts';
 
 export interface BulkheadOptions extends PolicyOptions {
@@ -52,7 +52,7 @@ export class Bulkhead implements Policy {
     return {
       start: (call, sink) => {
         if (call.isCancelled) return sink.fail(call.reason);
-        if (!new PlacedCall(call, sink, next, gate).ask()) this.#refuse(sink);
+        if (!new PermitCall(call, sink, next, gate).ask()) this.#refuse(sink);
       },
     };
   }

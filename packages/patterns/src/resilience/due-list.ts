@@ -4,7 +4,7 @@
  * later, so use a heap or timer wheel for arbitrary times.
  */
 import { assert, Instant } from '../base/index.ts';
-import { SoleTimer } from './sole-timer.ts';
+import { RecoverableTimer } from './recoverable-timer.ts';
 import type { SteadyTime } from './steady-time.ts';
 
 /** A list node. It belongs to at most one list at a time, and only the list changes its fields. */
@@ -88,14 +88,14 @@ export class SharedTimer<T extends DueItem> implements Disposable {
   readonly #list: DueList<T> = new DueList();
   readonly #due: (item: T) => void;
   readonly #fire = (): void => this.#fired();
-  readonly #timer = new SoleTimer();
+  readonly #timer = new RecoverableTimer();
   #armedAt = 0;
   #armedFor = Number.POSITIVE_INFINITY;
   /** End of the grace period. No item expires before it. */
-  #excusedUntil = Number.NEGATIVE_INFINITY;
+  #graceUntil = Number.NEGATIVE_INFINITY;
   /** Start times of the last two consecutive grace periods. */
-  #excusedAt = Number.NEGATIVE_INFINITY;
-  #excusedBefore = Number.NEGATIVE_INFINITY;
+  #lastGraceAt = Number.NEGATIVE_INFINITY;
+  #previousGraceAt = Number.NEGATIVE_INFINITY;
   /** The delay of the most recently added item. */
   #delayMs = 0;
 
@@ -116,7 +116,7 @@ export class SharedTimer<T extends DueItem> implements Disposable {
     this.#list.add(item, now + delayMs);
     if (item.dueAt < this.#armedFor) this.#arm(now);
     // Re-arm for the same due time, so that the timer's lag can still be measured.
-    else if (this.#timer.isDoubtful(now, this.#time.epoch)) this.#set(now, this.#armedFor);
+    else if (this.#timer.mayBeLost(now, this.#time.epoch)) this.#set(now, this.#armedFor);
   }
 
   remove(item: T): boolean {
@@ -131,7 +131,7 @@ export class SharedTimer<T extends DueItem> implements Disposable {
   #arm(now: Instant): void {
     const { deadline } = this.#list;
     if (deadline === undefined) return;
-    const when = Math.max(this.#excusedUntil, Math.min(deadline, now + SLICE_MS));
+    const when = Math.max(this.#graceUntil, Math.min(deadline, now + SLICE_MS));
     this.#armedFor = when;
     this.#set(now, when);
   }
@@ -145,18 +145,18 @@ export class SharedTimer<T extends DueItem> implements Disposable {
     const now = this.#time.reached(Instant.of(this.#armedFor), this.#armedAt);
     const lateMs = now - this.#armedFor;
     this.#armedFor = Number.POSITIVE_INFINITY;
-    let judgedTo: number = now;
+    let expireUpTo: number = now;
     if (lateMs > LATE_MS) {
-      judgedTo = this.#excusedBefore;
-      this.#excusedBefore = this.#excusedAt;
-      this.#excusedAt = now;
-      this.#excusedUntil = now + Math.min(lateMs, this.#delayMs);
+      expireUpTo = this.#previousGraceAt;
+      this.#previousGraceAt = this.#lastGraceAt;
+      this.#lastGraceAt = now;
+      this.#graceUntil = now + Math.min(lateMs, this.#delayMs);
     } else {
-      this.#excusedBefore = Number.NEGATIVE_INFINITY;
-      this.#excusedAt = Number.NEGATIVE_INFINITY;
+      this.#previousGraceAt = Number.NEGATIVE_INFINITY;
+      this.#lastGraceAt = Number.NEGATIVE_INFINITY;
     }
     try {
-      for (let item = this.#list.takeDue(judgedTo); item !== undefined; item = this.#list.takeDue(judgedTo))
+      for (let item = this.#list.takeDue(expireUpTo); item !== undefined; item = this.#list.takeDue(expireUpTo))
         this.#due(item);
     } finally {
       // Re-arm even if a callback threw, so that the remaining items still expire.

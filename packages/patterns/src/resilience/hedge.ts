@@ -18,7 +18,7 @@ import type { EventChannel, PolicyOptions } from './events.ts';
 import { isNotFinal, isOpenCircuit, isRefusal, pushbackMs } from './resilience-error.ts';
 import type { AttemptBudget } from './retry-budget.ts';
 import { SteadyTime } from './steady-time.ts';
-import { type Turn, turnOf } from './turn.ts';
+import { type Resume, captureResume } from './async-context.ts';
 import type { Time } from './world.ts';
 
 export interface HedgeOptions extends PolicyOptions {
@@ -104,7 +104,7 @@ export class Hedge implements Policy, Disposable {
 
   #late(hedged: HedgedCall): void {
     if (hedged.attempts === 1 && !hedged.isPaid) this.#learn(hedged.delayMs, true);
-    hedged.turn?.(hedged);
+    hedged.resume?.(hedged);
   }
 
   /** Internal: reschedules the next attempt. Returns false if no attempts remain. */
@@ -132,7 +132,7 @@ export class Hedge implements Policy, Disposable {
   }
 
   /** Internal: whether the error is retryable. */
-  worthMore(error: unknown): boolean {
+  canRetry(error: unknown): boolean {
     return this.#isRetryable(error);
   }
 
@@ -184,7 +184,7 @@ class HedgedCall extends DueItem implements CancelListener {
   /** The error that postponed the next attempt. */
   #error: unknown;
   /** Starts the next attempt in this call's async context. */
-  turn: Turn<HedgedCall> | undefined;
+  resume: Resume<HedgedCall> | undefined;
 
   constructor(policy: Hedge, call: Call, sink: Sink, next: Stage) {
     super();
@@ -211,7 +211,7 @@ class HedgedCall extends DueItem implements CancelListener {
   }
 
   #schedule(delayMs: number): void {
-    if (this.#policy.schedule(this, delayMs)) this.turn = turnOf(due);
+    if (this.#policy.schedule(this, delayMs)) this.resume = captureResume(due);
   }
 
   due(): void {
@@ -224,7 +224,7 @@ class HedgedCall extends DueItem implements CancelListener {
   leave(): void {
     if (this.#running.length > 0) return;
     this.#stop();
-    this.turn?.(this);
+    this.resume?.(this);
   }
 
   #more(): void {
@@ -242,17 +242,17 @@ class HedgedCall extends DueItem implements CancelListener {
   failed(attempt: Attempt, error: unknown): void {
     if (this.#isOver) return;
     this.#running.splice(this.#running.indexOf(attempt), 1);
-    let worthMore: boolean;
+    let canRetry: boolean;
     try {
-      worthMore = this.#policy.worthMore(error);
+      canRetry = this.#policy.canRetry(error);
     } catch (problem) {
       return this.#fail(problem);
     }
     const pushback = pushbackMs(error);
     const isUnwanted = pushback === Number.POSITIVE_INFINITY;
     // Local rejections and non-retryable errors, such as a malformed request, do not indicate overload.
-    if ((worthMore || isUnwanted) && !isRefusal(error)) this.#policy.failed();
-    if (!worthMore) return this.#fail(error);
+    if ((canRetry || isUnwanted) && !isRefusal(error)) this.#policy.failed();
+    if (!canRetry) return this.#fail(error);
     if (isUnwanted || isOpenCircuit(error)) this.#stop();
     else if (this.isPaid || this.#policy.pay(this)) {
       if (pushback === undefined) return this.#more();

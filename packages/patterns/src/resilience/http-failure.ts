@@ -10,8 +10,8 @@ type Fields = { readonly [name: string]: unknown };
  * Timeout, rate limiting or an unavailable upstream: a retry may succeed. 500 and 501 are assumed to be caused by the
  * request itself.
  */
-const PASSING: readonly number[] = [408, 429, 502, 503, 504];
-const SAFE_METHODS: readonly string[] = ['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE', 'QUERY'];
+const TRANSIENT: readonly number[] = [408, 429, 502, 503, 504];
+const IDEMPOTENT_METHODS: readonly string[] = ['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE', 'QUERY'];
 
 const fieldsOf = (value: unknown): Fields =>
   (typeof value === 'object' || typeof value === 'function') && value !== null ? (value as Fields) : {};
@@ -25,13 +25,14 @@ export function statusOf(value: unknown): number | undefined {
   return isStatus(found) ? found : undefined;
 }
 
-export function isPassingStatus(status: number): boolean {
-  return PASSING.includes(status);
+/** Whether a retry may succeed after this HTTP status: 408, 429, 502, 503 or 504. */
+export function isTransientStatus(status: number): boolean {
+  return TRANSIENT.includes(status);
 }
 
 /** Whether the HTTP method is idempotent. */
-export function isRepeatableMethod(method: string): boolean {
-  return SAFE_METHODS.includes(method.toUpperCase());
+export function isIdempotentMethod(method: string): boolean {
+  return IDEMPOTENT_METHODS.includes(method.toUpperCase());
 }
 
 /** Returns the request method recorded in a response or error, if any. `fetch` responses do not record it. */
@@ -79,7 +80,7 @@ function headerOf(headers: unknown, name: string): string | undefined {
 export function failedResponse(answer: unknown, wallMs: () => number): FailedAnswer | undefined {
   if (typeof answer !== 'object' || answer === null) return undefined;
   const { status, headers } = answer as Fields;
-  if (!isStatus(status) || (status < 500 && !isPassingStatus(status))) return undefined;
+  if (!isStatus(status) || (status < 500 && !isTransientStatus(status))) return undefined;
   // Require headers too: other objects, such as database rows, can have a `status`.
   if (typeof headers !== 'object' || headers === null) return undefined;
   return new FailedAnswer(answer, retryAfterMs(answer, wallMs));

@@ -29,7 +29,7 @@ export type { EventChannel, PolicyOptions, ResilienceEvent } from './events.ts';
 export { FailedAnswer, type FailureIn } from './failed-answer.ts';
 export { Fallback, type FallbackOptions } from './fallback.ts';
 export { Hedge, type HedgeOptions } from './hedge.ts';
-export { failedResponse, isPassingStatus, retryAfterMs, statusOf } from './http-failure.ts';
+export { failedResponse, isTransientStatus, retryAfterMs, statusOf } from './http-failure.ts';
 export { LimitConcurrency, type LimitConcurrencyOptions } from './limit-concurrency.ts';
 export { LruMap } from './lru-map.ts';
 export { RateLimit, type RateLimitOptions } from './rate-limit.ts';
@@ -40,7 +40,7 @@ export {
   ResilienceError,
   type ResilienceErrorCode,
 } from './resilience-error.ts';
-export { Retry, type RetryOptions, type WhyLast } from './retry.ts';
+export { Retry, type RetryOptions, type GiveUpReason } from './retry.ts';
 export {
   type AttemptBudget,
   RetryBudget,
@@ -66,3 +66,4 @@ export { Timeout, type TimeoutOptions } from './timeout.ts';
 export { NEVER, TokenBucket, type TokenBucketOptions } from './token-bucket.ts';
 export { isTransient } from './transient.ts';
 export type { MonotonicClock, RandomNumber, Time, TimerSource } from './world.ts';
+export { isPassingStatus, type WhyLast } from './deprecated.ts';

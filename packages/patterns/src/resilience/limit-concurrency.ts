@@ -8,7 +8,7 @@ import type { Call, Policy, Sink, Stage } from './call.ts';
 import { type ConcurrencyLimit, GradientLimit } from './concurrency-limit.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
 import { Gate } from './gate.ts';
-import { PlacedCall } from './placed-call.ts';
+import { PermitCall } from './permit-call.ts';
 import { isTimeUp, ResilienceError } from './resilience-error.ts';
 import { SteadyTime } from './steady-time.ts';
 import type { Time } from './world.ts';
@@ -125,7 +125,7 @@ export class LimitConcurrency implements Policy {
   }
 }
 
-class LimitedCall extends PlacedCall {
+class LimitedCall extends PermitCall {
   readonly #policy: LimitConcurrency;
   #startedAt = 0;
 

@@ -13,10 +13,10 @@ import { expectAtLeast } from '../base/numbers.ts';
 import { type Call, type CancelListener, type Policy, type Sink, type Stage, startLater } from './call.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
 import { ResilienceError } from './resilience-error.ts';
-import { SoleTimer } from './sole-timer.ts';
+import { RecoverableTimer } from './recoverable-timer.ts';
 import { SteadyTime } from './steady-time.ts';
 import { NEVER, TokenBucket, type TokenBucketOptions } from './token-bucket.ts';
-import { type Turn, turnOf } from './turn.ts';
+import { type Resume, captureResume } from './async-context.ts';
 import type { Time } from './world.ts';
 
 export interface RateLimitOptions extends PolicyOptions, TokenBucketOptions {
@@ -39,7 +39,7 @@ export class RateLimit implements Policy {
   readonly #events: EventChannel | undefined;
   /** In order of arrival. */
   readonly #waiting = new Set<WaitingCall>();
-  readonly #timer = new SoleTimer();
+  readonly #timer = new RecoverableTimer();
 
   constructor(time: Time, options: RateLimitOptions) {
     this.#bucket = new TokenBucket(options);
@@ -61,7 +61,7 @@ export class RateLimit implements Policy {
         // New calls must not overtake queued ones.
         if (this.#waiting.size === 0 && this.#bucket.take(1, now)) return next.start(call, sink);
         // Check the timer even if this call is rejected: with a lost timer, the queue would block all calls forever.
-        if (this.#timer.isDoubtful(now, this.#time.epoch)) this.#set(now);
+        if (this.#timer.mayBeLost(now, this.#time.epoch)) this.#set(now);
         const firstMs = this.#bucket.waitMs(1, now);
         const waitMs = this.#waiting.size === 0 ? firstMs : firstMs + this.#waiting.size * this.#msPerToken;
         if (waitMs > this.#waitMaxMs || waitMs === NEVER) return this.#refuse(sink, waitMs);
@@ -126,7 +126,7 @@ class WaitingCall implements CancelListener {
   readonly #call: Call;
   readonly #sink: Sink;
   readonly #next: Stage;
-  readonly #turn: Turn<WaitingCall> = turnOf(start);
+  readonly #resume: Resume<WaitingCall> = captureResume(start);
 
   constructor(limit: RateLimit, call: Call, sink: Sink, next: Stage) {
     this.#limit = limit;
@@ -138,7 +138,7 @@ class WaitingCall implements CancelListener {
 
   leave(): void {
     this.#call.ignore(this);
-    this.#turn(this);
+    this.#resume(this);
   }
 
   start(): void {

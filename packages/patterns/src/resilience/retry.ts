@@ -14,11 +14,11 @@ import type { EventChannel, PolicyOptions } from './events.ts';
 import { isNotFinal, isOpenCircuit, isRefusal, pushbackMs } from './resilience-error.ts';
 import type { AttemptBudget } from './retry-budget.ts';
 import { SteadyTime } from './steady-time.ts';
-import { turnOf } from './turn.ts';
+import { captureResume } from './async-context.ts';
 import type { RandomNumber, Time } from './world.ts';
 
 /** Why retrying stopped: attempts are exhausted, the error is not retryable, or the budget is spent. */
-export type WhyLast = 'attempts' | 'error' | 'budget';
+export type GiveUpReason = 'attempts' | 'error' | 'budget';
 
 export interface RetryOptions extends PolicyOptions {
   /** Maximum number of attempts, including the first. Default 3. */
@@ -36,7 +36,7 @@ export interface RetryOptions extends PolicyOptions {
    */
   readonly pushbackMs?: (error: unknown) => number | undefined;
   /** Produces the error to reject with when retrying stops. Default: the last error. */
-  readonly lastError?: (error: unknown, attempts: number, why: WhyLast) => unknown;
+  readonly lastError?: (error: unknown, attempts: number, why: GiveUpReason) => unknown;
 }
 
 export class Retry implements Policy {
@@ -112,7 +112,7 @@ export class Retry implements Policy {
     return this.#time.after(delayMs, fn);
   }
 
-  #giveUp(why: WhyLast, attempts: number, error: unknown, waits: Waits): undefined {
+  #giveUp(why: GiveUpReason, attempts: number, error: unknown, waits: Waits): undefined {
     waits.lastError = this.#lastError === undefined ? error : this.#lastError(error, attempts, why);
     if (this.#events?.hasSubscribers === true)
       this.#events.publish({ kind: 'gave-up', policy: this.#name, attempts, why, error });
@@ -166,8 +166,8 @@ class RetriedCall implements Sink, CancelListener, Waits {
     }
     if (delayMs === undefined) return this.#sink.fail(this.lastError);
     this.#call.listen(this);
-    const turn = turnOf(again);
-    this.#timer = this.#policy.wait(delayMs, () => turn(this));
+    const resume = captureResume(again);
+    this.#timer = this.#policy.wait(delayMs, () => resume(this));
   }
 
   /** Called if the call is cancelled during the backoff delay. */

@@ -60,7 +60,7 @@ class Fetch<V> {
   readonly promise: Promise<Entry<V>>;
   waiters = 0;
   /** Whether a waiter has cancelled. */
-  wasLeft = false;
+  hadCancelledWaiter = false;
   /**
    * Resolves this fetch with another fetch's result. Set only for background fetches, since only they become overdue.
    */
@@ -180,7 +180,7 @@ export class StaleWhileRevalidate<V, K = string> {
   }
 
   async #wait(key: K, fetch: Operation<V>, signal: AbortSignal | undefined): Promise<Cached<V>> {
-    const others = this.#underWay(key);
+    const others = this.#inFlight(key);
     const running = others ?? this.#fetch(key, fetch, false);
     running.waiters += 1;
     try {
@@ -188,7 +188,7 @@ export class StaleWhileRevalidate<V, K = string> {
       return { value, freshness: 'fresh', ageMs: 0 };
     } catch (error) {
       if (signal?.aborted === true) {
-        running.wasLeft = true;
+        running.hadCancelledWaiter = true;
         throw error;
       }
       // The caller that started the shared fetch cancelled it. This caller did not, so fetch again.
@@ -208,16 +208,16 @@ export class StaleWhileRevalidate<V, K = string> {
   }
 
   #revalidate(key: K, fetch: Operation<V>, old: V): void {
-    if (this.#underWay(key) !== undefined) return;
+    if (this.#inFlight(key) !== undefined) return;
     const { promise } = this.#fetch(key, fetch, true);
     promise.catch((error: unknown) => this.#options.onError?.(key, error, old));
   }
 
   /** Returns the in-flight fetch for the key, unless it is overdue. */
-  #underWay(key: K): Fetch<V> | undefined {
+  #inFlight(key: K): Fetch<V> | undefined {
     const running = this.#fetches.get(key);
     if (running === undefined || !running.isBackground) return running;
-    if (!running.wasLeft && this.#time.now() - running.startedAt <= this.#refreshMaxMs) return running;
+    if (!running.hadCancelledWaiter && this.#time.now() - running.startedAt <= this.#refreshMaxMs) return running;
     this.#overdue.get(key)?.call.cancel(OVERDUE);
     this.#overdue.set(key, running);
     this.#fetches.delete(key);

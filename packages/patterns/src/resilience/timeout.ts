@@ -13,7 +13,7 @@ import { DueItem, SharedTimer } from './due-list.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
 import { ResilienceError } from './resilience-error.ts';
 import { SteadyTime } from './steady-time.ts';
-import { type Turn, turnOf } from './turn.ts';
+import { type Resume, captureResume } from './async-context.ts';
 import type { Time } from './world.ts';
 
 export interface TimeoutOptions extends PolicyOptions {
@@ -73,7 +73,7 @@ class TimedCall extends DueItem implements Sink {
    * Restores the caller's async context for outer policies that may continue the call. Not needed if this policy is
    * outermost.
    */
-  readonly turn: Turn<TimedCall> | undefined;
+  readonly resume: Resume<TimedCall> | undefined;
   /** The timeout error, set on expiry. */
   error: ResilienceError | undefined = undefined;
 
@@ -82,7 +82,7 @@ class TimedCall extends DueItem implements Sink {
     this.call = parent.child(parent.attempt);
     this.sink = sink;
     this.timer = timer;
-    this.turn = sink === (parent as unknown) ? undefined : turnOf(giveUp);
+    this.resume = sink === (parent as unknown) ? undefined : captureResume(giveUp);
   }
 
   succeed(value: unknown): void {
@@ -99,8 +99,8 @@ class TimedCall extends DueItem implements Sink {
 
   expire(error: ResilienceError): void {
     this.error = error;
-    if (this.turn === undefined) this.giveUp();
-    else this.turn(this);
+    if (this.resume === undefined) this.giveUp();
+    else this.resume(this);
   }
 
   giveUp(): void {

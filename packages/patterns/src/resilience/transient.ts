@@ -4,8 +4,8 @@
  */
 import { InvariantError } from '../base/index.ts';
 import { FailedAnswer } from './failed-answer.ts';
-import { isPassingStatus, isRepeatableMethod, methodOf, statusOf } from './http-failure.ts';
-import { passesByNumber } from './numbered-failure.ts';
+import { isTransientStatus, isIdempotentMethod, methodOf, statusOf } from './http-failure.ts';
+import { isTransientByNumber } from './numeric-error-codes.ts';
 import { isAbort, isNotFinal, isOpenCircuit, isRefusal, isTimeUp } from './resilience-error.ts';
 
 /** The connection failed, so the request was never sent. */
@@ -21,7 +21,7 @@ const NOT_SENT: readonly string[] = [
   'ConnectionRefused',
 ];
 /** The connection was lost, or a database reports a retryable transaction. */
-const PASSING: readonly string[] = [
+const TRANSIENT: readonly string[] = [
   ...NOT_SENT,
   'ECONNRESET',
   'ECONNABORTED',
@@ -52,16 +52,16 @@ const PASSING: readonly string[] = [
  * SQLSTATE: connection exception, transaction rollback, insufficient resources, server shutdown or startup, lock not
  * available.
  */
-const PASSING_STATE = /^(08|40|53)[0-9A-Z]{3}$|^57P0[123]$|^55P03$/;
+const TRANSIENT_SQLSTATE = /^(08|40|53)[0-9A-Z]{3}$|^57P0[123]$|^55P03$/;
 /** Includes extended codes such as `SQLITE_BUSY_SNAPSHOT`. */
-const PASSING_IN_SQLITE = /^SQLITE_(BUSY|LOCKED)(_|$)/;
+const TRANSIENT_IN_SQLITE = /^SQLITE_(BUSY|LOCKED)(_|$)/;
 /**
  * Network error messages from `fetch` in different runtimes. All are a `TypeError` without a code, so only the text
  * distinguishes them from programming errors.
  */
 const NO_CONNECTION =
   /^(fetch failed|Failed to fetch|Load failed|Network request failed|NetworkError when|The network connection was lost|The Internet connection appears|error sending request|terminated$)/;
-const DEFECTS: readonly string[] = [
+const PROGRAMMING_ERRORS: readonly string[] = [
   'TypeError',
   'ReferenceError',
   'SyntaxError',
@@ -77,25 +77,25 @@ const DEFECTS: readonly string[] = [
  */
 export function isTransient(failure: unknown, method?: string): boolean {
   const told = failure instanceof FailedAnswer ? failure.answer : failure;
-  const isRepeatable = isRepeatableMethod(methodOf(told) ?? method ?? 'GET');
-  return isRepeatable ? isPassing(failure, told) : hadNoEffect(told);
+  const isIdempotent = isIdempotentMethod(methodOf(told) ?? method ?? 'GET');
+  return isIdempotent ? mayRecover(failure, told) : hadNoEffect(told);
 }
 
-function isPassing(failure: unknown, told: unknown): boolean {
+function mayRecover(failure: unknown, told: unknown): boolean {
   const status = statusOf(told);
-  if (failure instanceof FailedAnswer) return status === undefined || isPassingStatus(status);
+  if (failure instanceof FailedAnswer) return status === undefined || isTransientStatus(status);
   if (!isNotFinal(failure) || isOpenCircuit(failure)) return false;
   if (typeof failure !== 'object' || failure === null) return true;
   if ((failure as { readonly retryable?: unknown }).retryable === true || isTimeUp(failure)) return true;
-  if (status !== undefined) return isPassingStatus(status);
-  const byNumber = passesByNumber(failure);
+  if (status !== undefined) return isTransientStatus(status);
+  const byNumber = isTransientByNumber(failure);
   if (byNumber === true) return true;
   const code = codeOf(failure);
-  if (code !== undefined) return PASSING.includes(code) || PASSING_STATE.test(code) || PASSING_IN_SQLITE.test(code);
+  if (code !== undefined) return TRANSIENT.includes(code) || TRANSIENT_SQLSTATE.test(code) || TRANSIENT_IN_SQLITE.test(code);
   if (byNumber === false) return false;
   const { name, message } = failure as Error;
   if (failure instanceof InvariantError) return false;
-  return !DEFECTS.includes(name) || NO_CONNECTION.test(message);
+  return !PROGRAMMING_ERRORS.includes(name) || NO_CONNECTION.test(message);
 }
 
 function hadNoEffect(told: unknown): boolean {

@@ -8,7 +8,7 @@ import {
   Retry,
   retryAfterMs,
   Timeout,
-  type WhyLast,
+  type GiveUpReason,
 } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
 import {
@@ -125,7 +125,7 @@ export function retryPolicy(
   });
 }
 
-function lastError(failure: unknown, attempts: number, why: WhyLast): unknown {
+function lastError(failure: unknown, attempts: number, why: GiveUpReason): unknown {
   // Do not wrap a `Response`, a non-retryable error, or the error of a call that was never retried.
   if (attempts === 1 || why === 'error' || unwrapFailure(failure) !== failure) return failure;
   return new RetriesExhaustedError(attempts, failure, why === 'budget' ? ' because the retry budget is exhausted' : '');

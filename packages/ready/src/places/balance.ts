@@ -9,7 +9,7 @@ import {
   type RequestResult,
   TwoChoices,
 } from '@quorate/patterns/discovery';
-import { failedResponse, isAbort, isPassingStatus, statusOf } from '@quorate/patterns/resilience';
+import { failedResponse, isAbort, isTransientStatus, statusOf } from '@quorate/patterns/resilience';
 import { channelOf, type OnEvent } from '../platform/events.ts';
 import { callable, checkFunction, checkOptions, count, positive, type Rules, runtime } from '../platform/options.ts';
 import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
@@ -218,5 +218,5 @@ class Balancer<E> {
 /** Whether a thrown error carries a status such as 404, which is a problem of the request and not of the endpoint. */
 function isClientError(error: unknown): boolean {
   const status = statusOf(error);
-  return status !== undefined && status < 500 && !isPassingStatus(status);
+  return status !== undefined && status < 500 && !isTransientStatus(status);
 }

@@ -4,7 +4,7 @@
  * write are batched.
  */
 import { assert, type RandomNumber, textKey } from '../../../base/index.ts';
-import { type Turn, turnOf } from '../../../resilience/turn.ts';
+import { type Resume, captureResume } from '../../../resilience/async-context.ts';
 import type { Time } from '../../../resilience/world.ts';
 import { firstToken } from '../../raft/follower-reads.ts';
 import type { NodeId } from '../ballot.ts';
@@ -51,7 +51,7 @@ interface Call<Value> {
   /**
    * Schedules `change` in the caller's async context, rather than in that of the response or timer that triggered it.
    */
-  turn: Turn<void>;
+  turn: Resume<void>;
   readonly ended: (effect: Ended<Value>) => void;
   readonly closed: (reason: RegisterError) => void;
 }
@@ -216,7 +216,7 @@ export class Registers<Value> implements Disposable {
   }
 
   #awaitTurn(id: number, call: Call<Value>): void {
-    call.turn = turnOf(() => {
+    call.turn = captureResume(() => {
       this.#awaitTurn(id, call);
       for (const { key, round, current } of call.asked.splice(0)) {
         // The call may have timed out, or the proposer may have been closed, since this was scheduled.

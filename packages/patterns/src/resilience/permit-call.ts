@@ -1,17 +1,17 @@
 import type { Call, CancelListener, Sink, Stage } from './call.ts';
 import { type Gate, GateWaiter } from './gate.ts';
-import { type Turn, turnOf } from './turn.ts';
+import { type Resume, captureResume } from './async-context.ts';
 
-const begin = (placed: PlacedCall): void => placed.begin();
+const begin = (permitCall: PermitCall): void => permitCall.begin();
 
 /** A call that acquires a permit from a `Gate`, queueing if necessary, and holds it until the inner stages finish. */
-export class PlacedCall extends GateWaiter implements Sink, CancelListener {
+export class PermitCall extends GateWaiter implements Sink, CancelListener {
   readonly call: Call;
   readonly sink: Sink;
   readonly next: Stage;
   readonly gate: Gate;
-  hasPlace = false;
-  turn: Turn<PlacedCall> | undefined = undefined;
+  hasPermit = false;
+  resume: Resume<PermitCall> | undefined = undefined;
 
   constructor(call: Call, sink: Sink, next: Stage, gate: Gate) {
     super();
@@ -26,7 +26,7 @@ export class PlacedCall extends GateWaiter implements Sink, CancelListener {
     const entry = this.gate.ask(this);
     if (entry === 'entered') this.begin();
     else if (entry === 'waiting') {
-      this.turn = turnOf(begin);
+      this.resume = captureResume(begin);
       this.call.listen(this);
     }
     return entry !== 'full';
@@ -34,7 +34,7 @@ export class PlacedCall extends GateWaiter implements Sink, CancelListener {
 
   override enter(): void {
     this.call.ignore(this);
-    this.turn?.(this);
+    this.resume?.(this);
   }
 
   cancelled(reason: unknown): void {
@@ -42,13 +42,13 @@ export class PlacedCall extends GateWaiter implements Sink, CancelListener {
   }
 
   begin(): void {
-    this.hasPlace = true;
+    this.hasPermit = true;
     if (this.call.isCancelled) return this.fail(this.call.reason);
     try {
       this.next.start(this.call, this);
     } catch (error) {
       // An inner policy threw while starting. Release the permit here unless the call has already settled.
-      if (!this.hasPlace) throw error;
+      if (!this.hasPermit) throw error;
       this.fail(error);
     }
   }
@@ -64,7 +64,7 @@ export class PlacedCall extends GateWaiter implements Sink, CancelListener {
   }
 
   leave(): void {
-    this.hasPlace = false;
+    this.hasPermit = false;
     this.gate.leave();
   }
 }

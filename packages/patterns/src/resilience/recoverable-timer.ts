@@ -12,7 +12,7 @@ const TRUSTED_MS = 1;
  */
 const NEAR_MS = 2;
 
-export class SoleTimer {
+export class RecoverableTimer {
   #timer: Disposable | undefined;
   #setAt = 0;
   #dueAt = 0;
@@ -25,7 +25,7 @@ export class SoleTimer {
   }
 
   /** Whether the timer may have been lost and should be re-armed. `epoch` is `TimerSource.epoch`. */
-  isDoubtful(now: number, epoch: unknown): boolean {
+  mayBeLost(now: number, epoch: unknown): boolean {
     return (now - this.#setAt >= TRUSTED_MS || epoch !== this.#epoch) && this.#timer !== undefined;
   }
 

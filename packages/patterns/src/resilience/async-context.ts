@@ -4,17 +4,17 @@
  * context in which `then` was called, so creating a promise before waiting preserves the context without any platform
  * API.
  */
-export type Turn<T> = (value: T) => void;
+export type Resume<T> = (value: T) => void;
 
 /**
- * Captures the current async context. The first call of the returned function runs `goOn` in that context, in a
+ * Captures the current async context. The first call of the returned function runs `continuation` in that context, in a
  * microtask. The value must not be a thenable.
  */
-export function turnOf<T>(goOn: (value: T) => void): Turn<T> {
-  let turn!: Turn<T>;
-  // An exception from `goOn` is unhandled, as it would be in a timer callback.
+export function captureResume<T>(continuation: (value: T) => void): Resume<T> {
+  let resume!: Resume<T>;
+  // An exception from `continuation` is unhandled, as it would be in a timer callback.
   void new Promise<T>((resolve) => {
-    turn = resolve;
-  }).then(goOn);
-  return turn;
+    resume = resolve;
+  }).then(continuation);
+  return resume;
 }
