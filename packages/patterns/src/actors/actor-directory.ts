@@ -44,6 +44,7 @@ interface Owned extends PartitionOwner {
   isLeaving: boolean;
 }
 
+/** Assigns actor partitions to hosts under leases, with increasing generations. */
 export class ActorDirectory {
   readonly #leaseMs: number;
   readonly #movesMax: number;

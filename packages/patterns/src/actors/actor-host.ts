@@ -52,6 +52,7 @@ interface Actor<M> {
   readonly buffer: Deque<Message<M>>;
 }
 
+/** Activates and deactivates the virtual actors of one host. */
 export class ActorHost<M> {
   readonly #partitions: number;
   readonly #actorsMax: number;
@@ -139,7 +140,8 @@ export class ActorHost<M> {
       default: {
         const actor = this.#actors.get(input.actor);
         // Ignore events from earlier activations.
-        if (actor?.activation === input.activation && actor.state !== 'queued') this.#onActivationEvent(input.kind, actor, now, out);
+        if (actor?.activation === input.activation && actor.state !== 'queued')
+          this.#onActivationEvent(input.kind, actor, now, out);
       }
     }
     this.#fill(out);

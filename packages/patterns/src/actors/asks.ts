@@ -82,6 +82,7 @@ export function deadlineOnArrival(arrivedAt: Instant, remainingMs: number): Inst
   return Instant.add(arrivedAt, Math.max(0, remainingMs));
 }
 
+/** Tracks requests that await a reply, each with a deadline. */
 export class Asks<M, R, T> {
   readonly #waitingMax: number;
   readonly #marginMs: number;

@@ -11,6 +11,7 @@ export {
   deadlineOnArrival,
 } from './asks.ts';
 export { type Call, type CallChain, cycleOf } from './call-chain.ts';
+export { circleOf } from './deprecated.ts';
 export type {
   ActorDirectoryOptions,
   DirectoryEffect,
@@ -62,4 +63,3 @@ export {
   type WaitForGraphOptions,
   type WaitForInput,
 } from './wait-for-graph.ts';
-export { circleOf } from './deprecated.ts';

@@ -8,7 +8,7 @@
  * A handler runs in the sender's async context (`AsyncLocalStorage`), even if the message had to wait.
  */
 import { assert, Instant } from '../base/index.ts';
-import { type Resume, captureResume } from '../resilience/async-context.ts';
+import { captureResume, type Resume } from '../resilience/async-context.ts';
 import type { Time } from '../resilience/world.ts';
 import { ActorError, deadlockError, errorOfFailure, errorOfRejection, NOT_APPLIED, UNKNOWN } from './actor-error.ts';
 import { type AskEffect, type AskInput, Asks } from './asks.ts';
@@ -89,6 +89,7 @@ type Ask<M, R> = AskInput<M, R, PendingAsk<M, R>>;
 const NO_CALLS: CallChain = [];
 const NOTHING = (): void => {};
 
+/** An in-process actor runtime with supervision and deadlock detection. */
 export class LocalActors<M, R> implements Disposable {
   readonly #time: Time;
   readonly #options: LocalActorsOptions;

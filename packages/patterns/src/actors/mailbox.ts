@@ -57,6 +57,7 @@ export interface MailboxCounts {
 const TAKEN: { readonly kind: 'taken' } = { kind: 'taken' };
 const REFUSED: { readonly kind: 'refused' } = { kind: 'refused' };
 
+/** A bounded actor mailbox with priorities, system messages and a stash. */
 export class Mailbox<M, S = never> {
   readonly #messagesMax: number;
   readonly #overflow: Overflow;

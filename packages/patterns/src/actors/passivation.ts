@@ -13,6 +13,7 @@ export interface PassivationOptions {
   readonly idleMs: number;
 }
 
+/** Selects idle actors for deactivation. */
 export class Passivation {
   readonly #idleMs: number;
   /** When each actor became idle, earliest first. */

@@ -13,6 +13,7 @@ export interface RestartIntensityOptions {
   readonly withinMs?: number;
 }
 
+/** Counts restarts and reports when there are too many within a period. */
 export class RestartIntensity {
   readonly #restartsMax: number;
   readonly #withinMs: number;

@@ -54,6 +54,7 @@ interface Branch {
 /** A leaf's generation is encoded as run · GENERATIONS_MAX + its generation within that run of its supervisor. */
 const GENERATIONS_MAX = 2 ** 26;
 
+/** A tree of supervisors, run as one state machine. */
 export class SupervisionTree {
   readonly #root: TreeSpec;
   readonly #random: () => number;

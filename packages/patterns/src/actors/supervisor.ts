@@ -62,6 +62,7 @@ interface Child {
 const NOT_UP: number = Number.POSITIVE_INFINITY;
 const DEFAULT_STOP: StopPolicy = { kind: 'ask', timeoutMs: 5_000 };
 
+/** Starts, restarts and stops children, following Erlang/OTP. */
 export class Supervisor {
   readonly #strategy: Strategy;
   readonly #intensity: RestartIntensity;

@@ -51,6 +51,7 @@ interface Turn<M, S> {
 
 const EMPTY_CHAIN: CallChain = [];
 
+/** Schedules actors on one thread, one message at a time per actor. */
 export class TurnScheduler<M, S = never> {
   readonly #name: string;
   readonly #throughput: number;

@@ -85,6 +85,7 @@ interface Waiting {
 /** Maximum number of initiators that a turn remembers. A forgotten probe may be forwarded again, up to `hopsMax`. */
 const PASSED_MAX = 1_000;
 
+/** Detects distributed deadlocks by sending probes along wait-for edges. */
 export class WaitForGraph {
   readonly #scheduler: string;
   readonly #probeAfterMs: number;

@@ -30,6 +30,7 @@ export type Assignment =
   /** `handsMax` is reached. */
   | { readonly kind: 'full' };
 
+/** Assigns shuffle shards so that any two share at most `overlapMax` workers. */
 export class AssignedShards {
   readonly #shards: ShuffleShards;
   readonly #overlapMax: number;

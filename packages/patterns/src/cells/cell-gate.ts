@@ -47,6 +47,7 @@ const CONFIRMATIONS: Readonly<Record<CellCommand['kind'], CellConfirmationKind>>
   merge: 'merged',
 };
 
+/** Accepts or redirects a cell's requests, and executes migration commands. */
 export class CellGate {
   readonly #count: number;
   /** The buckets that this cell has records for. */

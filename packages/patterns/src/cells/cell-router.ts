@@ -51,6 +51,7 @@ export type RouterStep =
   /** `sendsMax` is reached, and no cell has accepted the request. */
   | { readonly kind: 'given-up' };
 
+/** Routes requests to cells and handles their redirects. */
 export class CellRouter {
   readonly #sendsMax: number;
   readonly #fallbacks: ReadonlyMap<string, string>;

@@ -27,6 +27,7 @@ export interface CellTableData {
 
 export const PINS_MAX = 10_000;
 
+/** An immutable routing table from keys to cells. */
 export class CellTable {
   /** Grows by one with each change. */
   readonly epoch: number;

@@ -43,6 +43,7 @@ interface Order {
   readonly answer: CellConfirmationKind;
 }
 
+/** Coordinates moves of buckets and pinned keys between cells. */
 export class Migration {
   readonly #movesMax: number;
   readonly #waitingMax: number;

@@ -26,6 +26,7 @@ export interface ShuffleShardsOptions {
   readonly isLattice?: boolean;
 }
 
+/** Derives each customer's workers from its name (stateless shuffle sharding). */
 export class ShuffleShards {
   /** The number of workers per zone, in order of zone name, and the number that a hand takes from each. */
   readonly deck: Deck;

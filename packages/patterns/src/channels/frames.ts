@@ -53,6 +53,7 @@ export class FrameWriter {
   }
 }
 
+/** Splits a byte stream into frames. */
 export class FrameReader {
   readonly #payloadMax: number;
   /** The buffer for an incomplete frame, the bytes received so far, and the bytes needed. */

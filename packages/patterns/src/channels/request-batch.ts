@@ -29,6 +29,7 @@ export interface RequestBatchOptions {
   readonly queuedMax?: number;
 }
 
+/** Groups queued items into batches by size, time or availability. */
 export class RequestBatch<T> {
   readonly #itemsMax: number;
   readonly #bytesMax: number;

@@ -29,6 +29,7 @@ const SLOT_BITS = 16;
 const SLOTS_MAX: number = 1 << SLOT_BITS;
 const GENERATION_MASK = 0x7fff;
 
+/** Keeps a window of requests in flight, and matches responses by id. */
 export class RequestPipeline<T> {
   readonly #windowMax: number;
   readonly #windowBytesMax: number;

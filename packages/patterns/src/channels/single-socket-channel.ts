@@ -126,6 +126,7 @@ export interface UnansweredRequest {
   readonly place: number;
 }
 
+/** The server side of a single-socket channel. */
 export class AnsweringChannel {
   readonly #writer = new FrameWriter();
   readonly #reader: FrameReader;

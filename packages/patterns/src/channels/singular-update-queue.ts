@@ -6,7 +6,7 @@
  * The queue is bounded. `submit` rejects beyond `queuedMax`, and producers can await `room` for back-pressure.
  */
 import { assert, Instant } from '../base/index.ts';
-import { type Resume, captureResume } from '../resilience/async-context.ts';
+import { captureResume, type Resume } from '../resilience/async-context.ts';
 import { RequestBatch } from './request-batch.ts';
 
 export interface SingularUpdateQueueOptions {
@@ -52,6 +52,7 @@ interface Update<U, R> {
 /** Batches never linger here, so `RequestBatch` needs no real time. */
 const ANY_TIME: Instant = Instant.of(0);
 
+/** Applies queued updates in order, one batch at a time. */
 export class SingularUpdateQueue<U, R> {
   readonly #apply: ApplyUpdates<U, R>;
   readonly #batch: RequestBatch<Update<U, R>>;

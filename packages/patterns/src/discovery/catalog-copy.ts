@@ -28,6 +28,7 @@ export interface CatalogCopyOptions extends ServiceCatalogOptions {
   readonly staleAfterMs?: number;
 }
 
+/** A client-side cache of a registry's catalog that tracks its own staleness. */
 export class CatalogCopy {
   readonly catalog: ServiceCatalog;
   readonly #staleAfterMs: number;

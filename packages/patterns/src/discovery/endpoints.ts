@@ -42,6 +42,7 @@ const UNHEALTHY = 2;
 const EJECTED = 4;
 const LEAVING = 8;
 
+/** The endpoints of a load balancer, with their health and outstanding requests. */
 export class Endpoints {
   readonly endpointsMax: number;
   /** The slots that can be picked, across all zones. */

@@ -18,6 +18,7 @@ export interface HashPickerOptions {
   readonly triesMax?: number;
 }
 
+/** A load balancer that maps each key to the same available endpoint. */
 export class HashPicker {
   readonly #endpoints: Endpoints;
   readonly #triesMax: number;

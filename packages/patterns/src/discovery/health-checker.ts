@@ -94,6 +94,7 @@ const RISE_DEFAULT = 2;
 const FALL_DEFAULT = 3;
 const NO_ANSWER = 'no answer in time';
 
+/** Schedules health checks and derives a status from their results. */
 export class HealthChecker {
   readonly #random: RandomNumber;
   readonly #checksMax: number;

@@ -27,6 +27,7 @@ export interface LeastRequestOptions {
   readonly slowStart?: SlowStart;
 }
 
+/** A load balancer that prefers endpoints with few outstanding requests. */
 export class LeastRequest implements Picker {
   readonly #endpoints: Endpoints;
   readonly #candidates: Candidates;

@@ -27,6 +27,7 @@ export interface LoadBandOptions {
   readonly smoothMs?: number;
 }
 
+/** Adapts the size of a backend subset to the client's load. */
 export class LoadBand {
   readonly #sizeMin: number;
   readonly #sizeMax: number;

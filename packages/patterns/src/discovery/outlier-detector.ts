@@ -39,6 +39,7 @@ export type OutlierEffect =
 
 const NEVER = Number.NEGATIVE_INFINITY;
 
+/** Ejects endpoints that fail while the others succeed, as Envoy does. */
 export class OutlierDetector {
   readonly #random: RandomNumber;
   readonly #settings: OutlierSettings;

@@ -33,6 +33,7 @@ export const PENALTY: number = 2 ** 47;
 /** Lower bound on the RTT, so that a response within one clock tick has a non-zero cost. */
 const RTT_MIN_MS = 0.001;
 
+/** A load metric based on recent peak latency and outstanding requests. */
 export class PeakEwma implements LoadMetric {
   readonly #endpoints: Endpoints;
   readonly #decayMs: number;

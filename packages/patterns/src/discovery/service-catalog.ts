@@ -49,6 +49,7 @@ export function serviceRange(service?: string): WatchRange {
     : { low: `${service}/`, high: `${service}0`, single: false };
 }
 
+/** A versioned, watchable set of service instances. */
 export class ServiceCatalog implements WatchSource<InstanceChange> {
   readonly log: RevisionLog<InstanceChange> = new RevisionLog<InstanceChange>();
   readonly #instancesMax: number;

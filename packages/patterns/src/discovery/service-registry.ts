@@ -47,6 +47,7 @@ interface Removal extends Due {
   readonly entry: Entry;
 }
 
+/** A service registry with leases, health checks and watches. */
 export class ServiceRegistry {
   readonly catalog: ServiceCatalog;
   readonly #removeCriticalMs: number;

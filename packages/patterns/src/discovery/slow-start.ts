@@ -19,6 +19,7 @@ export interface SlowStartOptions {
 
 const FIRST_MS = 1000;
 
+/** Ramps up the weight of a new or recovered endpoint. */
 export class SlowStart {
   readonly windowMs: number;
   readonly #exponent: number;

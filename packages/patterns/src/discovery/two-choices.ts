@@ -31,6 +31,7 @@ export interface TwoChoicesOptions {
  */
 const DRAWS_MAX = 8;
 
+/** A load balancer that picks the less loaded of two random endpoints. */
 export class TwoChoices implements Picker {
   readonly #random: RandomNumber;
   readonly #endpoints: Endpoints;

@@ -15,6 +15,7 @@ export interface ZoneAwareOptions {
   readonly endpointsMin?: number;
 }
 
+/** A load balancer that prefers the local zone. */
 export class ZoneAware implements Picker {
   readonly #random: RandomNumber;
   readonly #options: ZoneAwareOptions;

@@ -52,6 +52,7 @@ export type AntiEntropyEffect<Value> =
   /** A peer sent an entry newer than the local one. */
   | { readonly kind: 'changed'; readonly entry: VersionedEntry<Value> };
 
+/** Synchronises versioned entries by periodically comparing digests with a random peer. */
 export class AntiEntropy<Value> {
   readonly #options: Required<AntiEntropyOptions>;
   readonly #entries = new Map<string, VersionedEntry<Value>>();

@@ -11,6 +11,7 @@
  */
 import { assert, type RandomNumber } from '../base/index.ts';
 
+/** The minimum and maximum of all merged values. */
 export class Extrema {
   static readonly none: Extrema = new Extrema(Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY);
   readonly min: number;
@@ -35,6 +36,7 @@ export class Extrema {
   }
 }
 
+/** Estimates the number of members from the minima of their random draws. */
 export class SizeEstimate {
   /** The element-wise minima. Do not modify. */
   readonly minima: Float64Array;

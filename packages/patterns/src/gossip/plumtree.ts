@@ -59,6 +59,7 @@ interface Held<Body> {
   readonly round: number;
 }
 
+/** Broadcasts messages along a self-repairing spanning tree. */
 export class Plumtree<Body> {
   readonly #options: PlumtreeOptions;
   readonly #eager = new Set<string>();

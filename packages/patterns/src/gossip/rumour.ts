@@ -69,6 +69,7 @@ interface Hot<Body> {
   knownAlready: boolean;
 }
 
+/** Spreads rumours to random peers until most members know them. */
 export class RumourMonger<Body> {
   readonly #options: Required<RumourOptions>;
   readonly #known = new Map<string, true>();

@@ -22,6 +22,7 @@ const BYTES = WORDS * 4;
 const THREE = 62 ** 3;
 const words: Float64Array = new Float64Array(WORDS);
 
+/** Generates KSUIDs: 27-character ids that sort by second. */
 export class KsuidGenerator {
   readonly #random: RandomPool;
 

@@ -8,6 +8,7 @@ const view: DataView = new DataView(new ArrayBuffer(8));
 let lastHead = 0;
 let lastHeadText = '0';
 
+/** An unsigned 64-bit Snowflake id. It serialises as a decimal string. */
 export class SnowflakeId {
   readonly kind = 'id';
   readonly high: number;

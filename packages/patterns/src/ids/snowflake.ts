@@ -25,7 +25,10 @@ export interface SnowflakeLayout {
   readonly order: 'worker-sequence' | 'sequence-worker';
 }
 
-/** 41 bits of milliseconds since 4 November 2010, 10 of worker, 12 of sequence: 69 years, 1,024 workers, 4,096 ids per millisecond each. */
+/**
+ * 41 bits of milliseconds since 4 November 2010, 10 of worker, 12 of sequence: 69 years, 1,024 workers, 4,096 ids per
+ * millisecond each.
+ */
 export const TWITTER_LAYOUT: SnowflakeLayout = {
   epochMs: 1_288_834_974_657,
   unitMs: 1,
@@ -78,6 +81,7 @@ export interface SnowflakeOptions {
   readonly notAfter?: WallTime;
 }
 
+/** Generates 64-bit, time-ordered ids for one worker id. */
 export class Snowflake {
   readonly worker: number;
   readonly layout: SnowflakeLayout;

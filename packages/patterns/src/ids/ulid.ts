@@ -40,6 +40,7 @@ export class UlidOverflowError extends Error {
   }
 }
 
+/** Generates monotonic ULIDs. */
 export class UlidGenerator {
   readonly #time: HeldTime;
   readonly #random: RandomPool;

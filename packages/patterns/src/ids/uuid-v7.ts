@@ -27,6 +27,7 @@ export interface UuidV7Options extends HeldTimeOptions {
   readonly random: RandomFill;
 }
 
+/** Generates monotonic version 7 UUIDs (RFC 9562). */
 export class UuidV7Generator {
   readonly #time: HeldTime;
   readonly #random: RandomPool;

@@ -131,6 +131,7 @@ type Phase =
       readonly asked: Request[];
     };
 
+/** Claims and renews an exclusive worker id for a Snowflake generator. */
 export class WorkerIdLease {
   readonly #workers: number;
   readonly #first: number;

@@ -25,6 +25,7 @@ export interface AdaptiveThrottleOptions {
 const REQUESTS = 0;
 const ACCEPTS = 1;
 
+/** Decides whether to send a request, based on how many recent requests the service accepted. */
 export class AdaptiveThrottle {
   readonly #multiplier: number;
   readonly #window: SlidingWindow;

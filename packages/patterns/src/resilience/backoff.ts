@@ -30,6 +30,7 @@ export interface BackoffOptions {
   readonly jitter?: Jitter;
 }
 
+/** Computes retry delays with exponential backoff and jitter. */
 export class Backoff {
   readonly #baseMs: number;
   readonly #capMs: number;

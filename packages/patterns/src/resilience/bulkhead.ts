@@ -21,6 +21,7 @@ export interface BulkheadOptions extends PolicyOptions {
   readonly waitersMax?: number;
 }
 
+/** A policy that limits concurrent calls, with an optional bounded queue. */
 export class Bulkhead implements Policy {
   readonly endsWithAttempts = true;
   readonly #gate: Gate;

@@ -48,6 +48,7 @@ export interface CircuitOptions {
 export type CircuitTicket = number;
 export const REFUSED: CircuitTicket = -1;
 
+/** The circuit breaker state machine, without a clock. `CircuitBreaker` wraps it as a policy. */
 export class Circuit {
   readonly #failuresInARow: number;
   readonly #failureRate: number;

@@ -33,6 +33,7 @@ const operationStage = (failureIn: FailureIn | undefined): Stage => ({
   },
 });
 
+/** A chain of policies that runs operations. See `compose`. */
 export class Pipeline {
   readonly #first: Stage;
   readonly #endsWithAttempts: boolean;

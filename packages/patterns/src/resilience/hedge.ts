@@ -12,13 +12,13 @@
  */
 import { assert } from '../base/index.ts';
 import { expectAbove, expectAtLeast } from '../base/numbers.ts';
+import { captureResume, type Resume } from './async-context.ts';
 import { Call, type CancelListener, type Policy, type Sink, type Stage, startLater } from './call.ts';
 import { DueItem, SharedTimer } from './due-list.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
 import { isNotFinal, isOpenCircuit, isRefusal, pushbackMs } from './resilience-error.ts';
 import type { AttemptBudget } from './retry-budget.ts';
 import { SteadyTime } from './steady-time.ts';
-import { type Resume, captureResume } from './async-context.ts';
 import type { Time } from './world.ts';
 
 export interface HedgeOptions extends PolicyOptions {
@@ -54,6 +54,7 @@ const GAIN_AT_FIRST = 1;
 /** The abort reason for attempts that are no longer needed. */
 const LOST = new DOMException('another attempt was faster', 'AbortError');
 
+/** A policy that sends another attempt when a call is slow, and returns the first success. */
 export class Hedge implements Policy, Disposable {
   readonly #time: SteadyTime;
   readonly #attemptsMax: number;

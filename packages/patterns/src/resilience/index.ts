@@ -25,6 +25,7 @@ export {
   VegasLimit,
   type VegasLimitOptions,
 } from './concurrency-limit.ts';
+export { isPassingStatus, type WhyLast } from './deprecated.ts';
 export type { EventChannel, PolicyOptions, ResilienceEvent } from './events.ts';
 export { FailedAnswer, type FailureIn } from './failed-answer.ts';
 export { Fallback, type FallbackOptions } from './fallback.ts';
@@ -40,7 +41,7 @@ export {
   ResilienceError,
   type ResilienceErrorCode,
 } from './resilience-error.ts';
-export { Retry, type RetryOptions, type GiveUpReason } from './retry.ts';
+export { type GiveUpReason, Retry, type RetryOptions } from './retry.ts';
 export {
   type AttemptBudget,
   RetryBudget,
@@ -66,4 +67,3 @@ export { Timeout, type TimeoutOptions } from './timeout.ts';
 export { NEVER, TokenBucket, type TokenBucketOptions } from './token-bucket.ts';
 export { isTransient } from './transient.ts';
 export type { MonotonicClock, RandomNumber, Time, TimerSource } from './world.ts';
-export { isPassingStatus, type WhyLast } from './deprecated.ts';

@@ -29,6 +29,7 @@ export interface LimitConcurrencyOptions extends PolicyOptions {
   readonly isDrop?: (error: unknown) => boolean;
 }
 
+/** A policy that limits concurrent calls to an adaptive limit. */
 export class LimitConcurrency implements Policy {
   readonly endsWithAttempts = true;
   readonly #time: SteadyTime;

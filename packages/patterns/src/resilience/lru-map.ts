@@ -10,6 +10,7 @@ interface Node<V, K> {
   newer: Node<V, K> | undefined;
 }
 
+/** A bounded map that evicts the least recently used entry. */
 export class LruMap<V, K = string> {
   readonly #max: number;
   readonly #nodes = new Map<K, Node<V, K>>();

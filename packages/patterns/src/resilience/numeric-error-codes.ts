@@ -8,7 +8,9 @@ import { pushbackMs } from './resilience-error.ts';
 type Fields = { readonly [name: string]: unknown };
 
 /** SQL Server (`code` is `EREQUEST`): deadlock, lock timeout, or a database that is being moved or is overloaded. */
-const TRANSIENT_IN_SQL_SERVER: readonly unknown[] = [1205, 1222, 10928, 10929, 40197, 40501, 40613, 49918, 49919, 49920];
+const TRANSIENT_IN_SQL_SERVER: readonly unknown[] = [
+  1205, 1222, 10928, 10929, 40197, 40501, 40613, 49918, 49919, 49920,
+];
 /** SQLite: `SQLITE_BUSY` and `SQLITE_LOCKED`, in the low byte. */
 const TRANSIENT_IN_SQLITE: readonly number[] = [5, 6];
 /** Cassandra: unavailable, overloaded, bootstrapping, write timeout and read timeout. */

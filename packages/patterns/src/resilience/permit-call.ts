@@ -1,6 +1,6 @@
+import { captureResume, type Resume } from './async-context.ts';
 import type { Call, CancelListener, Sink, Stage } from './call.ts';
 import { type Gate, GateWaiter } from './gate.ts';
-import { type Resume, captureResume } from './async-context.ts';
 
 const begin = (permitCall: PermitCall): void => permitCall.begin();
 

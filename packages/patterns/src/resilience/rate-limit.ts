@@ -10,13 +10,13 @@
  */
 import { Instant } from '../base/index.ts';
 import { expectAtLeast } from '../base/numbers.ts';
+import { captureResume, type Resume } from './async-context.ts';
 import { type Call, type CancelListener, type Policy, type Sink, type Stage, startLater } from './call.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
-import { ResilienceError } from './resilience-error.ts';
 import { RecoverableTimer } from './recoverable-timer.ts';
+import { ResilienceError } from './resilience-error.ts';
 import { SteadyTime } from './steady-time.ts';
 import { NEVER, TokenBucket, type TokenBucketOptions } from './token-bucket.ts';
-import { type Resume, captureResume } from './async-context.ts';
 import type { Time } from './world.ts';
 
 export interface RateLimitOptions extends PolicyOptions, TokenBucketOptions {
@@ -29,6 +29,7 @@ export interface RateLimitOptions extends PolicyOptions, TokenBucketOptions {
 /** Tolerance for floating-point error in fractional tokens. */
 const ROUNDING_MS = 1e-3;
 
+/** A policy that limits calls per second with a token bucket. */
 export class RateLimit implements Policy {
   readonly endsWithAttempts = true;
   readonly #time: SteadyTime;

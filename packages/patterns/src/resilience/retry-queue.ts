@@ -74,6 +74,7 @@ interface Limit<T> extends Due {
   readonly queued: Queued<T>;
 }
 
+/** A queue that retries items with backoff until they succeed or are dead-lettered. */
 export class RetryQueue<T> {
   readonly #random: RandomNumber;
   readonly #backoff: Backoff;

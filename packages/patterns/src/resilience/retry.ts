@@ -8,13 +8,13 @@
  */
 
 import { expectAtLeast } from '../base/numbers.ts';
+import { captureResume } from './async-context.ts';
 import { Backoff, type BackoffOptions } from './backoff.ts';
 import { type Call, type CancelListener, type Policy, type Sink, type Stage, startLater } from './call.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
 import { isNotFinal, isOpenCircuit, isRefusal, pushbackMs } from './resilience-error.ts';
 import type { AttemptBudget } from './retry-budget.ts';
 import { SteadyTime } from './steady-time.ts';
-import { captureResume } from './async-context.ts';
 import type { RandomNumber, Time } from './world.ts';
 
 /** Why retrying stopped: attempts are exhausted, the error is not retryable, or the budget is spent. */
@@ -39,6 +39,7 @@ export interface RetryOptions extends PolicyOptions {
   readonly lastError?: (error: unknown, attempts: number, why: GiveUpReason) => unknown;
 }
 
+/** A policy that retries failed calls with backoff and jitter. */
 export class Retry implements Policy {
   readonly endsWithAttempts = true;
   readonly #time: SteadyTime;

@@ -88,6 +88,7 @@ class Fetch<V> {
 /** The abort reason for an overdue fetch that has been superseded. */
 const OVERDUE = new DOMException('a later fetch was faster', 'AbortError');
 
+/** An LRU cache that serves stale values during revalidation and after errors (RFC 5861). */
 export class StaleWhileRevalidate<V, K = string> {
   readonly #time: SteadyTime;
   readonly #options: StaleWhileRevalidateOptions<V, K>;

@@ -8,18 +8,19 @@
  */
 
 import { expectAbove } from '../base/numbers.ts';
+import { captureResume, type Resume } from './async-context.ts';
 import type { Call, Policy, Sink, Stage } from './call.ts';
 import { DueItem, SharedTimer } from './due-list.ts';
 import type { EventChannel, PolicyOptions } from './events.ts';
 import { ResilienceError } from './resilience-error.ts';
 import { SteadyTime } from './steady-time.ts';
-import { type Resume, captureResume } from './async-context.ts';
 import type { Time } from './world.ts';
 
 export interface TimeoutOptions extends PolicyOptions {
   readonly timeoutMs: number;
 }
 
+/** A policy that fails a call with `timed-out` after `timeoutMs`. */
 export class Timeout implements Policy, Disposable {
   readonly #timeoutMs: number;
   readonly #name: string;

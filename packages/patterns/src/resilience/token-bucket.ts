@@ -30,6 +30,7 @@ const GAPS_MIN = 64;
 /** Rounds a due time to microseconds, so that times computed in different ways compare equal. */
 const keyOf = (dueAt: number): number => Math.round(dueAt * 1000);
 
+/** A token bucket rate limiter that supports reservations. */
 export class TokenBucket {
   #perMs: number;
   #burst: number;

@@ -59,7 +59,10 @@ describe('isTransient accepts', () => {
     ['gRPC INVALID_ARGUMENT', { code: 3, details: 'no such field' }],
     ['gRPC UNAUTHENTICATED', { code: 16, details: 'bad token' }],
     ['a quota that is used up', { code: 8, details: 'quota' }],
-    ['an exhausted quota with a negative pushback', { code: 8, details: 'quota', metadata: new Map([['grpc-retry-pushback-ms', ['-1']]]) }],
+    [
+      'an exhausted quota with a negative pushback',
+      { code: 8, details: 'quota', metadata: new Map([['grpc-retry-pushback-ms', ['-1']]]) },
+    ],
     ['an invalid object name in SQL Server', { code: 'EREQUEST', number: 208 }],
     ['a duplicate key in MySQL', { code: 'ER_DUP_ENTRY', errno: 1062, sqlState: '23000' }],
     ['a constraint violation in SQLite', { code: 'SQLITE_CONSTRAINT', errno: 19 }],

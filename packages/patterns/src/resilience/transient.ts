@@ -4,7 +4,7 @@
  */
 import { InvariantError } from '../base/index.ts';
 import { FailedAnswer } from './failed-answer.ts';
-import { isTransientStatus, isIdempotentMethod, methodOf, statusOf } from './http-failure.ts';
+import { isIdempotentMethod, isTransientStatus, methodOf, statusOf } from './http-failure.ts';
 import { isTransientByNumber } from './numeric-error-codes.ts';
 import { isAbort, isNotFinal, isOpenCircuit, isRefusal, isTimeUp } from './resilience-error.ts';
 
@@ -91,7 +91,8 @@ function mayRecover(failure: unknown, told: unknown): boolean {
   const byNumber = isTransientByNumber(failure);
   if (byNumber === true) return true;
   const code = codeOf(failure);
-  if (code !== undefined) return TRANSIENT.includes(code) || TRANSIENT_SQLSTATE.test(code) || TRANSIENT_IN_SQLITE.test(code);
+  if (code !== undefined)
+    return TRANSIENT.includes(code) || TRANSIENT_SQLSTATE.test(code) || TRANSIENT_IN_SQLITE.test(code);
   if (byNumber === false) return false;
   const { name, message } = failure as Error;
   if (failure instanceof InvariantError) return false;

@@ -1,5 +1,6 @@
 import {
   type AttemptBudget,
+  type GiveUpReason,
   isTransient,
   type Pipeline,
   type Policy,
@@ -8,7 +9,6 @@ import {
   Retry,
   retryAfterMs,
   Timeout,
-  type GiveUpReason,
 } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
 import {

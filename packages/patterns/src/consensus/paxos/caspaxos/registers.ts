@@ -4,7 +4,7 @@
  * write are batched.
  */
 import { assert, type RandomNumber, textKey } from '../../../base/index.ts';
-import { type Resume, captureResume } from '../../../resilience/async-context.ts';
+import { captureResume, type Resume } from '../../../resilience/async-context.ts';
 import type { Time } from '../../../resilience/world.ts';
 import { firstToken } from '../../raft/follower-reads.ts';
 import type { NodeId } from '../ballot.ts';
