@@ -187,7 +187,7 @@ export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
   },
   tls: {
     kind: 'exact',
-    help: 'directory with tls.crt, tls.key and ca.crt; requires mutual TLS on all ports (see quorate certs)',
+    help: 'directory with tls.crt, tls.key and ca.crt; enables mutual TLS for peers and clients (see quorate certs)',
     fallback: undefined,
     optional: true,
   },

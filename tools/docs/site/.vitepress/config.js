@@ -43,7 +43,7 @@ export default defineConfig({
           searchOptions: {
             // Ranks the manual above generated and contributor pages, and the top of a page above its sections.
             boostDocument: (id, _term, stored) =>
-              (/^\/(api|decisions|internals|repository|tables)\//.test(id) ? 0.25 : 1) *
+              (/^\/(api|benchmarks|catalogue|decisions|internals|repository|tables|wire)\b/.test(id) ? 0.25 : 1) *
               (String(stored?.['titles']) === '' ? 2 : 1),
           },
         },

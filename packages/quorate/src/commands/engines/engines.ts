@@ -100,7 +100,7 @@ async function show(listing: Listing, argument: string | undefined, flags: Engin
 
 const locks: Listing = {
   name: 'locks',
-  description: 'list the locks held in a database, with their fencing tokens and waiters',
+  description: 'list the locks held in a database, with their fencing tokens, and waiters if the backend reports them',
   argument: ['prefix', 'list only locks whose names have this prefix'],
   examples: [
     'quorate locks --engine postgres://app@db.example/shop',
