@@ -3,13 +3,12 @@
  * host is full, or when its partition moves. See Bernstein et al., "Orleans: Distributed Virtual Actors",
  * MSR-TR-2014-41, section 3. `ActorDirectory` assigns the partitions.
  *
- *     message ──> queued ──(a slot is free)──> activating ── activated ──> active ── idle, evicted, revoked, lost ──>
- *     deactivating
- *                   ^ │ activation-failed │
- *                   │ v │
- *                   │ messages rejected, gone gone <── deactivated ──┤
- *                   └───────────────────────────── a message arrived meanwhile
- *                   ───────────────────────────────────────────┘
+ *     message ──> queued ──(slot free)──> activating ── activated ──> active
+ *                   ^                         │ activation-failed       │ idle, evicted, revoked, lost
+ *                   │                         v                         v
+ *                   │               messages rejected, gone        deactivating
+ *                   │                                                   │ deactivated
+ *                   └────────── a message arrived meanwhile ────────────┴──> gone
  *
  * An actor has one activation at a time. The activation number and the partition's generation form its fencing token.
  * Messages are accepted only while the lease is known to be valid, measured from when the renewal was sent, minus a
