@@ -1,4 +1,4 @@
-/** What needs no memory goes on when a Redis has none left. */
+/** Operations that need no memory keep working when Redis is out of memory. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { redis } from '@quorate/engines/redis';
@@ -11,8 +11,8 @@ const [program] = redisPrograms();
 if (program === undefined)
   console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
 
-describe.skipIf(program === undefined)('on a Redis that is full', () => {
-  test('sessions are put off and destroyed, and who is present stays', async () => {
+describe.skipIf(program === undefined)('when Redis is out of memory', () => {
+  test('sessions can be touched and destroyed, and presence entries stay', async () => {
     const server = await RedisServer.start(program!);
     const client = new Redis(server.port);
     const shared = redis(client);
@@ -29,11 +29,11 @@ describe.skipIf(program === undefined)('on a Redis that is full', () => {
     await client.config('SET', 'maxmemory', 100_000);
     await expect(call('set', 'c', {})).rejects.toThrow('OOM');
     await call('touch', 'a', { user: 'a' });
-    // It is gone, but not safe from a request that is under way.
+    // The session is deleted, but without a tombstone an in-flight request could restore it.
     await expect(call('destroy', 'b')).rejects.toThrow('OOM');
     await expect(shared.presence('room').join('ben')).rejects.toThrow('OOM');
     expect(await call('length')).toBe(1);
-    // Longer than an entry lasts.
+    // Longer than the TTL of a presence entry.
     await sleep(11_000);
     expect(await shared.presence('room').list()).toMatchObject([{ id: 'ann' }]);
   });

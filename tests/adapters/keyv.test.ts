@@ -18,7 +18,7 @@ describe("Keyv's own suite", async () => {
   keyvIteratorTests(vitest as never, Keyv as never, store as never);
 });
 
-test('namespaces stay apart also when Keyv leaves that to its store', async () => {
+test('namespaces stay separate when Keyv leaves prefixing to the store', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const [users, posts] = ['users', 'posts'].map((namespace) => {
     return new Keyv({
@@ -38,7 +38,7 @@ test('namespaces stay apart also when Keyv leaves that to its store', async () =
   expect([await users.get('1'), await posts.get('1')]).toEqual([undefined, 'a post']);
 });
 
-test('a time that is over, or never is, does not leave the old value', async () => {
+test('a negative or infinite TTL does not leave the old value in place', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const keyv = new Keyv({ store: new KeyvStore(node.store('cache', { type: 'expiring' })) });
   await keyv.set('tea', 'old');
@@ -48,14 +48,14 @@ test('a time that is over, or never is, does not leave the old value', async () 
   expect(await keyv.get('tea')).toBeUndefined();
 });
 
-test('what one process puts into Keyv is there in all others, for its time, also once that process has died', async () => {
+test('a value set in one process is visible in all others until it expires, even after that process dies', async () => {
   await using processes = await AppProcesses.start('keyv.mjs');
   const [first, second, third] = processes.all;
   await first.call('set', 'tea', { price: 3 });
   await first.call('set', 'milk', 1, 500);
   await expect.poll(() => second.call('get', 'tea'), PATIENTLY).toEqual({ price: 3 });
   await first.kill();
-  // It may have had it from the first, or has it from the second now.
+  // The third process gets the value from the first or, failing that, from the second.
   await expect.poll(() => third.call('get', 'tea'), PATIENTLY).toEqual({ price: 3 });
   await expect.poll(() => third.call('get', 'milk'), PATIENTLY).toBeUndefined();
 });

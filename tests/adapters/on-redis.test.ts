@@ -1,4 +1,4 @@
-/** The same adapters with the data on a server. */
+/** Runs the adapters with Redis as the backend. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -46,7 +46,7 @@ describe.skipIf(program === undefined)('on Redis', () => {
     keyvTestSuite(vitest as never, Keyv as never, store as never);
   });
 
-  test('sessions are there until they are destroyed', async () => {
+  test('sessions are shared until they are destroyed', async () => {
     const [here, there] = [shared, open()].map(
       (each) => new SessionStore(each.store('sessions', { type: 'expiring' })),
     );
@@ -58,7 +58,7 @@ describe.skipIf(program === undefined)('on Redis', () => {
     expect(await get()).toBeUndefined();
   });
 
-  test('servers of Socket.IO act as one', async () => {
+  test('Socket.IO servers form one cluster', async () => {
     const servers = [shared, open()].map((each) => {
       const http = createServer().listen(0, '127.0.0.1');
       return { http, io: new Server(http, { adapter: socketIoAdapter(each) }) };

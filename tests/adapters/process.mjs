@@ -1,8 +1,8 @@
-/** One of several processes that share data: takes part on the port that it is given, and does what the test asks of it. */
+/** Helpers for a child process that joins the cluster on the given port and runs actions on behalf of the test. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { startNode } from 'quorate';
 
-/** The node, once it has met all others. */
+/** Starts the node and waits until it has discovered all others. */
 export async function meet() {
   const [port, ...seeds] = process.argv.slice(2);
   const node = await startNode({ core: false, port: Number(port), seeds });

@@ -1,4 +1,4 @@
-/** Real processes of one application, which share data among themselves. */
+/** Starts real processes of one application that share data. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../free-ports.ts';
@@ -28,7 +28,7 @@ export class AppProcess {
     });
   }
 
-  /** What the program's action of that name gives. */
+  /** Runs the named action in the process and returns its result. */
   async call<T>(name: string, ...args: unknown[]): Promise<T> {
     const id = ++this.#calls;
     const answer = await new Promise<Answer>((resolve) => {
@@ -54,7 +54,7 @@ export class AppProcesses implements AsyncDisposable {
     this.all = all as [AppProcess, AppProcess, AppProcess];
   }
 
-  /** Three that have met. */
+  /** Starts three processes and waits until they have discovered each other. */
   static async start(program: string, ...args: readonly string[]): Promise<AppProcesses> {
     const ports = await freePorts(3);
     const seeds = ports.map((port) => `127.0.0.1:${port}`);

@@ -9,7 +9,7 @@ import { AppProcesses } from './processes.fixture.ts';
 const PATIENTLY = { timeout: 30_000 };
 
 test.each(['express', 'fastify'])(
-  'a session of %s is there in all processes, also once that in which it began has died',
+  'a %s session is visible in all processes, even after the one that created it dies',
   async (server) => {
     await using processes = await AppProcesses.start(`${server}.mjs`);
     const [first] = processes.all;
@@ -27,7 +27,7 @@ test.each(['express', 'fastify'])(
   },
 );
 
-test('a request to Fastify that only reads its session puts its end off, and undoes nothing of another', async () => {
+test("a read-only Fastify request extends the session without undoing another request's write", async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const store = new SessionStore(node.store('sessions', { type: 'expiring' }));
   const app = fastify().register(cookie);
@@ -49,7 +49,7 @@ test('a request to Fastify that only reads its session puts its end off, and und
   expect(found).toMatchObject({ cart: 'tea', cookie: { expires: '2999-01-01T00:00:00.000Z' } });
 });
 
-test('a session that Fastify regenerates opens with its last cookie alone, whatever is saved late', async () => {
+test('a regenerated Fastify session accepts only its latest cookie, despite late saves', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const values = node.store('sessions', { type: 'expiring' });
   const store = new SessionStore(values);
@@ -72,7 +72,7 @@ test('a session that Fastify regenerates opens with its last cookie alone, whate
     const before = await all();
     cookies.push(String((await ask(`/login/${user}`)).headers['set-cookie']).split(';')[0]!);
     for (const { id, ...late } of before) {
-      // As a process does that has not heard of it yet.
+      // Simulate a process that has not yet seen the change.
       await values.set(id, late);
       expect(await new Promise((done) => store.compareAndSet(id, id, late, done))).toMatchObject({ code: 'ENOENT' });
     }

@@ -3,7 +3,7 @@ import { socketIoAdapter } from '@quorate/adapters/socket.io';
 import { Server } from 'socket.io';
 import { expect, test, vi } from 'vitest';
 
-test('what Socket.IO cannot encode is thrown to who emits it, and sent to nobody', () => {
+test('a packet that Socket.IO cannot encode throws in the caller and is not published', () => {
   const published: string[] = [];
   const silent = { async *[Symbol.asyncIterator](): AsyncGenerator<never> {} };
   const shared = {
@@ -19,7 +19,7 @@ test('what Socket.IO cannot encode is thrown to who emits it, and sent to nobody
   void io.of('/').adapter.close();
 });
 
-test('a server that cannot listen at first says so, and listens later', async () => {
+test('a server whose first subscription fails warns and retries', async () => {
   const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const attempts: string[] = [];
   const failingOnce = (name: string) => ({

@@ -3,7 +3,7 @@ import { startNode } from 'quorate';
 import { Server } from 'socket.io';
 import { expect, test, vi } from 'vitest';
 
-test('a server that emits after it was closed is heard, and not waited for', async () => {
+test('events from a closed server are delivered, but it is not waited for', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const [here, closed] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
   const heard = vi.fn();
@@ -19,7 +19,7 @@ test('a server that emits after it was closed is heard, and not waited for', asy
   await here!.adapter.close();
 });
 
-test('servers hear those of their own key, and no others', async () => {
+test('servers receive only from servers with the same key', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const heard: string[] = [];
   const servers = ['admin', 'shop', 'admin'].map((key) => {
@@ -33,7 +33,7 @@ test('servers hear those of their own key, and no others', async () => {
   for (const io of servers) await io.of('/').adapter.close();
 });
 
-test('a server that has stood still for longer than others may be silent still counts them', async () => {
+test('a server that was paused for longer than the heartbeat timeout still counts the others', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const adapter = socketIoAdapter(node, { heartbeatInterval: 600_000, heartbeatTimeout: 300_000 });
   const [here, other] = [1, 2].map(() => new Server({ adapter: adapter as never }).of('/').adapter);
@@ -48,9 +48,9 @@ test('a server that has stood still for longer than others may be silent still c
 });
 
 test.each([
-  ['do not go out', new Promise<void>(() => {})],
-  ['go out, and are not heard', Promise.resolve()],
-])('a server whose messages %s does not take the silence of others for their end', async (_how, published) => {
+  ['are not published', new Promise<void>(() => {})],
+  ['are published but not received', Promise.resolve()],
+])('a server whose messages %s does not consider silent servers dead', async (_how, published) => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   let isAway = false;
   const channel = (name: string) => ({
@@ -68,7 +68,7 @@ test.each([
   expect(count).toBe(2);
 });
 
-test('a question of a server that has just started is not overtaken by what it emits next', async () => {
+test('a request from a newly started server is not overtaken by its next event', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const start = () => new Server({ adapter: socketIoAdapter(node) as never }).of('/');
   const heard: number[] = [];
@@ -82,7 +82,7 @@ test('a question of a server that has just started is not overtaken by what it e
   for (const each of [old, young]) await each.adapter.close();
 });
 
-test('an adapter is closed when its node stops, so that a script that only emits ends', async () => {
+test('the adapter closes when its node stops, so that an emit-only script exits', async () => {
   const node = await startNode({ core: false, port: 0, seeds: [] });
   const io = new Server({ adapter: socketIoAdapter(node) as never });
   const close = vi.spyOn(io.of('/').adapter, 'close');
@@ -91,7 +91,7 @@ test('an adapter is closed when its node stops, so that a script that only emits
   await vi.waitFor(() => expect(close).toHaveBeenCalled());
 });
 
-test('a question to the clients of one server waits for no other', async () => {
+test('a local broadcast with acknowledgements does not wait for other servers', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const [here] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
   await vi.waitFor(async () => expect(await here!.adapter.serverCount()).toBe(2), 20_000);
@@ -99,7 +99,7 @@ test('a question to the clients of one server waits for no other', async () => {
   expect(await here!.adapter.serverCount()).toBe(2);
 });
 
-test('sockets that are asked for just before the server is closed are given', async () => {
+test('fetchSockets called just before the server closes still returns the sockets', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const [here, other] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
   await vi.waitFor(async () => expect(await here!.adapter.serverCount()).toBe(2), 20_000);
@@ -108,7 +108,7 @@ test('sockets that are asked for just before the server is closed are given', as
   await other!.adapter.close();
 });
 
-test('a question that a socket does not answer is forgotten after its time, also at another server', async () => {
+test('an unanswered acknowledgement callback is dropped after its timeout, on remote servers too', async () => {
   await using node = await startNode({ core: false, port: 0, seeds: [] });
   const [here, there] = [1, 2].map(() => new Server({ adapter: socketIoAdapter(node) as never }).of('/'));
   const socket = { acks: new Map(), client: { writeToEngine: vi.fn() } };

@@ -7,7 +7,7 @@ import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { expect, onTestFinished, test } from 'vitest';
 
-/** The one that stays has a client. */
+/** Starts two servers. The one that stays has a client. */
 async function twoServers() {
   const node = await startNode({ core: false, port: 0, seeds: [] });
   const http = createServer().listen(0, '127.0.0.1');
@@ -25,13 +25,13 @@ async function twoServers() {
   return { node, staying, leaving };
 }
 
-test('a question to clients does not wait for a server that has just left', async () => {
+test('a broadcast with acknowledgements does not wait for a server that has just left', async () => {
   const { staying, leaving } = await twoServers();
   void leaving.of('/').adapter.close();
   expect(await staying.timeout(20_000).emitWithAck('ready?')).toEqual(['yes']);
 });
 
-test('a namespace that is closed learns who is still there, and does not count afterwards', async () => {
+test('a closed namespace can fetch sockets, and is not counted afterwards', async () => {
   const { node, staying, leaving } = await twoServers();
   await leaving.of('/').adapter.close();
   for (const sockets of await Promise.all([leaving.fetchSockets(), leaving.fetchSockets()]))
@@ -41,7 +41,7 @@ test('a namespace that is closed learns who is still there, and does not count a
   await expect(leaving.fetchSockets()).rejects.toMatchObject({ code: 'stopped' });
 });
 
-test('so does one that is being closed', async () => {
+test('a namespace that is closing can fetch sockets', async () => {
   const { leaving } = await twoServers();
   const first = leaving.of('/').adapter.fetchSockets({ rooms: new Set(), except: new Set(), flags: {} });
   const closing = leaving.of('/').adapter.close();
@@ -50,7 +50,7 @@ test('so does one that is being closed', async () => {
   await Promise.all([first, closing]);
 });
 
-test('an adapter that is replaced counts no more', async () => {
+test('a replaced adapter is no longer counted', async () => {
   const { node, staying, leaving } = await twoServers();
   leaving.adapter(socketIoAdapter(node) as never);
   leaving.on('who?', (answer) => answer('I'));
@@ -58,7 +58,7 @@ test('an adapter that is replaced counts no more', async () => {
   await expect.poll(() => staying.serverSideEmitWithAck('who?'), { timeout: 20_000 }).toEqual(['I']);
 });
 
-test('a server that has closed does not count again for a room that still shows it', async () => {
+test('a closed server is not counted again because of a stale presence update', async () => {
   const { node, staying, leaving } = await twoServers();
   const { adapter } = leaving.of('/');
   await adapter.close();
@@ -67,7 +67,7 @@ test('a server that has closed does not count again for a room that still shows 
   for (let i = 0; i < 3; i++) expect(await staying.timeout(20_000).emitWithAck('ready?')).toEqual(['yes']);
 });
 
-test('an answer comes after what its server has said before it, and before what it says then', async () => {
+test("a response is delivered in order with its server's earlier and later events", async () => {
   const { staying, leaving } = await twoServers();
   const heard: unknown[] = [];
   staying.on('said', (word) => heard.push(word));

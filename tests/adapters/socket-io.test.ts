@@ -4,7 +4,7 @@ import { AppProcesses } from './processes.fixture.ts';
 
 const PATIENTLY = { timeout: 30_000 };
 
-test('servers of Socket.IO act as one, also once one of them has died', async () => {
+test('Socket.IO servers form one cluster, even after one of them dies', async () => {
   await using processes = await AppProcesses.start('socket-io.mjs');
   const [a, b, c] = processes.all;
   const news: string[] = [];
@@ -37,7 +37,7 @@ test('servers of Socket.IO act as one, also once one of them has died', async ()
   expect(await a.call('countAsNewServer')).toBe(3);
 
   await a.kill();
-  // Until it is missed, whoever asks waits for its answer, and is told that it did not come.
+  // Until the dead server is detected, requests wait for its response and time out.
   await expect.poll(() => b.call('names', 'all').catch(String), PATIENTLY).toEqual(['ben', 'cleo']);
   await b.call('send', 'tea', 'again');
   await expect.poll(() => news.at(-1), PATIENTLY).toBe('cleo: again 0,255 true');

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Change, changeOf, runChanged } from '../system/mutants/workshop.ts';
+import { type Change, changeOf, runChanged } from '../system/mutants/mutant-runner.ts';
 import { type Regression, regressions } from './regressions.ts';
 
 const PROGRAM = `

@@ -221,7 +221,7 @@ describe.skipIf(path === undefined)('the Raft simulation and the history checker
     const verdict = page.getByRole('region', { name: 'Verdict' });
     await page.getByRole('button', { name: 'Show an example' }).click();
     await verdict.getByText('No: it is not linearizable.').waitFor();
-    await verdict.getByRole('img', { name: /^read → 1 client 3, .* refused: the state is 2$/ }).waitFor();
+    await verdict.getByRole('img', { name: /^read → 1 client 3, .* rejected: the state is 2$/ }).waitFor();
     const lines = ['0 :invoke :write 1', '0 :ok :write 1', '1 :invoke :read nil', '1 :ok :read 1'];
     const choose = (...content: string[]): Promise<void> =>
       page

@@ -80,7 +80,9 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
       await expect.poll(async () => (await ask(full, ['member', 'list'])).stdout).toContain(endpoint);
       expect((await ask(full, ['member', 'list'])).stdout).toContain(`https://127.0.0.1:${port}`);
       expect(new TextDecoder().decode((await native.get('greeting'))?.value)).toBe('hello');
-      await expect(ask(trusting, ['get', 'greeting'])).rejects.toThrow(/Unauthenticated desc = .* none was shown/);
+      await expect(ask(trusting, ['get', 'greeting'])).rejects.toThrow(
+        /Unauthenticated desc = .* requires a client certificate/,
+      );
     },
   );
 
@@ -95,13 +97,16 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     expect(await ask(`https://${etcd}/v3/kv/range`, known, body)).toEqual([200, expect.stringMatching(/"count":"1"/)]);
     expect(await ask(`https://${etcd}/v3/kv/range`, { ca }, body)).toEqual([
       403,
-      expect.stringMatching(/none was shown/),
+      expect.stringMatching(/requires a client certificate/),
     ]);
     expect(await ask(`https://${http}/status`, known)).toEqual([200, expect.stringMatching(/"role": "leader"/)]);
-    expect(await ask(`https://${http}/status`, { ca })).toEqual([403, expect.stringMatching(/none was shown/)]);
+    expect(await ask(`https://${http}/status`, { ca })).toEqual([
+      403,
+      expect.stringMatching(/requires a client certificate/),
+    ]);
     expect(await ask(`https://${http}/health`, { ca })).toEqual([200, expect.stringMatching(/true/)]);
     const plain = await fetch(`http://${http}/health`);
-    expect([plain.status, await plain.text()]).toEqual([403, expect.stringMatching(/speaks TLS.*use https/)]);
+    expect([plain.status, await plain.text()]).toEqual([403, expect.stringMatching(/requires TLS.*use https/)]);
   });
 
   test('Redis clients must present a certificate too', async () => {
@@ -112,7 +117,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     known.disconnect();
     const stranger = connectSecurely({ host: '127.0.0.1', port: redisPort, ca: authority.ca });
     const [received] = (await once(stranger, 'data')) as [Buffer];
-    expect(String(received)).toMatch(/^-NOAUTH .* none was shown/);
+    expect(String(received)).toMatch(/^-NOAUTH .* requires a client certificate/);
     stranger.destroy();
   });
 
@@ -125,13 +130,15 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     const status = (shown: Certificate) => ask(`https://${http}/status`, { ca, cert: shown.cert, key: shown.key });
     const old = authority.issue('late', HOSTS, { days: -1 });
     const saying = (pattern: RegExp) => [403, expect.stringMatching(pattern)];
-    expect(await status(old)).toEqual(saying(/^the certificate of late has expired on .*clock here says .*: renew it/));
+    expect(await status(old)).toEqual(saying(/^the certificate of late has expired on .*local time is .*: renew it/));
     const stranger = others.issue('stranger', HOSTS);
     expect(await status(stranger)).toEqual(
       saying(/^the certificate of stranger was issued by CN=.*, which is not trusted/),
     );
     const forServers = authority.issue('server', HOSTS, { uses: 'serverAuth' });
-    expect(await status(forServers)).toEqual(saying(/^the certificate of server must not be used so: .* clientAuth/));
+    expect(await status(forServers)).toEqual(
+      saying(/^the certificate of server is not valid for this purpose: .* clientAuth/),
+    );
 
     const joining = (settings: Partial<StartNodeSettings>) => expect(start({ name: 'b', ...settings })).rejects;
     const [own] = (await freePorts(1)) as [number];
@@ -139,7 +146,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     await joining({ ...toJoin, ...shown(old) }).toThrow(
       /^the certificate of late in .*late\.crt has expired on .*: renew it$/,
     );
-    await joining({ ...toJoin, ...shown(client) }).toThrow(/somebody\.crt may not be used for serverAuth, and a node/);
+    await joining({ ...toJoin, ...shown(client) }).toThrow(/somebody\.crt may not be used for serverAuth: a node/);
     // Neither side trusts the other, and the connecting side fails first.
     const foreign = { ...toJoin, tlsCa: others.caFile, ...shown(stranger), signal: AbortSignal.timeout(3000) };
     await joining(foreign).toThrow(
@@ -228,7 +235,7 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     expect(new Set(running.map(({ status }) => status.raft.leader)).size).toBe(1);
     await expect(connect(Object.values(initialCluster), { tls: false })).rejects.toMatchObject({
       code: 'not-trusted',
-      message: expect.stringMatching(/this server speaks TLS: use https/),
+      message: expect.stringMatching(/this server requires TLS: use https/),
     });
   });
 

@@ -1,4 +1,4 @@
-/** Many seeds; each is printed with the command that replays it when it fails. */
+/** Runs many seeds. A failing seed is printed with the command that reproduces it. */
 
 import { runSeed } from '@quorate/scenarios/core';
 import { FAULT_FAMILIES } from '@quorate/sim/nemesis';
@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 const SEEDS = 300;
 const FIRST = 100_000;
 
-test.each([3, 5])('seeds on %s nodes keep their promises', async (nodes) => {
+test.each([3, 5])('no seed finds a violation on %s nodes', async (nodes) => {
   const broken: string[] = [];
   for (let nth = 0; nth < SEEDS; nth++) {
     const seed = String(FIRST + nth);

@@ -1,4 +1,4 @@
-/** Clusters of the core under every kind of fault: a few fixed seeds. More are in `core.long.test.ts`, any in `quorate sim core`. */
+/** Simulates the core under every kind of fault, with a few fixed seeds. `core.long.test.ts` runs many more. */
 import { runSeed, type SeedOptions, type SeedResult } from '@quorate/scenarios/core';
 import {
   forgetfulVoter,
@@ -16,13 +16,13 @@ const SEEDS: readonly (readonly [string, number])[] = [
   ...['1', '2', '3', '4'].map((seed) => [seed, 5] as const),
 ];
 
-/** What is rare in runs that are drawn. */
+/** Targeted plans for situations that random runs rarely reach. */
 const AIMED = { largeSnapshotsAreSent, forgetfulVoter, olderCopies, leaderSleeps, holdersSleep };
 
 describe('a cluster under faults', () => {
   const results: SeedResult[] = [];
 
-  test.each(SEEDS)('keeps its promises with seed %s on %s nodes', async (seed, nodes) => {
+  test.each(SEEDS)('has no violations with seed %s on %s nodes', async (seed, nodes) => {
     const result = await runSeed(options(seed, nodes));
     results.push(result);
     const again = `quorate sim core --seeds 1 --seed ${seed} --nodes ${nodes} --faults all`;
@@ -30,13 +30,13 @@ describe('a cluster under faults', () => {
     expect(result.entries).toBeGreaterThan(20);
   });
 
-  test.each(['1', '2', '3'])('serves nobody what he may not have with seed %s', async (seed) => {
+  test.each(['1', '2', '3'])('enforces permissions with seed %s', async (seed) => {
     const result = await runSeed({ ...options(seed, 3), scenario: { shape: { users: 3 } } });
     results.push(result);
     expect(result.violations, `quorate sim core --seeds 1 --seed ${seed} --faults all --users 3`).toEqual([]);
   });
 
-  test.each(Object.entries(AIMED))('keeps its promises in a run aimed at: %s', async (_, plan) => {
+  test.each(Object.entries(AIMED))('has no violations in the targeted run %s', async (_, plan) => {
     const result = await runSeed(plan('2'));
     results.push(result);
     expect(result.violations).toEqual([]);
@@ -66,14 +66,14 @@ describe('a cluster under faults', () => {
     'refused by name',
     'users: disable',
     'users: delete-user',
-  ])('has come to: %s', (mark) => {
+  ])('reached the coverage mark: %s', (mark) => {
     const hits = results.reduce((sum, { marks }) => sum + (marks.get(mark) ?? 0), 0);
     expect(hits).toBeGreaterThan(0);
   });
 });
 
 describe('the same seed', () => {
-  test('gives the same digest in a second run, and another seed another', async () => {
+  test('gives the same digest in a second run, unlike a different seed', async () => {
     const first = await runSeed(options('7', 3));
     const second = await runSeed(options('7', 3));
     expect(second.digest).toBe(first.digest);

@@ -1,4 +1,7 @@
-/** Raft groups on simulated machines, with the real log, snapshots and transport: no core on top, so that what fails is below it. */
+/**
+ * Runs Raft groups on simulated machines with the real log, snapshots and transport. There is no core on top, so any
+ * failure is in those layers.
+ */
 import {
   GroupError,
   type GroupOptions,
@@ -19,7 +22,7 @@ const PORT = 7410;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** All items in order. */
+/** A state machine that records all applied items in order. */
 export class Journal implements StateMachine {
   items: string[] = [];
 
@@ -51,7 +54,7 @@ export interface ScenarioOptions {
   readonly raft: GroupOptions;
 }
 
-/** A cluster in a world, what was acknowledged by it, and what its reads missed. */
+/** A simulated cluster, with the writes that it acknowledged and the violations found. */
 export class Scenario {
   readonly world: World;
   readonly names: readonly string[];
@@ -96,7 +99,7 @@ export class Scenario {
     this.running.set(name, { host, groups, journals });
   }
 
-  /** Proposes on a node, as code of its process. */
+  /** Proposes an item from inside a node's process. */
   propose(name: string, group: number): void {
     const running = this.running.get(name);
     if (running === undefined) return;
@@ -109,7 +112,7 @@ export class Scenario {
     void this.world.node(name).call(() => running.groups[group]!.propose(encoder.encode(text), proposal));
   }
 
-  /** Everything acknowledged when the read begins must be there when it is answered. */
+  /** Performs a read, which must see everything acknowledged before it began. */
   read(name: string, group: number): void {
     const running = this.running.get(name);
     if (running === undefined) return;
@@ -128,7 +131,7 @@ export class Scenario {
     );
   }
 
-  /** One act of a nemesis: whatever it does is undone by `heal`. */
+  /** Injects one random fault. `heal` undoes it. */
   disturb(): void {
     const random = this.world.stream('nemesis');
     const name = this.names[random.below(this.names.length)]!;
@@ -153,7 +156,7 @@ export class Scenario {
       if (!node.isRunning) node.start();
     }
     await this.world.run({ until: () => this.#converged(), forMs: 30_000 });
-    if (!this.#converged()) this.violations.push(`no agreement 30 s after all was healed, seed ${this.world.seed}`);
+    if (!this.#converged()) this.violations.push(`no agreement 30 s after healing, seed ${this.world.seed}`);
   }
 
   #converged(): boolean {
@@ -167,7 +170,7 @@ export class Scenario {
     return true;
   }
 
-  /** What must hold in the end. */
+  /** Checks the final state. */
   check(): void {
     for (let group = 0; group < this.options.groups; group++) {
       const journals = this.names.map((name) => this.running.get(name)?.journals[group]?.items ?? []);
@@ -178,14 +181,14 @@ export class Scenario {
       if (items.size !== first.length) this.violations.push(`group ${group}: an entry was applied twice`);
       const mine = (text: string): boolean => text.startsWith(`${group}/`);
       const lost = this.acknowledged.filter((text) => mine(text) && !items.has(text));
-      if (lost.length > 0) this.violations.push(`group ${group}: acknowledged and gone: ${lost}`);
+      if (lost.length > 0) this.violations.push(`group ${group}: acknowledged but lost: ${lost}`);
       const wrong = this.refused.filter((text) => items.has(text));
-      if (wrong.length > 0) this.violations.push(`group ${group}: refused and there: ${wrong}`);
+      if (wrong.length > 0) this.violations.push(`group ${group}: rejected but applied: ${wrong}`);
     }
   }
 }
 
-/** One seed's history: clients on all nodes, a nemesis, then everything is healed and checked. */
+/** Runs one seed: clients on all nodes under faults, followed by healing and the final checks. */
 export async function play(seed: bigint, options: ScenarioOptions): Promise<Scenario> {
   const scenario = new Scenario(seed, options);
   scenario.start();

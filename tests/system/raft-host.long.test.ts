@@ -9,7 +9,7 @@ const sizes: readonly ScenarioOptions[] = [
   { nodes: 3, groups: 3, raft: { ...raft, quiesceAfterMs: 300 } },
 ];
 
-test.each(sizes)('hundreds of histories break no promise: %j', async (options) => {
+test.each(sizes)('hundreds of seeds find no violation: %j', async (options) => {
   for (let seed = 1000; seed < 1000 + SEEDS; seed++) {
     const { violations, world } = await play(BigInt(seed), options);
     expect({ seed, violations, failures: world.failures }).toEqual({ seed, violations: [], failures: [] });

@@ -9,7 +9,7 @@ const options: ScenarioOptions = {
 };
 
 test.each(Array.from({ length: SEEDS }, (_, i) => BigInt(i + 1)))(
-  'with crashes, pauses, cuts and resets nothing acknowledged is lost, nothing is applied twice, reads are current (seed %i)',
+  'under crashes, pauses, partitions and resets, acknowledged writes apply exactly once and reads are current (seed %i)',
   async (seed) => {
     const scenario = await play(seed, options);
     expect(scenario.violations).toEqual([]);
@@ -18,7 +18,7 @@ test.each(Array.from({ length: SEEDS }, (_, i) => BigInt(i + 1)))(
   },
 );
 
-test('one seed is one history', async () => {
+test('a seed determines the history', async () => {
   const [one, other, another] = [await play(3n, options), await play(3n, options), await play(4n, options)];
   expect(one.world.digest).toBe(other.world.digest);
   expect(one.world.digest).not.toBe(another.world.digest);

@@ -1,4 +1,4 @@
-/** `quorate sim core` as it is typed: what it prints is what a run was, however it was run. */
+/** Runs the `quorate sim core` command. Its results must not depend on how the run is executed. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -40,8 +40,8 @@ async function report(...args: readonly string[]): Promise<Report> {
   return JSON.parse(out) as Report;
 }
 
-describe('several processes', () => {
-  test('find what one finds, and tell it in the order of the seeds', async () => {
+describe('several worker processes', () => {
+  test('give the same results as one, in seed order', async () => {
     const typed = ['--seeds', '5', '--seed', '40', '--seconds', '1'];
     const [one, three] = await Promise.all([report(...typed, '--jobs', '1'), report(...typed, '--jobs', '3')]);
     expect(three.runs).toEqual(one.runs);
@@ -50,7 +50,7 @@ describe('several processes', () => {
   });
 });
 
-test('a seed has one digest, on the command line and by either name of the simulation', async () => {
+test('a seed has the same digest under either name of the simulation', async () => {
   const { runs } = await report(
     '--seeds',
     '1',
@@ -73,22 +73,24 @@ describe('a scenario file', () => {
   const file = join(directory, 'reigns-cut-short.json');
   writeFileSync(file, formatScenario(plan));
 
-  test('gives the run that it lays out', async () => {
+  test('reproduces the run that it describes', async () => {
     const { runs } = await report('--seeds', '1', '--seed', '7', '--scenario', file);
     expect(runs.map(({ digest }) => digest)).toEqual([(await runSeed(plan)).digest]);
   });
 
-  test('that cannot be understood ends with 2, and the message names the file and the place', async () => {
+  test('that is invalid exits with 2, and the message names the file and the field', async () => {
     const bad = join(directory, 'bad.json');
     writeFileSync(bad, '{"scenario": {"raft": {"electionTimeout": 150}}}');
     const { status, err } = await sim('--scenario', bad);
-    expect(err).toContain(`${bad}: scenario.raft has electionTimeout; there are: electionTimeoutMs,`);
+    expect(err).toContain(
+      `${bad}: scenario.raft has the unknown field electionTimeout; valid fields: electionTimeoutMs,`,
+    );
     expect(status).toBe(2);
   });
 });
 
-describe('a run that breaks a promise', () => {
-  /** Every disk loses what it had acknowledged, and nobody is left to repair from: no fault that a cluster could outlive. */
+describe('a run with a violation', () => {
+  /** Every disk loses acknowledged data and no node is left to repair from, which no cluster can survive. */
   const faults = [1200, 1600].map(
     (atMs) => ({ kind: 'bit-flip', atMs, forMs: 300, nodes: ['n1', 'n2', 'n3'] }) as const,
   );
@@ -99,7 +101,7 @@ describe('a run that breaks a promise', () => {
     formatScenario({ nodes: 3, seconds: 2, families: [], faults, scenario: { shape, sparesMajority: false } }),
   );
 
-  test('is told with the command that shows it again', async () => {
+  test('is reported with the command that reproduces it', async () => {
     const { status, out } = await sim('--seeds', '9', '--seed', '2', '--jobs', '2', '--bail', '--scenario', file);
     expect(status).toBe(1);
     const [, seed] = /^--- seed (\S+): 1 violations\n {2}liveness, at/m.exec(out)!;

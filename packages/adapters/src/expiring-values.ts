@@ -1,6 +1,6 @@
 import type { Json } from '@quorate/patterns/crdt';
 
-/** What `store(name, { type: 'expiring' })` gives, as far as it is needed here. */
+/** The part of an expiring store, `store(name, { type: 'expiring' })`, that the adapters use. */
 export interface ExpiringValues {
   get(key: string): Promise<unknown>;
   set(key: string, value: Json, options: { readonly ttlMs?: number | undefined }): Promise<void>;
@@ -9,8 +9,12 @@ export interface ExpiringValues {
   keys(prefix?: string): Promise<string[]>;
 }
 
-/** No refusal: some programs get along with a register. */
+/**
+ * Warns if the store does not support expiry. It does not throw, because a register store is enough for some programs.
+ */
 export function warnUnlessExpiring(values: ExpiringValues): void {
   if (typeof values?.touch === 'function') return;
-  process.emitWarning("nothing in this store ends: open it with { type: 'expiring' }", { code: 'QUORATE_STORE_TYPE' });
+  process.emitWarning("Entries in this store never expire. Open the store with { type: 'expiring' }.", {
+    code: 'QUORATE_STORE_TYPE',
+  });
 }

@@ -3,7 +3,7 @@ import type { ExpiringValues } from './expiring-values.ts';
 import { SessionStore } from './fastify-session/session-store.ts';
 import { Sessions } from './sessions.ts';
 
-/** What was asked of a store. */
+/** Returns a fake store that records its calls. */
 function asked(fails: boolean = false): { readonly calls: unknown[]; readonly values: ExpiringValues } {
   const calls: unknown[] = [];
   const call =
@@ -24,7 +24,7 @@ function asked(fails: boolean = false): { readonly calls: unknown[]; readonly va
 }
 const done = (call: (callback: (error?: unknown) => void) => void) => new Promise((resolve) => call(resolve));
 
-test('a session without an end lasts for a day, or as long as was said', async () => {
+test('a session without a cookie expiry lasts for ttlMs, one day by default', async () => {
   const { calls, values } = asked();
   await done((callback) => new Sessions(values).set('a', { cookie: { expires: null } }, callback));
   await done((callback) => new Sessions(values, { ttlMs: 5 }).touch('a', {}, callback));
@@ -37,7 +37,7 @@ test('a session without an end lasts for a day, or as long as was said', async (
   ]);
 });
 
-test('a session that was touched comes with its new end, by which whoever saves it goes', async () => {
+test('a touched session is returned with its new expiry, which the next save uses', async () => {
   const held = new Map<string, unknown>();
   const sessions = new Sessions({
     ...asked().values,
@@ -56,7 +56,7 @@ test('a session that was touched comes with its new end, by which whoever saves 
   }
 });
 
-test('a slow request that only reads does not cut short a session that has got a longer maxAge meanwhile', async () => {
+test('a slow read-only request does not shorten a session whose maxAge was extended meanwhile', async () => {
   const { calls, values } = asked();
   const sessions = new Sessions({
     ...values,
@@ -67,7 +67,7 @@ test('a slow request that only reads does not cut short a session that has got a
   expect(calls).toEqual([]);
 });
 
-test('a session whose cookie has ended is gone', async () => {
+test('a session with an expired cookie is deleted', async () => {
   const { calls, values } = asked();
   const ended = { cookie: { expires: new Date(0) } };
   await done((callback) => new Sessions(values).set('a', ended, callback));
@@ -78,7 +78,7 @@ test('a session whose cookie has ended is gone', async () => {
   ]);
 });
 
-test('a request that was under way brings back nobody who has logged out, in whichever process', async () => {
+test('an in-flight request in any process cannot restore a session after logout', async () => {
   const held = new Map<string, unknown>();
   const values: ExpiringValues = {
     get: async (key) => held.get(key),
@@ -95,19 +95,19 @@ test('a request that was under way brings back nobody who has logged out, in whi
   await done((callback) => sessions.destroy('a', callback));
   await done((callback) => sessions.set('a', session, callback));
   expect(await get()).toBeUndefined();
-  // What another process wrote before it heard of the end.
+  // Another process saves the session before it learns of the logout.
   held.set('a', session);
   expect(await get()).toBeUndefined();
 });
 
-test('what goes wrong in the store is told to who asked', async () => {
+test('store errors are passed to the callback', async () => {
   const { values } = asked(true);
   expect(await done((callback) => new Sessions(values).get('a', callback))).toEqual(new Error('away'));
   expect(await done((callback) => new Sessions(values).destroy('a', callback))).toEqual(new Error('away'));
 });
 
 test.each([true, false])(
-  'the cookie that was written last counts, also when it ends sooner; modified: %s',
+  'the last cookie written wins, even if it expires sooner; modified: %s',
   async (isModified) => {
     const kept = new Map<string, unknown>();
     const values = {
@@ -129,7 +129,7 @@ test.each([true, false])(
       await done((callback) =>
         sessions.set('a', { cookie: soon, isModified: () => true, isAdmin: true } as never, callback),
       );
-      // A slow request that has only read, before that.
+      // A slow read-only request that started earlier.
       await done((callback) => sessions.set('a', { cookie: late, isModified: () => false }, callback));
     }
     const read = await new Promise((resolve) => sessions.get('a', (_error, session) => resolve(session)));
@@ -137,7 +137,7 @@ test.each([true, false])(
   },
 );
 
-test('all sessions are listed with their ids, counted and cleared, but none that was destroyed', async () => {
+test('all, length and clear cover every session except destroyed ones', async () => {
   const held = new Map<string, unknown>();
   const sessions = new Sessions({
     ...asked().values,
@@ -151,7 +151,7 @@ test('all sessions are listed with their ids, counted and cleared, but none that
   const session = { cookie: { expires: null }, user: 'ann' };
   for (const id of ['a', 'b', 'c']) await done((callback) => sessions.set(id, session, callback));
   await done((callback) => sessions.destroy('b', callback));
-  // As another process may have done meanwhile.
+  // Simulate a concurrent save by another process.
   held.set('b', session);
   expect([await all(), await length()]).toEqual([['a', 'c'].map((id) => ({ ...session, id })), 2]);
   await done((callback) => sessions.clear(callback));
@@ -159,7 +159,7 @@ test('all sessions are listed with their ids, counted and cleared, but none that
   expect([await all(), await length()]).toEqual([[], 0]);
 });
 
-test.each(['length', 'clear'] as const)('the process does other things during %s of many sessions', async (name) => {
+test.each(['length', 'clear'] as const)('%s yields to the event loop on a large store', async (name) => {
   const keys = async (): Promise<string[]> => Array.from({ length: 600 }, (_, at) => `session ${at}`);
   const turns: boolean[] = [];
   setImmediate(() => turns.push(true));
@@ -168,7 +168,7 @@ test.each(['length', 'clear'] as const)('the process does other things during %s
 });
 
 test.each([Sessions, SessionStore])(
-  'of two saves the later one stays, whichever read ends first: %o',
+  'the later of two saves wins, regardless of which read finishes first: %o',
   async (Store) => {
     const held = new Map<string, unknown>();
     const delays = [50];
@@ -182,7 +182,7 @@ test.each([Sessions, SessionStore])(
   },
 );
 
-test('a session that is saved with a longer life while another request puts off its end keeps that', async () => {
+test('a session saved with a longer lifetime keeps it despite a concurrent touch', async () => {
   const lasting = (ms: number) => ({ cookie: { originalMaxAge: ms, expires: new Date(Date.now() + ms).toJSON() } });
   const read = [lasting(60_000), { ...lasting(86_400_000), remember: true }];
   const ends: unknown[] = [];
@@ -195,13 +195,13 @@ test('a session that is saved with a longer life while another request puts off 
   expect(ends.at(-1)).toBeGreaterThan(80_000_000);
 });
 
-test('a session that is found beside the note of its end is deleted', async () => {
+test('a session that has a tombstone is deleted when read', async () => {
   const { calls, values } = asked();
   await done((callback) => new Sessions({ ...values, get: async () => ({}) }).get('a', callback));
   expect(calls).toEqual([['delete', 'a']]);
 });
 
-test('what is set during a save is written by the next, though the session calls itself unchanged', async () => {
+test('a change made during a save is written by the next save, even if isModified is false', async () => {
   const { calls, values } = asked();
   const sessions = new Sessions({ ...values, touch: async () => true });
   const session = { cart: '', isModified: () => false };
@@ -212,7 +212,7 @@ test('what is set during a save is written by the next, though the session calls
   expect(calls).toContainEqual(['set', 'a', { cart: 'tea' }, expect.anything()]);
 });
 
-test('the notice of a logout is kept under an id that was destroyed, until its end, which is a number', async () => {
+test('a logout record is stored under a destroyed id until its numeric expiry', async () => {
   const held = new Map<string, { value: unknown; ttlMs: number | undefined }>();
   const sessions = new Sessions({
     ...asked().values,
@@ -231,7 +231,7 @@ test('the notice of a logout is kept under an id that was destroyed, until its e
   }
 });
 
-test.each([Number.NaN, 0])('a ttlMs of %d is a warning, and logouts work', async (ttlMs) => {
+test.each([Number.NaN, 0])('a ttlMs of %d causes a warning, and logout still works', async (ttlMs) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const { calls, values } = asked();
   await done((callback) => new Sessions(values, { ttlMs }).destroy('a', callback));
@@ -239,7 +239,7 @@ test.each([Number.NaN, 0])('a ttlMs of %d is a warning, and logouts work', async
   expect(warn).toHaveBeenCalledOnce();
 });
 
-test('a store of another type is a warning', () => {
+test('warns if the store is not of the expiring type', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   new Sessions({ ...asked().values, touch: undefined } as never);
   expect(warn.mock.calls.join()).toContain("type: 'expiring'");
@@ -249,18 +249,21 @@ test.each([
   [60_000, -5000, []],
   [60_000, 5000, []],
   [1, -5000, [['delete', 'a']]],
-])('a stream with a maxAge of %i that ends with %i ms left, after other requests', async (maxAge, leftMs, expected) => {
-  const { calls, values } = asked();
-  const cookie = (originalMaxAge: number, ms: number) => ({
-    originalMaxAge,
-    expires: new Date(Date.now() + ms).toJSON(),
-  });
-  const sessions = new Sessions({ ...values, get: async () => cookie(60_000, 59_000) });
-  await done((callback) => sessions.touch('a', { cookie: cookie(maxAge, leftMs) }, callback));
-  expect(calls).toEqual(expected);
-});
+])(
+  'a streamed response with a maxAge of %i that ends with %i ms left, after other requests',
+  async (maxAge, leftMs, expected) => {
+    const { calls, values } = asked();
+    const cookie = (originalMaxAge: number, ms: number) => ({
+      originalMaxAge,
+      expires: new Date(Date.now() + ms).toJSON(),
+    });
+    const sessions = new Sessions({ ...values, get: async () => cookie(60_000, 59_000) });
+    await done((callback) => sessions.touch('a', { cookie: cookie(maxAge, leftMs) }, callback));
+    expect(calls).toEqual(expected);
+  },
+);
 
-test('a session of Express may have a field isModified', async () => {
+test('an Express session can have a data field named isModified', async () => {
   const { calls, values } = asked();
   await done((callback) => new Sessions(values).set('a', { isModified: true as never }, callback));
   expect(calls).toContainEqual(['set', 'a', { isModified: true }, expect.anything()]);

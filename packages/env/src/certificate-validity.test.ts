@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { CERTIFICATE_VALIDITY_TEXT, certificateValidityReason } from './certificate-validity.ts';
-import { faultOfChain } from './node/certificate-faults.ts';
+import { chainError } from './node/certificate-errors.ts';
 
 test('the phrases are those that released nodes send and released clients expect', () => {
   expect(CERTIFICATE_VALIDITY_TEXT).toEqual({
@@ -19,6 +19,6 @@ test.each([
   ['CERT_NOT_YET_VALID', '2000', '2999', 'not-yet-valid'],
   ['CERT_SIGNATURE_FAILURE', '2000', '2999', undefined],
 ])('the message for %s with a certificate valid from %s to %s decodes as %s', (code, validFrom, validTo, reason) => {
-  const message = faultOfChain('the certificate', { validFrom, validTo } as X509Certificate, code, 'tls.ca');
+  const message = chainError('the certificate', { validFrom, validTo } as X509Certificate, code, 'tls.ca');
   expect(certificateValidityReason(message)).toBe(reason);
 });

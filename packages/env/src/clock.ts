@@ -1,29 +1,32 @@
 import type { Instant, WallTime } from '@quorate/patterns/base';
 
 export interface Clock {
-  /** Never goes back, and goes on while the machine sleeps; its zero is arbitrary. Milliseconds, with a fraction where the platform has one. */
+  /**
+   * Monotonic time in milliseconds from an arbitrary origin, fractional where the platform allows. It never decreases,
+   * and it keeps advancing while the machine is suspended.
+   */
   monotonic(): Instant;
-  /** What people set: may jump either way. For display and for stamps that people read. */
+  /** Wall-clock time, which can jump in either direction. Use it only for display and human-readable timestamps. */
   wall(): WallTime;
 }
 
 export interface Timers {
   /**
-   * Calls `fn` once, not before `when`; how much later is not promised. A `when` in the past means as soon as possible,
-   * never inside this call. Disposing before it fires cancels it; afterwards it does nothing.
+   * Calls `fn` once, at `when` or later. If `when` is in the past, `fn` runs as soon as possible but never
+   * synchronously. Dispose the result to cancel the timer; disposing it after it has fired has no effect.
    */
   at(when: Instant, fn: () => void): Disposable;
 }
 
 export interface Tasks {
   /**
-   * Calls `fn` after everything that has already arrived in this turn of the event loop has been handled: the place
-   * where a driver turns what it gathered into one batch. Not cancellable.
+   * Calls `fn` after all input of the current event loop iteration has been handled. Drivers use this to batch work. It
+   * cannot be cancelled.
    */
   defer(fn: () => void): void;
 }
 
 export interface EventLoop {
-  /** How late the event loop was at its worst within the last second or so, in milliseconds. */
+  /** The maximum event loop delay during roughly the last second, in milliseconds. */
   delayMs(): number;
 }

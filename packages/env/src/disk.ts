@@ -1,29 +1,32 @@
 /**
- * Files with explicit durability. Paths are absolute, with `/`. What is promised after a crash:
- * - bytes written are durable once a later `sync` of that file has resolved; before that any part of them may be there;
- * - a file created, renamed or removed is so durably once a later `syncDirectory` of its directory has resolved;
- * - after a rejected `sync` nothing is known of the bytes written since the last good one, and a further `sync` that
- *   resolves says nothing about them: the caller must stop (Rebello et al., "Can Applications Recover from fsync
- *   Failures?", ATC 2020).
+ * File access with explicit durability. Paths are absolute and use `/`.
+ *
+ * Guarantees after a crash:
+ * - Written bytes are durable once a later `sync` of the file has resolved. Until then, any part of them may survive.
+ * - Creating, renaming or removing a file is durable once a later `syncDirectory` of its directory has resolved.
+ * - If `sync` rejects, the state of everything written since the last successful `sync` is unknown, even if a later
+ *   `sync` resolves. The caller must stop (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
  */
 export interface Disk {
-  /** Creates the directory and its missing parents. No error when it exists. */
+  /** Creates the directory and any missing parents. Succeeds if it already exists. */
   makeDirectory(path: string): Promise<void>;
-  /** Names (not paths) in a directory, in ascending order. */
+  /** Returns the entry names (not paths) of a directory in ascending order. */
   list(path: string): Promise<readonly string[]>;
   exists(path: string): Promise<boolean>;
   /**
-   * `read`: must exist. `write`: must exist, readable and writable. `create`: must not exist, readable and writable.
+   * Opens a file. `read` and `write` require it to exist, and `create` requires it not to. With `write` and `create`
+   * the file is also readable.
    */
   open(path: string, mode: 'read' | 'write' | 'create'): Promise<File>;
-  /** Replaces `to` when it exists. Atomic, durable after `syncDirectory`. */
+  /** Atomically renames a file, replacing `to` if it exists. Durable after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
-  /** A file, or an empty directory. */
+  /** Removes a file or an empty directory. */
   remove(path: string): Promise<void>;
   syncDirectory(path: string): Promise<void>;
   /**
-   * Takes the lock file at `path` for this process; held until disposed or until the process ends, however it ends. Rejects with code
-   * `locked`, naming the holder where it is known, also when that one runs in another container of this machine.
+   * Acquires the lock file at `path`. The lock is held until it is disposed or the process exits or crashes. If another
+   * process holds it, even in another container on this machine, this rejects with code `locked` and names the holder
+   * if known.
    */
   lock(path: string): Promise<AsyncDisposable>;
 }
@@ -32,21 +35,20 @@ export interface File {
   readonly path: string;
   size(): Promise<number>;
   /**
-   * Up to `lengthBytes` from `position`: fewer only at the end of the file. With `into`, which must be long enough, the bytes are put there and
-   * the result is a view of it: for those who read a lot and keep nothing.
+   * Reads `lengthBytes` from `position`, or fewer at the end of the file. To avoid an allocation, pass a large enough
+   * buffer as `into`; the result is then a view of it.
    */
   read(position: number, lengthBytes: number, into?: Uint8Array): Promise<Uint8Array>;
-  /** Writes all chunks one after the other from `position` on. Resolves when the system has taken all of them. */
+  /** Writes the chunks consecutively, starting at `position`. Resolves when the operating system has accepted them. */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
-  /** `fdatasync`: makes the file's bytes and size durable. */
+  /** Makes the file's contents and size durable (`fdatasync`). */
   sync(): Promise<void>;
   /**
-   * `write` and then `sync`, as one operation, which platforms can make cheaper than the two. Same promises, same
-   * failure rule as `sync`.
+   * Combines `write` and `sync`, which is cheaper on some platforms. Guarantees and failure rules are those of `sync`.
    */
   writeDurably(chunks: readonly Uint8Array[], position: number): Promise<void>;
   truncate(sizeBytes: number): Promise<void>;
-  /** Idempotent. Does not sync. */
+  /** Closes the file without syncing it. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -62,7 +64,8 @@ export type DiskErrorCode =
   | 'other';
 
 /**
- * Refines a {@link DiskErrorCode}. `lock-may-be-stale` accompanies `locked`: the holder may be dead, but the lock cannot
+ * Refines a {@link DiskErrorCode}. `lock-may-be-stale` accompanies `locked`: the holder may be dead, but the lock
+ * cannot
  * be taken over automatically, so an operator may have to remove the lock file.
  */
 export type DiskErrorReason = 'lock-may-be-stale';

@@ -5,8 +5,9 @@ import type { Net } from './net.ts';
 import type { Random } from './random.ts';
 
 /**
- * The outside world, as everything above `env` sees it. `@quorate/env/node` implements it on Node.js, `@quorate/sim`
- * in virtual time. Nothing else may read a clock, draw a random number, open a socket or touch a file.
+ * The interface to all I/O, time and randomness. `@quorate/env/node` implements it on Node.js, and `@quorate/sim` in
+ * virtual time. Code above this layer must not read a clock, generate random numbers, open sockets or access files in
+ * any other way.
  */
 export interface Env {
   readonly clock: Clock;

@@ -1,8 +1,8 @@
-/** How long something has taken, each time: counters, so that looking costs nothing and measuring no allocation. */
+/** A histogram of durations with fixed buckets. Recording a value does not allocate. */
 export class Histogram {
-  /** Ascending. */
+  /** Upper bounds of the buckets, in ascending order. */
   readonly boundsSeconds: readonly number[];
-  /** How many were within each bound and above the one before; the last: above all. */
+  /** Observations per bucket (not cumulative). The extra last bucket counts values above all bounds. */
   readonly counts: Float64Array;
   sumSeconds = 0;
 
@@ -11,12 +11,12 @@ export class Histogram {
     this.counts = new Float64Array(boundsSeconds.length + 1);
   }
 
-  /** Bounds that double, from `first` on. */
+  /** Creates a histogram with `count` bounds that double, starting at `firstSeconds`. */
   static doubling(firstSeconds: number, count: number): Histogram {
     return new Histogram(Array.from({ length: count }, (_, i) => firstSeconds * 2 ** i));
   }
 
-  /** O(bounds). */
+  /** Records a duration in milliseconds. Linear in the number of buckets. */
   add(tookMs: number): void {
     const seconds = tookMs / 1000;
     const bounds = this.boundsSeconds;

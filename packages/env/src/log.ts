@@ -1,6 +1,6 @@
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** Structured log, in the shape of pino's methods with the message first. */
+/** A structured logger. The methods resemble pino's, but take the message first. */
 export interface Log {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;

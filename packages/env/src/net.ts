@@ -1,68 +1,77 @@
-/** `host` is a name or a literal address; an IPv6 literal has no brackets. */
+/** A network address. `host` is a host name or an IP address; IPv6 addresses have no brackets. */
 export interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-/** What a connection tells its owner. Never called inside a call of the owner's on the same connection. */
+/** Callbacks for connection events. They are never called synchronously from a method of the same connection. */
 export interface ConnectionHandler {
-  /** An outgoing connection is established. Not called on accepted ones, which are established from the start. */
+  /** Called when an outgoing connection is established. Not called for accepted connections. */
   connected?(): void;
-  /** Bytes, in order. The chunk belongs to the receiver and will not be changed. */
+  /** Called with received bytes, in order. The handler may keep the chunk; it will not be modified. */
   data(chunk: Uint8Array): void;
-  /** `bufferedBytes` has fallen to zero after having been over `highWaterBytes`. */
+  /** Called when `bufferedBytes` returns to zero after exceeding `highWaterBytes`. */
   drained?(): void;
-  /** The peer will send no more (half-close). Default: the connection is closed. */
+  /** Called when the peer half-closes the connection. Without this callback, the connection is closed. */
   ended?(): void;
-  /** Once, last. `error` says why when it was not an orderly end. */
+  /** Called exactly once, as the last event. `error` is undefined after a clean close. */
   closed(error: NetError | undefined): void;
 }
 
-/** So many clients of each port are let in also when others have taken what there is for clients. */
+/** Number of clients per port that are accepted even when other ports have used up the descriptors for clients. */
 export const FIRST_CLIENTS: number = 16;
 
-/** What is known of who has called, where connections are encrypted. */
+/** The identity of the peer of an accepted connection on an encrypted port. */
 export interface CallerIdentity {
   readonly isEncrypted: boolean;
-  /** Of the certificate that was shown and accepted. */
+  /** The common name of the peer's verified certificate. */
   readonly commonName: string | undefined;
-  /** Why this caller must not be served: which certificate it is, and what is wrong. Undefined when all is well. */
+  /** The reason to reject this peer, naming the certificate and its problem. Undefined if the peer is accepted. */
   readonly objection: string | undefined;
-  /** Why this caller must not be taken for another node. */
+  /** The reason not to accept this peer as a cluster node, if any. */
   readonly nodeObjection: string | undefined;
 }
 
 export interface Connection {
   readonly remote: Address;
-  /** Of an accepted connection; undefined where everybody may call in plain text. The owner has to send away whom there is an objection to. */
+  /**
+   * The peer's identity, for connections accepted on an encrypted port. The owner must reject a peer whose identity has
+   * an `objection`.
+   */
   readonly caller?: CallerIdentity | undefined;
-  /** It was accepted when the process had few file descriptors left: `some`, and a client should stay only if it is one of the `FIRST_CLIENTS`; `most`, and none should. */
+  /**
+   * Set if the process was low on file descriptors when it accepted the connection. With `some`, keep a client only if
+   * it is among the port's `FIRST_CLIENTS`. With `most`, reject all clients.
+   */
   readonly shortage?: 'some' | 'most' | undefined;
-  /** Queues bytes; the buffer must not be changed afterwards. All writes of one turn leave in one system call. */
+  /**
+   * Queues bytes for sending. Do not modify the buffer afterwards. All writes of one event loop iteration are sent in
+   * one system call.
+   */
   write(chunk: Uint8Array): void;
-  /** Bytes queued and not yet taken by the operating system. */
+  /** Number of queued bytes that the operating system has not yet accepted. */
   readonly bufferedBytes: number;
   /** True while the owner should stop writing and wait for `drained`. */
   readonly congested: boolean;
-  /** Stops and resumes `data`, for back-pressure towards the peer. */
+  /** Stops `data` callbacks until `resume`, which applies backpressure to the peer. */
   pause(): void;
   resume(): void;
-  /** Sends what is queued, then closes. Idempotent. */
+  /** Sends queued data and then closes the connection. Idempotent. */
   close(): void;
-  /** Closes now; what is queued is lost. Idempotent. */
+  /** Closes the connection immediately and discards queued data. Idempotent. */
   destroy(): void;
 }
 
 export interface Listener {
-  /** The bound address, with the port the system chose when 0 was asked for. */
+  /** The bound address. If port 0 was requested, this has the port that the system chose. */
   readonly address: Address;
-  /** Accepts no more; open connections stay. */
+  /** Stops accepting connections. Existing connections stay open. */
   close(): Promise<void>;
 }
 
 export interface DatagramSocket {
   readonly address: Address;
-  /** Best effort: may be lost, doubled, reordered. At most `DATAGRAM_MAX_BYTES`. */
+  /** Sends a datagram of at most `DATAGRAM_MAX_BYTES`. It may be lost, duplicated or reordered. */
   send(to: Address, payload: Uint8Array): void;
   close(): void;
 }
@@ -78,7 +87,7 @@ export type NetErrorCode =
   | 'unreachable'
   | 'not-found'
   | 'permission-denied'
-  /** A certificate is not accepted; the message says which one, and why. */
+  /** A certificate was rejected. The message names it and gives the reason. */
   | 'not-trusted'
   | 'closed'
   | 'other';
@@ -93,15 +102,18 @@ export class NetError extends Error {
 }
 
 export interface Net {
-  /** Starts connecting and returns at once; the handler hears how it went. */
+  /** Starts connecting and returns immediately. The result is reported to `handler`. */
   connect(to: Address, handler: ConnectionHandler): Connection;
   /**
-   * Rejects with `NetError` when the address cannot be bound. `accept` returns the handler of the new connection, or
-   * undefined to refuse it.
+   * Listens for TCP connections. `accept` returns a handler for each new connection, or undefined to refuse it. Rejects
+   * with `NetError` if the address cannot be bound.
    */
   listen(at: Address, accept: (connection: Connection) => ConnectionHandler | undefined): Promise<Listener>;
   /** Binds a UDP socket. Rejects with `NetError`. */
   bind(at: Address, receive: (from: Address, payload: Uint8Array) => void): Promise<DatagramSocket>;
-  /** All that a name stands for, of one family: IPv4 unless another is `preferred`, if it has any; none when it is not known. Left out where each name is one machine. */
+  /**
+   * Resolves a host name to all its addresses of one family: `preferred` (default IPv4) if it has any, else the other.
+   * Returns an empty list for an unknown name. Implementations in which each name is one machine omit this method.
+   */
   addressesOf?(host: string, preferred?: 4 | 6): Promise<readonly string[]>;
 }

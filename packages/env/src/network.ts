@@ -1,7 +1,7 @@
-/** Groups of an IPv6 address that name a network. Whoever has one has all addresses in it. */
+/** Number of 16-bit groups in an IPv6 /64 prefix. One subscriber usually controls all addresses with that prefix. */
 const NETWORK_GROUPS = 4;
 
-/** What an address counts as where clients are told apart by it: itself, or its network of the size that a household gets. */
+/** Returns the key for per-address limits: an IPv4 address itself, or the /64 prefix of an IPv6 address. */
 export function networkOf(address: string): string {
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address);
   if (mapped !== null) return mapped[1]!;

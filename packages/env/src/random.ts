@@ -11,8 +11,8 @@ export interface RandomStream {
 
 export interface Random {
   /**
-   * The stream of that name. Streams are independent, so that a new reader does not shift what the others draw. In
-   * simulation a stream is a function of the run's seed, the node and the name.
+   * Returns the stream with the given name. Streams are independent, so adding a consumer does not change what others
+   * draw. In simulation, a stream is determined by the run's seed, the node and the name.
    */
   stream(name: string): RandomStream;
 }

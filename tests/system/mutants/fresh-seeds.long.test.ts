@@ -1,8 +1,8 @@
-/** Each deliberate bug is found from fresh seeds, within a budget of them. Prints how many each has needed. */
+/** Each mutant must be detected within a budget of fresh seeds. Prints how many seeds each needed. */
 
 import { mutants } from '@quorate/scenarios/mutants';
 import { expect, test } from 'vitest';
-import { changeOf, simulate } from './workshop.ts';
+import { changeOf, simulate } from './mutant-runner.ts';
 
 const BUDGET_SEEDS = 400;
 const STEP_SEEDS = 20;

@@ -1,20 +1,22 @@
-/** Each deliberate bug is found from its recorded seed on, and the seed that finds it finds nothing in what was built. */
+/**
+ * Each mutant must be detected starting from its recorded seed, and the detecting seed must pass on unmodified code.
+ */
 
 import { mutants } from '@quorate/scenarios/mutants';
 import { describe, expect, test } from 'vitest';
-import { changeOf, simulate } from './workshop.ts';
+import { changeOf, simulate } from './mutant-runner.ts';
 
-/** From the recorded one on: a change of anything gives every seed another story. */
+/** Number of consecutive seeds to try, because any code change alters what each seed does. */
 const SEEDS = 10;
 
 test('there are twenty-three bugs', () => {
   expect(new Set(mutants.map(({ name }) => name)).size).toBe(23);
 });
 
-/** Of one bug, waiting for its share of the machine included. */
+/** Timeout per mutant, including time spent waiting for CPU. */
 const TEST_MS_MAX = 300_000;
 
-// Together: the time is spent in other processes.
+// Run concurrently, because the work happens in child processes.
 describe.concurrent('the simulation finds', { timeout: TEST_MS_MAX }, () => {
   test.each(mutants)('$name', async (mutant) => {
     const { name, seed, plan, checks } = mutant;
@@ -22,7 +24,7 @@ describe.concurrent('the simulation finds', { timeout: TEST_MS_MAX }, () => {
     const plans = Array.from({ length: SEEDS }, (_, nth) => plan(String(Number(seed) + nth)));
     const { seeds, findings } = await simulate(changeOf(mutant), plans);
     const [first] = findings;
-    expect(first, `no violation from seed ${seed} on`).toBeDefined();
+    expect(first, `no violation starting from seed ${seed}`).toBeDefined();
     expect(findings.map(({ check }) => check)).toSatisfy((found: string[]) =>
       found.some((check) => checks.includes(check)),
     );
@@ -30,7 +32,7 @@ describe.concurrent('the simulation finds', { timeout: TEST_MS_MAX }, () => {
   });
 });
 
-test('a bug that does not fit exactly once is refused', () => {
+test('a mutant that does not match exactly once is rejected', () => {
   const unfit = { ...mutants[0]!, find: 'return', replace: '' };
-  expect(() => changeOf(unfit)).toThrow(/expected exactly one place/);
+  expect(() => changeOf(unfit)).toThrow(/expected exactly one match/);
 });

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { SessionStore } from './express-session.ts';
 
-test('the request after a redirect sees the login, and the logout, that are still being saved', async () => {
+test('the request after a redirect sees a login or logout that is still being saved', async () => {
   const held = new Map<string, unknown>();
   const store = new SessionStore({
     get: async (key) => held.get(key),

@@ -4,10 +4,19 @@ import { type SessionOptions, Sessions } from '../sessions.ts';
 
 type Callback = (error?: unknown) => void;
 
-/** Sessions of Express that all processes have: `session({ store: new SessionStore(node.store('sessions', { type: 'expiring' })), … })`. */
+/**
+ * An `express-session` store that all processes of the application share.
+ *
+ * @example
+ * session({ store: new SessionStore(node.store('sessions', { type: 'expiring' })), secret });
+ */
 export class SessionStore extends session.Store {
   readonly #sessions: Sessions;
-  /** By id. Express sends the head of an answer before its session is saved, so the request that follows a redirect may be here first. To hold that answer back instead would lose it when its handler then throws. */
+  /**
+   * Pending writes by session id, which reads wait for. Express sends the response headers before the session is saved,
+   * so the request that follows a redirect can arrive first. Delaying the response instead would lose it if its handler
+   * then throws.
+   */
   readonly #changing = new Map<string, Promise<unknown>>();
 
   constructor(values: ExpiringValues, options?: SessionOptions) {
@@ -34,7 +43,7 @@ export class SessionStore extends session.Store {
     this.#change(id, (done) => this.#sessions.destroy(id, done), callback);
   }
 
-  /** Each with its `id`. Reads the whole store, as `length` does. */
+  /** Returns all sessions, each with its `id`. Like `length`, this reads the whole store. */
   override all(callback: (error: unknown, sessions?: (SessionData & { readonly id: string })[]) => void): void {
     this.#sessions.all(callback);
   }

@@ -1,23 +1,27 @@
 /**
- * From 11.2 on, `@fastify/session` keeps the id of a session that is regenerated, and tells its generations apart by `compareAndSet`. Processes that each write by themselves cannot
- * compare and set in one step. So each generation is a session of its own here: a late save of an earlier one goes to one that was destroyed, and undoes nothing.
+ * A session store for `@fastify/session`.
+ *
+ * Since version 11.2, `@fastify/session` keeps the id of a regenerated session and distinguishes its generations with
+ * `compareAndSet`. Processes that write independently cannot compare and set atomically, so this store keeps each
+ * generation as a separate session. A late save of an earlier generation then goes to a destroyed session and has no
+ * effect.
  */
 import type { ExpiringValues } from '../expiring-values.ts';
-import { type SessionOptions, Sessions, tell, type WithCookie } from '../sessions.ts';
+import { callbackify, type SessionOptions, Sessions, type WithCookie } from '../sessions.ts';
 
 type Callback = (error?: unknown) => void;
 
-/** Before the name of each generation but the first, which stands under the id. */
+/** Key prefix of every generation except the first, which is stored under the session id. */
 const GENERATION = 'generation:';
-/** Before an id: the key of the generation that counts. */
+/** Key prefix, followed by a session id. The value is the key of the current generation. */
 const LATEST = 'destroyed:for:';
-/** Before an id: no generation counts any more, nor one that is being made meanwhile. */
+/** Key prefix, followed by a session id. Marks all generations as destroyed, including one created concurrently. */
 const ALL_ENDED = 'destroyed:all:';
 
 const generationOf = (session: object, id: string): string =>
   (session as { __fastifySessionMetadata?: { generation?: string } }).__fastifySessionMetadata?.generation ?? id;
 
-const told = (call: (callback: Callback) => void): Promise<void> =>
+const promisified = (call: (callback: Callback) => void): Promise<void> =>
   new Promise((resolve, reject) => call((error) => (error ? reject(error) : resolve())));
 
 interface Found {
@@ -35,22 +39,22 @@ export class SessionStore extends Sessions {
   }
 
   override set(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
-    tell(
+    callbackify(
       this.#findInOrder(id).then((found) => this.#save('set', found, session)),
       (error) => callback?.(error),
     );
   }
 
   override touch(id: string, session: WithCookie, callback?: (error?: unknown) => void): void {
-    tell(
+    callbackify(
       this.#findInOrder(id).then((found) => this.#save('touch', found, session)),
       (error) => callback?.(error),
     );
   }
 
-  /** Saves it, or fails with the code `ENOENT` when it is known to have been destroyed or regenerated. */
+  /** Saves the session. Fails with code `ENOENT` if it is known to have been destroyed or regenerated. */
   compareAndSet(id: string, generation: string, session: WithCookie, callback: (error?: unknown) => void): void {
-    tell(this.#replace(id, generation, session), (error) => callback(error));
+    callbackify(this.#replace(id, generation, session), (error) => callback(error));
   }
 
   protected override async read(id: string): Promise<unknown> {
@@ -59,7 +63,7 @@ export class SessionStore extends Sessions {
 
   protected override async end(id: string): Promise<void> {
     const { key, kept = {} } = await this.#find(id);
-    // First, for that makes room where there is none.
+    // Delete before writing the tombstone, because deleting frees memory if the store is full.
     for (const each of new Set([key, id])) await super.end(each);
     await this.#values.set(ALL_ENDED + id, true, { ttlMs: this.longestOf(kept) });
   }
@@ -73,19 +77,19 @@ export class SessionStore extends Sessions {
   async #replace(id: string, expected: string, session: WithCookie): Promise<void> {
     const found = await this.#findInOrder(id);
     if (found.kept === undefined || generationOf(found.kept, id) !== expected)
-      throw Object.assign(new Error('the session has ended, or was regenerated'), { code: 'ENOENT' });
+      throw Object.assign(new Error('the session has expired, or was destroyed or regenerated'), { code: 'ENOENT' });
     const generation = generationOf(session, id);
     if (generation === expected) return this.#save('set', found, session);
-    await told((done) => super.set(GENERATION + generation, session, done));
+    await promisified((done) => super.set(GENERATION + generation, session, done));
     await this.#values.set(LATEST + id, GENERATION + generation, { ttlMs: this.longestOf(session) });
     await super.end(found.key);
   }
 
   async #save(how: 'set' | 'touch', { id, key, kept = {} }: Found, session: WithCookie): Promise<void> {
-    // A slow request may have the shorter cookie of before.
+    // A slow request may still carry an older cookie with a shorter lifetime.
     const ttlMs = Math.max(this.longestOf(kept), this.longestOf(session));
     if (key !== id) await this.#values.touch(LATEST + id, { ttlMs });
-    await told((done) => super[how](key, session, done));
+    await promisified((done) => super[how](key, session, done));
   }
 
   #findInOrder(id: string): Promise<Found> {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ExpiringValues } from '../expiring-values.ts';
 import { KeyvStore } from './keyv.ts';
 
-test('many keys are cleared some at a time: all at once they would time out behind each other', async () => {
+test('clear deletes keys in batches, so that queued deletes do not time out', async () => {
   const keys = new Set(Array.from({ length: 5000 }, (_, at) => String(at)));
   let [underWay, most] = [0, 0];
   const remove = async (key: string): Promise<boolean> => {
@@ -15,14 +15,14 @@ test('many keys are cleared some at a time: all at once they would time out behi
   expect([keys.size, most]).toEqual([0, 256]);
 });
 
-test('a ttl may be text, as from the environment', async () => {
+test('accepts a TTL given as a string, as from an environment variable', async () => {
   const given: unknown[] = [];
   const set = async (...parameters: unknown[]): Promise<void> => void given.push(parameters[2]);
   await new KeyvStore({ set } as unknown as ExpiringValues).set('a', 'b', '5000' as unknown as number);
   expect(given).toEqual([{ ttlMs: 5000 }]);
 });
 
-test('the process does other things while many entries are gone through', async () => {
+test('the iterator yields to the event loop on a large store', async () => {
   const keys = async (): Promise<string[]> => Array.from({ length: 600 }, (_, at) => `key ${at}`);
   const events: string[] = [];
   setImmediate(() => events.push('turn'));
@@ -30,7 +30,7 @@ test('the process does other things while many entries are gone through', async 
   expect(events.slice(0, -1)).toContain('turn');
 });
 
-test('two stores differ as JSON, by which NestJS 10 tells its modules apart', () => {
+test('two stores serialise to different JSON, which NestJS 10 uses to distinguish modules', () => {
   const [users, orders] = [1, 2].map(() => JSON.stringify(new KeyvStore({} as never)));
   expect(users).not.toBe(orders);
 });

@@ -4,20 +4,28 @@ import { deleteMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
 import { type ExpiringValues, warnUnlessExpiring } from '../expiring-values.ts';
 
-/** That are read before the process does something else. */
-const KEYS_AT_ONCE = 256;
-/** Before a key that came without its namespace. */
+/** Number of keys that the iterator reads before it yields to the event loop. */
+const KEYS_PER_BATCH = 256;
+/** Marks a key that Keyv passed without a namespace prefix. */
 const BARE = '\0';
-/** A thousand years. */
-const FOR_EVER_MS = 1000 * 365 * 86_400_000;
+/** A thousand years. A TTL this long or longer means no expiry. */
+const NO_EXPIRY_MS = 1000 * 365 * 86_400_000;
 
 let made = 0;
 
-/** Where Keyv keeps its values: `new Keyv({ store: new KeyvStore(node.store('cache', { type: 'expiring' })) })`. */
+/**
+ * A Keyv storage adapter that all processes of the application share.
+ *
+ * @example
+ * new Keyv({ store: new KeyvStore(node.store('cache', { type: 'expiring' })) });
+ */
 export class KeyvStore extends EventEmitter {
-  /** Keyv offers its iterator for those that it knows only. NestJS 10 takes modules for one whose options are the same as JSON. */
+  /**
+   * Keyv enables its iterator only for dialects that it knows, hence `redis`. The URL is unique because NestJS 10
+   * treats two modules as the same if their options serialise to the same JSON.
+   */
   readonly opts: { readonly dialect: string; readonly url: string } = { dialect: 'redis', url: `quorate:${++made}` };
-  /** Set by Keyv. It begins the keys. */
+  /** The key prefix. Set by Keyv. */
   namespace: string | undefined;
   readonly #values: ExpiringValues;
 
@@ -31,11 +39,11 @@ export class KeyvStore extends EventEmitter {
     return (await this.#values.get(this.#stored(key))) as T | undefined;
   }
 
-  /** `value`: what Keyv has made of one, which is text unless it was told otherwise. */
+  /** Stores a value as serialised by Keyv, which is a string by default. A negative `ttlMs` deletes the key. */
   async set(key: string, value: unknown, ttlMs?: number): Promise<void> {
-    // As in Keyv's own store. A refusal would leave the old value, and Keyv does not reject.
+    // This matches Keyv's built-in store. Throwing would silently keep the old value, because Keyv does not reject.
     if (ttlMs !== undefined && ttlMs < 0) return void (await this.delete(key));
-    const ends = ttlMs !== undefined && ttlMs > 0 && ttlMs < FOR_EVER_MS;
+    const ends = ttlMs !== undefined && ttlMs > 0 && ttlMs < NO_EXPIRY_MS;
     await this.#values.set(this.#stored(key), value as Json, { ttlMs: ends ? Number(ttlMs) : undefined });
   }
 
@@ -47,24 +55,24 @@ export class KeyvStore extends EventEmitter {
     return this.#values.delete(this.#stored(key));
   }
 
-  /** Of its namespace only. */
+  /** Deletes all keys in this store's namespace. */
   async clear(): Promise<void> {
     await deleteMany(await this.#keysOf(this.namespace), (key) => this.#values.delete(key), nextTurn);
   }
 
   async *iterator<T>(namespace?: string): AsyncGenerator<[key: string, value: T], void> {
     for (const [at, key] of (await this.#keysOf(namespace)).entries()) {
-      if ((at + 1) % KEYS_AT_ONCE === 0) await nextTurn();
+      if ((at + 1) % KEYS_PER_BATCH === 0) await nextTurn();
       const value = (await this.#values.get(key)) as T | undefined;
       const bare = `${namespace}:${BARE}`;
       if (value !== undefined) yield [key.startsWith(bare) ? key.slice(bare.length) : key, value];
     }
   }
 
-  /** With `useKeyPrefix: false` Keyv leaves it to its store to keep namespaces apart. */
+  /** Returns the key in the underlying store. With `useKeyPrefix: false`, Keyv leaves namespacing to the store. */
   #stored(given: string): string {
     const { namespace } = this;
-    // And hands a number on as it came.
+    // In that mode Keyv also passes numeric keys through unconverted.
     const key = String(given);
     return !namespace || key.startsWith(`${namespace}:`) ? key : `${namespace}:${BARE}${key}`;
   }

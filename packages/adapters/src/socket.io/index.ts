@@ -1,1 +1,8 @@
-export { type Heard, type Rooms, type SharedChannels, type SocketIoOptions, socketIoAdapter } from './socket-io.ts';
+export type { Heard, Rooms } from './deprecated.ts';
+export {
+  type PresenceRoom,
+  type PubSubChannel,
+  type SharedChannels,
+  type SocketIoOptions,
+  socketIoAdapter,
+} from './socket-io.ts';

@@ -1,24 +1,28 @@
 /**
- * Messages as text. JSON has no bytes, which packets may hold anywhere: they stand there as texts that begin with a zero character, and texts that begin so themselves get a mark.
+ * Serialises messages as JSON. Packets can contain binary data anywhere, so binary values are encoded as strings that
+ * start with a NUL character and a type tag. Ordinary strings that start with NUL are escaped with their own tag.
  */
 const ZERO = '\0';
 const BYTES = `${ZERO}b`;
 const TEXT = `${ZERO}t`;
 const DATE = `${ZERO}d`;
 const NUMBER = `${ZERO}n`;
-/** As JSON writes the zero character. */
+/** The NUL character as it appears in JSON. */
 const WRITTEN_ZERO = '\\u0000';
 
-/** What is `for-clients` keeps dates and infinities: the parser of their server, which may be that of msgpack, says what becomes of them. */
+/**
+ * Serialises a message. With `for-clients`, dates and non-finite numbers are preserved, so that the receiving server's
+ * parser (which may be msgpack) decides how to encode them.
+ */
 export function toText(message: object, reader: 'for-clients' | 'for-servers' = 'for-servers'): string {
   const copies = new Map<object, object>();
   return JSON.stringify(message, function (this: Record<string, unknown>, name, value: unknown) {
-    // Before `toJSON`.
+    // The original value, before `toJSON` was applied.
     const given = this[name];
     const bytes = bytesOf(given) ?? bytesOf(value);
     if (bytes !== undefined) return BYTES + bytes.toString('base64');
     if (reader === 'for-clients') {
-      // An application may have a `toJSON` of its own.
+      // Leave the date alone if the application has overridden `toJSON`.
       if (given instanceof Date && !Number.isNaN(given.getTime()) && value === given.toISOString()) return DATE + value;
       if (typeof value === 'number' && !Number.isFinite(value)) return NUMBER + value;
     }
@@ -27,7 +31,10 @@ export function toText(message: object, reader: 'for-clients' | 'for-servers' = 
   });
 }
 
-/** The `toJSON` of a buffer, which is called before any replacer, makes a number of each byte. `copies`: one for each object, so that a circle stays one. */
+/**
+ * Replaces the Buffers in `holder` with plain Uint8Arrays. `Buffer.toJSON` runs before any replacer and would build an
+ * array with a number per byte. `copies` keeps one copy per object, so that cycles are still detected.
+ */
 function withoutBuffers(holder: object, copies: Map<object, object>): object {
   if (!Object.values(holder).some((part) => Buffer.isBuffer(part))) return holder;
   const plain = (part: unknown): unknown =>

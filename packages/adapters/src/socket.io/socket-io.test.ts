@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { socketIoAdapter } from './socket-io.ts';
 
-test('a message that is too deep for this server is a warning, and ends no process', async () => {
+test('a message that is nested too deeply causes a warning, not a crash', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const deep = `${'['.repeat(50_000)}"\\u0000"${']'.repeat(50_000)}`;
   const done = async (): Promise<void> => {};
@@ -18,7 +18,7 @@ test('a message that is too deep for this server is a warning, and ends no proce
   await adapter.close();
 });
 
-test('a server says goodbye only when its answers are out', async () => {
+test('a server announces its shutdown only after its responses are published', async () => {
   const sent: string[] = [];
   const done = async (): Promise<void> => {};
   const named = (name: string) => ({
@@ -38,7 +38,7 @@ test('a server says goodbye only when its answers are out', async () => {
   expect(sent).toEqual(['socket.io/#a', 'socket.io/']);
 });
 
-test('a server does not show itself before it hears', async () => {
+test('a server does not announce itself before its subscription is active', async () => {
   const join = vi.fn(async () => {});
   let hear = (_echo: string): void => {};
   const named = (name: string) => ({
@@ -57,7 +57,7 @@ test('a server does not show itself before it hears', async () => {
   await adapter.close();
 });
 
-test('an interval that is undefined is the default', async () => {
+test('an undefined interval option uses the default', async () => {
   const done = async (): Promise<void> => {};
   const named = () => ({ publish: done, join: done, leave: done, async *[Symbol.asyncIterator]() {} });
   const options = { heartbeatInterval: undefined as never };

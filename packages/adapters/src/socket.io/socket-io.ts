@@ -1,17 +1,17 @@
-/** What servers of Socket.IO tell each other, over the channels that processes share. */
+/** A Socket.IO adapter that connects servers through shared pub/sub channels. */
 import { Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
-import { AnswerOrder, type Counted } from './answer-order.ts';
+import { AckTracker } from './ack-tracker.ts';
 import { fromText, toText } from './messages.ts';
-import { RollCalls } from './roll-calls.ts';
+import { ResponseOrder, type Sequenced } from './response-order.ts';
 
-/** A channel, as far as it is needed here. */
-export interface Heard {
+/** The part of a pub/sub channel that the adapter uses. */
+export interface PubSubChannel {
   publish(message: string): Promise<void>;
   [Symbol.asyncIterator](): AsyncIterableIterator<string>;
 }
 
-/** A presence, as far as it is needed here. */
-export interface Rooms {
+/** The part of a presence room that the adapter uses. */
+export interface PresenceRoom {
   join(id: string): Promise<void>;
   leave(id: string): Promise<void>;
   [Symbol.asyncIterator](): AsyncIterableIterator<{
@@ -20,39 +20,42 @@ export interface Rooms {
   }>;
 }
 
-/** What `startNode({ core: false })` gives, as far as it is needed here. */
+/** The part of a node, as returned by `startNode({ core: false })`, that the adapter uses. */
 export interface SharedChannels {
-  channel(name: string): Heard;
-  presence(room: string): Rooms;
+  channel(name: string): PubSubChannel;
+  presence(room: string): PresenceRoom;
 }
 
 export interface SocketIoOptions extends ClusterAdapterOptions {
-  /** Servers with the same key are one for their clients. Default `socket.io`. */
+  /** Servers with the same key form one Socket.IO cluster. Default `socket.io`. */
   readonly key?: string | undefined;
 }
 
-/** A namespace of Socket.IO: `/` unless the application has others. */
+/** A Socket.IO namespace. The default namespace is `/`. */
 interface Namespace {
   readonly name: string;
 }
 
-/** So long a new server waits to hear which others there are. */
-const MEETING_MS = 2000;
-const MEETING_STEPS = 10;
-/** What it says to itself meanwhile, and how often. */
+/** How long a new server waits to discover the other servers. */
+const DISCOVERY_MS = 2000;
+const DISCOVERY_STEPS = 10;
+/** The probe that a new server sends to itself, every `ECHO_MS`, until its subscription is active. */
 const ECHO = '';
 const ECHO_MS = 20;
-const AGAIN_MS = 1000;
-/** After which a server that has closed is surely gone from its room. */
+const RETRY_MS = 1000;
+/** Time after which a closed server has certainly disappeared from the presence room. */
 const CLOSED_MS = 60_000;
-/** The sender whom Socket.IO does not count among the servers that it waits for. Handlers of `disconnect` emit after theirs was closed. */
+/**
+ * A sender id that Socket.IO does not count as a server. Used for messages that `disconnect` handlers emit after their
+ * server has closed.
+ */
 const NO_SERVER = 'emitter';
-/** After a warning. */
-const QUIET_MS = 60_000;
-/** As often as the base class looks for servers that are silent, and just before it: so that timer is set first. */
-const LOOK_MS = 1000;
+/** Minimum interval between two identical warnings. */
+const WARNING_INTERVAL_MS = 60_000;
+/** The interval at which the base class checks for silent servers. Our timer is set first, so it runs just before. */
+const REFRESH_MS = 1000;
 
-const onlyHere = (options: BroadcastOptions): BroadcastOptions => ({
+const localOnly = (options: BroadcastOptions): BroadcastOptions => ({
   ...options,
   flags: { ...options.flags, local: true },
 });
@@ -63,72 +66,79 @@ const asSent = ({ rooms, except = new Set(), flags = {} }: BroadcastOptions) => 
 });
 
 /**
- * What concerns sockets is done here at once, and told to the others besides. The base class does it when it has been published: after whatever the application does next, and
- * not at all while a Redis is away.
+ * Applies socket operations locally and synchronously, and also publishes them to the other servers. The base class
+ * applies them only after publishing, which is later than the application's next statement, and never while Redis is
+ * unreachable.
  */
 class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #shared: SharedChannels;
   readonly #name: string;
-  readonly #all: Heard;
-  readonly #present: Rooms;
+  readonly #all: PubSubChannel;
+  readonly #present: PresenceRoom;
   readonly #listening: Set<AsyncIterator<unknown>> = new Set();
-  /** The servers that are present. */
-  readonly #there: Set<string> = new Set();
-  /** Those that have lately said that they close: a reading of the room may be older than that. */
+  /** Ids of the servers in the presence room. */
+  readonly #presentServers: Set<string> = new Set();
+  /** Servers that recently announced their shutdown. A stale presence update must not add them back. */
   readonly #closed: Set<string> = new Set();
-  readonly #looking: ReturnType<typeof setInterval>;
+  readonly #refreshTimer: ReturnType<typeof setInterval>;
   readonly #fetching: Set<Promise<unknown>> = new Set();
   readonly #answering: Set<Promise<unknown>> = new Set();
-  readonly #rollCalls: RollCalls = new RollCalls();
-  /** To clients, until `serverCount` is asked for it. */
-  #question: { readonly id: string; readonly timeoutMs: number } | undefined;
+  readonly #ackTracker: AckTracker = new AckTracker();
+  /** The latest broadcast that expects acknowledgements, kept until Socket.IO calls `serverCount` for it. */
+  #request: { readonly id: string; readonly timeoutMs: number } | undefined;
   readonly #options: SocketIoOptions;
-  /** Asks in place of this one once that is closed, and is there for no longer. */
-  #deputy: SharedAdapter | undefined;
-  readonly #order: AnswerOrder = new AnswerOrder();
+  /** A temporary adapter that sends requests after this one has closed. It lives only for the request. */
+  #delegate: SharedAdapter | undefined;
+  readonly #order: ResponseOrder = new ResponseOrder();
   #sent = 0;
   #isClosing = false;
   #isClosed = false;
-  /** Socket.IO asks `serverCount` right after a question to clients, and waits for so many, also when only this one was asked. */
-  #hasAskedHere = false;
+  /**
+   * True after a local-only broadcast with acknowledgements. Socket.IO calls `serverCount` next and would otherwise
+   * wait for all servers.
+   */
+  #wasLocalRequest = false;
   readonly #quietUntil: Map<string, number> = new Map();
-  /** Until it is known which others there are: a question to all would get the answer of this server alone. */
-  #meeting: Promise<void> | undefined;
-  #met: () => void = () => {};
-  /** Until this server hears: others who counted it would wait for its answers. */
-  #deaf: Promise<void> | undefined;
-  #hears: () => void = () => {};
-  /** A question to clients has had to wait until answers are heard; nothing overtakes it. */
+  /** Pending until the other servers are known. Before that, only this server would respond to a request. */
+  #discovering: Promise<void> | undefined;
+  #finishDiscovery: () => void = () => {};
+  /**
+   * Pending until this server's subscription is active. Announcing it earlier would make others wait for it in vain.
+   */
+  #subscribing: Promise<void> | undefined;
+  #markSubscribed: () => void = () => {};
+  /** Set if a broadcast with acknowledgements had to wait for discovery. Later messages wait too, to keep the order. */
   #held: Promise<void> | undefined;
-  /** The same of a question to servers. */
+  /** Like `#held`, for `serverSideEmit` with an acknowledgement. */
   #asked: Promise<void> | undefined;
 
   constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
-    const looking = setInterval(() => this.#look(), LOOK_MS).unref();
-    // It would put `undefined` in place of a default.
+    const refreshTimer = setInterval(() => this.#refreshHeartbeats(), REFRESH_MS).unref();
+    // Drop undefined options, which would override the defaults of the base class.
     super(namespace, Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)));
-    // Missed messages are not sent again. With `connectionStateRecovery` this private method would give each event an offset that there is not.
+    // Missed messages are not replayed. With `connectionStateRecovery`, this private method would add a meaningless
+    // offset to every event.
     Object.assign(this, { addOffsetIfNecessary() {} });
     this.#shared = shared;
     this.#options = { key, ...options };
     this.#name = key + namespace.name;
     this.#all = shared.channel(this.#name);
     this.#present = shared.presence(this.#name);
-    this.#looking = looking;
-    this.#deaf = new Promise((resolve) => {
-      this.#hears = () => {
-        this.#deaf = undefined;
+    this.#refreshTimer = refreshTimer;
+    this.#subscribing = new Promise((resolve) => {
+      this.#markSubscribed = () => {
+        this.#subscribing = undefined;
         resolve();
       };
     });
-    this.#meeting = new Promise((resolve) => {
-      // In steps: a process that stands still, as while it loads modules, hears nobody.
-      let steps = MEETING_STEPS;
-      const timer = setInterval(() => --steps === 0 && this.#met(), MEETING_MS / MEETING_STEPS);
-      this.#met = () => {
+    this.#discovering = new Promise((resolve) => {
+      // Count timer ticks instead of elapsed time: a blocked process (loading modules, say) receives nothing.
+      let steps = DISCOVERY_STEPS;
+      const timer = setInterval(() => --steps === 0 && this.#finishDiscovery(), DISCOVERY_MS / DISCOVERY_STEPS);
+      this.#finishDiscovery = () => {
         clearInterval(timer);
-        this.#hears();
-        this.#meeting = undefined;
+        this.#markSubscribed();
+        this.#discovering = undefined;
         resolve();
         void this.#asked?.then(() => {
           this.#asked = undefined;
@@ -138,304 +148,326 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     const messages = this.#follow(this.#all, (text) => {
       const message = fromText(text) as ClusterMessage;
       if (message.type === MessageType.ADAPTER_CLOSE && this.#awaitsAnswers) this.#order.gather();
-      this.#order.message(message, () => this.#unlessTooDeep(() => this.#told(message)));
+      this.#order.message(message, () => this.#unlessTooDeep(() => this.#handleMessage(message)));
     });
-    const answers = this.#follow(this.#answersTo(this.uid), (text) =>
-      text === ECHO ? this.#hears() : this.#answered(fromText(text) as ClusterResponse),
+    const answers = this.#follow(this.#responseChannel(this.uid), (text) =>
+      text === ECHO ? this.#markSubscribed() : this.#handleResponse(fromText(text) as ClusterResponse),
     );
-    void this.#untilAnswersAreHeard();
-    const shown = this.#show();
+    void this.#probeSubscription();
+    const shown = this.#announce();
     let isFirst = true;
-    // Whoever is there counts from then on, not only once it has something to say; and nobody waits for one that has died.
+    // Use presence so that a server counts before it sends its first message, and stops counting when it dies.
     const servers = this.#follow(
       this.#present,
       ({ joined, left }) => {
-        // A loop begins with all who are there.
-        if (isFirst) this.#there.clear();
+        // The first update of each subscription lists all current members.
+        if (isFirst) this.#presentServers.clear();
         isFirst = false;
-        for (const { id } of joined) if (!this.#closed.has(id)) this.#meet(id);
-        for (const { id } of left) this.#miss(id);
-        void shown.then(() => this.#meeting && this.#met());
+        for (const { id } of joined) if (!this.#closed.has(id)) this.#addServer(id);
+        for (const { id } of left) this.#removeServer(id);
+        void shown.then(() => this.#discovering && this.#finishDiscovery());
       },
       () => {
         isFirst = true;
       },
     );
-    // With what is shared it ends too: its timers would keep a script that has no `io.close()` from ending.
+    // Close when the shared channels close. Otherwise our timers would keep a script without `io.close()` alive.
     void Promise.all([messages, answers, servers]).then(() => this.close());
   }
 
   async doPublish(message: ClusterMessage): Promise<string> {
-    if (message.type === MessageType.INITIAL_HEARTBEAT) await this.#deaf;
+    if (message.type === MessageType.INITIAL_HEARTBEAT) await this.#subscribing;
     const isLate = this.#isClosed && message.type !== MessageType.ADAPTER_CLOSE;
     const text = textOf({ ...message, ...(isLate && { uid: NO_SERVER }), sent: ++this.#sent });
     if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined) {
-      this.#held ??= this.#meeting;
-      this.#question = { id: message.data.requestId, timeoutMs: message.data.opts.flags?.timeout ?? 0 };
+      this.#held ??= this.#discovering;
+      this.#request = { id: message.data.requestId, timeoutMs: message.data.opts.flags?.timeout ?? 0 };
     }
     if (this.#held !== undefined) await this.#held;
     await this.#all.publish(text).catch((error: unknown) => {
-      this.#warn('other servers of Socket.IO have missed a message', error);
+      this.#warn('Cannot publish a Socket.IO message, so the other servers have missed it', error);
       throw error;
     });
-    // Missed messages are not sent again.
+    // No offset, because missed messages are not replayed.
     return '';
   }
 
   async doPublishResponse(to: string, response: ClusterResponse): Promise<void> {
-    const answering = this.#answersTo(to).publish(textOf({ ...response, sent: this.#sent }));
+    const answering = this.#responseChannel(to).publish(textOf({ ...response, sent: this.#sent }));
     this.#answering.add(answering);
     await answering.finally(() => this.#answering.delete(answering));
   }
 
-  // These four call the plain adapter: the cluster's methods are `async`, and nobody awaits them, so what they throw would end the process instead of reaching the caller.
+  // These four methods call the plain `Adapter`. The cluster adapter's versions are `async` and are never awaited, so
+  // an exception would crash the process instead of reaching the caller.
 
   override broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
-    Adapter.prototype.broadcast.call(this, packet, onlyHere(options));
-    this.#tell(options, { type: MessageType.BROADCAST, data: { packet, opts: asSent(options) } });
+    Adapter.prototype.broadcast.call(this, packet, localOnly(options));
+    this.#publishUnlessLocal(options, { type: MessageType.BROADCAST, data: { packet, opts: asSent(options) } });
     return Promise.resolve();
   }
 
   override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
-    this.#tell(options, { type: MessageType.SOCKETS_JOIN, data: { opts: asSent(options), rooms } });
-    return Promise.resolve(Adapter.prototype.addSockets.call(this, onlyHere(options), rooms));
+    this.#publishUnlessLocal(options, { type: MessageType.SOCKETS_JOIN, data: { opts: asSent(options), rooms } });
+    return Promise.resolve(Adapter.prototype.addSockets.call(this, localOnly(options), rooms));
   }
 
   override delSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
-    this.#tell(options, { type: MessageType.SOCKETS_LEAVE, data: { opts: asSent(options), rooms } });
-    return Promise.resolve(Adapter.prototype.delSockets.call(this, onlyHere(options), rooms));
+    this.#publishUnlessLocal(options, { type: MessageType.SOCKETS_LEAVE, data: { opts: asSent(options), rooms } });
+    return Promise.resolve(Adapter.prototype.delSockets.call(this, localOnly(options), rooms));
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
-    this.#tell(options, { type: MessageType.DISCONNECT_SOCKETS, data: { opts: asSent(options), close } });
-    return Promise.resolve(Adapter.prototype.disconnectSockets.call(this, onlyHere(options), close));
+    this.#publishUnlessLocal(options, { type: MessageType.DISCONNECT_SOCKETS, data: { opts: asSent(options), close } });
+    return Promise.resolve(Adapter.prototype.disconnectSockets.call(this, localOnly(options), close));
   }
 
-  override broadcastWithAck(...question: Parameters<Adapter['broadcastWithAck']>): void {
-    super.broadcastWithAck(...question);
-    this.#hasAskedHere = question[1].flags?.local === true;
+  override broadcastWithAck(...request: Parameters<Adapter['broadcastWithAck']>): void {
+    super.broadcastWithAck(...request);
+    this.#wasLocalRequest = request[1].flags?.local === true;
   }
 
   override fetchSockets(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
-    if (this.#isClosing && options.flags?.local !== true) return this.#fetchByDeputy(options);
+    if (this.#isClosing && options.flags?.local !== true) return this.#fetchByDelegate(options);
     const fetched = super.fetchSockets(options);
     this.#fetching.add(fetched);
     return fetched.finally(() => this.#fetching.delete(fetched));
   }
 
   override async serverCount(): Promise<number> {
-    const [isHere, question] = [this.#hasAskedHere, this.#question];
-    this.#question = undefined;
-    this.#hasAskedHere = false;
+    const [isHere, request] = [this.#wasLocalRequest, this.#request];
+    this.#request = undefined;
+    this.#wasLocalRequest = false;
     if (isHere) return 1;
-    await this.#meeting;
-    // Private in the base class, which counts these.
+    await this.#discovering;
+    // `nodesMap` is the base class's private list of the servers that it counts.
     const others = Reflect.get(this, 'nodesMap') as ReadonlyMap<string, number> | undefined;
-    if (question && others) this.#rollCalls.begin(question.id, others.keys(), question.timeoutMs);
+    if (request && others) this.#ackTracker.begin(request.id, others.keys(), request.timeoutMs);
     return super.serverCount();
   }
 
   override async serverSideEmit(packet: unknown[]): Promise<unknown> {
-    if (typeof packet.at(-1) === 'function') this.#asked ??= this.#meeting;
+    if (typeof packet.at(-1) === 'function') this.#asked ??= this.#discovering;
     if (this.#asked !== undefined) await this.#asked;
     return super.serverSideEmit(packet);
   }
 
   override async close(): Promise<void> {
     this.#isClosing = true;
-    // Handlers of `disconnect` have just asked.
+    // Let `fetchSockets` calls from `disconnect` handlers finish.
     if (this.#fetching.size > 0) await Promise.allSettled(this.#fetching);
-    // Over several connections its goodbye would overtake them.
-    if (this.#answering.size > 0) await Promise.race([Promise.allSettled(this.#answering), aWhile()]);
+    // Wait for pending responses. With several connections, the close message could overtake them.
+    if (this.#answering.size > 0) await Promise.race([Promise.allSettled(this.#answering), retryDelay()]);
     if (this.#isClosed) return;
     super.close();
-    clearInterval(this.#looking);
-    this.#met();
+    clearInterval(this.#refreshTimer);
+    this.#finishDiscovery();
     this.#isClosed = true;
-    this.#present.leave(this.uid).catch(unlessItEnds);
+    this.#present.leave(this.uid).catch(ignoreError);
     for (const each of this.#listening) void each.return?.();
   }
 
-  /** A namespace may be closed before the handlers of `disconnect` run, which ask who is still there. */
-  async #fetchByDeputy(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
-    const deaf = { _onServerSideEmit: { value() {} } };
-    this.#deputy ??= new SharedAdapter(Object.create(this.nsp, deaf) as Namespace, this.#shared, this.#options);
-    const deputy = this.#deputy;
+  /** Fetches sockets after closing. A namespace can close before the `disconnect` handlers that call this have run. */
+  async #fetchByDelegate(options: BroadcastOptions): ReturnType<Adapter['fetchSockets']> {
+    const subscribing = { _onServerSideEmit: { value() {} } };
+    this.#delegate ??= new SharedAdapter(
+      Object.create(this.nsp, subscribing) as Namespace,
+      this.#shared,
+      this.#options,
+    );
+    const delegate = this.#delegate;
     try {
-      // That rejects when nothing is shared any more, where the answer would be that nobody is there.
-      const [sockets] = await Promise.all([deputy.fetchSockets(options), this.#present.join(deputy.uid)]);
+      // `join` rejects if the shared channels are closed. `fetchSockets` alone would wrongly return no sockets.
+      const [sockets] = await Promise.all([delegate.fetchSockets(options), this.#present.join(delegate.uid)]);
       return sockets;
     } catch (error) {
       const wasAlone = (await super.serverCount()) === 1;
       if (wasAlone) return [];
       throw error;
     } finally {
-      if (this.#deputy === deputy) this.#deputy = undefined;
-      void deputy.close();
+      if (this.#delegate === delegate) this.#delegate = undefined;
+      void delegate.close();
     }
   }
 
-  #told(message: ClusterMessage): void {
+  #handleMessage(message: ClusterMessage): void {
     if (message.type === MessageType.ADAPTER_CLOSE) this.#hasLeft(message.uid);
     this.onMessage(message);
     if (message.type === MessageType.BROADCAST && message.data.requestId !== undefined && message.uid !== this.uid)
-      this.#forgetLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
+      this.#dropAckLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
   }
 
-  #answered(response: ClusterResponse): void {
+  #handleResponse(response: ClusterResponse): void {
     this.#order.answer(response, () => {
-      if (this.#rollCalls.hear(response.data.requestId, response.uid))
+      if (this.#ackTracker.record(response.data.requestId, response.uid))
         this.#unlessTooDeep(() => this.onResponse(response));
     });
   }
 
-  /** Private in the base class. */
+  /** True while requests are waiting for responses. Reads private fields of the base class. */
   get #awaitsAnswers(): boolean {
     return ['customRequests', 'ackRequests'].some((name) => Object(Reflect.get(this, name)).size > 0);
   }
 
-  /** Its last answers count. */
-  #miss(uid: string): void {
-    this.#there.delete(uid);
+  /** Removes a server that has left the presence room, after delivering its last responses. */
+  #removeServer(uid: string): void {
+    this.#presentServers.delete(uid);
     this.#order.message({ uid }, () => {
-      if (!this.#there.has(uid)) this.onMessage({ uid, type: MessageType.ADAPTER_CLOSE, nsp: this.nsp.name });
+      if (!this.#presentServers.has(uid)) this.onMessage({ uid, type: MessageType.ADAPTER_CLOSE, nsp: this.nsp.name });
     });
   }
 
   #hasLeft(uid: string): void {
-    this.#there.delete(uid);
+    this.#presentServers.delete(uid);
     this.#closed.add(uid);
     setTimeout(() => this.#closed.delete(uid), CLOSED_MS).unref();
     const answer = { uid, nsp: this.nsp.name, type: MessageType.BROADCAST_CLIENT_COUNT } as const;
-    for (const requestId of this.#rollCalls.excuse(uid))
+    for (const requestId of this.#ackTracker.removeServer(uid))
       this.onResponse({ ...answer, data: { requestId, clientCount: 0 } });
   }
 
-  #tell({ flags }: BroadcastOptions, message: Parameters<SharedAdapter['publish']>[0]): void {
+  #publishUnlessLocal({ flags }: BroadcastOptions, message: Parameters<SharedAdapter['publish']>[0]): void {
     if (flags?.local !== true) this.publish(message);
   }
 
-  /** Socket.IO does so only at the server that asks: here sockets would keep each question that they do not answer. */
-  #forgetLater(question: number, afterMs: number | undefined): void {
+  /**
+   * Drops unanswered acknowledgement callbacks after the timeout. Socket.IO does this only on the requesting server, so
+   * they would leak on the others.
+   */
+  #dropAckLater(request: number, afterMs: number | undefined): void {
     const forget = (): void => {
-      for (const socket of this.nsp.sockets.values()) socket.acks.delete(question);
+      for (const socket of this.nsp.sockets.values()) socket.acks.delete(request);
     };
     if (afterMs !== undefined) setTimeout(forget, afterMs).unref();
   }
 
-  async #show(): Promise<void> {
-    await this.#deaf;
+  async #announce(): Promise<void> {
+    await this.#subscribing;
     while (!this.#isClosed) {
       try {
         return await this.#present.join(this.uid);
       } catch (error) {
         if (hasEnded(error)) return;
-        this.#warn('this server of Socket.IO cannot show itself to the others, and goes on trying', error);
+        this.#warn('This Socket.IO server cannot announce itself to the other servers and will retry', error);
       }
-      await aWhile();
+      await retryDelay();
     }
   }
 
-  /** On Redis, listening begins a moment after the loop does: the answers to a first question would be lost. */
-  async #untilAnswersAreHeard(): Promise<void> {
-    while (this.#deaf !== undefined) {
-      await this.#answersTo(this.uid).publish(ECHO).catch(unlessItEnds);
+  /**
+   * Sends probes to this server until one arrives. On Redis a subscription becomes active asynchronously, so the
+   * responses to the first request could otherwise be lost.
+   */
+  async #probeSubscription(): Promise<void> {
+    while (this.#subscribing !== undefined) {
+      await this.#responseChannel(this.uid).publish(ECHO).catch(ignoreError);
       await new Promise((resolve) => setTimeout(resolve, ECHO_MS));
     }
   }
 
-  #answersTo(uid: string): Heard {
+  #responseChannel(uid: string): PubSubChannel {
     return this.#shared.channel(`${this.#name}#${uid}`);
   }
 
-  #meet(uid: string): void {
-    this.#there.add(uid);
+  #addServer(uid: string): void {
+    this.#presentServers.add(uid);
     this.onMessage({ uid, type: MessageType.HEARTBEAT, nsp: this.nsp.name });
   }
 
-  /** Who is present counts. After this process has stood still, or while it does not hear its Redis, the base class would give up all for their silence, and answer questions alone. */
-  #look(): void {
-    for (const uid of this.#there) this.#meet(uid);
+  /**
+   * Refreshes the heartbeat of every server in the presence room. After a process pause or a Redis outage, the base
+   * class would otherwise time out all other servers and answer requests alone.
+   */
+  #refreshHeartbeats(): void {
+    for (const uid of this.#presentServers) this.#addServer(uid);
   }
 
-  /** Who was too slow, or could not begin to listen, has missed something, and goes on with what comes then. `begin`: before each attempt. */
+  /**
+   * Passes each item of `source` to `handle`. If the subscription fails or falls behind, it subscribes again and the
+   * missed items are lost. `begin` is called before each attempt.
+   */
   async #follow<T>(
     source: { [Symbol.asyncIterator](): AsyncIterableIterator<T> },
-    hear: (item: T) => void,
+    handle: (item: T) => void,
     begin?: () => void,
   ): Promise<void> {
     while (!this.#isClosed) {
-      let hasHeard = false;
+      let hasReceived = false;
       let items: AsyncIterableIterator<T> | undefined;
       try {
         items = source[Symbol.asyncIterator]();
         this.#listening.add(items);
         begin?.();
         for await (const item of items) {
-          hasHeard = true;
-          // What a listener of the application throws ends no other's message.
-          queueMicrotask(() => this.#unlessTooDeep(() => hear(item)));
+          hasReceived = true;
+          // Use a microtask, so that an exception in an application listener does not end the subscription.
+          queueMicrotask(() => this.#unlessTooDeep(() => handle(item)));
         }
         return;
       } catch (error) {
         if (hasEnded(error)) return;
         if (items === undefined) throw error;
-        this.#warn('this server of Socket.IO does not hear the others, and goes on trying', error);
+        this.#warn('This Socket.IO server cannot receive messages from the other servers and will retry', error);
       } finally {
         this.#listening.delete(items!);
         void items?.return?.();
       }
-      if (!hasHeard) await aWhile();
+      if (!hasReceived) await retryDelay();
     }
   }
 
-  /** What a client has sent may just have fitted the stack of its own server. */
-  #unlessTooDeep(hear: () => void): void {
+  /** Drops a message that overflows the stack. A deeply nested client message may only just fit on its own server. */
+  #unlessTooDeep(handle: () => void): void {
     try {
-      hear();
+      handle();
     } catch (error) {
       if (!(error instanceof RangeError && error.message.includes('call stack'))) throw error;
-      this.#warn('a message of another server of Socket.IO is nested too deeply, and is dropped', error);
+      this.#warn('Dropped a message from another Socket.IO server because it is nested too deeply', error);
     }
   }
 
-  /** Socket.IO passes over what fails in silence. */
+  /** Emits a rate-limited warning. Socket.IO itself ignores adapter failures. */
   #warn(what: string, error: unknown): void {
     if (this.#isClosed || hasEnded(error) || performance.now() < (this.#quietUntil.get(what) ?? 0)) return;
-    this.#quietUntil.set(what, performance.now() + QUIET_MS);
+    this.#quietUntil.set(what, performance.now() + WARNING_INTERVAL_MS);
     process.emitWarning(`${what}: ${String(error)}`, { code: 'QUORATE_SOCKET_IO' });
   }
 }
 
-const aWhile = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, AGAIN_MS).unref());
+const retryDelay = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, RETRY_MS).unref());
 
-/** The node was stopped, or what is shared was closed. */
+/** True if the error means that the node was stopped or the shared channels were closed. */
 const hasEnded = (error: unknown): boolean => ['stopped', 'closed'].includes(Object(error).code);
 
-/** Socket.IO passes over what cannot be sent in silence. */
-function textOf(message: (ClusterMessage | ClusterResponse) & Counted): string {
+/** Serialises a message, and warns on failure because Socket.IO ignores the error. */
+function textOf(message: (ClusterMessage | ClusterResponse) & Sequenced): string {
   try {
     const isOfClients = message.type === MessageType.BROADCAST || message.type === MessageType.BROADCAST_ACK;
     return toText(message, isOfClients ? 'for-clients' : 'for-servers');
   } catch (error) {
-    process.emitWarning(`other servers of Socket.IO cannot be given this, or a socket's data: ${String(error)}`, {
+    process.emitWarning(`Cannot serialise a message or socket.data for the other Socket.IO servers: ${String(error)}`, {
       code: 'QUORATE_SOCKET_IO',
     });
     throw error;
   }
 }
 
-/** A process that ends is missed by the others all the same. */
-function unlessItEnds(): void {}
+/** Ignores a failure during startup or shutdown. The other servers notice a departed process anyway. */
+function ignoreError(): void {}
 
-/** For `new Server({ adapter: socketIoAdapter(node) })`: rooms, broadcasts and answers go across all processes. */
+/**
+ * Creates a Socket.IO adapter that extends rooms, broadcasts and acknowledgements to all processes.
+ *
+ * @example
+ * const io = new Server({ adapter: socketIoAdapter(node) });
+ */
 export function socketIoAdapter(
   shared: SharedChannels,
   options: SocketIoOptions = {},
 ): (namespace: Namespace) => Adapter {
-  // Socket.IO calls it with `new`, which an arrow function refuses.
+  // Socket.IO calls this with `new`, so it cannot be an arrow function.
   return function adapterOf(namespace) {
-    // Socket.IO leaves one that it replaces listening.
+    // Socket.IO does not close an adapter that it replaces.
     const { adapter: replaced } = namespace as { adapter?: unknown };
     if (replaced instanceof SharedAdapter) void replaced.close();
     return new SharedAdapter(namespace, shared, options);

@@ -1,4 +1,4 @@
-import { type Address, ClientPlaces, FIRST_CLIENTS, type Listener } from '@quorate/env';
+import { type Address, ConnectionLimiter, FIRST_CLIENTS, type Listener } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import {
@@ -46,7 +46,7 @@ export class NodeTransport implements PeerTransport {
   readonly #peers: Peers;
   readonly #greetings: Set<IncomingHandshake> = new Set();
   readonly #clients: Set<ClientLink> = new Set();
-  readonly #places: ClientPlaces;
+  readonly #places: ConnectionLimiter;
   readonly #clientMemory: FrameMemory = new RecyclingMemory();
   readonly #handlers: Map<Channel, MessageHandler> = new Map();
   readonly #answerers: Map<Channel, RequestHandler> = new Map();
@@ -57,7 +57,7 @@ export class NodeTransport implements PeerTransport {
 
   private constructor(options: TransportOptions) {
     this.#options = resolveTransportOptions(options);
-    this.#places = new ClientPlaces(this.#options.clientsMax);
+    this.#places = new ConnectionLimiter(this.#options.clientsMax);
     this.self = options.self;
     this.#incarnation = options.env.random.stream('transport/incarnation').uint32();
     this.#log = new RateLimitedLog(options.env);

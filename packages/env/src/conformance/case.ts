@@ -1,6 +1,6 @@
 /**
- * One sentence of an interface's contract. `run` rejects when the subject does not keep it. Nothing here knows a test runner or a real
- * clock: whoever runs a case drives its world until the promise settles.
+ * A test of one requirement of an interface. `run` rejects if the implementation violates it. Cases are independent of
+ * any test runner or real clock: the caller must drive the environment until the promise settles.
  */
 export interface ConformanceCase<Subject> {
   readonly name: string;
@@ -20,7 +20,7 @@ export function expectEqual(actual: unknown, expected: unknown, what: string): v
   expectThat(shown === wanted, `${what}: expected ${wanted}, got ${shown}`);
 }
 
-/** Runs `call` and returns what it rejects with. */
+/** Runs `call` and returns the error that it rejects with. */
 async function expectRejection(call: () => Promise<unknown>, what: string): Promise<{ readonly code?: unknown }> {
   try {
     await call();
@@ -47,7 +47,7 @@ export function pattern(sizeBytes: number, seed: number): Uint8Array {
   return Uint8Array.from({ length: sizeBytes }, (_, i) => (i * 31 + seed * 17 + (i >>> 8)) & 255);
 }
 
-/** Short of `toEqual`, which takes seconds for large arrays. */
+/** Compares two byte arrays. Used instead of `toEqual`, which takes seconds on large arrays. */
 export function expectSameBytes(actual: Uint8Array, expected: Uint8Array, what: string): void {
   expectEqual(actual.length, expected.length, `${what}: length`);
   const at = actual.findIndex((byte, i) => byte !== expected[i]);

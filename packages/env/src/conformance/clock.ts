@@ -18,7 +18,7 @@ function sleep(subject: ClockSubject, ms: number): Promise<void> {
 
 const clocks: readonly ConformanceCase<ClockSubject>[] = [
   {
-    name: 'the monotonic clock never goes back, and goes on while one waits',
+    name: 'the monotonic clock never decreases, and advances during a wait',
     async run(subject) {
       let last = subject.clock.monotonic();
       for (let i = 0; i < 1000; i++) {
@@ -28,7 +28,7 @@ const clocks: readonly ConformanceCase<ClockSubject>[] = [
       }
       const before = subject.clock.monotonic();
       await sleep(subject, 5);
-      expectThat(subject.clock.monotonic() >= before + 5, 'the clock must have gone on by what was waited for');
+      expectThat(subject.clock.monotonic() >= before + 5, 'the clock must advance by at least the time waited');
     },
   },
 ];
@@ -52,7 +52,7 @@ const timers: readonly ConformanceCase<ClockSubject>[] = [
     },
   },
   {
-    name: 'timers fire in the order of their instants, and equal ones in the order in which they were set',
+    name: 'timers fire in deadline order, and in creation order for equal deadlines',
     async run(subject) {
       const order: number[] = [];
       const when = after(subject, 3);
@@ -64,7 +64,7 @@ const timers: readonly ConformanceCase<ClockSubject>[] = [
     },
   },
   {
-    name: 'an instant in the past means soon, but never inside the call',
+    name: 'a timer with a past deadline fires soon, but not synchronously',
     async run(subject) {
       let inside = true;
       let firedInside = false;
@@ -80,21 +80,21 @@ const timers: readonly ConformanceCase<ClockSubject>[] = [
     },
   },
   {
-    name: 'a timer for a time that is far away, or never comes, does not fire now, and one for ever ago does',
+    name: 'a timer in the distant future or at Infinity does not fire, and one at -Infinity does',
     async run(subject) {
       const fired: string[] = [];
       const never = subject.timers.at(Instant.of(Number.POSITIVE_INFINITY), () => fired.push('never'));
       const far = [2 ** 31 - 1, 2 ** 31, 2 ** 32 + 1, 1e15].map((ms) =>
         subject.timers.at(after(subject, ms), () => fired.push(`in ${ms} ms`)),
       );
-      subject.timers.at(Instant.of(Number.NEGATIVE_INFINITY), () => fired.push('for ever ago'));
+      subject.timers.at(Instant.of(Number.NEGATIVE_INFINITY), () => fired.push('at -Infinity'));
       await sleep(subject, 5);
-      expectEqual(fired, ['for ever ago'], 'what fired');
+      expectEqual(fired, ['at -Infinity'], 'the timers that fired');
       for (const timer of [never, ...far]) timer[Symbol.dispose]();
     },
   },
   {
-    name: 'an instant that is not a number is refused, and harms no other timer',
+    name: 'a deadline that is not a number is rejected without affecting other timers',
     async run(subject) {
       for (const none of [Number.NaN, undefined]) {
         let refused = false;
@@ -121,11 +121,11 @@ const timers: readonly ConformanceCase<ClockSubject>[] = [
       await sleep(subject, 12);
       first[Symbol.dispose]();
       killer[Symbol.dispose]();
-      expectEqual(order, ['first'], 'what fired');
+      expectEqual(order, ['first'], 'the timers that fired');
     },
   },
   {
-    name: 'a timer that is set and disposed at random fires exactly when it should',
+    name: 'of many timers set and disposed in arbitrary order, exactly the remaining ones fire',
     async run(subject) {
       const fired = new Set<number>();
       const live = new Set<number>();
@@ -151,7 +151,7 @@ const timers: readonly ConformanceCase<ClockSubject>[] = [
 
 const tasks: readonly ConformanceCase<ClockSubject>[] = [
   {
-    name: 'what is deferred runs later, in order, and before a timer that is set for later',
+    name: 'deferred tasks run asynchronously, in order, and before a later timer',
     async run(subject) {
       const order: string[] = [];
       const done = new Promise<void>((fired) => {

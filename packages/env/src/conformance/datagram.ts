@@ -3,7 +3,7 @@ import { type NetSubject, sleep } from './net-recorder.ts';
 
 export const datagramConformance: readonly ConformanceCase<NetSubject>[] = [
   {
-    name: 'a datagram says where it came from, and an answer finds its way back',
+    name: 'a datagram carries its source address, and a reply reaches the sender',
     async run(subject) {
       const heard: Uint8Array[] = [];
       const server = await subject.server.bind({ host: subject.host, port: 0 }, (from, payload) => {
@@ -17,7 +17,7 @@ export const datagramConformance: readonly ConformanceCase<NetSubject>[] = [
         client.send({ host: subject.host, port: server.address.port }, bytes(1, 2));
         await sleep(subject, 20);
       }
-      expectEqual(heard[0], bytes(1, 2, 9), 'the answer');
+      expectEqual(heard[0], bytes(1, 2, 9), 'the reply');
       client.close();
       client.close();
       client.send({ host: subject.host, port: server.address.port }, bytes(1));
@@ -25,7 +25,7 @@ export const datagramConformance: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'the bytes of a datagram may be used again once it has been sent',
+    name: 'the payload buffer can be reused after send returns',
     async run(subject) {
       const heard: Uint8Array[] = [];
       const server = await subject.server.bind({ host: subject.host, port: 0 }, (_from, payload) => {
@@ -39,13 +39,13 @@ export const datagramConformance: readonly ConformanceCase<NetSubject>[] = [
         payload[0] = 2;
         await sleep(subject, 20);
       }
-      expectEqual(heard[0], bytes(1), 'what arrived');
+      expectEqual(heard[0], bytes(1), 'the received payload');
       client.close();
       server.close();
     },
   },
   {
-    name: 'an address for datagrams can be bound once',
+    name: 'a datagram address can be bound only once',
     async run(subject) {
       const at = { host: subject.host, port: 0 };
       const socket = await subject.server.bind(at, () => {});
@@ -57,7 +57,7 @@ export const datagramConformance: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'a datagram to nowhere is lost in silence, and one that is too long is refused',
+    name: 'a datagram to an unbound port is dropped silently, and an oversized one is rejected',
     async run(subject) {
       const socket = await subject.client.bind({ host: clientHost(subject), port: 0 }, () => {});
       socket.send({ host: subject.host, port: 1 }, bytes(1));
@@ -74,7 +74,7 @@ export const datagramConformance: readonly ConformanceCase<NetSubject>[] = [
   },
 ];
 
-/** Any address of the client's own. */
+/** Returns an address that the client can bind to. */
 function clientHost(subject: NetSubject): string {
   return subject.clientHost ?? subject.host;
 }

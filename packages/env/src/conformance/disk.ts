@@ -3,7 +3,7 @@ import { bytes, type ConformanceCase, expectCode, expectEqual, expectSameBytes, 
 
 export interface DiskSubject {
   readonly disk: Disk;
-  /** An empty directory that exists, without a slash at its end. */
+  /** An existing, empty directory, without a trailing slash. */
   readonly directory: string;
 }
 
@@ -19,7 +19,7 @@ async function contentOf(file: File): Promise<Uint8Array> {
 
 const names: readonly ConformanceCase<DiskSubject>[] = [
   {
-    name: 'makeDirectory creates missing parents and does not mind that it exists',
+    name: 'makeDirectory creates missing parents and accepts an existing directory',
     async run({ disk, directory }) {
       await disk.makeDirectory(`${directory}/a/b/c`);
       await disk.makeDirectory(`${directory}/a/b`);
@@ -27,7 +27,7 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'list gives names in ascending order, and rejects for what is not there',
+    name: 'list returns names in ascending order, and rejects for a missing directory',
     async run(subject) {
       for (const name of ['b', 'a10', 'a9', 'Z']) await (await created(subject, name)).close();
       expectEqual(await subject.disk.list(subject.directory), ['Z', 'a10', 'a9', 'b'], 'the names');
@@ -35,7 +35,7 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'exists tells files and directories from nothing',
+    name: 'exists is true for files and directories, and false for a missing path',
     async run(subject) {
       const { disk, directory } = subject;
       await (await created(subject, 'file')).close();
@@ -45,7 +45,7 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'open wants a file to be there for read and write, and not to be there for create',
+    name: 'open requires an existing file for read and write, and a new one for create',
     async run(subject) {
       const { disk, directory } = subject;
       await (await created(subject, 'file')).close();
@@ -56,7 +56,7 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'rename moves a file and replaces the one that was there',
+    name: 'rename moves a file and replaces the target',
     async run(subject) {
       const { disk, directory } = subject;
       await (await created(subject, 'old', bytes(1))).close();
@@ -66,11 +66,15 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
       const file = await disk.open(`${directory}/old`, 'read');
       expectEqual(await contentOf(file), bytes(2, 2), 'the content');
       await file.close();
-      await expectCode(() => disk.rename(`${directory}/none`, `${directory}/x`), 'not-found', 'rename of nothing');
+      await expectCode(
+        () => disk.rename(`${directory}/none`, `${directory}/x`),
+        'not-found',
+        'rename of a missing file',
+      );
     },
   },
   {
-    name: 'remove removes a file, and rejects for what is not there',
+    name: 'remove deletes a file, and rejects for a missing one',
     async run(subject) {
       const { disk, directory } = subject;
       await (await created(subject, 'file')).close();
@@ -80,7 +84,7 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'remove removes an empty directory, and no other',
+    name: 'remove deletes a directory only if it is empty',
     async run({ disk, directory }) {
       await disk.makeDirectory(`${directory}/a/b`);
       await expectCode(() => disk.remove(`${directory}/a`), 'not-empty', 'remove');
@@ -90,12 +94,12 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'below a file there is nothing, and it is no directory',
+    name: 'a file cannot be used as a directory',
     async run(subject) {
       const { disk, directory } = subject;
       await (await created(subject, 'file')).close();
       const below = `${directory}/file/below`;
-      expectEqual(await disk.exists(below), false, 'something below a file');
+      expectEqual(await disk.exists(below), false, 'a path below a file');
       await expectCode(() => disk.open(below, 'read'), 'not-found', 'open');
       await expectCode(() => disk.open(below, 'create'), 'not-found', 'create');
       await expectCode(() => disk.remove(below), 'not-found', 'remove');
@@ -105,42 +109,42 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'writeDurably follows a file through a rename, whatever has its old name by then',
+    name: 'writeDurably writes to the open file after a rename, even if its old name is reused',
     async run(subject) {
       const { disk, directory } = subject;
       const file = await created(subject, 'a');
       await disk.rename(`${directory}/a`, `${directory}/b`);
       const other = await created(subject, 'a');
       await file.writeDurably([bytes(1, 2, 3)], 0);
-      expectEqual(await contentOf(file), bytes(1, 2, 3), 'the renamed one');
-      expectEqual(await other.size(), 0, 'size of the one that has the old name');
+      expectEqual(await contentOf(file), bytes(1, 2, 3), 'the renamed file');
+      expectEqual(await other.size(), 0, 'size of the new file with the old name');
       await file.close();
       await other.close();
     },
   },
   {
-    name: 'a file that was renamed or removed stays open for those who have it open',
+    name: 'an open file remains usable after it is renamed or removed',
     async run(subject) {
       const { disk, directory } = subject;
       const [moved, removed] = [await created(subject, 'a', bytes(1)), await created(subject, 'b', bytes(2))];
       await disk.rename(`${directory}/a`, `${directory}/c`);
       await disk.remove(`${directory}/b`);
       await moved.write([bytes(3)], 1);
-      expectEqual(await contentOf(moved), bytes(1, 3), 'the renamed one');
-      expectEqual(await contentOf(removed), bytes(2), 'the removed one');
+      expectEqual(await contentOf(moved), bytes(1, 3), 'the renamed file');
+      expectEqual(await contentOf(removed), bytes(2), 'the removed file');
       await moved.close();
       await removed.close();
     },
   },
   {
-    name: 'syncDirectory resolves for a directory and rejects for what is not there',
+    name: 'syncDirectory resolves for a directory and rejects for a missing one',
     async run({ disk, directory }) {
       await disk.syncDirectory(directory);
       await expectCode(() => disk.syncDirectory(`${directory}/none`), 'not-found', 'syncDirectory');
     },
   },
   {
-    name: 'lock is held by one at a time, says that it is held, and can be taken again after it was given back',
+    name: 'a lock is exclusive, and can be acquired again after it is released',
     async run({ disk, directory }) {
       const lock = await disk.lock(`${directory}/lock`);
       await expectCode(() => disk.lock(`${directory}/lock`), 'locked', 'a second lock');
@@ -150,10 +154,10 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'of many that ask for a lock at once exactly one gets it',
+    name: 'exactly one of several concurrent lock calls succeeds',
     async run({ disk, directory }) {
       const asked = await Promise.allSettled(Array.from({ length: 5 }, () => disk.lock(`${directory}/lock`)));
-      expectEqual(asked.filter(({ status }) => status === 'fulfilled').length, 1, 'those who hold it');
+      expectEqual(asked.filter(({ status }) => status === 'fulfilled').length, 1, 'the number of holders');
       for (const each of asked) if (each.status === 'fulfilled') await each.value[Symbol.asyncDispose]();
     },
   },
@@ -161,33 +165,33 @@ const names: readonly ConformanceCase<DiskSubject>[] = [
 
 const contents: readonly ConformanceCase<DiskSubject>[] = [
   {
-    name: 'write puts chunks one after the other, and read gives fewer bytes only at the end',
+    name: 'write concatenates its chunks, and read is short only at the end of the file',
     async run(subject) {
       const file = await created(subject, 'file');
       await file.write([bytes(1, 2), bytes(), bytes(3), bytes(4, 5, 6)], 0);
       expectEqual(await file.size(), 6, 'the size');
       expectEqual(await file.read(1, 3), bytes(2, 3, 4), 'in the middle');
-      expectEqual(await file.read(4, 100), bytes(5, 6), 'over the end');
+      expectEqual(await file.read(4, 100), bytes(5, 6), 'across the end');
       expectEqual(await file.read(6, 10), bytes(), 'at the end');
-      expectEqual(await file.read(60, 10), bytes(), 'behind the end');
+      expectEqual(await file.read(60, 10), bytes(), 'past the end');
       await file.close();
     },
   },
   {
-    name: 'read into a buffer gives a view of it, and touches nothing behind what it read',
+    name: 'read into a buffer returns a view of it and leaves the rest of the buffer unchanged',
     async run(subject) {
       const file = await created(subject, 'file', bytes(1, 2, 3, 4, 5));
       const room = bytes(9, 9, 9, 9);
       const got = await file.read(1, 3, room);
-      expectEqual(got, bytes(2, 3, 4), 'what was read');
+      expectEqual(got, bytes(2, 3, 4), 'the bytes read');
       expectEqual(got.buffer === room.buffer, true, 'a view of the buffer');
-      expectEqual(await file.read(3, 4, room), bytes(4, 5), 'over the end');
+      expectEqual(await file.read(3, 4, room), bytes(4, 5), 'across the end');
       expectEqual(room, bytes(4, 5, 4, 9), 'the buffer');
       await file.close();
     },
   },
   {
-    name: 'write overwrites in place, and a gap behind the end reads as zeros',
+    name: 'write overwrites in place, and a gap past the end reads as zeros',
     async run(subject) {
       const file = await created(subject, 'file', bytes(1, 2, 3));
       await file.write([bytes(9)], 1);
@@ -197,7 +201,7 @@ const contents: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'a chunk may be a view of a larger buffer, and many chunks are one write',
+    name: 'write accepts many chunks that are views of a larger buffer',
     async run(subject) {
       const file = await created(subject, 'file');
       const all = pattern(30_000, 1);
@@ -208,7 +212,7 @@ const contents: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'what writeDurably and sync have taken is there when the file is opened again',
+    name: 'data from writeDurably and sync is present when the file is reopened',
     async run(subject) {
       const { disk, directory } = subject;
       const content = pattern(300_000, 2);
@@ -226,7 +230,7 @@ const contents: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'writes to different places may overlap in time',
+    name: 'writes to different offsets can run concurrently',
     async run(subject) {
       const file = await created(subject, 'file');
       const parts = Array.from({ length: 20 }, (_, i) => pattern(5000, i));
@@ -238,7 +242,7 @@ const contents: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'truncate cuts a file, and what grows behind the cut is not what was cut',
+    name: 'truncate shortens a file, and the removed bytes do not reappear when it grows',
     async run(subject) {
       const file = await created(subject, 'file', bytes(1, 2, 3, 4));
       await file.truncate(2);
@@ -263,7 +267,7 @@ const contents: readonly ConformanceCase<DiskSubject>[] = [
     },
   },
   {
-    name: 'what read returns is the caller’s own',
+    name: 'the buffer that read returns is independent of the file',
     async run(subject) {
       const file = await created(subject, 'file', bytes(1, 2));
       (await file.read(0, 2)).fill(9);

@@ -5,15 +5,15 @@ import type { Connection, ConnectionHandler, Net, NetError } from '../net.ts';
 export interface NetSubject {
   readonly client: Net;
   readonly server: Net;
-  /** Where the server listens, as the client reaches it. */
+  /** The server's host, as seen from the client. */
   readonly host: string;
-  /** An address of the client's own. Default `host`. */
+  /** An address that the client can bind to. Default `host`. */
   readonly clientHost?: string;
   readonly clock: Clock;
   readonly timers: Timers;
 }
 
-/** A handler that writes down what it hears. */
+/** A connection handler that records events and received data. */
 export class Recorder implements ConnectionHandler {
   connection!: Connection;
   received: Uint8Array[] = [];
@@ -62,7 +62,7 @@ export class Recorder implements ConnectionHandler {
   }
 }
 
-/** A recorder that keeps its side open when the peer has ended its own. */
+/** A recorder that keeps the connection open after the peer half-closes it. */
 export class HalfOpenRecorder extends Recorder {
   ended(): void {
     this.events.push('ended');

@@ -39,7 +39,7 @@ async function finish(pair: Pair): Promise<void> {
 
 const connections: readonly ConformanceCase<NetSubject>[] = [
   {
-    name: 'bytes arrive in order and whole, both ways',
+    name: 'bytes arrive complete and in order in both directions',
     async run(subject) {
       const pair = await connected(subject);
       const [there, back] = [pattern(400_000, 1), pattern(250_000, 2)];
@@ -53,13 +53,13 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'what is written before the connection is established is sent once it is',
+    name: 'data written while connecting is sent once the connection is established',
     async run(subject) {
       const server = new Recorder();
       const listener = await listening(subject, server);
       const client = new Recorder();
       client.connection = subject.client.connect(addressOf(subject, listener), client);
-      expectEqual(client.events, [], 'nothing is heard inside connect');
+      expectEqual(client.events, [], 'events emitted synchronously by connect');
       client.connection.write(bytes(1, 2, 3));
       await server.until((each) => each.bytes.length === 3);
       expectEqual(server.bytes, bytes(1, 2, 3), 'the bytes');
@@ -67,7 +67,7 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'close sends what is queued, and both sides hear an orderly end',
+    name: 'close sends queued data, and both sides see a clean close',
     async run(subject) {
       const pair = await connected(subject);
       const content = pattern(200_000, 3);
@@ -75,7 +75,7 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
       pair.client.connection.close();
       pair.client.connection.close();
       pair.client.connection.write(bytes(9));
-      expectThat(!pair.client.events.includes('closed'), 'closed must not be heard inside close');
+      expectThat(!pair.client.events.includes('closed'), 'close must not call closed synchronously');
       await pair.server.until(({ events }) => events.includes('closed'));
       await pair.client.until(({ events }) => events.includes('closed'));
       expectSameBytes(pair.server.bytes, content, 'the bytes');
@@ -84,7 +84,7 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'close loses nothing of what is queued when the peer comes to read it late',
+    name: 'close loses no queued data when the peer reads late',
     async run(subject) {
       const pair = await connected(subject);
       const chunk = pattern(64 * 1024, 6);
@@ -97,14 +97,14 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
       await pair.server.until(({ events }) => events.includes('closed'));
       await pair.client.until(({ events }) => events.includes('closed'));
       const { bytes: all } = pair.server;
-      expectEqual(all.length, count * chunk.length, 'how much arrived');
-      expectSameBytes(all.subarray(-chunk.length), chunk, 'the last of it');
+      expectEqual(all.length, count * chunk.length, 'the number of bytes received');
+      expectSameBytes(all.subarray(-chunk.length), chunk, 'the last chunk');
       expectEqual([pair.client.error, pair.server.error], [undefined, undefined], 'the errors');
       await pair.listener.close();
     },
   },
   {
-    name: 'a connection that is closed before it is established is over, and says so once',
+    name: 'closing while connecting calls closed exactly once',
     async run(subject) {
       const listener = await listening(subject, new Recorder());
       const client = new Recorder();
@@ -113,12 +113,12 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
       client.connection.close();
       await client.until(({ events }) => events.includes('closed'));
       await sleep(subject, 5);
-      expectEqual([client.events, client.error], [['closed'], undefined], 'what was heard');
+      expectEqual([client.events, client.error], [['closed'], undefined], 'the events');
       await listener.close();
     },
   },
   {
-    name: 'a peer that wants to keeps its side open when the other has closed',
+    name: 'a handler with ended keeps its side open after the peer closes',
     async run(subject) {
       const server = new HalfOpenRecorder();
       const pair = await connected(subject, server);
@@ -135,23 +135,23 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'destroy ends the connection at once, and closed is heard once, last, and not inside the call',
+    name: 'destroy closes immediately, and closed is called once, last and asynchronously',
     async run(subject) {
       const pair = await connected(subject);
       pair.client.connection.destroy();
       pair.client.connection.destroy();
-      expectThat(!pair.client.events.includes('closed'), 'closed must not be heard inside destroy');
+      expectThat(!pair.client.events.includes('closed'), 'destroy must not call closed synchronously');
       await pair.client.until(({ events }) => events.includes('closed'));
       await pair.server.until(({ events }) => events.includes('closed'));
       pair.client.connection.write(bytes(1));
       pair.client.connection.close();
       await sleep(subject, 20);
-      expectEqual(pair.client.events, ['connected', 'closed'], 'what the client heard');
+      expectEqual(pair.client.events, ['connected', 'closed'], 'the events of the client');
       await pair.listener.close();
     },
   },
   {
-    name: 'a connection to where nobody listens is refused',
+    name: 'a connection to a port without a listener is refused',
     async run(subject) {
       const listener = await listening(subject, new Recorder());
       const address = addressOf(subject, listener);
@@ -159,12 +159,12 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
       const client = new Recorder();
       client.connection = subject.client.connect(address, client);
       await client.until(({ events }) => events.includes('closed'));
-      expectEqual(client.events, ['closed'], 'what was heard');
+      expectEqual(client.events, ['closed'], 'the events');
       expectEqual(client.error?.code, 'refused', 'the error');
     },
   },
   {
-    name: 'an acceptor that returns nothing refuses the connection',
+    name: 'a connection is refused when accept returns undefined',
     async run(subject) {
       const listener = await subject.server.listen({ host: subject.host, port: 0 }, () => undefined);
       const client = new Recorder();
@@ -174,7 +174,7 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'a closed listener accepts no more, and its connections stay',
+    name: 'closing a listener leaves its connections open',
     async run(subject) {
       const pair = await connected(subject);
       await pair.listener.close();
@@ -184,7 +184,7 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'an address can be bound once',
+    name: 'an address can be bound only once',
     async run(subject) {
       const listener = await listening(subject, new Recorder());
       const again = { host: subject.host, port: listener.address.port };
@@ -197,7 +197,7 @@ const connections: readonly ConformanceCase<NetSubject>[] = [
 
 const pressure: readonly ConformanceCase<NetSubject>[] = [
   {
-    name: 'pause holds data back, and resume lets all of it through',
+    name: 'pause holds data back, and resume delivers all of it',
     async run(subject) {
       const pair = await connected(subject);
       pair.server.connection.pause();
@@ -213,7 +213,7 @@ const pressure: readonly ConformanceCase<NetSubject>[] = [
     },
   },
   {
-    name: 'a writer whose peer does not read is congested, and hears drained when all has been taken',
+    name: 'a writer becomes congested when the peer does not read, and drained is called when the buffer empties',
     async run(subject) {
       const pair = await connected(subject);
       pair.server.connection.pause();
@@ -222,10 +222,10 @@ const pressure: readonly ConformanceCase<NetSubject>[] = [
       while (!pair.client.connection.congested) {
         pair.client.connection.write(chunk);
         written += chunk.length;
-        expectThat(written < 512 * 1024 * 1024, 'a connection that nobody reads from must become congested');
+        expectThat(written < 512 * 1024 * 1024, 'a connection must become congested when the peer does not read');
         await sleep(subject, 1);
       }
-      expectThat(pair.client.connection.bufferedBytes > 0, 'congested, with bytes in the queue');
+      expectThat(pair.client.connection.bufferedBytes > 0, 'a congested connection must have buffered bytes');
       pair.server.connection.resume();
       await pair.client.until(({ events }) => events.includes('drained'));
       expectEqual([pair.client.connection.congested, pair.client.connection.bufferedBytes], [false, 0], 'afterwards');

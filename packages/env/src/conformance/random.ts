@@ -2,19 +2,22 @@ import type { Random } from '../random.ts';
 import { type ConformanceCase, expectEqual, expectThat } from './case.ts';
 
 export interface RandomSubject {
-  /** A new source with the same seed at every call. */
+  /** Returns a new generator, with the same seed on every call. */
   seeded(): Random;
 }
 
 export const randomConformance: readonly ConformanceCase<RandomSubject>[] = [
   {
-    name: 'a stream is a function of seed and name, and does not shift when others are drawn from',
+    name: 'a stream depends only on seed and name, not on draws from other streams',
     async run({ seeded }) {
       const [a, b] = [seeded(), seeded()];
       b.stream('other').uint32();
       const draw = (random: Random) => Array.from({ length: 20 }, () => random.stream('one').uint32());
       expectEqual(draw(a), draw(b), 'the draws');
-      expectThat(seeded().stream('one').uint32() !== seeded().stream('two').uint32(), 'names must tell streams apart');
+      expectThat(
+        seeded().stream('one').uint32() !== seeded().stream('two').uint32(),
+        'streams with different names must differ',
+      );
     },
   },
   {
@@ -24,7 +27,7 @@ export const randomConformance: readonly ConformanceCase<RandomSubject>[] = [
       for (let i = 0; i < 1000; i++) {
         const [word, fraction] = [stream.uint32(), stream.float()];
         expectThat(Number.isInteger(word) && word >= 0 && word < 2 ** 32, `uint32 gave ${word}`);
-        expectThat(fraction >= 0 && fraction < 1, `float gave ${fraction}`);
+        expectThat(fraction >= 0 && fraction < 1, `float returned ${fraction}`);
       }
       for (const bound of [1, 2, 3, 7, 1000, 2 ** 31, 2 ** 32, 2 ** 40, Number.MAX_SAFE_INTEGER]) {
         for (let i = 0; i < 200; i++) {
@@ -38,7 +41,7 @@ export const randomConformance: readonly ConformanceCase<RandomSubject>[] = [
     },
   },
   {
-    name: 'fill fills all of what it is given, and returns it',
+    name: 'fill fills the whole array and returns it',
     async run({ seeded }) {
       const stream = seeded().stream('bytes');
       for (const length of [0, 1, 3, 4, 5, 64, 1001]) {

@@ -1,4 +1,4 @@
-/** Everything that can be wrong with a process's own certificates, at its start and while it runs. */
+/** Covers every defect in a process's own certificates, both at startup and on reload. */
 import { createPrivateKey } from 'node:crypto';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,10 +21,10 @@ const encrypted = (): string =>
 const good = { ...ofOne('node'), 'ca.crt': textOf('ca.crt') };
 
 interface Fault {
-  /** In place of those files; null: a directory is there. */
+  /** File contents that replace the valid ones. Null creates a directory with that name. */
   readonly files: Readonly<Record<string, string | null>>;
   readonly said: RegExp;
-  /** Only the other nodes can be certain of it: at the start it is a warning. */
+  /** Only other nodes can confirm this defect, so at startup it is a warning. */
   readonly isForOthers?: boolean;
   readonly address?: string;
 }
@@ -32,42 +32,45 @@ interface Fault {
 const FAULTS: Readonly<Record<string, Fault>> = {
   expired: {
     files: ofOne('old'),
-    said: /^the certificate of old in .*tls\.crt has expired on 2021-01-01 .*clock here says .*: renew it$/,
+    said: /^the certificate of old in .*tls\.crt has expired on 2021-01-01 .*local time is .*: renew it$/,
   },
   'not yet valid': {
     files: ofOne('early'),
-    said: /^the certificate of early in .*tls\.crt is not valid before 2119-01-01 .*: is it wrong\?$/,
+    said: /^the certificate of early in .*tls\.crt is not valid before 2119-01-01 .*: check the system clock$/,
   },
   'from another authority': {
     files: ofOne('stranger'),
-    said: /the certificate of stranger in .*tls\.crt was issued by CN=other authority, which is not among those in .*ca\.crt$/,
+    said: /the certificate of stranger in .*tls\.crt was issued by CN=other authority, which is not among the CAs in .*ca\.crt$/,
     isForOthers: true,
   },
-  'of an authority that is not trusted any more': {
+  'from a CA that is no longer trusted': {
     files: { 'ca.crt': textOf('stranger.crt') },
-    said: /the certificate of node in .*tls\.crt was issued by CN=test authority, which is not among those in .*ca\.crt$/,
+    said: /the certificate of node in .*tls\.crt was issued by CN=test authority, which is not among the CAs in .*ca\.crt$/,
     isForOthers: true,
   },
   'for clients alone': {
     files: ofOne('client'),
-    said: /^the certificate of client in .*tls\.crt may not be used for serverAuth, and a node calls others and is called/,
+    said: /^the certificate of client in .*tls\.crt may not be used for serverAuth: a node needs both serverAuth and clientAuth/,
   },
   'half written': {
     files: { 'tls.crt': textOf('node.crt').slice(0, 400) },
-    said: /tls\.crt ends in the middle of a certificate: it was not written to its end$/,
+    said: /tls\.crt ends in the middle of a certificate: it is truncated or still being written$/,
   },
-  empty: { files: { 'tls.crt': '' }, said: /tls\.crt holds no certificate: expected text from -----BEGIN/ },
+  empty: {
+    files: { 'tls.crt': '' },
+    said: /tls\.crt contains no certificate: expected PEM text starting with -----BEGIN/,
+  },
   'of another key': {
     files: { 'tls.key': textOf('client.key') },
-    said: /tls\.key is not the key of the certificate in .*tls\.crt, which is node's$/,
+    said: /tls\.key is not the key of the certificate in .*tls\.crt \(issued to node\)$/,
   },
   'with an encrypted key': {
     files: { 'tls.key': encrypted() },
-    said: /tls\.key holds no key that can be read: it is encrypted: give it without a password/,
+    said: /tls\.key contains no readable key: it is encrypted: provide it without a passphrase/,
   },
-  'with half a key': {
+  'with a truncated key': {
     files: { 'tls.key': textOf('node.key').slice(0, 90) },
-    said: /tls\.key holds no key that can be read: expected the whole of a PEM text/,
+    said: /tls\.key contains no readable key: expected complete PEM text/,
   },
   'in a file that cannot be read': { files: { 'tls.crt': null }, said: /^certificates: EISDIR: .*tls\.crt/ },
 };
@@ -98,7 +101,7 @@ function logged(): { readonly log: NodeLog; readonly reasons: () => readonly str
 }
 
 test.each(Object.entries(FAULTS))(
-  'a certificate %s is refused by name, and does not replace a good one',
+  'a certificate %s is rejected by name, and does not replace a valid one',
   async (_, fault) => {
     const { files, said, isForOthers = false } = fault;
     const { log, reasons } = logged();
@@ -117,29 +120,32 @@ test.each(Object.entries(FAULTS))(
     await running.refresh();
     expect(reasons()).toEqual([expect.stringMatching(said)]);
     expect([running.own, running.context]).toEqual([own, context]);
-    // What comes after it is looked at all the same.
+    // Valid files written afterwards are still loaded.
     put(directory, { ...good, ...ofOne('node'), 'ca.crt': `${good['ca.crt']}\n` });
     await running.refresh();
     expect(running.context).not.toBe(context);
   },
 );
 
-test('one for another host replaces none that is right, and is spoken of at the start', async () => {
+test('a certificate for another host causes a warning at startup, and does not replace a correct one', async () => {
   const said =
-    /the certificate of node in .*tls\.crt is for .*127\.0\.0\.1.*, and not for 10\.0\.0\.9, by which the others call/;
+    /the certificate of node in .*tls\.crt is for .*127\.0\.0\.1.*, and not for 10\.0\.0\.9, which other nodes use to reach/;
   const { log, reasons } = logged();
   const directory = directoryWith({});
   using _wrong = await Credentials.open({ directory }, { log, isNode: true, address: '10.0.0.9' });
   expect(reasons()).toEqual([expect.stringMatching(said)]);
-  // By names of which the others have been told.
+  // With `names`, the other nodes do not check the address.
   using _named = await Credentials.open({ directory, names: ['node'] }, { log, isNode: true, address: '10.0.0.9' });
   expect(reasons()).toEqual([]);
 });
 
 test.each([
-  ['2019-06-01', /is not valid before 2020-01-01 00:00, and the clock here says 2019-06-01 00:00: is it wrong\?$/],
-  ['2121-01-01', /has expired on 2120-01-01 00:00 \(the clock here says 2121-01-01 00:00\): renew it$/],
-])('a clock that says %s is named', async (now, said) => {
+  [
+    '2019-06-01',
+    /is not valid before 2020-01-01 00:00, and the local time is 2019-06-01 00:00: check the system clock$/,
+  ],
+  ['2121-01-01', /has expired on 2120-01-01 00:00 \(the local time is 2121-01-01 00:00\): renew it$/],
+])('the error mentions a system clock set to %s', async (now, said) => {
   vi.useFakeTimers({ now: new Date(now), toFake: ['Date'] });
   await expect(Credentials.open({ directory: directoryWith({}) }, { isNode: true })).rejects.toThrow(said);
 });

@@ -31,20 +31,20 @@ function file({ magic = 0x414d_5a4e, version = 2, generation = 8, status = 1 }: 
 }
 const clocks = { systemMs: 1_001_500, now: Instant.of(7000) };
 
-test('the file of ClockBound gives a bound on the clock of the environment', () => {
+test("converts a ClockBound file to a bound on the environment's clock", () => {
   const bound = parseClockBound(file(), clocks);
   expect(bound).toEqual({ asOf: 6000, voidAfter: 1_005_500, boundMs: 0.25, driftPpm: 50 });
   expect(uncertaintyAt(bound, 10_000, clocks.now)).toMatchObject({ kind: 'bounded', earliestMs: 9999.7 });
   expect(parseClockBound(file({ status: 2 }), clocks)).toBeDefined();
 });
 
-test('what is not to be trusted gives no bound', () => {
+test('returns no bound for an invalid or untrusted file', () => {
   const untrusted = [{ status: 0 }, { status: 3 }, { generation: 7 }, { generation: 0 }, { version: 3 }, { magic: 1 }];
   for (const fields of untrusted) expect(parseClockBound(file(fields), clocks)).toBeUndefined();
   expect(parseClockBound(file().subarray(0, 71), clocks)).toBeUndefined();
 });
 
-/** Format 2 in full: the daemon looks for disruptions of the machine, and saw this marker last. */
+/** A complete format 2 file with disruption tracking enabled and the given marker. */
 function marked(marker: bigint): Buffer {
   const bytes = Buffer.concat([file(), Buffer.from([1, 0, 0, 0, 0, 0, 0, 0])]);
   bytes.writeUInt32LE(80, 8);
@@ -62,7 +62,7 @@ function vmClock({ marker = 5n, sequence = 2, magic = 0x4b4c_4356 } = {}): Buffe
   return bytes;
 }
 
-test('a file that is marked holds as long as the machine has the same marker', () => {
+test('a file with disruption tracking is valid only while the VMClock marker matches', () => {
   expect(parseClockBound(marked(5n), clocks)).toBeUndefined();
   expect(parseClockBound(marked(5n), clocks, 4n)).toBeUndefined();
   expect(parseClockBound(marked(5n), clocks, 5n)).toMatchObject({ boundMs: 0.25 });
@@ -79,7 +79,7 @@ test('a file that is marked holds as long as the machine has the same marker', (
   rmSync(directory, { recursive: true });
 });
 
-test('the file of a daemon before 2.0 has no marker, and the rest elsewhere', () => {
+test('parses format 1, which has no marker and different offsets', () => {
   const bytes = file({ version: 1 });
   expect(parseClockBound(bytes, clocks)).toBeUndefined();
   bytes.writeUInt32LE(25_000, 56);
@@ -88,7 +88,7 @@ test('the file of a daemon before 2.0 has no marker, and the rest elsewhere', ()
   expect(parseClockBound(bytes, clocks)).toEqual({ asOf: 6000, voidAfter: 1_005_500, boundMs: 0.25, driftPpm: 25 });
 });
 
-test('a drift or a bound that cannot be gives none', () => {
+test('returns no bound for an impossible drift or bound', () => {
   const [drifting, negative, short] = [file(), file(), file()];
   drifting.writeUInt32LE(1_000_000_000, 64);
   negative.writeBigInt64LE(-1n, 48);
@@ -96,7 +96,7 @@ test('a drift or a bound that cannot be gives none', () => {
   for (const bytes of [drifting, negative, short]) expect(parseClockBound(bytes, clocks)).toBeUndefined();
 });
 
-test('the file is read where it is; without one, nothing is known', () => {
+test('reads the file from disk, and returns no bound if it is missing', () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-clock-'));
   const path = join(directory, 'shm0');
   expect(readClockBoundFile(path, clocks)).toBeUndefined();
@@ -121,7 +121,7 @@ test('chrony: |system time| + root dispersion + root delay / 2', () => {
   });
 });
 
-test('chrony: not synchronised, or another form, gives no bound', () => {
+test('chrony: returns no bound if unsynchronised or malformed', () => {
   const parse = (text: string) => parseChronyTracking(text, Instant.of(0));
   expect(parse(line.replace('Normal', 'Not synchronised'))).toBeUndefined();
   expect(parse(line.replace('0.000400000', ''))).toBeUndefined();
@@ -132,7 +132,7 @@ test('chrony: not synchronised, or another form, gives no bound', () => {
   expect(parse('506 Cannot talk to daemon')).toBeUndefined();
 });
 
-test('chrony: that serves its own time, set by nobody, gives no bound; a server at that address does', () => {
+test('chrony: returns no bound in local mode, but does for a server with the same reference id', () => {
   const local = line.replace('A9FEA97B,169.254.169.123', '7F7F0101,');
   expect(parseChronyTracking(local, Instant.of(0))).toBeUndefined();
   expect(parseChronyTracking(local.replace(',,', ',127.127.1.1,'), Instant.of(0))).toBeDefined();

@@ -1,48 +1,53 @@
 /**
- * What a time daemon says of this machine's clock: the shared-memory file of AWS ClockBound (formats 1 and 2), or the answer of `chronyc -c tracking`. Both give a
- * bound for `uncertaintyAt` of @quorate/patterns/time, or nothing; nothing means "unknown", and who needs a bound must then refuse.
+ * Reads the error bound of this machine's clock from a time daemon: the shared-memory file of AWS ClockBound (formats 1
+ * and 2), or the output of `chronyc -c tracking`. The result is input for `uncertaintyAt` in @quorate/patterns/time.
+ * Undefined means that the bound is unknown, and an operation that needs one must fail.
  */
 import { Instant } from '@quorate/patterns/base';
 import { boundOfChrony, type ClockErrorBound } from '@quorate/patterns/time';
 import { monotonicNow } from './clock.ts';
 import { readFirstBytes, readVmClockMarker } from './vm-clock.ts';
 
-/** Where the daemon keeps its file: since 2.0, and before. */
+/** Location of the ClockBound file since version 2.0, and in earlier versions. */
 const PATHS = ['/var/run/clockbound/shm0', '/var/run/clockbound/shm'] as const;
 const MAGIC = [0x414d_5a4e, 0x4342_0200] as const;
 const HEADER_BYTES = 16;
-/** Up to the flag for disruptions, which is the last thing in format 2. */
+/** Length up to and including the disruption flag, the last field of format 2. */
 const FILE_BYTES = 73;
-/** Format 2 put the disruption marker before what follows the bound. */
+/** Field offsets by format. Format 2 inserted the disruption marker after the bound. */
 const LAYOUTS: Readonly<Record<number, { readonly drift: number; readonly status: number }>> = {
   1: { drift: 56, status: 64 },
   2: { drift: 64, status: 68 },
 };
 const MARKER_AT = 56;
 const MARKED_AT = 72;
-/** Both with an accuracy that is known; the others are unknown and disrupted. */
+/** The two statuses with a known error bound. The others are "unknown" and "disrupted". */
 const STATUS_SYNCHRONIZED = 1;
 const STATUS_FREE_RUNNING = 2;
-/** From here on, in parts per billion, it is a sign of something else. */
+/** A drift of this many parts per billion or more indicates invalid data. */
 const DRIFT_END = 1_000_000_000;
-/** Readings that came while the daemon was writing. It writes once a second, in nanoseconds. */
+/** Read attempts, in case the daemon is writing. It writes once a second, and a write takes nanoseconds. */
 const ATTEMPTS = 10;
 
-/** The monotonic clock of the system that the file's times are of, in milliseconds, and that of the environment, read together. */
+/** Simultaneous readings of the system's monotonic clock (used in the file, in milliseconds) and the `Env` clock. */
 export interface ClockPair {
   readonly systemMs: number;
   readonly now: Instant;
 }
 
-/** Both clocks of this process. `CLOCK_MONOTONIC` is at or after the coarse clock of the file, so ages come out too large, never too small. */
+/**
+ * Reads both clocks. `CLOCK_MONOTONIC` is never behind the coarse clock used in the file, so the age of a bound can be
+ * overestimated but not underestimated.
+ */
 export function readClockPair(): ClockPair {
   const now = monotonicNow();
   return { systemMs: Number(process.hrtime.bigint()) / 1e6, now };
 }
 
 /**
- * Reads ClockBound's file; undefined when it is not there, not of that format, always being written, or says that the clock is not to be trusted. Where the daemon
- * looks for disruptions of the machine, as by a migration, `vmClockPath` is asked whether there was one since.
+ * Reads the ClockBound file. Returns undefined if it is missing, has an unknown format, was being written on every
+ * attempt, or reports an untrusted clock. If the daemon tracks clock disruptions such as live migration, the device at
+ * `vmClockPath` is checked for a disruption since the file was written.
  */
 export function readClockBoundFile(
   path?: string,
@@ -51,13 +56,14 @@ export function readClockBoundFile(
 ): ClockErrorBound | undefined {
   const bytes = path === undefined ? (readWhole(PATHS[0]) ?? readWhole(PATHS[1])) : readWhole(path);
   if (bytes === undefined) return undefined;
-  // The clocks are read after the file: it must not lie in their future.
+  // Read the clocks after the file, so that the file's timestamp is not in the future.
   return parseClockBound(bytes, clocks ?? readClockPair(), readVmClockMarker(vmClockPath));
 }
 
 /**
- * The bound in the bytes of a ClockBound file, little-endian. Undefined as above, and while it is being written (an odd generation). `vmClockMarker` is the
- * marker of the machine's VMClock at or after that time: a file that is marked holds only while its own marker is the same.
+ * Parses the little-endian contents of a ClockBound file. Returns undefined in the same cases as `readClockBoundFile`,
+ * and if the generation is odd (a write is in progress). `vmClockMarker` is the VMClock disruption marker, read no
+ * earlier than the file. A file with the disruption flag set is valid only if its marker matches.
  */
 export function parseClockBound(
   bytes: Uint8Array,
@@ -66,7 +72,7 @@ export function parseClockBound(
 ): ClockErrorBound | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  // The protocol's document has its bytes in one order, the daemon writes them in the other.
+  // The protocol specification and the daemon disagree on the byte order of the magic number.
   if (![true, false].some((little) => MAGIC.every((word, at) => view.getUint32(4 * at, little) === word)))
     return undefined;
   const [version, generation] = [view.getUint16(12, true), view.getUint16(14, true)];
@@ -87,15 +93,15 @@ export function parseClockBound(
   return { asOf: instant(16), voidAfter: instant(32), boundMs, driftPpm: driftPpb / 1000 };
 }
 
-/** What chrony calls its source while it serves its own time to others, set by nobody: nothing is known of its error then. */
+/** chrony's reference id when it serves its own unsynchronised time (`local` mode). The error is then unknown. */
 const LOCAL_REFERENCE = '7F7F0101';
-/** Of the others, one means that it is not synchronised, and one that the answer makes no sense. */
+/** Leap statuses of a synchronised clock. The remaining two mean "not synchronised" and "invalid". */
 const SYNCHRONISED: ReadonlySet<string> = new Set(['Normal', 'Insert second', 'Delete second']);
 
 /**
- * The bound in one line of `chronyc -c tracking` that was asked for at `askedAt`, good for `validMs`. Undefined when chrony is not synchronised, or only to itself
- * (`local` in its settings), and when the line is not of that form. chrony's own skew is an estimate, so the drift is yours to say: 50 parts per million is safe for
- * a quartz.
+ * Parses one line of `chronyc -c tracking`, requested at `askedAt`. The bound is valid for `validMs` (default 60,000).
+ * Returns undefined if the line is malformed, or if chrony is unsynchronised or in `local` mode. chrony's skew is only
+ * an estimate, so the caller supplies `driftPpm`; the default of 50 is safe for a quartz oscillator.
  */
 export function parseChronyTracking(
   line: string,
@@ -105,7 +111,7 @@ export function parseChronyTracking(
   const { driftPpm = 50, validMs = 60_000 } = options;
   const fields = line.trim().split(',');
   if (fields.length !== 14 || !SYNCHRONISED.has(fields[13]!)) return undefined;
-  // A server at 127.127.1.1 has the same number, and a name.
+  // A server at 127.127.1.1 has the same reference id, but also has a name.
   if (fields[0]!.toUpperCase() === LOCAL_REFERENCE && fields[1] === '') return undefined;
   const [systemTimeSeconds, rootDelaySeconds, rootDispersionSeconds] = [4, 10, 11].map((at) =>
     decimal(fields[at]!),
@@ -115,12 +121,12 @@ export function parseChronyTracking(
   return { asOf: askedAt, voidAfter: Instant.add(askedAt, validMs), boundMs, driftPpm };
 }
 
-/** `Number('')` is 0, which would be a bound of nothing. */
+/** Parses a decimal strictly. `Number('')` is 0, which would claim a perfect clock. */
 function decimal(text: string): number {
   return /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
 }
 
-/** The file as it was between two writings: the same twice, with an even generation. */
+/** Reads a consistent copy of the file: two identical reads with an even generation. */
 function readWhole(path: string): Buffer | undefined {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const before = readFirstBytes(path, FILE_BYTES);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-test('further copies of the clock add no listener to the process', async () => {
+test('additional copies of the clock module add no process listeners', async () => {
   const load = (copy: number): Promise<object> => import(new URL(`./clock.ts?copy=${copy}`, import.meta.url).href);
   const first = await load(1);
   const listeners = process.listenerCount('beforeExit');

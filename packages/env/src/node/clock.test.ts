@@ -6,7 +6,7 @@ import { createNodeEnv } from './index.ts';
 
 afterEach(() => vi.useRealTimers());
 
-test('the monotonic clock goes on from where it is when time is faked, and when the fake is taken back', () => {
+test('the monotonic clock is continuous when fake timers are installed and removed', () => {
   const clock = new NodeClock();
   const before = clock.monotonic();
   vi.useFakeTimers({ toFake: ['performance'] });
@@ -20,7 +20,7 @@ test('the monotonic clock goes on from where it is when time is faked, and when 
   expect(after - faked).toBeLessThan(3_660_000);
 });
 
-test('faked time counts also when it has passed before the first reading', () => {
+test('fake time that passes before the first reading is counted', () => {
   const clock = new NodeClock();
   const before = clock.monotonic();
   vi.useFakeTimers();
@@ -44,13 +44,13 @@ test.each<[string, () => (ms: number) => void]>([
       return (ms) => vi.advanceTimersByTime(ms);
     },
   ],
-])('timers fire when a test lets time pass by %s', (_by, fake) => {
+])('timers fire when a test advances time with %s', (_by, fake) => {
   const env = createNodeEnv({ log: { level: 'silent' } });
   const pass = fake();
   const start = env.clock.monotonic();
   const fired: number[] = [];
   for (const ms of [1000, 1001, 3_600_000]) env.timers.at(Instant.add(start, ms), () => fired.push(ms));
-  // Real time goes by as well, more of it on a busy machine.
+  // Real time also passes, and more of it on a busy machine.
   pass(500);
   expect(fired).toEqual([]);
   pass(499);
@@ -63,7 +63,7 @@ test.each<[string, () => (ms: number) => void]>([
   env[Symbol.dispose]();
 });
 
-test('a turn ends, and a listener closes, while all timers are faked', async () => {
+test('deferred tasks run and listeners close while all timers are faked', async () => {
   vi.useFakeTimers();
   const env = createNodeEnv({ log: { level: 'silent' } });
   await new Promise<void>((done) => env.tasks.defer(done));
@@ -72,14 +72,14 @@ test('a turn ends, and a listener closes, while all timers are faked', async () 
   env[Symbol.dispose]();
 });
 
-test('it does not go back either when `now` is faked in its place, as by Sinon', () => {
+test('the clock does not go back when performance.now is replaced in place, as Sinon does', () => {
   const clock = new NodeClock();
   const before = clock.monotonic();
   using _faked = vi.spyOn(performance, 'now').mockReturnValue(0);
   expect(clock.monotonic()).toBeGreaterThanOrEqual(before);
 });
 
-test.each([0, 60_000])('time and timers go on after clearAllTimers, which sets the faked clock back from %i', (ms) => {
+test.each([0, 60_000])('the clock and timers continue after clearAllTimers resets the fake clock from %i', (ms) => {
   vi.useFakeTimers();
   using env = createNodeEnv();
   const fired: number[] = [];
@@ -92,7 +92,7 @@ test.each([0, 60_000])('time and timers go on after clearAllTimers, which sets t
   expect(fired).toEqual([1000, 2000]);
 });
 
-test('real time counts that nobody has read since the fake was taken back, and no date that was set', async () => {
+test('real time since the fake was removed is counted, and a faked date is not', async () => {
   const clock = new NodeClock();
   vi.useFakeTimers();
   vi.advanceTimersByTime(60_000);
@@ -105,7 +105,7 @@ test('real time counts that nobody has read since the fake was taken back, and n
   expect(clock.monotonic() - before).toBeLessThan(3_600_000);
 });
 
-test('a spy on faked time adds none, also one that gives nothing', () => {
+test('spying on the fake clock adds no time, even if the spy returns undefined', () => {
   const clock = new NodeClock();
   vi.useFakeTimers();
   vi.advanceTimersByTime(60_000);
@@ -116,14 +116,14 @@ test('a spy on faked time adds none, also one that gives nothing', () => {
   expect(clock.monotonic()).toBe(before);
 });
 
-test('faked time has no fraction of the real one, which sums would round', () => {
+test('fake time does not inherit a fraction from real time, which would cause rounding errors', () => {
   const clock = new NodeClock();
   clock.monotonic();
   vi.useFakeTimers();
   expect(clock.monotonic() % 1).toBe(0);
 });
 
-test('what is loaded under faked timers has real time and real timers when they are gone', async () => {
+test('a module loaded under fake timers uses real time and timers after they are removed', async () => {
   vi.resetModules();
   vi.useFakeTimers();
   const [{ monotonicNow }, { native }] = await Promise.all([import('./clock.ts'), import('./native-timers.ts')]);
@@ -134,7 +134,7 @@ test('what is loaded under faked timers has real time and real timers when they 
   expect(monotonicNow()).toBeGreaterThan(before);
 });
 
-test('faked time that has a fraction goes on by just what it is advanced by', () => {
+test('fractional fake time advances by exactly the given amount', () => {
   const clock = new NodeClock();
   vi.useFakeTimers();
   for (let parts = 3; parts < 200; parts++) {

@@ -2,28 +2,28 @@ import { performance as ofModule } from 'node:perf_hooks';
 import { Instant, WallTime } from '@quorate/patterns/base';
 import type { Clock, EventLoop } from '../clock.ts';
 import { native } from './native-timers.ts';
-import { SleepWatch } from './sleep.ts';
+import { SuspendDetector } from './suspend.ts';
 
 type Intervals = Pick<typeof globalThis, 'setInterval' | 'clearInterval'>;
 
-/** That of Vitest, Jest and Sinon: it began at zero, and goes with their timers. */
+/** Detects the fake `performance` of Vitest, Jest and Sinon, which starts at zero and advances with their timers. */
 export const hasFakeClock = (): boolean => 'clock' in performance;
 
 const platform = hasFakeClock() ? ofModule : performance;
 const platformNow = platform.now;
-/** What is added to the platform's time: faked time that went on faster before, and what the machine slept. */
+/** Offset added to the platform's time. It accumulates time skipped by fake timers and time spent suspended. */
 let aheadMs = 0;
 
-const sleep = new SleepWatch(() => platformNow.call(platform));
-/** Looked whether the machine slept, in this turn of the event loop: it is between two turns that a process sleeps. */
-let hasLooked = false;
-/** Nothing else keeps the process alive, and looking must not either. */
+const sleep = new SuspendDetector(() => platformNow.call(platform));
+/** Whether this event loop iteration has checked for a suspend. Once is enough: suspends happen between iterations. */
+let hasChecked = false;
+/** Set once the process is about to exit, so that the suspend check does not keep it alive. */
 const ending = endingOfProcess();
 const nextTurn = (): void => {
-  hasLooked = false;
+  hasChecked = false;
 };
 
-/** One for all copies of this module, which test runners and hot reloading make. */
+/** Shares one `beforeExit` listener among the copies of this module that test runners and hot reloading create. */
 function endingOfProcess(): { isNear: boolean } {
   const key = Symbol.for('quorate.ending');
   const found: { isNear: boolean } | undefined = Reflect.get(process, key);
@@ -36,44 +36,47 @@ function endingOfProcess(): { isNear: boolean } {
   return made;
 }
 
-/** Before the first reading of a turn, so that nobody takes a deadline for one that is to come which the machine has slept over. */
-function glance(): void {
-  aheadMs += sleep.glance();
+/** Checks for a suspend before the first clock reading of an iteration, so that expired deadlines are seen as such. */
+function quickCheck(): void {
+  aheadMs += sleep.quickCheck();
   if (ending.isNear) return;
-  hasLooked = true;
+  hasChecked = true;
   native.setImmediate(nextTurn);
 }
 
-/** To be called now and then. Finds also a sleep that the wall clock did not give away. */
-export function countSleep(): void {
-  aheadMs += sleep.look();
+/** Checks for a suspend, including one that the wall clock did not reveal. Call this periodically. */
+export function checkSuspend(): void {
+  aheadMs += sleep.check();
 }
 
-/** Time that a test let pass by firing timers, and did not put on the clock: as with `mock.timers` of `node:test`, which leave `performance` as it is. */
+/**
+ * Adds time that a test skipped by firing timers without advancing `performance`, as `node:test`'s `mock.timers` does.
+ */
 export function countFaked(ms: number): void {
   if (ms > 0 && performance.now === platformNow && faked === undefined) aheadMs += ms;
 }
 
-/** What a test has put in the place of the platform's `now`, and what is added to it. */
+/** The state of a fake `performance.now` installed by a test. */
 interface Faked {
-  /** Its clock, where it has one: a spy may stand before its `now`. */
+  /** Identifies the fake by its clock object if it has one, because a spy may wrap its `now`. */
   readonly source: unknown;
-  /** Whole, so that a test which advances by just the time of a timer reaches it. */
+  /** Offset added to the fake time. An integer, so that advancing by exactly a timer's delay reaches its deadline. */
   readonly aheadMs: number;
-  /** At its last reading, and the platform's time then. */
+  /** The fake time at the last reading. `readAtMs` is the real time of that reading. */
   shownMs: number;
   readAtMs: number;
 }
 let faked: Faked | undefined;
 
 /**
- * The monotonic time of this process. Faked timers begin at zero again, and the platform's time comes back with them gone: neither takes the instants back, since a
- * deadline of before would then seem far away, and one of meanwhile long past. Each reading looks for a fake, but only the readings of one keep account.
+ * Returns the monotonic time of this process. It never decreases, even when a test installs fake timers (which restart
+ * at zero) or removes them. Otherwise existing deadlines would suddenly be far away or long past. Every call checks for
+ * a fake clock, but the bookkeeping runs only when there is one.
  */
 export function monotonicNow(): Instant {
   const { now } = performance;
   if (now !== platformNow || faked !== undefined) return Instant.of(fakedNow(now));
-  if (!hasLooked) glance();
+  if (!hasChecked) quickCheck();
   return Instant.of(platform.now() + aheadMs);
 }
 
@@ -85,10 +88,10 @@ function fakedNow(now: () => number): number {
     faked = undefined;
     return realMs + aheadMs;
   }
-  // A mock may give nothing. Sums of such fractions are exact.
+  // A mock may return undefined. Round to 1/1024 ms so that floating-point sums are exact.
   const shownMs = Math.round((performance.now() ?? 0) * 1024) / 1024;
   const source: unknown = Reflect.get(performance, 'clock') ?? now;
-  // `clearAllTimers()` sets its clock back to zero.
+  // `clearAllTimers()` resets the fake clock to zero.
   if (faked === undefined || faked.source !== source || shownMs < faked.shownMs)
     faked = {
       source,
@@ -102,7 +105,7 @@ function fakedNow(now: () => number): number {
 }
 
 export class NodeClock implements Clock {
-  /** Counts the time that the machine slept. */
+  /** Includes time during which the machine was suspended. */
   monotonic(): Instant {
     return monotonicNow();
   }
@@ -116,9 +119,8 @@ const PROBE_INTERVAL_MS = 100;
 const WINDOW_MS = 500;
 
 /**
- * How late a probe timer was, at its worst within the last one to two windows. A probe that is overdue at the moment of the
- * question counts too: right after a stall the first message may be handled before the probe runs, and that is when a
- * failure detector asks.
+ * Measures event loop delay as the maximum lateness of a probe timer over the last one or two windows. A probe that is
+ * currently overdue also counts: after a stall, a failure detector may ask for the delay before the probe has run.
  */
 export class NodeEventLoop implements EventLoop, Disposable {
   readonly #clock: Clock;
@@ -132,7 +134,7 @@ export class NodeEventLoop implements EventLoop, Disposable {
   #worstMs = 0;
   #worstBeforeMs = 0;
 
-  /** `probed` is called after each probe: every 100 ms, unless the loop is blocked. Once `isIdle` says so, there is none until `wake`. */
+  /** `probed` is called after each probe, every 100 ms. When `isIdle` returns true, probing stops until `wake`. */
   constructor(clock: Clock, platform: Intervals = globalThis, probed?: () => void, isIdle?: () => boolean) {
     this.#clock = clock;
     this.#platform = platform;
@@ -147,7 +149,7 @@ export class NodeEventLoop implements EventLoop, Disposable {
     this.#expectedAt = now + PROBE_INTERVAL_MS;
     this.#windowEndsAt = now + WINDOW_MS;
     this.#probe = this.#platform.setInterval(() => {
-      // Before the clock is read: a test runner may have taken the globals away.
+      // Check before reading the clock, because a test runner may already have torn down the globals.
       if (this.#isIdle?.()) return this.#rest();
       this.#observe();
       this.#probed?.();

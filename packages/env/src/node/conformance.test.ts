@@ -22,7 +22,7 @@ async function freshDirectory(): Promise<string> {
   return directory;
 }
 
-describe('the clocks of Node.js', () => {
+describe('Node.js clock and timers', () => {
   test.each(clockConformance.map((each) => [each.name, each] as const))('%s', (_name, each) => each.run(env));
 });
 
@@ -41,7 +41,7 @@ describe('random streams', () => {
 });
 
 describe.each([
-  ['on this thread when it is fast', 1000],
+  ['on the main thread when fast', 1000],
   ['always in the pool', 0],
 ])('real files, durable writes %s', (_where, slowSyncMs) => {
   const own = createNodeEnv({ log: { level: 'silent' }, slowSyncMs });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { certificate, pathOf } from './certificates.fixture.ts';
 import { Credentials, type TlsOptions } from './credentials.ts';
-import { anchored } from './credentials-files.ts';
+import { withAbsolutePaths } from './credentials-files.ts';
 import { NodeLog } from './log.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-credentials-'));
@@ -13,32 +13,32 @@ afterAll(() => rmSync(directory, { recursive: true }));
 const textOf = (file: string): string => readFileSync(pathOf(file), 'latin1');
 const opened = (options: TlsOptions, isNode = true) => expect(Credentials.open(options, { isNode }));
 
-test('what cannot be used is refused, with its place and what is wrong', async () => {
+test('invalid credentials are rejected with their source and the reason', async () => {
   await opened(certificate('old')).rejects.toThrow(
-    /of old in .*old\.crt has expired on 2021-01-01 .*clock here says 20.*: renew it$/,
+    /of old in .*old\.crt has expired on 2021-01-01 .*local time is 20.*: renew it$/,
   );
   await opened(certificate('early')).rejects.toThrow(
-    /early\.crt is not valid before 2119-01-01 .*clock.*is it wrong\?$/,
+    /early\.crt is not valid before 2119-01-01 .*local time.*check the system clock$/,
   );
   await opened({ ...certificate('node'), key: pathOf('client.key') }).rejects.toThrow(
-    /client\.key is not the key of the certificate in .*node\.crt, which is node's$/,
+    /client\.key is not the key of the certificate in .*node\.crt \(issued to node\)$/,
   );
   await opened({ ...certificate('node'), cert: textOf('node.crt').slice(0, 300) }).rejects.toThrow(
-    'tls.cert ends in the middle of a certificate: it was not written to its end',
+    'tls.cert ends in the middle of a certificate: it is truncated or still being written',
   );
   await opened({ ...certificate('node'), ca: pathOf('node.key') }).rejects.toThrow(
-    /node\.key holds no certificate: expected/,
+    /node\.key contains no certificate: expected/,
   );
   await opened({ ...certificate('node'), key: textOf('node.key').slice(0, 90) }).rejects.toThrow(
-    /^tls\.key holds no key that can be read: expected the whole/,
+    /^tls\.key contains no readable key: expected complete PEM text/,
   );
   await opened({ ...certificate('node'), key: undefined }).rejects.toThrow(/tlsCert and tlsKey/);
   await opened({ directory }).rejects.toThrow(/no such file .*ca\.crt/);
 });
 
-test('a node needs an authority, and a certificate with which it may call and be called', async () => {
+test('a node needs a CA and a certificate valid for both server and client use', async () => {
   await opened({ ...certificate('node'), ca: undefined }).rejects.toThrow(/^tlsCa is missing/);
-  await opened(certificate('client')).rejects.toThrow(/client\.crt may not be used for serverAuth, and a node calls/);
+  await opened(certificate('client')).rejects.toThrow(/client\.crt may not be used for serverAuth: a node needs both/);
   const alone = { cert: pathOf('node.crt'), key: pathOf('node.key'), anyClient: true };
   using server = await Credentials.open(alone, { isNode: true });
   expect(server.hasAuthorities).toBe(false);
@@ -46,7 +46,7 @@ test('a node needs an authority, and a certificate with which it may call and be
   expect(client.own).toBeUndefined();
 });
 
-test('files that change are read again; those that are not whole leave the former ones in use', async () => {
+test('reloads changed files, and keeps the previous ones if the new ones are incomplete', async () => {
   const [cert, key, ca] = ['tls.crt', 'tls.key', 'ca.crt'].map((file) => join(directory, file)) as [
     string,
     string,
@@ -68,20 +68,22 @@ test('files that change are read again; those that are not whole leave the forme
   await credentials.refresh();
   await credentials.refresh();
   expect(credentials.own?.fingerprint256).toBe(first);
-  expect(lines).toEqual([expect.stringMatching(/warn .*former ones stay in use .*is not the key of the certificate/)]);
+  expect(lines).toEqual([
+    expect.stringMatching(/warn .*previous ones stay in use .*is not the key of the certificate/),
+  ]);
   copyFileSync(pathOf('stranger.key'), key);
   await credentials.refresh();
   expect(credentials.own?.fingerprint256).not.toBe(first);
   expect(changes).toEqual([textOf('stranger.crt')]);
-  expect(lines[1]).toMatch(/info .*certificates read anew of=stranger/);
+  expect(lines[1]).toMatch(/info .*certificates reloaded of=stranger/);
   writeFileSync(ca, '');
   await credentials.refresh();
-  expect(lines[2]).toMatch(/ca\.crt holds no certificate/);
+  expect(lines[2]).toMatch(/ca\.crt contains no certificate/);
 });
 
-test('relative paths are read again where they were at the start', () => {
+test('relative paths are resolved against the working directory at startup', () => {
   const ca = textOf('node.crt');
-  expect(anchored({ directory: 'tls', key: '/own.key', ca })).toEqual({
+  expect(withAbsolutePaths({ directory: 'tls', key: '/own.key', ca })).toEqual({
     directory: join(process.cwd(), 'tls'),
     key: '/own.key',
     ca,

@@ -1,52 +1,55 @@
 import type { X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import type { Log } from '../log.ts';
-import { CertificateError, faultOfTime, subjectOf } from './certificate-faults.ts';
+import { CertificateError, subjectOf, validityError } from './certificate-errors.ts';
 import {
-  anchored,
   checkMaterial,
   type Material,
   nameOf,
-  objectionOfOthers,
   type PemSources,
+  predictPeerRejection,
   readMaterial,
+  withAbsolutePaths,
 } from './credentials-files.ts';
 import { native } from './native-timers.ts';
-import { rereadEvery, WITHOUT_WAITING } from './rereading.ts';
+import { NONBLOCKING_READ, reloadEvery } from './reload.ts';
 import { asTrustAnchors } from './trust-anchors.ts';
 
 export type TlsVersion = '1.2' | '1.3';
 
 export interface TlsOptions extends PemSources {
-  /** Hosts, addresses or common names that the certificates of servers and of other nodes may be for. Default: the address that was called. */
+  /**
+   * Host names, addresses or common names to accept in server and node certificates. Default: the host connected to.
+   */
   readonly names?: readonly string[] | undefined;
-  /** Default 1.2. */
+  /** The minimum TLS version. Default 1.2. */
   readonly minVersion?: TlsVersion | undefined;
-  /** Of a server: clients may come without a certificate. Nodes never may. */
+  /** Server only: accept clients without a certificate. Other nodes always need one. */
   readonly anyClient?: boolean | undefined;
-  /** Of a server: plain text is served as well, as long as not all who call have been given certificates. */
+  /** Server only: also accept plaintext connections, for use while TLS is being rolled out. */
   readonly plainToo?: boolean | undefined;
 }
 
 export interface CredentialsOwner {
   readonly log?: Log | undefined;
-  /** It is called by others, and calls them: it must have a certificate for both, and know whom to trust. */
+  /** The process is a cluster node. It needs a CA, and a certificate valid for both server and client use. */
   readonly isNode?: boolean | undefined;
-  /** It is called by others: its certificate must do for that. Default: as `isNode`. */
+  /** The process is a server and needs a certificate valid for server use. Default: the value of `isNode`. */
   readonly isServer?: boolean | undefined;
-  /** Host by which other nodes call this one; undefined when there are none. */
+  /** The host that other nodes use to reach this one. Undefined if there are no other nodes. */
   readonly address?: string | undefined;
 }
 
-/** How often files are looked at. */
-const LOOK_MS = 5_000;
-/** From so long before its end on, a certificate is spoken of once a day. */
-const SOON_MS = 14 * 86_400_000;
+/** Interval at which the files are checked for changes. */
+const RELOAD_INTERVAL_MS = 5_000;
+/** A daily warning is logged when the certificate expires within this time. */
+const EXPIRY_WARNING_MS = 14 * 86_400_000;
 const DAY_MS = 86_400_000;
 
 /**
- * What a process shows to others, and whom it trusts. Files are read again while it runs: connections that are made afterwards use what they hold then, and
- * those that are open stay. What cannot be used, such as a file that is only half written, leaves the former ones in use.
+ * The TLS certificate, key and trusted CAs of a process. Files are reloaded at run time: new connections use the new
+ * contents, and open connections are unaffected. If the new files are invalid, for example half written, the previous
+ * ones stay in use.
  */
 export class Credentials implements Disposable {
   readonly options: TlsOptions;
@@ -58,11 +61,11 @@ export class Credentials implements Disposable {
   #material: Material;
   #own: X509Certificate | undefined;
   #context!: SecureContext;
-  /** Said once each. */
-  #complaint = '';
-  #spokenAt = Number.NEGATIVE_INFINITY;
+  /** The last reload error, kept so that it is logged only once. */
+  #lastReloadError = '';
+  #warnedAt = Number.NEGATIVE_INFINITY;
 
-  /** Rejects with `CertificateError`, naming what cannot be used. */
+  /** Loads the credentials. Rejects with `CertificateError` if they are invalid. */
   static async open(options: TlsOptions, whose: CredentialsOwner = {}): Promise<Credentials> {
     const owner = { ...whose, isNode: whose.isNode === true };
     const material = await readMaterial(options);
@@ -76,28 +79,29 @@ export class Credentials implements Disposable {
     owner: CredentialsOwner & { readonly isNode: boolean },
   ) {
     this.options = options;
-    this.#sources = anchored(options);
+    this.#sources = withAbsolutePaths(options);
     this.#log = owner.log;
     this.#owner = owner;
     this.#material = material;
     this.#own = own;
     this.#use(material, own);
-    const objection = this.#objectionOfOthers(material);
-    if (objection !== undefined) this.#log?.warn('other nodes may refuse this one', { reason: objection });
-    this.#timer = rereadEvery(LOOK_MS, () => this.refresh());
+    const objection = this.#predictPeerRejection(material);
+    if (objection !== undefined)
+      this.#log?.warn('other nodes may reject the certificate of this node', { reason: objection });
+    this.#timer = reloadEvery(RELOAD_INTERVAL_MS, () => this.refresh());
   }
 
-  /** What this process shows; undefined for a client that shows nothing. */
+  /** The certificate of this process. Undefined for a client without one. */
   get own(): X509Certificate | undefined {
     return this.#own;
   }
 
-  /** For the next connection. */
+  /** The secure context to use for the next connection. */
   get context(): SecureContext {
     return this.#context;
   }
 
-  /** Without authorities everybody who calls is a stranger. */
+  /** Whether any CA is configured. Without one, no client can be verified. */
   get hasAuthorities(): boolean {
     return this.#material.ca !== undefined;
   }
@@ -111,40 +115,40 @@ export class Credentials implements Disposable {
     };
   }
 
-  /** `listener` hears of every later change until it is disposed. */
+  /** Calls `listener` after each reload, until the result is disposed. */
   onChange(listener: (context: SecureContextOptions) => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Looks at the files now. Never rejects. */
+  /** Reloads the files now if they have changed. Never rejects. */
   async refresh(): Promise<void> {
     try {
-      const material = await readMaterial(this.#sources, WITHOUT_WAITING);
+      const material = await readMaterial(this.#sources, NONBLOCKING_READ);
       if (!isSame(material, this.#material)) {
         const own = checkMaterial(material, Date.now(), { ...this.options, ...this.#owner });
-        const objection = this.#objectionOfOthers(material);
-        if (objection !== undefined && this.#objectionOfOthers(this.#material) === undefined)
+        const objection = this.#predictPeerRejection(material);
+        if (objection !== undefined && this.#predictPeerRejection(this.#material) === undefined)
           throw new CertificateError(objection);
         this.#use(material, own);
-        this.#log?.info('certificates read anew', { of: this.#own && subjectOf(this.#own), until: this.#own?.validTo });
-        this.#spokenAt = Number.NEGATIVE_INFINITY;
+        this.#log?.info('certificates reloaded', { of: this.#own && subjectOf(this.#own), until: this.#own?.validTo });
+        this.#warnedAt = Number.NEGATIVE_INFINITY;
       }
-      this.#complaint = '';
+      this.#lastReloadError = '';
     } catch (error) {
       const { message } = error as Error;
-      if (message !== this.#complaint)
-        this.#log?.warn('new certificates cannot be used, the former ones stay in use', { reason: message });
-      this.#complaint = message;
+      if (message !== this.#lastReloadError)
+        this.#log?.warn('new certificates cannot be used, the previous ones stay in use', { reason: message });
+      this.#lastReloadError = message;
     }
-    this.#speakOfTheEnd(Date.now());
+    this.#warnOfExpiry(Date.now());
   }
 
-  #objectionOfOthers(material: Material): string | undefined {
+  #predictPeerRejection(material: Material): string | undefined {
     const { address } = this.#owner;
     if (address === undefined) return undefined;
-    // Where names are given, the others have been told some, too.
-    return objectionOfOthers(material, this.options.names?.length ? undefined : address);
+    // If `names` is set, assume that the other nodes also check names instead of the address.
+    return predictPeerRejection(material, this.options.names?.length ? undefined : address);
   }
 
   #use(material: Material, own: X509Certificate | undefined): void {
@@ -154,19 +158,22 @@ export class Credentials implements Disposable {
       this.#context = createSecureContext(this.contextOptions);
     } catch (error) {
       this.#material = former;
-      const places = [material.cert, material.key, material.ca].flatMap((found) => found?.place ?? []);
-      throw new CertificateError(`${places.join(', ')} cannot be used: ${(error as Error).message}`, { cause: error });
+      const sources = [material.cert, material.key, material.ca].flatMap((found) => found?.source ?? []);
+      throw new CertificateError(`${sources.join(', ')} cannot be used: ${(error as Error).message}`, { cause: error });
     }
     this.#own = own;
     for (const listener of this.#listeners) listener(this.contextOptions);
   }
 
-  #speakOfTheEnd(nowMs: number): void {
+  #warnOfExpiry(nowMs: number): void {
     const own = this.#own;
-    if (own === undefined || nowMs - this.#spokenAt < DAY_MS || Date.parse(own.validTo) - nowMs > SOON_MS) return;
-    this.#spokenAt = nowMs;
-    const its = nameOf(own, this.#material.cert!);
-    this.#log?.warn(faultOfTime(its, own, nowMs) ?? `${its} ends soon: renew it`, { until: own.validTo });
+    if (own === undefined || nowMs - this.#warnedAt < DAY_MS || Date.parse(own.validTo) - nowMs > EXPIRY_WARNING_MS)
+      return;
+    this.#warnedAt = nowMs;
+    const description = nameOf(own, this.#material.cert!);
+    this.#log?.warn(validityError(description, own, nowMs) ?? `${description} expires soon: renew it`, {
+      until: own.validTo,
+    });
   }
 
   [Symbol.dispose](): void {

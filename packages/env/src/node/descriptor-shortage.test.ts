@@ -5,7 +5,7 @@ test.each([
   ['EMFILE', 7],
   ['ENFILE', 7],
   ['EACCES', 'EACCES'],
-])('an open that fails once with %s gives %s', async (code, expected) => {
+])('an open that fails once with %s results in %s', async (code, expected) => {
   const open = vi.fn(async () => 7).mockRejectedValueOnce(Object.assign(new Error(code), { code }));
   expect(await withDescriptor(open).catch(({ message }) => message)).toBe(expected);
 });

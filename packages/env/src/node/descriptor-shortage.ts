@@ -1,11 +1,14 @@
 import { errnoOf } from './disk-errors.ts';
 import { native } from './native-timers.ts';
 
-const AGAIN_MS = 50;
-/** Ten seconds. */
+const RETRY_MS = 50;
+/** Ten seconds in total. */
 const ATTEMPTS_MAX = 200;
 
-/** Waits a while for one: a burst of the application's sockets may have taken all, and to a log each failure is final. */
+/**
+ * Calls `open`, retrying while the process is out of file descriptors. A burst of application sockets can exhaust them
+ * briefly, and the write-ahead log treats any failure as fatal.
+ */
 export async function withDescriptor<T>(open: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -13,6 +16,6 @@ export async function withDescriptor<T>(open: () => Promise<T>): Promise<T> {
     } catch (cause) {
       if (!['EMFILE', 'ENFILE'].includes(errnoOf(cause)) || attempt === ATTEMPTS_MAX) throw cause;
     }
-    await new Promise((resolve) => native.setTimeout(resolve, AGAIN_MS));
+    await new Promise((resolve) => native.setTimeout(resolve, RETRY_MS));
   }
 }

@@ -1,20 +1,23 @@
 /**
- * File descriptors that callers must not take: a node that cannot open its next log segment has to stop, however many clients it has. Each kind of caller is let in up to
- * a point, and the last descriptors are for what the process opens itself.
+ * Reserves file descriptors for the process's own use. A node that cannot open its next log segment must stop, so each
+ * kind of incoming connection is accepted only up to a threshold.
  */
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 
-/** Who calls: a client; one of the `FIRST_CLIENTS` of its port, which others must not crowd out; a program that asks how the node is; another node. */
+/**
+ * The kind of an incoming connection: an ordinary client, one of a port's `FIRST_CLIENTS` (which other ports must not
+ * crowd out), a health probe, or another node.
+ */
 export type Caller = 'client' | 'first' | 'probe' | 'peer';
 
-/** As many as etcd keeps, or a third where there are few. */
-const KEPT_MAX = 150;
-const KEPT_SHARE = 3;
+/** Reserve 150 descriptors, as etcd does, or a third of the limit if that is less. */
+const RESERVED_MAX = 150;
+const RESERVED_DIVISOR = 3;
 
-/** For each caller, how many descriptors may be in use before it is sent away. */
+/** Returns, for each kind of connection, the number of descriptors in use at which it is rejected. */
 export function descriptorBounds(limit: number): Readonly<Record<Caller, number>> {
-  const kept = Math.min(KEPT_MAX, Math.floor(limit / KEPT_SHARE));
+  const kept = Math.min(RESERVED_MAX, Math.floor(limit / RESERVED_DIVISOR));
   const leaving = (share: number): number => limit - Math.floor(kept * share);
   return { client: leaving(1), first: leaving(2 / 3), probe: leaving(1 / 2), peer: leaving(1 / 3) };
 }
@@ -22,8 +25,8 @@ export function descriptorBounds(limit: number): Readonly<Record<Caller, number>
 let bounds: Readonly<Record<Caller, number>> | undefined;
 
 /**
- * Whether a connection that was just accepted can stay. Systems give out the lowest number that is free: so its own one says how many are in use, by whatever
- * part of the process. Where there are no such numbers (Windows) there is room.
+ * Checks whether a newly accepted connection may stay open. The system assigns the lowest free descriptor, so the
+ * socket's number shows how many the whole process is using. Always true on Windows, which has no such numbers.
  */
 export function hasDescriptorFor(caller: Caller, socket: Socket): boolean {
   const { fd } = (socket as unknown as { readonly _handle?: { readonly fd?: number } | null })._handle ?? {};
@@ -32,7 +35,7 @@ export function hasDescriptorFor(caller: Caller, socket: Socket): boolean {
   return fd < bounds[caller];
 }
 
-/** `ulimit -n` of this process, as Node.js has raised it at its start. */
+/** Returns this process's `ulimit -n`, after Node.js raised it at startup. */
 function openFilesMax(): number {
   let text: string | undefined;
   try {
@@ -44,7 +47,7 @@ function openFilesMax(): number {
   return limit > 0 ? limit : Number.POSITIVE_INFINITY;
 }
 
-/** Slower, and on all platforms. */
+/** Reads the limit from the diagnostic report, which is slower but works on all platforms. */
 function limitOfReport(): string | undefined {
   const report = process.report.getReport() as { userLimits?: { open_files?: { soft?: string | number } } };
   return report.userLimits?.open_files?.soft?.toString();

@@ -35,7 +35,7 @@ describe.each([
     expect(digest.sizeBytes).toBe(expected.length / 2);
   });
 
-  test('are plain byte arrays of their own, from any place in a buffer', () => {
+  test('accept a view at any offset and return a new plain byte array', () => {
     const buffer = Uint8Array.from({ length: 300 }, (_, i) => (i * 167) & 255);
     for (const digest of [digests.MD5, digests.SHA1, digests.SHA256])
       for (let length = 0; length <= 195; length++) {
@@ -46,7 +46,7 @@ describe.each([
       }
   });
 
-  test('say the same of what they guard against', () => {
+  test('declare the same threat model as the portable digests', () => {
     expect([digests.MD5, digests.SHA1, digests.SHA256].map(({ name, guardsAgainst }) => [name, guardsAgainst])).toEqual(
       [
         ['md5', 'errors'],
@@ -57,7 +57,7 @@ describe.each([
   });
 });
 
-test('a digest that Node.js does not give is our own; one that it gives wrongly is an error', () => {
+test('falls back to the portable digest if Node.js refuses one, and throws if its result is wrong', () => {
   const refusing = (): string => {
     throw new Error('digital envelope routines::unsupported');
   };

@@ -22,7 +22,7 @@ test.each([
   ['EROFS', 'permission-denied'],
   ['ENOENT', 'not-found'],
   ['EWHATEVER', 'other'],
-])('%s is %s', (errno, code) => {
+])('%s maps to %s', (errno, code) => {
   const error = diskError('write to', '/x', Object.assign(new Error(`${errno}: it says`), { code: errno }));
   expect(error).toBeInstanceOf(DiskError);
   expect(error).toMatchObject({ code, path: '/x', message: `write to /x: ${errno}: it says` });
@@ -31,13 +31,13 @@ test.each([
 test.runIf(process.platform === 'linux').each([
   ['EDQUOT', 'no-space'],
   ['ESTALE', 'io'],
-] as const)('%s, for which Node.js has no name, is %s', (errno, code) => {
+] as const)('%s, which Node.js reports only by number, maps to %s', (errno, code) => {
   const number = -constants.errno[errno];
   const cause = { errno: number, code: `Unknown system error ${number}`, syscall: 'write' };
   expect(diskError('write to', '/x', Object.assign(new Error('it says'), cause)).code).toBe(code);
 });
 
-test('a file system without a sync of directories has them synced, and one whose sync fails has not', async () => {
+test('syncDirectory succeeds if the file system does not support it, and rejects if the sync fails', async () => {
   const own = fs.fsync;
   const outcomes: unknown[] = [];
   for (const code of ['EINVAL', 'ENOTSUP', 'EIO']) {
@@ -51,10 +51,10 @@ test('a file system without a sync of directories has them synced, and one whose
   expect(outcomes).toEqual([undefined, undefined, 'io']);
 });
 
-test('a directory that cannot be created because the file system is read-only is refused with that reason', async () => {
+test('makeDirectory reports a read-only file system as the cause', async () => {
   const own = fs.promises.mkdir;
   const refuse = (code: string): Promise<never> => Promise.reject(Object.assign(new Error(`${code}: mkdir`), { code }));
-  // So does the platform: only a plain call names the reason, and only where the parent is there.
+  // As on the real platform, only a non-recursive call with an existing parent reports the cause.
   fs.promises.mkdir = ((path: string, options?: { recursive: boolean }) =>
     refuse(options?.recursive !== true && path === join(root, 'new') ? 'EROFS' : 'ENOENT')) as typeof own;
   syncBuiltinESMExports();
@@ -64,8 +64,8 @@ test('a directory that cannot be created because the file system is read-only is
   expect(refused).toMatchObject({ code: 'permission-denied', cause: { code: 'EROFS' } });
 });
 
-test('a full device is no-space, in the pool and on this thread', async () => {
-  // A device that is always full; only where there is one.
+test('a full device reports no-space, both in the pool and on the main thread', async () => {
+  // /dev/full does not exist on every platform.
   if (!(await env.disk.exists('/dev/full'))) return;
   for (const slowSyncMs of [0, 1000]) {
     const own = createNodeEnv({ log: { level: 'silent' }, slowSyncMs });
@@ -80,14 +80,14 @@ test('a full device is no-space, in the pool and on this thread', async () => {
   }
 });
 
-test('a file opened for reading takes no writes', async () => {
+test('a file opened for reading rejects writes', async () => {
   await (await env.disk.open(join(root, 'file'), 'create')).close();
   const file = await env.disk.open(join(root, 'file'), 'read');
   await expect(file.write([new Uint8Array(1)], 0)).rejects.toBeInstanceOf(DiskError);
   await file.close();
 });
 
-test('closing waits for what is under way', async () => {
+test('close waits for operations in flight', async () => {
   const file = await env.disk.open(join(root, 'busy'), 'create');
   const writes = Array.from({ length: 30 }, (_, i) => file.write([new Uint8Array(100_000).fill(i)], i * 100_000));
   await file.close();
@@ -97,7 +97,7 @@ test('closing waits for what is under way', async () => {
   await again.close();
 });
 
-test('an error is understood also in a test runner whose Error is not that of Node.js', () => {
+test('recognises an error from another realm, as under Jest', () => {
   const foreign: unknown = runInNewContext(`Object.assign(new Error('nothing there'), { code: 'ENOENT' })`);
   expect(diskError('look for', '/data', foreign).code).toBe('not-found');
 });

@@ -25,18 +25,18 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
   EBADF: 'closed',
 };
 
-/** Node.js has no names for some errors of file systems, a full quota among them, and gives their numbers only. */
+/** Error names by errno. Node.js reports some file system errors, such as an exceeded quota, only by number. */
 const NAMES: ReadonlyMap<number, string> = new Map(
   Object.entries(constants.errno).map(([name, errno]) => [-errno, name] as const),
 );
 
-/** The name of the error that a call of the platform failed with; empty when it was none. */
+/** Returns the errno name of a failed system call, or an empty string for any other error. */
 export function errnoOf(cause: unknown): string {
   const { code, errno } = cause as NodeJS.ErrnoException;
   return code !== undefined && code in CODES ? code : (NAMES.get(errno ?? 0) ?? code ?? '');
 }
 
-/** What a failed call of the platform means, in the words of the contract. */
+/** Converts the error of a failed system call to a `DiskError`. */
 export function diskError(doing: string, path: string, cause: unknown): DiskError {
   if (cause instanceof DiskError) return cause;
   const error = errorOf(cause);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createNodeEnv } from './index.ts';
 
-test.skipIf(process.platform === 'win32')('what a node stores is for its own user alone to read', async () => {
+test.skipIf(process.platform === 'win32')('files and directories are accessible only to their owner', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-privacy-'));
   const env = createNodeEnv();
   try {

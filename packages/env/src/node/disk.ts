@@ -14,7 +14,10 @@ const FLAGS: Readonly<Record<'read' | 'write' | 'create', number>> = {
 };
 
 const DIRECTORY = constants.O_RDONLY | (constants.O_DIRECTORY ?? 0);
-/** Shares and file systems in user space may not have `fsync` for directories: there a new name is as durable as they make it by themselves. */
+/**
+ * Errors from network shares and FUSE file systems that cannot `fsync` a directory. They are ignored, so the durability
+ * of new names there depends on the file system.
+ */
 const NO_DIRECTORY_SYNC: ReadonlySet<string> = new Set(['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EBADF']);
 
 export class NodeDisk implements Disk {
@@ -40,7 +43,7 @@ export class NodeDisk implements Disk {
       await access(path);
       return true;
     } catch (cause) {
-      const error = diskError('look for', path, cause);
+      const error = diskError('check existence of', path, cause);
       if (error.code === 'not-found') return false;
       throw error;
     }
@@ -65,7 +68,7 @@ export class NodeDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    // Windows has no such call; there a rename is durable with the file system's own journal.
+    // Windows cannot sync a directory. There, the file system's journal makes a rename durable.
     if (process.platform === 'win32') return;
     const fd = await openDescriptor(path, DIRECTORY);
     try {
@@ -86,7 +89,10 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** Of a read-only file system a recursive `mkdir` says that there is no such directory; a plain one of the first part that is missing says why. */
+/**
+ * Improves the error of a recursive `mkdir` on a read-only file system, which reports ENOENT. A plain `mkdir` of the
+ * first missing component reports the real cause.
+ */
 function realReason(path: string): (cause: unknown) => Promise<void> {
   return async (cause) => {
     if (errnoOf(cause) !== 'ENOENT') throw cause;
@@ -105,21 +111,21 @@ const isMissing = (path: string): Promise<boolean> =>
     (error) => errnoOf(error) === 'ENOENT',
   );
 
-/** POSIX lets a system say EEXIST of a directory that is not empty. */
+/** Maps EEXIST to `not-empty`. POSIX allows either error for a non-empty directory. */
 function notEmpty(path: string): (cause: unknown) => never {
   return (cause) => {
     if (errnoOf(cause) !== 'EEXIST') throw cause;
-    throw new DiskError('not-empty', path, `${path}: there is a directory that is not empty`, { cause });
+    throw new DiskError('not-empty', path, `${path}: directory is not empty`, { cause });
   };
 }
 
-/** What a node stores has the hashes of passwords in it, and what it signs tokens with. */
-const OWNER_ALONE = 0o600;
+/** Files are private to their owner, because a node's data includes password hashes and token signing keys. */
+const OWNER_ONLY = 0o600;
 
 function openDescriptor(path: string, flags: number): Promise<number> {
   const opened = (): Promise<number> =>
     new Promise((done, failed) =>
-      open(path, flags, OWNER_ALONE, (cause, fd) => (cause === null ? done(fd) : failed(cause))),
+      open(path, flags, OWNER_ONLY, (cause, fd) => (cause === null ? done(fd) : failed(cause))),
     );
   return attempt('open', path, () => withDescriptor(opened));
 }

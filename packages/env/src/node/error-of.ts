@@ -1,5 +1,8 @@
 import { types } from 'node:util';
 
-/** Test runners such as Jest give a program an `Error` of its own, of which those of Node.js are no instances. */
+/**
+ * Converts a thrown value to an `Error`. `instanceof` alone is not enough: under Jest, errors from Node.js come from
+ * another realm.
+ */
 export const errorOf = (thrown: unknown): Error =>
   thrown instanceof Error || types.isNativeError(thrown) ? thrown : new Error(String(thrown));

@@ -1,13 +1,13 @@
 import { statfsSync, statSync } from 'node:fs';
 
 interface FileSystem {
-  /** On a disk, or in the memory, of this machine alone. False where that is not known. */
+  /** True if the file system is known to be on a local disk or in memory. */
   readonly isLocal: boolean;
-  /** Tells the mounted file systems of one machine apart. */
+  /** The device number, which distinguishes the mounts of one machine. */
   readonly device: string;
 }
 
-/** What Linux calls the file systems that only one kernel uses at a time (statfs(2)). */
+/** Linux statfs(2) types of file systems that only one kernel can mount at a time. */
 const LOCAL_TYPES: ReadonlySet<number> = new Set([
   0xef53, // ext2, ext3, ext4
   0x58465342, // XFS

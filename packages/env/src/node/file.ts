@@ -16,13 +16,13 @@ import { DiskError, type File } from '../disk.ts';
 import { diskError } from './disk-errors.ts';
 import type { SyncMode } from './sync-mode.ts';
 
-/** One `write` with O_DSYNC replaces write and fdatasync. Elsewhere the flag promises less than fdatasync does. */
+/** On Linux, one `write` with O_DSYNC replaces write plus fdatasync. On other platforms the flag is weaker. */
 const DURABLE_FLAG: number = process.platform === 'linux' ? constants.O_DSYNC : 0;
 
 export interface FileHost {
   readonly mode: SyncMode;
   now(): number;
-  /** Called before the thread is blocked. */
+  /** Called before a synchronous write blocks the thread. */
   beforeBlocking(): void;
 }
 
@@ -35,8 +35,8 @@ export class NodeFile implements File {
   #durableFd: number | undefined;
   #openingDurable: Promise<number> | undefined;
   /**
-   * There are bytes, or a size, that only `fdatasync` makes durable. Set when such a call starts and again when it ends: a sync
-   * between the two may or may not have caught it.
+   * True if there are changes that still need an `fdatasync`. It is set both before and after each write or truncate,
+   * because a concurrent sync may or may not include that change.
    */
   #dirty = false;
   #running = 0;
@@ -106,7 +106,8 @@ export class NodeFile implements File {
         chunks.length === 1 ? writeSync(fd, chunks[0]!, 0, sizeBytes, position) : writevSync(fd, chunks, position);
       while (written < sizeBytes) {
         const more = writevSync(fd, rest(chunks, written), position + written);
-        if (more === 0) throw new DiskError('io', this.path, `write ${this.path}: the system takes no more bytes`);
+        if (more === 0)
+          throw new DiskError('io', this.path, `write ${this.path}: the operating system accepted 0 bytes`);
         written += more;
       }
       if (alsoSync) fdatasyncSync(fd);
@@ -122,7 +123,7 @@ export class NodeFile implements File {
     await this.sync();
   }
 
-  /** By way of the first descriptor, not of the path: that may have been renamed or given to another file. */
+  /** Reopens the file with O_DSYNC through its descriptor, because the path may now refer to another file. */
   async #openDurable(): Promise<number> {
     if (DURABLE_FLAG === 0 || !this.#writable) return this.#fd;
     const own = `/proc/self/fd/${this.#fd}`;
@@ -130,7 +131,7 @@ export class NodeFile implements File {
       return await this.#call<number>('open', (done) => open(own, constants.O_RDWR | DURABLE_FLAG, done));
     } catch (error) {
       if (this.#closed) throw error;
-      // No /proc here: write and fdatasync do as well.
+      // /proc is unavailable. Fall back to write plus fdatasync.
       return this.#fd;
     }
   }
@@ -140,7 +141,8 @@ export class NodeFile implements File {
     let left = chunks;
     for (let written = 0; written < sizeBytes; ) {
       const taken = await this.#call<number>('write', (done) => writev(fd, left, position + written, done));
-      if (taken === 0) throw new DiskError('io', this.path, `write ${this.path}: the system takes no more bytes`);
+      if (taken === 0)
+        throw new DiskError('io', this.path, `write ${this.path}: the operating system accepted 0 bytes`);
       written += taken;
       if (written < sizeBytes) left = rest(chunks, written);
     }
@@ -160,7 +162,7 @@ export class NodeFile implements File {
   async #close(): Promise<void> {
     this.#closed = true;
     await this.#openingDurable?.catch(() => undefined);
-    // A descriptor closed under a running call could by then belong to another file.
+    // Wait for running calls. Otherwise the descriptor could be reused for another file while they use it.
     if (this.#running > 0) await new Promise<void>((idle) => (this.#idle = idle));
     const fds =
       this.#durableFd === undefined || this.#durableFd === this.#fd ? [this.#fd] : [this.#fd, this.#durableFd];
@@ -185,7 +187,7 @@ export class NodeFile implements File {
   }
 }
 
-/** Bytes that are about to be overwritten need not be zeros first. */
+/** Allocates a buffer without zeroing it, for data that is about to be overwritten. */
 function unfilled(sizeBytes: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
 }
@@ -196,7 +198,7 @@ function total(chunks: readonly Uint8Array[]): number {
   return sizeBytes;
 }
 
-/** What is left of `chunks` after a short write of `written` bytes. */
+/** Returns the part of `chunks` that remains after a short write of `written` bytes. */
 function rest(chunks: readonly Uint8Array[], written: number): Uint8Array[] {
   const left: Uint8Array[] = [];
   let skip = written;

@@ -1,4 +1,4 @@
-export { CertificateError } from './certificate-faults.ts';
+export { CertificateError } from './certificate-errors.ts';
 export {
   type ClockPair,
   parseChronyTracking,

@@ -1,13 +1,13 @@
 /**
- * Connections between processes that have a key in common: TLS with that key and no certificates, which both sides have to show that they know (RFC 4279, RFC 7905).
- * Version 1.2, since with 1.3 a wrong key ends as a fault of something else; what was recorded stays secret all the same when the key becomes known.
+ * TLS with a pre-shared key instead of certificates (RFC 4279, RFC 7905). Both sides prove that they know the key, and
+ * ECDHE provides forward secrecy. It uses TLS 1.2 because 1.3 reports a wrong key as an unrelated error.
  */
 import { constants } from 'node:crypto';
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { CallerIdentity } from '../net.ts';
-import { Entrance, HANDSHAKE_MS, IN_PLAIN } from './entrance.ts';
 import type { SharedKeys } from './shared-keys.ts';
+import { HANDSHAKE_MS, PLAINTEXT_PEER, TlsAcceptor } from './tls-acceptor.ts';
 
 const WITH_KEY = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
@@ -15,17 +15,21 @@ const WITH_KEY = {
   maxVersion: 'TLSv1.2',
 } as const;
 
-const NOT_PLAIN =
-  'this process speaks only with those that have its key: give the same one (--data-key-file, dataKeyFile, or key)';
-const PLAIN_REFUSED: CallerIdentity = { ...IN_PLAIN, objection: NOT_PLAIN, nodeObjection: NOT_PLAIN };
-const KNOWN: CallerIdentity = { ...IN_PLAIN, isEncrypted: true };
+const PLAINTEXT_OBJECTION =
+  'this process accepts only peers that have its key: set the same key (--data-key-file, dataKeyFile, or key)';
+const PLAIN_REFUSED: CallerIdentity = {
+  ...PLAINTEXT_PEER,
+  objection: PLAINTEXT_OBJECTION,
+  nodeObjection: PLAINTEXT_OBJECTION,
+};
+const KNOWN: CallerIdentity = { ...PLAINTEXT_PEER, isEncrypted: true };
 
 export function dialWithKey(keys: SharedKeys, to: TcpNetConnectOpts): TLSSocket {
   const key = keys.forConnections;
   const socket = connect({
     ...to,
     ...WITH_KEY,
-    // There is no certificate to be looked at.
+    // There is no certificate to verify.
     checkServerIdentity: () => undefined,
     pskCallback: () => key,
   });
@@ -34,28 +38,28 @@ export function dialWithKey(keys: SharedKeys, to: TcpNetConnectOpts): TLSSocket 
 }
 
 export class KeyedPort implements Disposable {
-  readonly #entrance: Entrance;
+  readonly #acceptor: TlsAcceptor;
 
   constructor(keys: SharedKeys, take: (socket: Socket) => void) {
     const server = createServer({
       ...WITH_KEY,
       allowHalfOpen: true,
       handshakeTimeout: HANDSHAKE_MS,
-      // With a ticket of before, nobody would be asked for a key.
+      // Disable session tickets, because a resumed session would skip the key check.
       secureOptions: constants.SSL_OP_NO_TICKET,
       pskCallback(socket, identity) {
         keys.follow(socket, identity);
         return keys.ofConnection(identity) ?? null;
       },
     });
-    this.#entrance = new Entrance(server, { identityOf: () => KNOWN, plain: PLAIN_REFUSED, take });
+    this.#acceptor = new TlsAcceptor(server, { identityOf: () => KNOWN, plain: PLAIN_REFUSED, take });
   }
 
   accept(socket: Socket): void {
-    this.#entrance.accept(socket);
+    this.#acceptor.accept(socket);
   }
 
   [Symbol.dispose](): void {
-    this.#entrance[Symbol.dispose]();
+    this.#acceptor[Symbol.dispose]();
   }
 }

@@ -18,7 +18,7 @@ afterEach(() => rmSync(directory, { recursive: true }));
 
 const token = '00000000-0000-4000-8000-000000000001';
 
-/** As an earlier release, or a file system without sockets, leaves it: only the process can be asked for. */
+/** This process's lock record without a socket, as written by earlier releases or on a file system without sockets. */
 async function ownHolder(): Promise<Record<string, unknown>> {
   const lock = await acquireLockFile(path);
   const { pid, host, boot, started } = JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>;
@@ -26,7 +26,7 @@ async function ownHolder(): Promise<Record<string, unknown>> {
   return { pid, host, boot, started };
 }
 
-/** Another process that listens where `path`'s lock file, written here, says that its holder does. */
+/** Starts a process that listens on the named socket in the lock's directory. */
 async function listener(name: string): Promise<ChildProcess> {
   const program = `require('net').createServer().listen(${JSON.stringify(join(directory, name))}, () => console.log('listens'))`;
   const child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -39,16 +39,16 @@ async function end(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
-/** What is in the directory, besides the socket of a holder that lives. */
+/** Lists the directory, excluding liveness sockets. */
 const names = (): string[] => readdirSync(directory).filter((name) => !name.endsWith('.sock'));
 
-/** The id of a process that has ended. */
+/** Returns the id of a process that has exited. */
 function deadPid(): number {
   return spawnSync(process.execPath, ['-e', '']).pid;
 }
 
 describe('a lock file', () => {
-  test('names its holder while it is held, and is gone afterwards', async () => {
+  test('names its holder while held, and is removed on release', async () => {
     const lock = await acquireLockFile(path);
     await expect(acquireLockFile(path)).rejects.toThrow(`held by process ${process.pid} on ${hostname()}`);
     await lock[Symbol.asyncDispose]();
@@ -63,42 +63,42 @@ describe('a lock file', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test('of a dead process whose id was given out again is taken over', async () => {
+  test('of a dead process whose id was reused is taken over', async () => {
     const holder = await ownHolder();
-    // Only where the platform tells when a process started.
+    // This requires the platform to report process start times.
     if (holder['started'] === '') return;
     writeFileSync(path, JSON.stringify({ ...holder, started: '1', token }));
     await expect(acquireLockFile(path)).resolves.toBeDefined();
   });
 
-  test('of a thread of this process that has ended, and its socket with it, is taken over', async () => {
+  test('of a terminated thread of this process is taken over', async () => {
     const holder = { ...(await ownHolder()), token, socket: 'lock-0000000c.sock' };
     writeFileSync(path, JSON.stringify(holder));
     await using _lock = await acquireLockFile(path);
     expect(JSON.parse(readFileSync(path, 'utf8'))).not.toMatchObject({ token });
   });
 
-  test('from before the machine restarted is taken over, whoever has the id now', async () => {
+  test('from before a reboot is taken over, even if its process id is in use', async () => {
     writeFileSync(path, JSON.stringify({ ...(await ownHolder()), boot: 'an earlier one', token }));
     await expect(acquireLockFile(path)).resolves.toBeDefined();
   });
 
-  test('of a process that could not tell when the machine started is not taken over while it lives', async () => {
+  test('of a live process without a boot id is not taken over', async () => {
     writeFileSync(path, JSON.stringify({ ...(await ownHolder()), boot: '', token }));
     await expect(acquireLockFile(path)).rejects.toMatchObject({ code: 'locked' });
   });
 
   test('of another machine is not taken over, and the message says what to do', async () => {
     writeFileSync(path, JSON.stringify({ ...(await ownHolder()), host: 'elsewhere', pid: deadPid(), token }));
-    await expect(acquireLockFile(path)).rejects.toThrow(/process \d+ on elsewhere, which cannot be asked .* remove /);
+    await expect(acquireLockFile(path)).rejects.toThrow(/process \d+ on elsewhere, which cannot be checked .* remove /);
   });
 
-  test('that is not one is not taken over', async () => {
+  test('with invalid contents is not taken over', async () => {
     writeFileSync(path, 'not a lock');
     await expect(acquireLockFile(path)).rejects.toMatchObject({ code: 'locked' });
   });
 
-  test('is not taken over while another is taking it over, but is when that one has died too', async () => {
+  test('is not taken over during another takeover, unless that process has died too', async () => {
     const holder = await ownHolder();
     writeFileSync(path, JSON.stringify({ ...holder, pid: deadPid(), token }));
     const other = '00000000-0000-4000-8000-000000000002';
@@ -109,18 +109,18 @@ describe('a lock file', () => {
     expect(names()).toEqual(['lock']);
   });
 
-  test('that somebody else has taken since is not removed by its former holder', async () => {
+  test('is not removed by its former holder after another process has acquired it', async () => {
     const lock = await acquireLockFile(path);
     writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), token }));
     await lock[Symbol.asyncDispose]();
     expect(existsSync(path)).toBe(true);
   });
 
-  test('is held as long as its socket is answered, whatever can be seen of the process, and not a moment longer', async () => {
+  test('is held exactly as long as its socket accepts connections, regardless of the process id', async () => {
     const socket = 'lock-0000000a.sock';
     const child = await listener(socket);
     const isLocal = fileSystemOf(directory).isLocal;
-    // As from another container: another host name, and a process id that means nothing here.
+    // Simulate another container: a different host name, and a process id that is meaningless here.
     const holder = {
       ...(await ownHolder()),
       host: '3f2a9c1b77de',
@@ -133,7 +133,7 @@ describe('a lock file', () => {
     writeFileSync(path, JSON.stringify(holder));
     await expect(acquireLockFile(path)).rejects.toThrow(/held by process \d+ on 3f2a9c1b77de$/);
     await end(child);
-    // Elsewhere than on Linux nothing tells that the two ran on one machine.
+    // Only on Linux is there evidence that both processes ran on the same machine.
     if (!isLocal) return;
     const lock = await acquireLockFile(path);
     expect(names()).toEqual(['lock']);
@@ -141,7 +141,7 @@ describe('a lock file', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  test('on a disk that other machines may use is not taken over from one of them because its socket is silent here', async () => {
+  test('on a shared disk is not taken over from another machine just because its socket refuses connections', async () => {
     const socket = 'lock-0000000b.sock';
     await end(await listener(socket));
     const holder = {
@@ -154,10 +154,12 @@ describe('a lock file', () => {
       device: '1',
     };
     writeFileSync(path, JSON.stringify(holder));
-    await expect(acquireLockFile(path)).rejects.toThrow(/may be on another machine; if it does not, remove /);
+    await expect(acquireLockFile(path)).rejects.toThrow(
+      /may be on another machine; if it is no longer running, remove /,
+    );
   });
 
-  test('whose machine lost power is taken over under any host name', async () => {
+  test('is taken over after a power loss, even if the host name has changed', async () => {
     if (!fileSystemOf(directory).isLocal) return;
     const holder = {
       ...(await ownHolder()),
@@ -171,7 +173,7 @@ describe('a lock file', () => {
     await (await acquireLockFile(path))[Symbol.asyncDispose]();
   });
 
-  test('in a directory whose path is too long for a socket is held all the same', async () => {
+  test('works in a directory whose path is too long for a socket address', async () => {
     path = join(directory, 'd'.repeat(120), 'lock');
     fs.mkdirSync(join(directory, 'd'.repeat(120)));
     const lock = await acquireLockFile(path);
@@ -183,14 +185,14 @@ describe('a lock file', () => {
     expect(readdirSync(join(directory, 'd'.repeat(120)))).toEqual([]);
   });
 
-  test('of a dead process goes to exactly one of many that ask at once', async () => {
+  test('of a dead process goes to exactly one of several concurrent callers', async () => {
     writeFileSync(path, JSON.stringify({ ...(await ownHolder()), pid: deadPid(), token }));
     const asked = await Promise.allSettled(Array.from({ length: 8 }, () => acquireLockFile(path)));
     expect(asked.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
     expect(names()).toEqual(['lock']);
   });
 
-  test('names a socket and nothing else that would be removed with it', async () => {
+  test('cannot cause the removal of a file that is not a socket', async () => {
     writeFileSync(join(directory, 'data.json'), '');
     writeFileSync(path, JSON.stringify({ ...(await ownHolder()), pid: deadPid(), token, socket: 'data.json' }));
     await acquireLockFile(path);
@@ -212,7 +214,7 @@ describe('a lock file', () => {
     });
 
     test.each(['EPERM', 'ENOTSUP', 'ENOSYS', 'EMLINK', 'EACCES'])(
-      'and says %s, is held by one at a time',
+      'and link fails with %s, is still exclusive',
       async (code) => {
         linkFails(code);
         const lock = await acquireLockFile(path);
@@ -229,14 +231,14 @@ describe('a lock file', () => {
       expect(names()).toEqual(['lock']);
     });
 
-    test('tells what else is wrong', async () => {
+    test('reports unrelated errors', async () => {
       linkFails('EPERM', () => rmSync(directory, { recursive: true }));
       await expect(acquireLockFile(path)).rejects.toMatchObject({ code: 'not-found' });
       fs.mkdirSync(directory);
     });
   });
 
-  test('is held by who made it, though the answer was that it was there', async () => {
+  test('is acquired when a retransmitted link request reports EEXIST', async () => {
     const link = fs.linkSync;
     fs.linkSync = (from, to) => {
       link(from, to);

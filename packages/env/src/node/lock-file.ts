@@ -6,45 +6,46 @@ import { promisify } from 'node:util';
 import { DiskError, type DiskErrorReason } from '../disk.ts';
 import { diskError } from './disk-errors.ts';
 import { fileSystemOf } from './file-system.ts';
-import { isSocketName, type LifeSign, looksAlive, removeSocket, showLife } from './lock-socket.ts';
+import { checkLiveness, isSocketName, type LivenessSocket, listenForLiveness, removeSocket } from './lock-socket.ts';
 
 /**
- * Who holds a lock: enough to tell, after a crash, a dead holder from a live one. Its socket tells most surely, and from every container of the machine. Where there
- * is none, its process id does, even when that was given out again.
+ * The contents of a lock file: enough to decide whether its holder is still alive. The holder's socket is the most
+ * reliable test and works across containers. Without one, the process id and start time are used, which also detects a
+ * reused id.
  */
 interface Holder {
   readonly pid: number;
   readonly host: string;
-  /** Changes when the machine restarts; empty where nothing tells, as in a service that sees only processes in /proc. */
+  /** The boot id, which changes on reboot. Empty if unavailable, as in a service whose /proc shows only processes. */
   readonly boot: string;
-  /** When the process started, in the platform's own unit; empty where it does not tell. */
+  /** The start time of the process, in a platform-specific unit. Empty if unavailable. */
   readonly started: string;
   readonly token: string;
-  /** Absent where the file system has no sockets, and in files of earlier releases. */
+  /** The holder's liveness socket. Absent if the file system has no sockets, and in files from earlier releases. */
   readonly socket?: string | undefined;
-  /** Which mounted file system it saw the file on. */
+  /** The device number of the mount through which the holder accessed the file. */
   readonly device?: string | undefined;
-  /** It saw the file on a disk of its own machine. */
+  /** True if the file was on a local file system for the holder. */
   readonly isLocal?: boolean | undefined;
 }
 
-/** A dead holder may have died while it was taking over from another dead one; deeper than this is not a crash. */
+/** Limit on nested takeovers. A process can die during a takeover, but a longer chain is not plausibly from crashes. */
 const TAKEOVERS_MAX = 8;
-/** The tokens of this thread. */
+/** Tokens of the locks that this thread holds. */
 const heldHere: Set<string> = new Set();
 
 /**
- * Takes the lock file at `path`. The file is created exclusively and names its holder. When the holder is dead the file is taken
- * over: whoever creates `<path>.<token of the dead>` exclusively may replace it, so that of two that find the same dead
- * holder at once only one wins.
+ * Acquires the lock file at `path`. The file is created exclusively and identifies its holder. If the holder is dead,
+ * the lock is taken over: only the process that exclusively creates `<path>.<dead holder's token>` may replace the
+ * file, so one of several concurrent attempts wins.
  */
 export async function acquireLockFile(path: string): Promise<AsyncDisposable> {
-  const sign = await showLife(path);
+  const liveness = await listenForLiveness(path);
   const token = randomUUID();
   try {
-    await acquire(path, describeSelf(path, token, sign), 0);
+    await acquire(path, describeSelf(path, token, liveness), 0);
   } catch (cause) {
-    sign?.[Symbol.dispose]();
+    liveness?.[Symbol.dispose]();
     throw diskError('lock', path, cause);
   }
   heldHere.add(token);
@@ -52,7 +53,7 @@ export async function acquireLockFile(path: string): Promise<AsyncDisposable> {
     async [Symbol.asyncDispose]() {
       if (!heldHere.delete(token)) return;
       if (readHolder(path)?.token === token) rmSync(path, { force: true });
-      sign?.[Symbol.dispose]();
+      liveness?.[Symbol.dispose]();
     },
   };
 }
@@ -61,11 +62,11 @@ async function acquire(path: string, self: Holder, depth: number): Promise<void>
   if (await createExclusively(path, self)) return;
   const found = readHolder(path);
   if (found === undefined) {
-    // Given back a moment ago.
+    // If the file is gone, the lock has just been released. Try again.
     if (!existsSync(path) && depth < TAKEOVERS_MAX) return acquire(path, self, depth + 1);
     throw held(
       path,
-      `nobody who can be told from the file; if no other process uses it, remove ${path}`,
+      `an unknown process (the lock file is unreadable); if no other process uses it, remove ${path}`,
       'lock-may-be-stale',
     );
   }
@@ -77,8 +78,8 @@ async function acquire(path: string, self: Holder, depth: number): Promise<void>
   const guard = `${path}.${found.token}`;
   await acquire(guard, self, depth + 1);
   try {
-    // Only the holder of the guard replaces this holder's file: if it is still there, it stays until we replace it.
-    if (readHolder(path)?.token !== found.token) throw held(path, 'another process that has just taken it');
+    // Only the holder of the guard may replace the dead holder's file, so it cannot change after this check.
+    if (readHolder(path)?.token !== found.token) throw held(path, 'another process that has just acquired it');
     renameSync(await writeOwn(path, self), path);
     if (found.socket !== undefined) removeSocket(path, found.socket);
   } finally {
@@ -86,14 +87,14 @@ async function acquire(path: string, self: Holder, depth: number): Promise<void>
   }
 }
 
-/** The file appears under its name complete or not at all: written under another name first, then linked. */
+/** Creates the lock file atomically, by writing it under a temporary name and then linking it. */
 async function createExclusively(path: string, self: Holder): Promise<boolean> {
   const mine = await writeOwn(path, self);
   try {
     linkSync(mine, path);
     return true;
   } catch (cause) {
-    // On a network file system the answer may be one to a repetition: then it is our own first request that made the link.
+    // On a network file system, EEXIST may be the reply to a retransmission of our own successful request.
     if (isExisting(cause)) return readHolder(path)?.token === self.token;
     return await createWithoutLink(path, self);
   } finally {
@@ -102,8 +103,9 @@ async function createExclusively(path: string, self: Holder): Promise<boolean> {
 }
 
 /**
- * For file systems without hard links, which say so in several ways (FAT, SMB shares, many in user space). As exclusive, but a crash between the two steps
- * leaves a file that names nobody, which a person must remove. What else was wrong is wrong here too, and told.
+ * Fallback for file systems without hard links (FAT, SMB, many FUSE file systems), which report that with various
+ * errors. It is equally exclusive, but a crash between create and write leaves an empty file that an operator must
+ * remove. If the link failed for another reason, this fails too and reports it.
  */
 async function createWithoutLink(path: string, self: Holder): Promise<boolean> {
   try {
@@ -125,13 +127,13 @@ async function writeOwn(path: string, self: Holder): Promise<string> {
   return mine;
 }
 
-/** A file that could not be written is not left behind: as a lock it would be held by nobody. */
+/** Creates and writes the file. On failure it removes the file, which would otherwise be a lock without a holder. */
 async function write(path: string, self: Holder): Promise<void> {
   const fd = openSync(path, 'wx', 0o644);
   let isWritten = false;
   try {
     writeSync(fd, JSON.stringify(self));
-    // Not on this thread: locks are also taken while an application serves, and a disk may hang.
+    // Sync asynchronously: locks are also acquired while the application is serving, and a disk can hang.
     await promisify(fsync)(fd);
     isWritten = true;
   } finally {
@@ -162,10 +164,11 @@ function isHolder(value: unknown): value is Holder {
 }
 
 async function livenessOf(path: string, found: Holder, self: Holder): Promise<'alive' | 'dead' | 'unknown'> {
-  const sign = found.socket === undefined ? 'gone' : await looksAlive(path, found.socket);
-  if (sign === 'alive' || sign === 'unknown') return sign;
-  if (sign === 'dead' && sharesKernel(found, self)) return 'dead';
-  // A worker thread that was ended takes its socket with it, and leaves the process. In another process, what is gone may only not have been copied.
+  const liveness = found.socket === undefined ? 'gone' : await checkLiveness(path, found.socket);
+  if (liveness === 'alive' || liveness === 'unknown') return liveness;
+  if (liveness === 'dead' && sharesKernel(found, self)) return 'dead';
+  // A terminated worker thread loses its socket while its process lives on. For another process, a missing socket
+  // proves nothing, because the directory may have been copied without it.
   if (found.socket !== undefined && isSameProcess(found, self) && !heldHere.has(found.token)) return 'dead';
   const hasRestarted = found.boot !== '' && self.boot !== '' && found.boot !== self.boot;
   if (isOnOneDisk(found, self) && hasRestarted) return 'dead';
@@ -179,7 +182,10 @@ async function livenessOf(path: string, found: Holder, self: Holder): Promise<'a
 const isSameProcess = (a: Holder, b: Holder): boolean =>
   a.pid === b.pid && a.host === b.host && a.boot === b.boot && a.started === b.started;
 
-/** Only then does a socket that nobody answers on say that its process has ended: those of another machine, or of a second mount, are not heard here. */
+/**
+ * True if both processes use the same kernel and mount. Only then does a refused connection prove that the holder has
+ * exited; sockets of another machine or mount are unreachable from here.
+ */
 function sharesKernel(found: Holder, self: Holder): boolean {
   if (isOnOneDisk(found, self)) return true;
   const sameKernel = self.boot === '' ? found.host === self.host : found.boot === self.boot;
@@ -187,8 +193,9 @@ function sharesKernel(found: Holder, self: Holder): boolean {
 }
 
 /**
- * One kernel at a time uses a disk that both saw as their machine's own: whoever ran under another one is gone, whatever its host was called. One of the two is not
- * enough: a file server has on its own disk what its clients lock from afar.
+ * True if the file was local for both processes. Only one kernel uses a local disk at a time, so a holder from another
+ * boot is dead whatever its host name. One side is not enough: a file server's local disk holds the locks of its remote
+ * clients.
  */
 function isOnOneDisk(found: Holder, self: Holder): boolean {
   return found.isLocal === true && self.isLocal === true;
@@ -203,19 +210,19 @@ function processExists(pid: number): boolean {
   }
 }
 
-function describeSelf(path: string, token: string, sign: LifeSign | undefined): Holder {
+function describeSelf(path: string, token: string, liveness: LivenessSocket | undefined): Holder {
   return {
     pid: process.pid,
     host: hostname(),
     boot: readText('/proc/sys/kernel/random/boot_id'),
     started: startOf(process.pid),
     token,
-    socket: sign?.name,
+    socket: liveness?.name,
     ...fileSystemOf(dirname(path)),
   };
 }
 
-/** Field 22 of `/proc/<pid>/stat`; the command in field 2 may contain anything but ends with the last parenthesis. */
+/** Returns the process start time, field 22 of `/proc/<pid>/stat`. Field 2 is arbitrary text up to the last `)`. */
 function startOf(pid: number): string {
   const text = readText(`/proc/${pid}/stat`);
   return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? '';
@@ -235,7 +242,7 @@ function describe(holder: Holder): string {
 
 function unknownAdvice(path: string, { socket }: Holder): string {
   const why = socket === undefined ? '' : ': it may be on another machine';
-  return `, which cannot be asked from here whether it still runs${why}; if it does not, remove ${path}`;
+  return `, which cannot be checked from here${why}; if it is no longer running, remove ${path}`;
 }
 
 function held(path: string, by: string, reason?: DiskErrorReason): DiskError {

@@ -5,33 +5,34 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { native } from './native-timers.ts';
 
-/** What a process holds as long as it lives, and the kernel takes from it when it ends, however it ends. */
-export interface LifeSign extends Disposable {
-  /** The socket's name in the directory of the lock, or the whole name of a pipe on Windows. */
+/** A listening socket that shows that a process is alive. The kernel closes it when the process exits or crashes. */
+export interface LivenessSocket extends Disposable {
+  /** The socket's file name in the lock's directory, or the full pipe name on Windows. */
   readonly name: string;
 }
 
 const PIPES = '\\\\.\\pipe\\';
 /** Socket addresses hold 104 bytes on macOS and 108 on Linux, the last of them zero. */
 const ADDRESS_BYTES_MAX = 103;
-/** One that neither answers nor refuses is not dead. */
-const ANSWER_WITHIN_MS = 2000;
+/** Connection timeout. A holder that neither accepts nor refuses the connection counts as alive. */
+const CONNECT_TIMEOUT_MS = 2000;
 
 /**
- * Listens on a socket of its own beside `path`, for others to see that this process lives: also those in other containers, who share neither process ids nor
- * network with it, but the directory. Its name is used once, so nobody ever has to replace a socket that is there. Undefined where the file system has none.
+ * Listens on a Unix socket next to `path`, so that other processes can check that this one is alive. This also works
+ * between containers that share only the directory. The name is unique, so no existing socket is ever replaced. Returns
+ * undefined if the file system does not support sockets.
  */
-export async function showLife(path: string): Promise<LifeSign | undefined> {
+export async function listenForLiveness(path: string): Promise<LivenessSocket | undefined> {
   const name =
     process.platform === 'win32'
       ? `${PIPES}quorate-${randomUUID()}`
       : `${basename(path)}-${randomUUID().slice(0, 8)}.sock`;
   const server = createServer((asking) => asking.destroy());
   try {
-    await within(path, name, (address) => {
+    await withShortPath(path, name, (address) => {
       return new Promise<void>((listening, failed) => {
         server.once('error', failed);
-        // Whoever may start a node here may ask, whichever user the other one runs as.
+        // A node started by a different user must also be able to connect.
         server.listen({ path: address, exclusive: true, readableAll: true, writableAll: true }, listening);
       });
     });
@@ -49,19 +50,19 @@ export async function showLife(path: string): Promise<LifeSign | undefined> {
   };
 }
 
-/** `gone`: there is no such socket any more, or not here. `unknown`: this process may not ask. */
-type Answer = 'alive' | 'dead' | 'gone' | 'unknown';
+/** `gone`: the socket file does not exist. `unknown`: the check failed, for example for lack of permission. */
+type Liveness = 'alive' | 'dead' | 'gone' | 'unknown';
 
-/** Does the process live that showed itself by that name? */
-export async function looksAlive(path: string, name: string): Promise<Answer> {
+/** Checks whether the process that created the named socket is still alive. */
+export async function checkLiveness(path: string, name: string): Promise<Liveness> {
   try {
-    return await within(path, name, ask);
+    return await withShortPath(path, name, probe);
   } catch {
     return 'unknown';
   }
 }
 
-/** Whatever else a lock file says is neither asked nor removed. */
+/** Validates a socket name from a lock file, so that arbitrary paths are never connected to or removed. */
 export function isSocketName(value: unknown): value is string {
   return typeof value === 'string' && (value.startsWith(PIPES) || /^[^/\\]+-[0-9a-f]{8}\.sock$/.test(value));
 }
@@ -70,29 +71,31 @@ export function removeSocket(path: string, name: string): void {
   if (!name.startsWith(PIPES)) rmSync(join(dirname(path), basename(name)), { force: true });
 }
 
-function ask(address: string): Promise<Answer> {
-  // A pipe goes with its process; a socket's file only says that there was one.
+function probe(address: string): Promise<Liveness> {
+  // A named pipe disappears with its process, whereas a socket file remains.
   const isPipe = address.startsWith(PIPES);
   return new Promise((answer) => {
     const socket = createConnection({ path: address });
-    const settle = (found: Answer): void => {
-      native.clearTimeout(patience);
+    const settle = (found: Liveness): void => {
+      native.clearTimeout(timeout);
       socket.destroy();
       answer(found);
     };
-    const patience = native.setTimeout(settle, ANSWER_WITHIN_MS, 'alive');
+    const timeout = native.setTimeout(settle, CONNECT_TIMEOUT_MS, 'alive');
     socket.once('connect', () => settle('alive'));
     socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
       if (code === 'ECONNREFUSED') settle('dead');
       else if (code === 'ENOENT') settle(isPipe ? 'dead' : 'gone');
-      // Too many ask at once: so somebody is there.
+      // EAGAIN means that the backlog is full, so the holder is listening.
       else settle(code === 'EAGAIN' ? 'alive' : 'unknown');
     });
   });
 }
 
-/** Calls with an address of that socket that is short enough, which holds until the call has ended. */
-async function within<T>(path: string, name: string, call: (address: string) => Promise<T>): Promise<T> {
+/**
+ * Calls `call` with a path to the socket that fits the address length limit. The path is valid only during the call.
+ */
+async function withShortPath<T>(path: string, name: string, call: (address: string) => Promise<T>): Promise<T> {
   if (name.startsWith(PIPES)) return call(name);
   const directory = dirname(path);
   const address = join(directory, basename(name));

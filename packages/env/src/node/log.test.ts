@@ -27,13 +27,13 @@ test('JSON: one object per line, with the fields of the log and of the call', ()
   });
 });
 
-test('pretty: time, level, message, fields; quoted where they would be torn apart', () => {
+test('pretty: time, level, message and fields, with values quoted where needed', () => {
   const { log, written } = lines({ format: 'pretty' });
   log.error('it broke', { path: '/a b', count: 3, none: undefined });
   expect(written[0]).toMatch(/^\d\d:\d\d:\d\d\.\d{3} error it broke path="\/a b" count=3\n$/);
 });
 
-test('what is below the level is not written', () => {
+test('drops messages below the level', () => {
   const { log, written } = lines({ format: 'pretty', level: 'warn' });
   log.debug('a');
   log.info('b');
@@ -57,7 +57,7 @@ test.each([
   );
 });
 
-test.each([0, 1])('a line that cannot be written does not end a process with %i workers', async (workers) => {
+test.each([0, 1])('a failed write does not crash a process with %i workers', async (workers) => {
   const full = new Writable({ write: (_line, _encoding, done) => done(new Error('no space left')) });
   if (workers > 0) new PassThrough().pipe(full);
   vi.spyOn(process, 'stderr', 'get').mockReturnValue(full as never);

@@ -4,24 +4,27 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 export type LogFormat = 'pretty' | 'json';
 
 export interface NodeLogOptions {
-  /** Default `info`. */
+  /** The minimum level to log. Default `info`. */
   readonly level?: LogLevel;
   /** Default `pretty` when standard error is a terminal, `json` otherwise. */
   readonly format?: LogFormat;
-  /** Added to every line. */
+  /** Fields added to every line. */
   readonly fields?: LogFields;
-  /** Takes whole lines, each with its line end. Default standard error. */
+  /** Receives each complete line, including its newline. Default: writes to standard error. */
   readonly write?: (line: string) => void;
 }
 
 const RANK: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3, silent: 4 };
 const COLOUR: Readonly<Record<string, string>> = { debug: '90', info: '36', warn: '33', error: '31' };
 
-/** A line that cannot be written, to a full disk or a reader who has gone, is lost: the error, which is emitted after the callback, would end the process. */
+/**
+ * Writes a line to standard error. If that fails (full disk, closed pipe), the line is dropped. The stream emits
+ * `error` after the callback, and without a listener that would crash the process.
+ */
 function toStandardError(line: string): void {
   const { stderr } = process;
   stderr.write(line, (error) => {
-    // That of a pipe, which each worker thread has, throws when it is the only one.
+    // Look for our own listener: the one that a worker thread's pipe installs rethrows if it is alone.
     if (error && !stderr.listeners('error').includes(lose)) stderr.once('error', lose);
   });
 }
@@ -39,7 +42,7 @@ export class NodeLog implements Log {
     const terminal = options.write === undefined && process.stderr.isTTY === true;
     this.#rank = RANK[options.level ?? 'info'];
     this.#format = options.format ?? (terminal ? 'pretty' : 'json');
-    // Only one that says something counts: https://no-color.org
+    // Only a non-empty NO_COLOR disables colours: https://no-color.org
     this.#colours = terminal && !process.env['NO_COLOR'];
     this.#fields = options.fields ?? {};
     this.#write = options.write ?? toStandardError;

@@ -74,7 +74,7 @@ test('an IPv4 sender has one address, whichever family the receiver listens on',
 test.each([
   ['fails', 'fails.example', (done: (error: Error) => void) => done(new Error('getaddrinfo EAI_AGAIN'))],
   ['is silent', 'silent.example', (done: (error: Error) => void) => onTestFinished(() => done(new Error('late')))],
-])('datagrams go to the last address of a name while the name server %s', async (_what, host, outage) => {
+])('datagrams go to the cached address while the DNS server %s', async (_what, host, outage) => {
   let heard = 0;
   const server = await bind('127.0.0.1', () => heard++);
   const client = await bind('127.0.0.1');
@@ -93,20 +93,20 @@ test.each([
   server.close();
 });
 
-test('a datagram to port 0 is lost, and ends nothing', async () => {
+test('a datagram to port 0 is dropped without an error', async () => {
   const socket = await bind('127.0.0.1');
   expect(() => socket.send({ host: '127.0.0.1', port: 0 }, Uint8Array.of(1))).not.toThrow();
   socket.close();
 });
 
-test('to bind to a name that nobody knows says so', async () => {
+test('binding to an unknown host name rejects', async () => {
   await expect(bind('nobody.example')).rejects.toMatchObject({
     code: 'not-found',
     message: 'bind UDP nobody.example:0: getaddrinfo ENOTFOUND nobody.example',
   });
 });
 
-test('a name is asked for once, however many wait for its address', async () => {
+test('concurrent lookups of one name share a request', async () => {
   const resolved = vi.fn();
   await Promise.all(
     Array.from(
@@ -118,7 +118,7 @@ test('a name is asked for once, however many wait for its address', async () => 
   expect(questions).toEqual(['4 both.example']);
 });
 
-test('of the errors of several addresses the one is told that says most', () => {
+test('reports the most informative error when several addresses fail', () => {
   const failed = (code: string) => Object.assign(new Error(`connect ${code}`), { code });
   const both = (...codes: string[]) => netError('connect', new AggregateError(codes.map(failed)));
   expect(both('ENETUNREACH', 'ECONNREFUSED').code).toBe('refused');
@@ -126,7 +126,7 @@ test('of the errors of several addresses the one is told that says most', () => 
   expect(both('EHOSTUNREACH', 'EADDRNOTAVAIL').code).toBe('unreachable');
 });
 
-test('names that are asked for again and again take one thread together', async () => {
+test('background lookups use only one thread', async () => {
   const all = Promise.all(['a.example', 'b.example', 'c.example'].map((host) => allAddresses(host)));
   expect(questions).toHaveLength(1);
   await all;

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 export type Family = 4 | 6;
 export type Resolved = (error: NodeJS.ErrnoException | null, address: string, family: number) => void;
 
-/** An IPv4 peer of a socket for both families, written as it is everywhere else. */
+/** Converts an IPv4-mapped IPv6 address, as reported by a dual-stack socket, to plain IPv4. */
 export function plainAddress(address: string): string {
   return address.startsWith('::ffff:') && address.includes('.') ? address.slice('::ffff:'.length) : address;
 }
@@ -13,46 +13,49 @@ type Found = string | { address: string; family: number }[];
 type LookedUp = (error: Error | null, found: Found, family?: number) => void;
 type Lookup = (host: string, options: object, done: LookedUp) => void;
 
-const asked = new Map<string, LookedUp[]>();
-/** The first is under way. */
-const line: (() => void)[] = [];
+const inFlight = new Map<string, LookedUp[]>();
+/** The queue of background lookups. The first entry is in flight. */
+const queue: (() => void)[] = [];
 
 /**
- * As `dns.lookup`, for the option `lookup` of sockets. A name is asked for once at a time: each question takes a thread of the pool until it is answered, and a
- * name server that is silent must not take those away that other names and files need.
+ * Like `dns.lookup`, but concurrent lookups of the same name share one request. Use it as a socket's `lookup` option.
+ * Each request occupies a pool thread, and an unresponsive DNS server must not starve other lookups and file I/O.
  */
 export function sharedLookup(host: string, options: object, done: LookedUp): void {
   share(lookup, host, options, done);
 }
 
-/** The same for what is asked again and again, and can wait: one at a time, for Node.js has two threads for names, and the application needs one. */
-export function patientLookup(host: string, options: object, done: LookedUp): void {
-  share(isIP(host) === 0 ? inTurn : lookup, host, options, done);
+/**
+ * Like `sharedLookup`, for recurring background lookups. These run one at a time, because Node.js uses only two threads
+ * for DNS and the application needs one.
+ */
+export function backgroundLookup(host: string, options: object, done: LookedUp): void {
+  share(isIP(host) === 0 ? queuedLookup : lookup, host, options, done);
 }
 
-function inTurn(host: string, options: object, done: LookedUp): void {
+function queuedLookup(host: string, options: object, done: LookedUp): void {
   const ask = (): void =>
     lookup(host, options, (...answer: Parameters<LookedUp>) => {
-      line.shift();
-      line[0]?.();
+      queue.shift();
+      queue[0]?.();
       done(...answer);
     });
-  if (line.push(ask) === 1) ask();
+  if (queue.push(ask) === 1) ask();
 }
 
 function share(ask: Lookup, host: string, options: object, done: LookedUp): void {
-  const question = JSON.stringify([host, options]);
-  const waiting = asked.get(question);
+  const key = JSON.stringify([host, options]);
+  const waiting = inFlight.get(key);
   if (waiting !== undefined) return void waiting.push(done);
   const all = [done];
-  asked.set(question, all);
+  inFlight.set(key, all);
   ask(host, options, (...answer) => {
-    asked.delete(question);
+    inFlight.delete(key);
     for (const each of all) each(...answer);
   });
 }
 
-/** The first address of a name, of the first of these families that it has one of. */
+/** Resolves a name to its first address, trying the address families in the given order. */
 export function resolveName(
   host: string,
   [family, ...others]: readonly [Family, ...Family[]],
@@ -66,10 +69,13 @@ export function resolveName(
   });
 }
 
-/** Of the `preferred` family, if it has any: a machine is not to count twice. Never rejects. */
+/**
+ * Resolves a name to all its addresses, only of the `preferred` family if it has any, so that a dual-stack machine is
+ * not counted twice. Never rejects.
+ */
 export function allAddresses(host: string, preferred: Family = 4): Promise<readonly string[]> {
   return new Promise((resolve) =>
-    patientLookup(host, { all: true }, (error, found) => {
+    backgroundLookup(host, { all: true }, (error, found) => {
       const all = error === null && Array.isArray(found) ? found : [];
       const best = all.filter(({ family }) => family === preferred);
       resolve([...new Set((best.length > 0 ? best : all).map(({ address }) => address))]);

@@ -1,12 +1,12 @@
 import * as timers from 'node:timers';
 
-/** A test runner may have faked it before anything was loaded. */
+/** Falls back to the `node:timers` function if a test runner faked the global one before this module was loaded. */
 const real = <F extends object>(given: F, ofModule: unknown): F =>
   Object.hasOwn(given, 'clock') ? (ofModule as F) : given;
 
 /**
- * The platform's timers as they were when this module was loaded. Tests put others in the place of the global ones and take them back; what
- * belongs to the system and not to an application's time (the end of a turn, a socket's last second, the probe of the event loop) must go on meanwhile.
+ * The real timer functions, captured at load time. Internal work (the end of an event loop iteration, socket linger,
+ * the event loop probe) must continue while a test has installed fake timers.
  */
 export const native: Readonly<
   Pick<typeof globalThis, 'setTimeout' | 'clearTimeout' | 'setInterval' | 'clearInterval' | 'setImmediate'>

@@ -1,5 +1,5 @@
 import { NetError, type NetErrorCode } from '../net.ts';
-import { CertificateError } from './certificate-faults.ts';
+import { CertificateError } from './certificate-errors.ts';
 import { errorOf } from './error-of.ts';
 
 const CODES: Readonly<Record<string, NetErrorCode>> = {
@@ -24,25 +24,25 @@ const CODES: Readonly<Record<string, NetErrorCode>> = {
   EPERM: 'permission-denied',
 };
 
-/** What OpenSSL makes of an answer in plain text. */
-const PLAIN_ANSWER = /wrong version number|packet length too long|record layer failure/i;
-const NO_TLS = 'it does not speak TLS there: call it without certificates or key, or give it some';
+/** OpenSSL's errors when the peer responds in plaintext. */
+const PLAINTEXT_RESPONSE = /wrong version number|packet length too long|record layer failure/i;
+const NO_TLS = 'the peer does not use TLS: connect without certificates or a key, or configure them on the peer';
 
-/** What a process says that has other keys, none, or certificates in their place. */
+/** OpenSSL's error when the peer has different keys, or uses certificates instead. */
 const OTHER_KEY = /unknown psk identity/i;
-const OTHER_KEY_SAID =
-  'it does not have the key that is in use here: give all the same keys, a new one last until all have it';
+const OTHER_KEY_ADVICE =
+  'the peer does not have the key that this process uses: give all processes the same keys, and list a new key last until all of them have it';
 
 export function netError(doing: string, cause: unknown): NetError {
-  const error = mostTelling(cause);
+  const error = mostInformative(cause);
   const code = codeOf(error);
-  // It names the other side itself.
+  // A certificate error already names the peer.
   if (error instanceof CertificateError) return new NetError(code, error.message, { cause });
   return new NetError(code, `${doing}: ${adviceOn(error.message) ?? error.message}`, { cause });
 }
 
 function adviceOn(message: string): string | undefined {
-  return PLAIN_ANSWER.test(message) ? NO_TLS : OTHER_KEY.test(message) ? OTHER_KEY_SAID : undefined;
+  return PLAINTEXT_RESPONSE.test(message) ? NO_TLS : OTHER_KEY.test(message) ? OTHER_KEY_ADVICE : undefined;
 }
 
 function codeOf(error: Error): NetErrorCode {
@@ -50,11 +50,14 @@ function codeOf(error: Error): NetErrorCode {
   return CODES[(error as NodeJS.ErrnoException).code ?? ''] ?? 'other';
 }
 
-/** A name with several addresses fails with one error per address. That a family is not there says less than what became of the other one. */
-function mostTelling(cause: unknown): Error {
+/**
+ * Picks the most informative error when connecting to several addresses failed. An unavailable address family says less
+ * than the result for the other family.
+ */
+function mostInformative(cause: unknown): Error {
   const { errors: all } = errorOf(cause) as Partial<AggregateError>;
   if (Array.isArray(all) && all.length > 0) {
-    const errors = (all as unknown[]).map(mostTelling);
+    const errors = (all as unknown[]).map(mostInformative);
     return errors.find((error) => !['unreachable', 'address-not-available'].includes(codeOf(error))) ?? errors[0]!;
   }
   return errorOf(cause);

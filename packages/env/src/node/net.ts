@@ -2,7 +2,6 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler, DatagramSocket, Listener, Net } from '../net.ts';
 import type { Credentials } from './credentials.ts';
 import { hasDescriptorFor } from './descriptors.ts';
-import { callerOf } from './entrance.ts';
 import { dialWithKey, KeyedPort } from './keyed-port.ts';
 import { allAddresses, plainAddress, sharedLookup } from './names.ts';
 import { native } from './native-timers.ts';
@@ -11,13 +10,14 @@ import { dialSecurely } from './secure-dial.ts';
 import { SecurePort } from './secure-port.ts';
 import { SharedKeys } from './shared-keys.ts';
 import { TcpConnection } from './tcp-connection.ts';
+import { callerOf } from './tls-acceptor.ts';
 import type { Turn } from './turn.ts';
 import { bindDatagramSocket } from './udp.ts';
 
 const BACKLOG = 511;
 /**
- * How long an address of a name is tried before the next one has its turn. Node.js gives it 250 ms, so that a host farther away than that is never reached when its
- * other address leads nowhere.
+ * How long to try one address of a host before the next. With the Node.js default of 250 ms, a distant host is never
+ * reached if its other address is unreachable.
  */
 const ATTEMPT_MS = 1_000;
 
@@ -32,7 +32,7 @@ export class NodeNet implements Net {
     this.#secret = secret;
   }
 
-  /** The same, with all connections encrypted. */
+  /** Returns a network that encrypts all TCP connections with `secret`. */
   secured(secret: Credentials | SharedKeys): NodeNet {
     return new NodeNet(this.#turn, this.#highWaterBytes, secret);
   }
@@ -42,7 +42,7 @@ export class NodeNet implements Net {
       host: to.host,
       port: to.port,
       allowHalfOpen: true,
-      // Who gives up before a slow name server has answered gets that answer at the next attempt.
+      // If an attempt times out during a slow DNS lookup, the next attempt reuses that lookup.
       lookup: sharedLookup,
       autoSelectFamily: true,
       autoSelectFamilyAttemptTimeout: ATTEMPT_MS,
@@ -74,7 +74,7 @@ export class NodeNet implements Net {
     const secure =
       secret instanceof SharedKeys ? new KeyedPort(secret, take) : secret && new SecurePort(secret, { take });
     const server = createServer({ allowHalfOpen: true }, (socket) => {
-      // Unheard errors of a refused connection would end the process.
+      // Without a listener, an error on a refused connection would crash the process.
       socket.on('error', () => {});
       if (!hasDescriptorFor('peer', socket)) return void socket.destroy();
       if (secure === undefined) take(socket);
@@ -82,7 +82,7 @@ export class NodeNet implements Net {
     });
     await new Promise<void>((bound, failed) => {
       server.once('error', (cause) => failed(netError(`listen on ${at.host}:${at.port}`, cause)));
-      // Else workers of `node:cluster` would share the port, and each pass for the other.
+      // Without `exclusive`, `node:cluster` workers would share the port and be mistaken for each other.
       server.listen({ host: at.host, port: at.port, backlog: BACKLOG, exclusive: true }, () => bound());
     });
     return new TcpListener(server, secure);
@@ -109,12 +109,12 @@ class TcpListener implements Listener {
     if (bound === null || typeof bound === 'string') throw new TypeError('a TCP listener must have an IP address');
     this.address = { host: bound.address, port: bound.port };
     server.removeAllListeners('error');
-    // After binding, an accept may fail (out of descriptors); the listener goes on with the next one.
+    // An accept can fail, for example for lack of descriptors. The listener continues with the next connection.
     server.on('error', () => {});
   }
 
   close(): Promise<void> {
-    // `server.close` reports the end only when the last connection is gone; those stay, so its callback is not awaited.
+    // Do not wait for the callback of `server.close`: it fires only after all connections close, and those stay open.
     return new Promise((closed) => {
       if (!this.#server.listening) return closed();
       this.#server.close();

@@ -1,5 +1,5 @@
 import type { Env } from '../env.ts';
-import { countSleep, NodeClock, NodeEventLoop } from './clock.ts';
+import { checkSuspend, NodeClock, NodeEventLoop } from './clock.ts';
 import type { Credentials } from './credentials.ts';
 import { NodeDisk } from './disk.ts';
 import { NodeLog, type NodeLogOptions } from './log.ts';
@@ -12,33 +12,41 @@ import { NodeTimers } from './timers.ts';
 import { Turn } from './turn.ts';
 
 export interface NodeEnvOptions {
-  /** Makes the random streams repeatable. Default: drawn from the platform. */
+  /** Makes the random streams reproducible. Default: a random seed. */
   readonly seed?: number;
   readonly log?: NodeLogOptions;
-  /** A connection with more bytes than this waiting is congested. Default 1 MiB. */
+  /** A connection is congested when more than this many bytes are buffered. Default 1 MiB. */
   readonly highWaterBytes?: number;
-  /** Durable writes that take longer than this do not run on the event loop's thread; 0 never. Default 0.5. */
+  /**
+   * Durable writes run on the main thread only while they take at most this many milliseconds. Set 0 to always use the
+   * thread pool. Default 0.5.
+   */
   readonly slowSyncMs?: number;
-  /** For one that nobody disposes: the event loop is probed only while a timer waits, so that nothing of it runs otherwise. Default false. */
+  /**
+   * Probes the event loop only while a timer is pending. Use it for an environment that is never disposed. Default
+   * false.
+   */
   readonly restsWhenIdle?: boolean;
 }
 
-/** Disposing it stops its probe; what else it opened (sockets, files, timers) has its own end. */
+/**
+ * An `Env` on Node.js. Disposing it stops the event loop probe. Sockets, files and timers must be closed separately.
+ */
 export interface NodeEnv extends Env, Disposable {
   /**
-   * The same surroundings with all TCP connections encrypted, both those that are made and those that are accepted: with certificates, or with a key that both sides have.
-   * Disposing it ends this one and the credentials or keys, too.
+   * Returns an environment that encrypts all incoming and outgoing TCP connections, with certificates or a shared key.
+   * Disposing it also disposes this environment and `secret`.
    */
   secured(secret: Credentials | SharedKeys): NodeEnv;
 }
 
-/** The outside world on Node.js. One per process is enough; several do not disturb each other. */
+/** Creates the Node.js implementation of `Env`. One per process is enough, but several can coexist. */
 export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
   const clock = new NodeClock();
   const turn = new Turn();
   const timers: NodeTimers = new NodeTimers(clock, () => loop.wake());
   const probed = (): void => {
-    countSleep();
+    checkSuspend();
     timers.catchUp();
   };
   const loop = new NodeEventLoop(clock, native, probed, () => options.restsWhenIdle === true && timers.size === 0);

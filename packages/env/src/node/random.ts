@@ -2,8 +2,8 @@ import { randomFillSync } from 'node:crypto';
 import type { Random, RandomStream } from '../random.ts';
 
 /**
- * Doty-Humphrey's sfc32: 128 bits of state, passes PractRand, four additions per number. Not for secrets: keys and tokens
- * come from the platform's generator.
+ * Doty-Humphrey's sfc32 generator: 128 bits of state, four additions per number, passes PractRand. It is not
+ * cryptographically secure; keys and tokens come from the platform's generator.
  */
 class Sfc32 implements RandomStream {
   #a: number;
@@ -38,7 +38,7 @@ class Sfc32 implements RandomStream {
       throw new RangeError(`below: the bound must be a positive safe integer, got ${bound}`);
     }
     if (bound > 2 ** 32) return this.#belowWide(bound);
-    // Lemire's rejection, without the multiplication: the numbers over the last whole multiple of `bound` are drawn again.
+    // Rejection sampling avoids modulo bias: values at or above the last whole multiple of `bound` are redrawn.
     const limit = 2 ** 32 - (2 ** 32 % bound);
     for (;;) {
       const drawn = this.uint32();
@@ -55,7 +55,7 @@ class Sfc32 implements RandomStream {
   }
 
   fill(target: Uint8Array): Uint8Array {
-    if (!this.#isSeeded) this.#stir();
+    if (!this.#isSeeded) this.#mixInTime();
     let word = 0;
     for (let i = 0; i < target.length; i++) {
       word = i % 4 === 0 ? this.uint32() : word >>> 8;
@@ -64,15 +64,18 @@ class Sfc32 implements RandomStream {
     return target;
   }
 
-  /** Names are made of bytes. Processes that go on from one image of memory have the same state, also in the platform's generator, but not the same nanosecond. */
-  #stir(): void {
+  /**
+   * Mixes the current time into the state, because `fill` generates identifiers. Processes restored from one memory
+   * snapshot share all generator state, including the platform's, but not the current nanosecond.
+   */
+  #mixInTime(): void {
     this.#a ^= process.hrtime()[1];
     this.#b ^= Date.now();
     for (let i = 0; i < 12; i++) this.uint32();
   }
 }
 
-/** Streams by name. With a seed, a stream is a function of seed and name; without, each run draws its own seed. */
+/** Named random streams. Each is determined by the seed and its name. Without a seed, a random one is used. */
 export class NodeRandom implements Random {
   readonly #seed: readonly [number, number];
   readonly #streams = new Map<string, RandomStream>();
@@ -98,7 +101,7 @@ export class NodeRandom implements Random {
   }
 }
 
-/** Fowler-Noll-Vo, 32 bits. */
+/** The 32-bit FNV-1a hash. */
 function fnv1a(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

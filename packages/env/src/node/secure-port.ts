@@ -1,23 +1,23 @@
-/** The side of TLS that is called: takes accepted sockets and hands them on in plain text, with what is known of who calls. */
+/** The server side of TLS with certificates: wraps accepted sockets and records each peer's identity. */
 import type { Socket } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import type { CallerIdentity } from '../net.ts';
-import { commonNameOf, faultOfChain, isFor, subjectOf } from './certificate-faults.ts';
+import { chainError, commonNameOf, matchesName, subjectOf } from './certificate-errors.ts';
 import type { Credentials } from './credentials.ts';
 import { USES } from './credentials-files.ts';
-import { Entrance, HANDSHAKE_MS, IN_PLAIN } from './entrance.ts';
+import { HANDSHAKE_MS, PLAINTEXT_PEER, TlsAcceptor } from './tls-acceptor.ts';
 
-export { callerOf } from './entrance.ts';
+export { callerOf } from './tls-acceptor.ts';
 
 export interface SecurePortOptions {
-  /** Protocols that may be agreed on, the preferred one first. */
+  /** ALPN protocols, in order of preference. */
   readonly protocols?: readonly string[];
-  /** Takes a connection that may be read from. Whoever is not welcome (`callerOf`) has to be told so, and sent away. */
+  /** Receives each ready connection. It must check `callerOf`, report any objection to the peer, and disconnect it. */
   readonly take: (socket: Socket) => void;
 }
 
 export class SecurePort implements Disposable {
-  readonly #entrance: Entrance;
+  readonly #acceptor: TlsAcceptor;
   readonly #changes: Disposable;
 
   constructor(credentials: Credentials, { protocols, take }: SecurePortOptions) {
@@ -26,53 +26,57 @@ export class SecurePort implements Disposable {
       ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
       allowHalfOpen: true,
       handshakeTimeout: HANDSHAKE_MS,
-      // Else those would do that any public authority has issued.
+      // Without a configured CA, a client certificate from any public CA would be accepted.
       requestCert: credentials.hasAuthorities,
-      // Who has no certificate that is accepted hears why, in the protocol that he speaks.
+      // Complete the handshake, so that a rejected client can be told why in its own protocol.
       rejectUnauthorized: false,
     });
-    this.#entrance = new Entrance(server, {
+    this.#acceptor = new TlsAcceptor(server, {
       identityOf: (socket) => identityOf(socket, credentials),
-      plain: credentials.options.plainToo === true ? IN_PLAIN : PLAIN_REFUSED,
+      plain: credentials.options.plainToo === true ? PLAINTEXT_PEER : PLAIN_REFUSED,
       take,
     });
     this.#changes = credentials.onChange((context) => server.setSecureContext(context));
   }
 
   accept(socket: Socket): void {
-    this.#entrance.accept(socket);
+    this.#acceptor.accept(socket);
   }
 
-  /** Takes no more, and closes those that have not begun to speak. */
+  /** Stops reloading certificates and closes the sockets that have not sent any data yet. */
   [Symbol.dispose](): void {
-    this.#entrance[Symbol.dispose]();
+    this.#acceptor[Symbol.dispose]();
     this.#changes[Symbol.dispose]();
   }
 }
 
-const NOT_PLAIN =
-  'this server speaks TLS: use https:// or rediss://, or give the certificates (--tls, QUORATE_CLIENT_TLS, or the option tls)';
-const PLAIN_REFUSED: CallerIdentity = { ...IN_PLAIN, objection: NOT_PLAIN, nodeObjection: NOT_PLAIN };
+const PLAINTEXT_OBJECTION =
+  'this server requires TLS: use https:// or rediss://, or configure certificates (--tls, QUORATE_CLIENT_TLS, or the tls option)';
+const PLAIN_REFUSED: CallerIdentity = {
+  ...PLAINTEXT_PEER,
+  objection: PLAINTEXT_OBJECTION,
+  nodeObjection: PLAINTEXT_OBJECTION,
+};
 
-const NOT_SHOWN =
-  'a certificate is asked for here, and none was shown: give it with its key (--tls, QUORATE_CLIENT_TLS, or the option tls)';
+const NO_CERTIFICATE =
+  'this server requires a client certificate: configure one with its key (--tls, QUORATE_CLIENT_TLS, or the tls option)';
 
 function identityOf(socket: TLSSocket, { options }: Credentials): CallerIdentity {
   const certificate = socket.getPeerX509Certificate();
-  const its = certificate && `the certificate of ${subjectOf(certificate)}`;
+  const description = certificate && `the certificate of ${subjectOf(certificate)}`;
   if (certificate === undefined || !socket.authorized) {
     const code = String(socket.authorizationError);
     const fault =
-      certificate === undefined ? NOT_SHOWN : faultOfChain(its!, certificate, code, 'tls.ca of this server');
+      certificate === undefined ? NO_CERTIFICATE : chainError(description!, certificate, code, 'tls.ca of this server');
     const objection = options.anyClient === true ? undefined : fault;
     return { isEncrypted: true, commonName: undefined, objection, nodeObjection: fault };
   }
   const { names = [] } = options;
   const nodeObjection =
     certificate.keyUsage !== undefined && !certificate.keyUsage.includes(USES.serverAuth)
-      ? `${its} is a client's: a node needs one for servers too (extendedKeyUsage serverAuth)`
-      : names.length > 0 && !names.some((name) => isFor(certificate, name, true))
-        ? `${its} is for none of the names that nodes have here: ${names.join(', ')}`
+      ? `${description} is a client certificate: a node also needs serverAuth in extendedKeyUsage`
+      : names.length > 0 && !names.some((name) => matchesName(certificate, name, true))
+        ? `${description} matches none of the allowed node names: ${names.join(', ')}`
         : undefined;
   return { isEncrypted: true, commonName: commonNameOf(certificate), objection: undefined, nodeObjection };
 }

@@ -18,7 +18,7 @@ const text = new TextEncoder().encode('who is there');
 const [one, other] = [makeSharedKey(), makeSharedKey()];
 const keysOf = (...keys: readonly string[]) => SharedKeys.open({ keys });
 
-test('what one process seals, another with the same key opens, and it is never the same twice', async () => {
+test('a process with the same key opens a sealed packet, and ciphertexts never repeat', async () => {
   const [a, b] = [await keysOf(one), await keysOf(one)];
   const [first, second] = [a.seal(text), a.seal(text)];
   expect(first).not.toEqual(second);
@@ -28,7 +28,7 @@ test('what one process seals, another with the same key opens, and it is never t
   expect(first.length).toBe(text.length + a.overheadBytes);
 });
 
-test('a packet of which one bit was changed is not opened', async () => {
+test('rejects a packet with one flipped bit', async () => {
   const keys = await keysOf(one);
   const sealed = keys.seal(text);
   for (let at = 0; at < sealed.length; at++) {
@@ -40,7 +40,7 @@ test('a packet of which one bit was changed is not opened', async () => {
   expect(keys.open(sealed)).toBeDefined();
 });
 
-test('keys are changed without a moment in which somebody cannot read: last in the list, then first, then alone', async () => {
+test('keys rotate without interruption: add the new key last, move it first, then remove the old one', async () => {
   const steps = [[one], [one, other], [other, one], [other]];
   for (const [at, keys] of steps.entries())
     for (const others of steps.slice(Math.max(0, at - 1), at + 2)) {
@@ -53,7 +53,7 @@ test('keys are changed without a moment in which somebody cannot read: last in t
   expect(stranger.objectionTo(sealed)).toMatch(/a key that this process does not have/);
 });
 
-test('a file is read again, and what cannot be used in it leaves the former keys in use', async () => {
+test('reloads the key file, and keeps the previous keys if it is invalid', async () => {
   const file = join(directory, 'data.key');
   writeFileSync(file, `# made today\n${one}\n`);
   const keys = await SharedKeys.open({ file });
@@ -68,13 +68,11 @@ test('a file is read again, and what cannot be used in it leaves the former keys
   keys[Symbol.dispose]();
 });
 
-test('a key that is none is refused by its place, and not shown', async () => {
-  await expect(keysOf(one, 'secret')).rejects.toThrow(
-    /^key 2: expected a key as "quorate data-key" makes it, .*6 char/,
-  );
+test('rejects an invalid key by its position, without revealing it', async () => {
+  await expect(keysOf(one, 'secret')).rejects.toThrow(/^key 2: expected a key from "quorate data-key" .*6 char/);
   await expect(keysOf('secret')).rejects.not.toThrow(/secret/);
   await expect(keysOf()).rejects.toThrow(/no key/);
-  await expect(SharedKeys.open({ file: join(directory, 'none') })).rejects.toThrow(/cannot be read: ENOENT/);
+  await expect(SharedKeys.open({ file: join(directory, 'none') })).rejects.toThrow(/cannot read the key file: ENOENT/);
   const hex = Buffer.from(one, 'base64url').toString('hex');
   expect((await keysOf(hex)).open((await keysOf(one)).seal(text))).toBeDefined();
 });
@@ -105,42 +103,47 @@ async function call(
   return said;
 }
 
-test('who calls with another key, or none, is told what to do', async () => {
+test('a client with a wrong or missing key is told what to do', async () => {
   expect(await call([one], [one])).toMatchObject({ isEncrypted: true, objection: undefined, nodeObjection: undefined });
   expect(await call([one, other], [other])).toMatchObject({ isEncrypted: true, objection: undefined });
-  expect(await call([one], [other])).toMatch(/^not-trusted: .*it does not have the key that is in use here: give all/);
-  expect(await call([one], [])).toMatchObject({ objection: expect.stringMatching(/give the same one/) });
+  expect(await call([one], [other])).toMatch(
+    /^not-trusted: .*the peer does not have the key that this process uses: give all/,
+  );
+  expect(await call([one], [])).toMatchObject({ objection: expect.stringMatching(/set the same key/) });
 });
 
-test('a relative name means the file that it meant at the start', async () => {
+test('a relative path is resolved against the working directory at startup', async () => {
   writeFileSync(join(directory, 'relative.key'), one);
   using _ = vi.spyOn(process, 'cwd').mockReturnValue(directory);
   using keys = await SharedKeys.open({ file: 'relative.key' });
   expect(keys).toBeInstanceOf(SharedKeys);
 });
 
-test.each(['has called', 'was called'])('who %s ends the connection when its key is taken out', async (side) => {
-  const file = join(directory, 'changed.key');
-  writeFileSync(file, `${one}\n${other}`);
-  using changing = await SharedKeys.open({ file });
-  const both = [env.secured(changing), env.secured(await keysOf(one))];
-  const [caller, server] = side === 'has called' ? both : both.reverse();
-  const [data, closed] = [vi.fn(), vi.fn()];
-  const listener = await server!.net.listen({ host: '127.0.0.1', port: 0 }, () => ({ data, closed }));
-  const connection = caller!.net.connect(listener.address, { data, closed });
-  connection.write(Uint8Array.of(1));
-  await vi.waitFor(() => expect(data).toHaveBeenCalledTimes(1), 30_000);
-  writeFileSync(file, `${other}\n${one}`);
-  await changing.refresh();
-  connection.write(Uint8Array.of(2));
-  await vi.waitFor(() => expect(data).toHaveBeenCalledTimes(2), 30_000);
-  writeFileSync(file, other);
-  await changing.refresh();
-  await vi.waitFor(() => expect(closed).toHaveBeenCalledTimes(2), 30_000);
-  await listener.close();
-});
+test.each(['has called', 'was called'])(
+  'the side that %s closes the connection when its key is removed',
+  async (side) => {
+    const file = join(directory, 'changed.key');
+    writeFileSync(file, `${one}\n${other}`);
+    using changing = await SharedKeys.open({ file });
+    const both = [env.secured(changing), env.secured(await keysOf(one))];
+    const [caller, server] = side === 'has called' ? both : both.reverse();
+    const [data, closed] = [vi.fn(), vi.fn()];
+    const listener = await server!.net.listen({ host: '127.0.0.1', port: 0 }, () => ({ data, closed }));
+    const connection = caller!.net.connect(listener.address, { data, closed });
+    connection.write(Uint8Array.of(1));
+    await vi.waitFor(() => expect(data).toHaveBeenCalledTimes(1), 30_000);
+    writeFileSync(file, `${other}\n${one}`);
+    await changing.refresh();
+    connection.write(Uint8Array.of(2));
+    await vi.waitFor(() => expect(data).toHaveBeenCalledTimes(2), 30_000);
+    writeFileSync(file, other);
+    await changing.refresh();
+    await vi.waitFor(() => expect(closed).toHaveBeenCalledTimes(2), 30_000);
+    await listener.close();
+  },
+);
 
-test.skipIf(process.platform === 'win32')('a key may come through a named pipe, once, and in UTF-16', async () => {
+test.skipIf(process.platform === 'win32')('reads a key once from a named pipe, and accepts UTF-16', async () => {
   const [file, warn] = [join(directory, 'pipe'), vi.fn()];
   execFileSync('mkfifo', [file]);
   void writeFile(file, `\ufeff${one}\r\n`, 'utf16le');

@@ -1,28 +1,31 @@
 /**
- * Keys that some processes have in common: what one of them encrypts, the others can read, and nobody else. For datagrams here, for connections in `keyed-port.ts`.
+ * Encryption with pre-shared keys. This file handles datagrams, and `keyed-port.ts` handles connections.
  *
- * A key is used by none directly: from it come one for connections, and one for the datagrams of each process that runs, which counts them. So no two of them are ever
- * encrypted with the same key and number, however many there are (NIST SP 800-38D, section 8.2.1).
+ * A shared key is never used directly. One key is derived from it for connections, and one for the datagrams of each
+ * process run, which uses a counter as the nonce. A key and nonce pair is therefore never reused, however many
+ * datagrams are sent (NIST SP 800-38D, section 8.2.1).
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Log } from '../log.ts';
 import { native } from './native-timers.ts';
-import { rereadEvery, WITHOUT_WAITING } from './rereading.ts';
+import { NONBLOCKING_READ, reloadEvery } from './reload.ts';
 
 export interface SharedKeyOptions {
-  /** Each as `makeSharedKey` gives it. The first one encrypts; what another has encrypted is read too. */
+  /** Keys as returned by `makeSharedKey`. The first is used to encrypt, and all are accepted for decryption. */
   readonly keys?: readonly string[] | undefined;
-  /** In place of them: a file with a key on each line, empty lines and those with `#` aside. Read again while the process runs. */
+  /**
+   * Alternative to `keys`: a file with one key per line, reloaded at run time. Blank lines and `#` lines are ignored.
+   */
   readonly file?: string | undefined;
   readonly log?: Log | undefined;
 }
 
-/** The text of a new key. */
+/** Generates a random 256-bit key, encoded as base64url. */
 export const makeSharedKey = (): string => randomBytes(KEY_BYTES).toString('base64url');
 
-/** Names what is wrong with a key, and never shows it. */
+/** A shared key is missing or invalid. The message never contains the key. */
 export class SharedKeyError extends Error {
   override readonly name = 'SharedKeyError';
 }
@@ -32,17 +35,17 @@ const NAME_BYTES = 4;
 const RUN_BYTES = 12;
 const COUNT_BYTES = 6;
 const TAG_BYTES = 16;
-/** No packet in plain text begins with it. */
+/** The first byte of an encrypted packet. No plaintext packet starts with it. */
 const SEALED = 2;
 const HEAD_BYTES = 1 + NAME_BYTES + RUN_BYTES + COUNT_BYTES;
-/** How often the file is looked at. */
-const LOOK_MS = 5_000;
-/** Keys of other processes' runs that are remembered. */
+/** Interval at which the key file is checked for changes. */
+const RELOAD_INTERVAL_MS = 5_000;
+/** Maximum number of cached per-run datagram keys. */
 const RUNS_MAX = 10_000;
 
 interface Key {
   readonly secret: Uint8Array;
-  /** Tells keys apart, and nothing of them. */
+  /** A short hash that identifies the key without revealing it. */
   readonly name: string;
   readonly ofRuns: Map<string, Uint8Array>;
 }
@@ -53,22 +56,22 @@ interface KeyedSocket {
 }
 
 export class SharedKeys implements Disposable {
-  /** Whoever can seal a packet has the key. */
+  /** Only a holder of the key can seal a packet, so a packet that opens is authentic. */
   readonly isSecret = true;
   readonly overheadBytes: number = HEAD_BYTES + TAG_BYTES;
   readonly #options: SharedKeyOptions;
   readonly #run: Buffer = randomBytes(RUN_BYTES);
   readonly #timer: ReturnType<typeof setInterval> | undefined;
-  /** With the name of the key that each was made with. */
+  /** Open connections, each with the name of its key. */
   readonly #connections = new Map<KeyedSocket, string>();
   #count = 0;
   #text: string;
   #keys: readonly [Key, ...Key[]];
-  #complaint = '';
+  #lastReloadError = '';
 
-  /** Rejects with `SharedKeyError`. */
+  /** Loads the keys. Rejects with `SharedKeyError` if they are unreadable or invalid. */
   static async open(given: SharedKeyOptions): Promise<SharedKeys> {
-    // It is read again, wherever the process has gone by then.
+    // Make the path absolute, so that reloading still works after the working directory changes.
     const options = given.file === undefined ? given : { ...given, file: resolve(given.file) };
     const text = await textOf(options);
     return new SharedKeys(options, text, keysIn(text, options));
@@ -79,42 +82,45 @@ export class SharedKeys implements Disposable {
     this.#text = text;
     this.#keys = keys;
     if (options.file === undefined) return;
-    this.#timer = rereadEvery(LOOK_MS, () => this.refresh());
+    this.#timer = reloadEvery(RELOAD_INTERVAL_MS, () => this.refresh());
   }
 
-  /** Looks at the file now. What cannot be used leaves the former keys in use. Never rejects. */
+  /** Reloads the key file now. If it is invalid, the previous keys stay in use. Never rejects. */
   async refresh(): Promise<void> {
     const { log } = this.#options;
     try {
-      const text = await textOf(this.#options, WITHOUT_WAITING);
+      const text = await textOf(this.#options, NONBLOCKING_READ);
       if (text !== this.#text) this.#keys = keysIn(text, this.#options);
-      this.#complaint = '';
+      this.#lastReloadError = '';
       if (text === this.#text) return;
       this.#text = text;
       for (const [socket, identity] of this.#connections)
         if (!this.#keys.some(({ name }) => name === identity)) socket.destroy();
-      log?.info('keys read anew', { inUse: this.#keys[0].name, accepted: this.#keys.map(({ name }) => name).join() });
+      log?.info('keys reloaded', { inUse: this.#keys[0].name, accepted: this.#keys.map(({ name }) => name).join() });
     } catch (error) {
       const { message } = error as Error;
-      if (message !== this.#complaint)
-        log?.warn('new keys cannot be used, the former ones stay in use', { reason: message });
-      this.#complaint = message;
+      if (message !== this.#lastReloadError)
+        log?.warn('new keys cannot be used, the previous ones stay in use', { reason: message });
+      this.#lastReloadError = message;
     }
   }
 
-  /** For a connection that is made: the key in use, and its name. */
+  /** The TLS pre-shared key and its identity, for outgoing connections. */
   get forConnections(): { readonly identity: string; readonly psk: Uint8Array } {
     const [key] = this.#keys;
     return { identity: key.name, psk: derived(key.secret, '', 'connections') };
   }
 
-  /** The key that a caller names; undefined when there is none of that name. */
+  /** Returns the TLS pre-shared key for the identity that a client sent, or undefined if it is unknown. */
   ofConnection(identity: string): Uint8Array | undefined {
     const found = this.#keys.find(({ name }) => name === identity);
     return found && derived(found.secret, '', 'connections');
   }
 
-  /** Ends a connection when the key of that name is taken out. @internal */
+  /**
+   * Closes the socket if the named key is later removed.
+   * @internal
+   */
   follow(socket: KeyedSocket, identity: string): void {
     this.#connections.set(socket, identity);
     socket.once('close', () => this.#connections.delete(socket));
@@ -137,7 +143,7 @@ export class SharedKeys implements Disposable {
     return sealed;
   }
 
-  /** Undefined for what was not sealed with one of the keys, or was changed. */
+  /** Decrypts a packet. Returns undefined if it was modified or not sealed with one of the keys. */
   open(sealed: Uint8Array): Uint8Array | undefined {
     const key = sealed.length < this.overheadBytes || sealed[0] !== SEALED ? undefined : this.#keyNamed(sealed);
     if (key === undefined) return undefined;
@@ -153,18 +159,18 @@ export class SharedKeys implements Disposable {
       decipher.final();
       return packet;
     } catch {
-      // A stranger's runs are not worth remembering.
+      // Do not cache a key derived for a packet that failed authentication.
       if (!isKnown) key.ofRuns.delete(run);
       return undefined;
     }
   }
 
-  /** Why a packet that cannot be opened can come of a process that should be one of ours; undefined for noise. */
+  /** Explains why a packet cannot be opened if it looks like it came from a misconfigured peer. Otherwise undefined. */
   objectionTo(sealed: Uint8Array): string | undefined {
-    if (sealed[0] === 1) return 'it sends plain text: give it the same key as this process';
+    if (sealed[0] === 1) return 'it sends plaintext: give it the same key as this process';
     if (sealed[0] !== SEALED || sealed.length < this.overheadBytes || this.#keyNamed(sealed) !== undefined)
       return undefined;
-    return 'it encrypts with a key that this process does not have: give all the same keys, a new one last until all have it';
+    return 'it encrypts with a key that this process does not have: give all processes the same keys, and list a new key last until all of them have it';
   }
 
   #keyNamed(sealed: Uint8Array): Key | undefined {
@@ -189,7 +195,7 @@ function keyOfRun({ secret, ofRuns }: Key, head: Buffer): Uint8Array {
   return made;
 }
 
-/** Its number, in twelve bytes. */
+/** Returns the 12-byte nonce: the packet counter from the header, padded with zeros. */
 function nonceOf(head: Buffer): Uint8Array {
   const nonce = new Uint8Array(12);
   nonce.set(head.subarray(-COUNT_BYTES), 12 - COUNT_BYTES);
@@ -203,10 +209,10 @@ async function textOf({ keys = [], file }: SharedKeyOptions, flag?: number): Pro
   if (file === undefined) return keys.join('\n');
   try {
     const bytes = await readFile(file, { flag });
-    // As `>` of PowerShell writes it.
+    // PowerShell's `>` writes UTF-16 with a byte order mark.
     return bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8');
   } catch (cause) {
-    throw new SharedKeyError(`the file of keys cannot be read: ${(cause as Error).message}`, { cause });
+    throw new SharedKeyError(`cannot read the key file: ${(cause as Error).message}`, { cause });
   }
 }
 
@@ -218,15 +224,15 @@ function keysIn(text: string, { file }: SharedKeyOptions): readonly [Key, ...Key
     if (secret !== undefined) return [keyOf(secret)];
     const where = file === undefined ? `key ${at + 1}` : `${file}, line ${at + 1}`;
     throw new SharedKeyError(
-      `${where}: expected a key as "quorate data-key" makes it, 43 letters, digits, - and _: there are ${given.length} characters`,
+      `${where}: expected a key from "quorate data-key" (43 letters, digits, - and _), got ${given.length} characters`,
     );
   });
   const [first, ...others] = keys;
   if (first !== undefined) return [first, ...others];
-  throw new SharedKeyError(`${file ?? 'the list of keys'} holds no key: "quorate data-key" makes one`);
+  throw new SharedKeyError(`${file ?? 'the list of keys'} contains no key: generate one with "quorate data-key"`);
 }
 
-/** Also as other programs write 32 bytes. */
+/** Decodes a 32-byte key. Hex and standard base64 are also accepted, since other tools generate those. */
 function bytesOf(text: string): Uint8Array | undefined {
   if (/^[0-9a-f]{64}$/i.test(text)) return Buffer.from(text, 'hex');
   return /^[\w+/-]{43}=?$/.test(text) ? Buffer.from(text, 'base64url') : undefined;

@@ -1,16 +1,16 @@
 /**
- * Where a durable write runs: on this thread, or in the platform's thread pool.
+ * Decides whether a durable write runs on the main thread or in the thread pool.
  *
- * On this thread a small write to a fast disk is durable after about 85 µs, by way of the pool after about 110 µs and with two
- * thread switches' worth of processor time. But a slow disk would stop the whole event loop. So: on this thread while
- * recent durable writes were fast; after one slow write in the pool, until a run of fast ones has shown that the disk has recovered.
- * A disk that turns slow thus costs one stall, not one per write.
+ * A small write to a fast disk takes about 85 µs on the main thread, and about 110 µs plus two context switches in the
+ * pool. On a slow disk, however, it would block the event loop. Writes therefore run on the main thread only after a
+ * series of fast ones, and return to the pool after one slow write. A disk that turns slow causes one stall, not one
+ * per write.
  */
 export class SyncMode {
   readonly #slowMs: number;
   #fastInARow: number;
 
-  /** `slowMs`: a durable write that takes longer than this must not run on the event loop's thread; 0 never runs one there. */
+  /** A durable write that takes longer than `slowMs` counts as slow. With 0, all writes use the thread pool. */
   constructor(slowMs: number) {
     this.#slowMs = slowMs;
     this.#fastInARow = 0;
@@ -22,11 +22,11 @@ export class SyncMode {
 
   observe(durationMs: number, sizeBytes: number): void {
     if (durationMs <= this.#slowMs) this.#fastInARow += 1;
-    // A big batch may be slow for its size alone: it runs in the pool anyway and says nothing about small ones.
+    // Ignore a slow large write: it runs in the pool anyway and says nothing about small ones.
     else if (sizeBytes <= THREAD_MAX_BYTES) this.#fastInARow = 0;
   }
 }
 
 const FAST_RUN = 32;
-/** 1 MiB takes about 300 µs here where 4 KiB take 85: beyond this the pool's overhead no longer shows. */
+/** Larger writes always use the pool, whose overhead is then negligible (1 MiB takes about 300 µs, 4 KiB 85 µs). */
 const THREAD_MAX_BYTES = 256 * 1024;

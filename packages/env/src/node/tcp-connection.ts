@@ -4,21 +4,23 @@ import { native } from './native-timers.ts';
 import { netError } from './net-errors.ts';
 import type { Flushable, Turn } from './turn.ts';
 
-/** Up to here the chunks of a turn are copied into one buffer, which is cheaper than handing the system a list of them. */
+/** Up to this size, copying the queued chunks into one buffer is cheaper than a vectored write. */
 const JOIN_MAX_BYTES = 64 * 1024;
-/** How long a closed connection waits for the peer's end. Cut off at once, the peer could lose what was sent last. */
+/** How long to wait for the peer's FIN after closing. An immediate reset could make the peer lose the last data. */
 const LINGER_MS = 1_000;
-/** A closed connection with bytes left to send waits for a peer that takes none for so long, and for one that takes them slowly for so long in all. */
+/**
+ * A closing connection with unsent data times out after `STALLED_MS` without progress, or `SENDING_MAX_MS` in total.
+ */
 const STALLED_MS = 5_000;
 const SENDING_MAX_MS = 60_000;
 
 /**
- * One TCP connection. Writes are gathered until the turn ends and leave in one system call.
+ * A TCP connection. Writes are buffered until the end of the event loop iteration and sent in one system call.
  *
- *     open --close()--> closing (input ignored) --all sent, and FIN--> lingering --peer's FIN, or LINGER_MS--> closed
- *       |                  |                                                                                   ^
- *       |                  +-- the peer takes nothing for STALLED_MS ------------------------------------------+
- *       +------------------------------ destroy(), error ------------------------------------------------------+
+ *     open --close()--> closing (input ignored) --all sent, FIN--> lingering --peer's FIN or LINGER_MS--> closed
+ *       |                  |                                                                                ^
+ *       |                  +-- no progress for STALLED_MS --------------------------------------------------+
+ *       +------------------------------ destroy(), error ---------------------------------------------------+
  */
 export class TcpConnection implements Connection, Flushable {
   readonly remote: Address;
@@ -44,7 +46,7 @@ export class TcpConnection implements Connection, Flushable {
     this.#highWaterBytes = highWaterBytes;
   }
 
-  /** Starts delivering to `handler`. `established`: the event after which a socket that was dialled may be used. */
+  /** Starts delivering events to `handler`. `established` is the event after which an outgoing socket is usable. */
   attach(handler: ConnectionHandler, established: 'connect' | 'secureConnect' = 'connect'): void {
     this.#handler = handler;
     const socket = this.#socket;
@@ -90,7 +92,7 @@ export class TcpConnection implements Connection, Flushable {
     const sizeBytes = this.#queuedBytes;
     this.#queue = [];
     this.#queuedBytes = 0;
-    // Whether all has been taken matters only to those who wait for `drained`.
+    // The write callback is only needed to report `drained`.
     const taken = this.#congested ? this.#taken : undefined;
     if (chunks.length === 1) {
       this.#socket.write(chunks[0]!, taken);
@@ -123,7 +125,7 @@ export class TcpConnection implements Connection, Flushable {
     this.flush();
     socket.end(() => this.#destroyAfter(LINGER_MS));
     socket.resume();
-    // Node.js counts what the system takes of a long write as life, which nothing else here can see.
+    // Use the socket timeout, because only Node.js can see partial progress of a large write and reset it.
     socket.setTimeout(STALLED_MS, () => this.#giveUp());
     this.#destroyAfter(SENDING_MAX_MS, () => this.#giveUp());
   }
@@ -146,7 +148,7 @@ export class TcpConnection implements Connection, Flushable {
     const { host, port } = this.remote;
     this.#error ??= new NetError(
       'timed-out',
-      `connection with ${host}:${port}: closed with bytes left that the peer does not take`,
+      `connection with ${host}:${port}: closed with unsent data because the peer is not reading`,
     );
     this.#socket.destroy();
   }
@@ -161,7 +163,7 @@ export class TcpConnection implements Connection, Flushable {
     if (this.#closing) this.#socket.destroySoon();
     else if (this.#handler?.ended !== undefined) this.#handler.ended();
     else this.close();
-    // Both directions have ended: nothing to linger for.
+    // Both directions have ended, so there is no need to linger.
     if (this.#closing) this.#socket.destroySoon();
   }
 

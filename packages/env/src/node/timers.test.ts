@@ -7,7 +7,7 @@ import { NodeTimers } from './timers.ts';
 let now = 0;
 const clock: Clock = { monotonic: () => Instant.of(now), wall: () => WallTime.of(0) };
 
-/** Lets time pass. `lag`: by so much the platform's timers run ahead of the clock. */
+/** Advances time. The platform's timers run `lag` milliseconds ahead of the clock. */
 function pass(ms: number, lag = 0): void {
   for (let i = 0; i < ms; i++) {
     now += 1;
@@ -22,7 +22,7 @@ beforeEach(() => {
 afterEach(() => vi.useRealTimers());
 
 describe('timers', () => {
-  test('a platform that is early does not make them early', () => {
+  test('do not fire early when the platform timer does', () => {
     const timers = new NodeTimers(clock);
     const fired: number[] = [];
     for (const when of [2.5, 7, 7.25, 12]) timers.at(Instant.of(when), () => fired.push(now - when));
@@ -31,7 +31,7 @@ describe('timers', () => {
     expect(Math.min(...fired)).toBeGreaterThanOrEqual(0);
   });
 
-  test('disposed ones are forgotten at once, and nothing stays armed for them', () => {
+  test('are removed immediately when disposed, and leave no platform timer', () => {
     const timers = new NodeTimers(clock);
     const live = Array.from({ length: 1000 }, (_, i) => timers.at(Instant.of(1000 + ((i * 7919) % 1000)), () => {}));
     expect([timers.size, vi.getTimerCount()]).toEqual([1000, 1]);
@@ -39,7 +39,7 @@ describe('timers', () => {
     expect([timers.size, vi.getTimerCount()]).toEqual([0, 0]);
   });
 
-  test('one that always sets itself again for now does not keep the others waiting', () => {
+  test('a timer that keeps rescheduling itself does not starve the others', () => {
     const timers = new NodeTimers(clock);
     let again = 0;
     const rearm = (): void => {
@@ -56,7 +56,7 @@ describe('timers', () => {
     expect(again).toBeLessThan(20);
   });
 
-  test('one that throws does not stop the rest', () => {
+  test('a timer that throws does not stop the rest', () => {
     const timers = new NodeTimers(clock);
     let fired = false;
     timers.at(Instant.of(3), () => {
@@ -70,7 +70,7 @@ describe('timers', () => {
     expect(fired).toBe(true);
   });
 
-  test('one further away than the platform can count fires when it should', () => {
+  test('a timer beyond the maximum delay of setTimeout fires on time', () => {
     const timers = new NodeTimers(clock);
     let fired = 0;
     const month = 31 * 24 * 3600 * 1000;
@@ -82,7 +82,7 @@ describe('timers', () => {
     expect(fired).toBeLessThan(month + 2 * 3_600_000);
   });
 
-  test('an instant that is not a number is refused, and one that never comes keeps nothing armed', () => {
+  test('a deadline that is not a number is rejected, and Infinity sets no platform timer', () => {
     const timers = new NodeTimers(clock);
     for (const none of [Number.NaN, undefined]) expect(() => timers.at(none as Instant, () => {})).toThrow(RangeError);
     timers.at(Instant.of(Number.POSITIVE_INFINITY), () => {});
@@ -90,7 +90,7 @@ describe('timers', () => {
   });
 });
 
-describe('timers that were set while `setTimeout` was another function, which is gone', () => {
+describe('timers set under a fake setTimeout that has since been removed', () => {
   function setWhileFaked(timers: NodeTimers): { readonly firedAt: number[] } {
     const firedAt: number[] = [];
     vi.stubGlobal('setTimeout', () => ({}));
@@ -99,7 +99,7 @@ describe('timers that were set while `setTimeout` was another function, which is
     return { firedAt };
   }
 
-  test('fire when the next one has been asked for', () => {
+  test('fire once another timer is added', () => {
     const timers = new NodeTimers(clock);
     const { firedAt } = setWhileFaked(timers);
     timers.at(Instant.of(1000), () => {});
@@ -107,7 +107,7 @@ describe('timers that were set while `setTimeout` was another function, which is
     expect(firedAt).toEqual([5]);
   });
 
-  test('fire when somebody looks after them, once they are surely late', () => {
+  test('are fired by catchUp once they are clearly overdue', () => {
     const timers = new NodeTimers(clock);
     const { firedAt } = setWhileFaked(timers);
     pass(50);
@@ -119,14 +119,14 @@ describe('timers that were set while `setTimeout` was another function, which is
     expect(firedAt).toEqual([150]);
   });
 
-  test('do not take the faked timers of a later test along', () => {
+  test('do not cancel the fake timers of a later test', () => {
     const queued = new Set<object>();
     const fake = (): object => {
       const handle = { priorityQueuePosition: 1 };
       queued.add(handle);
       return handle;
     };
-    // As in `node:test`: what is cleared is whatever stands at that place by now.
+    // As in `node:test`, clearing removes whichever timer now has that queue position.
     const clear = vi.fn(() => queued.clear());
     vi.stubGlobal('setTimeout', fake);
     vi.stubGlobal('clearTimeout', clear);
@@ -137,7 +137,7 @@ describe('timers that were set while `setTimeout` was another function, which is
     expect(clear).not.toHaveBeenCalled();
   });
 
-  test('a faked timer that could not be cleared sets no other when it fires', () => {
+  test('a fake timer that could not be cleared does nothing when it fires', () => {
     const armed: (() => void)[] = [];
     vi.stubGlobal('setTimeout', (fire: () => void) => ({ priorityQueuePosition: armed.push(fire) }));
     const timers = new NodeTimers(clock);
@@ -150,11 +150,11 @@ describe('timers that were set while `setTimeout` was another function, which is
 });
 
 describe('event-loop delay', () => {
-  test('is what the probe was late by, for about a second', () => {
+  test('is the lateness of the probe, reported for about a second', () => {
     const loop = new NodeEventLoop(clock);
     pass(300);
     expect(loop.delayMs()).toBe(0);
-    now += 250; // The thread is blocked: the clock goes on, timers do not.
+    now += 250; // Block the thread: the clock advances but timers do not.
     pass(100);
     expect(loop.delayMs()).toBeGreaterThan(200);
     pass(1500);

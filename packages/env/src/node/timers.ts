@@ -3,18 +3,19 @@ import type { Clock, Timers } from '../clock.ts';
 import { countFaked, hasFakeClock } from './clock.ts';
 import { native } from './native-timers.ts';
 
-/** Above this `setTimeout` fires at once. */
+/** With a longer delay, `setTimeout` fires immediately. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
-/** A timer that is later than this has been forgotten by the platform, unless the thread was blocked; to fire it is right either way. */
-const FORGOTTEN_MS = 100;
+/** A timer this overdue was lost by the platform, or the thread was blocked. Firing it is correct in both cases. */
+const OVERDUE_MS = 100;
 
 /**
- * All timers of an environment in one binary heap behind one `setTimeout`. Drivers dispose and re-arm a timer at nearly every
- * step; that is a heap operation here and touches the platform's timer only when the earliest deadline moves forward.
- * A disposed timer leaves the heap at once. `at` and `dispose` are O(log n).
+ * Keeps all timers of an environment in a binary heap behind a single `setTimeout`. Drivers cancel and reset a timer on
+ * almost every step; here that is a heap operation, and the platform timer changes only if the earliest deadline moves
+ * earlier. Disposed timers are removed immediately. `at` and `dispose` are O(log n).
  *
- * Everything hangs on that one `setTimeout`, and tests put another function in its place, which never fires, and take it away again with all that was armed. So
- * it is armed anew when somebody asks for a timer and `setTimeout` is not the one it was armed by, and `catchUp` looks after it when nobody asks.
+ * Tests can replace `setTimeout` with a fake that never fires, and later discard it along with its pending timers. The
+ * platform timer is therefore set again if `setTimeout` has changed when a timer is added. `catchUp` covers the case
+ * where none is added.
  */
 export class NodeTimers implements Timers {
   readonly #clock: Clock;
@@ -23,20 +24,20 @@ export class NodeTimers implements Timers {
   #handle: ReturnType<typeof setTimeout> | undefined;
   #armedBy: typeof setTimeout = setTimeout;
   #armedFor = Number.POSITIVE_INFINITY;
-  /** When the platform's timer is to fire. */
+  /** The time at which the platform timer is due. */
   #firesAt = Number.POSITIVE_INFINITY;
   #sequence = 0;
-  /** Tells the platform's timer that counts from those that could not be cleared. */
+  /** A generation number that distinguishes the current platform timer from old ones that could not be cleared. */
   #arming = 0;
 
-  /** `onFirst` is called when a timer is set and no other waits. */
+  /** `onFirst` is called when a timer is added to an empty heap. */
   constructor(clock: Clock, onFirst?: () => void) {
     this.#onFirst = onFirst;
     this.#clock = clock;
   }
 
   at(when: Instant, fn: () => void): Disposable {
-    if (!(when >= Number.NEGATIVE_INFINITY)) throw new RangeError(`timer: the instant must be a number, got ${when}`);
+    if (!(when >= Number.NEGATIVE_INFINITY)) throw new RangeError(`timer deadline must be a number, got ${when}`);
     const timer = new Timer(this, when, this.#sequence++, fn);
     if (this.#heap.length === 0) this.#onFirst?.();
     this.#push(timer);
@@ -44,15 +45,15 @@ export class NodeTimers implements Timers {
     return timer;
   }
 
-  /** By a test's `clearAllTimers()`, of which nobody is told. */
+  /** True if a test's `clearAllTimers()` could have silently cancelled the platform timer. */
   get #mayBeCleared(): boolean {
     return this.#armedBy !== native.setTimeout && this.#handle !== undefined && hasFakeClock();
   }
 
-  /** To be called now and then by something that no test can fake: fires what is due although the platform's timer did not. */
+  /** Fires overdue timers if the platform timer was lost. Call it periodically from a timer that tests cannot fake. */
   catchUp(): void {
     const first = this.#heap[0];
-    if (first === undefined || !(first.when + FORGOTTEN_MS < this.#clock.monotonic())) return;
+    if (first === undefined || !(first.when + OVERDUE_MS < this.#clock.monotonic())) return;
     this.#disarm();
     this.#fireDue();
   }
@@ -61,7 +62,7 @@ export class NodeTimers implements Timers {
     return this.#heap.length;
   }
 
-  /** Invariant: afterwards the platform's timer fires no later than the earliest deadline (or is off when there is none). */
+  /** Sets the platform timer to fire no later than the earliest deadline, or clears it if there is none. */
   #arm(): void {
     const first = this.#heap[0];
     this.#disarm();
@@ -85,8 +86,9 @@ export class NodeTimers implements Timers {
   }
 
   /**
-   * A faked timer is cleared only while the same fake is in place, and one of `node:test` never: asked to clear a timer of before its last reset, it would
-   * forget another one in its stead. What is left there does nothing when it fires.
+   * Clears the platform timer. A fake timer is cleared only while the same fake is installed. One from `node:test` is
+   * never cleared, because clearing a timer from before a reset cancels an unrelated one. An uncleared timer does
+   * nothing when it fires.
    */
   #disarm(): void {
     const handle = this.#handle;
@@ -99,13 +101,13 @@ export class NodeTimers implements Timers {
 
   #fireDue(): void {
     this.#handle = undefined;
-    this.#armedFor = Number.NEGATIVE_INFINITY; // Nobody re-arms while the due ones run.
-    // Those that are armed meanwhile for a time that has passed wait for the next turn, so that they cannot starve the rest.
+    this.#armedFor = Number.NEGATIVE_INFINITY; // Prevents re-arming while the due timers run.
+    // Overdue timers added by these callbacks wait for the next iteration, so that they cannot starve the event loop.
     const fence = this.#sequence;
     const now = this.#clock.monotonic();
     const late: Timer[] = [];
     try {
-      // `setTimeout` counts whole milliseconds from the loop's cached time and may be early by a fraction.
+      // `setTimeout` counts whole milliseconds from the loop's cached time, so it can fire slightly early.
       while (this.#heap.length > 0 && this.#heap[0]!.when <= now) {
         const timer = this.#heap[0]!;
         this.#removeAt(0);
@@ -172,7 +174,7 @@ export class NodeTimers implements Timers {
 
 const isOfNodeTest = (handle: object): boolean => Object.hasOwn(handle, 'priorityQueuePosition');
 
-/** One by which a test lets time pass: of `node:test`, or of `@sinonjs/fake-timers`, which Jest and Vitest use. Others only watch what the platform's does. */
+/** Detects the fake timers of `node:test` and `@sinonjs/fake-timers` (Jest, Vitest), as opposed to mere spies. */
 function isFake(by: typeof setTimeout, handle: object | undefined): boolean {
   return by !== native.setTimeout && (Object.hasOwn(by, 'clock') || (handle !== undefined && isOfNodeTest(handle)));
 }
@@ -196,7 +198,7 @@ class Timer implements Disposable {
     return this.#fn !== undefined;
   }
 
-  /** Equal instants fire in the order in which they were set. */
+  /** Orders by deadline, then by creation order. */
   before(other: Timer): boolean {
     return this.when < other.when || (this.when === other.when && this.sequence < other.sequence);
   }

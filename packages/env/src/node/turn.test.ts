@@ -6,7 +6,7 @@ import { Turn } from './turn.ts';
 const env = createNodeEnv({ log: { level: 'silent' } });
 afterAll(() => env[Symbol.dispose]());
 
-test('what is flushed at the end of a turn is flushed once, after what was deferred', async () => {
+test('a target is flushed once at the end of the turn, after deferred tasks', async () => {
   const turn = new Turn();
   const order: string[] = [];
   const target = { flush: () => void order.push('flush') };
@@ -17,7 +17,7 @@ test('what is flushed at the end of a turn is flushed once, after what was defer
   expect(order).toEqual(['a', 'b', 'flush']);
 });
 
-test('a deferred function that throws takes nothing away from the others', () => {
+test('a deferred task that throws does not prevent the others from running', () => {
   const ends: (() => void)[] = [];
   const turn = new Turn((end) => void ends.push(end));
   const order: string[] = [];
@@ -32,7 +32,7 @@ test('a deferred function that throws takes nothing away from the others', () =>
   expect(ends).toEqual([]);
 });
 
-test('all writes of a turn arrive as one', async () => {
+test('all writes of a turn arrive as one chunk', async () => {
   const sizes: number[] = [];
   const server = createServer((socket) => socket.on('data', (chunk) => sizes.push(chunk.length)));
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
@@ -58,7 +58,7 @@ test('all writes of a turn arrive as one', async () => {
   expect(sizes).toEqual([2000]);
 });
 
-test('a peer that never ends its side does not keep a closed connection for ever', async () => {
+test('a closed connection is released even if the peer never closes its side', async () => {
   const sockets: Socket[] = [];
   const server = createServer({ allowHalfOpen: true }, (socket) => void sockets.push(socket.resume()));
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
@@ -75,7 +75,7 @@ test('a peer that never ends its side does not keep a closed connection for ever
   server.close();
 });
 
-test('an error says which connection it was, and why', async () => {
+test('an error names the connection and the cause', async () => {
   const resetting = createServer((socket) => socket.resetAndDestroy());
   await new Promise<void>((listening) => resetting.listen(0, '127.0.0.1', listening));
   const { port } = resetting.address() as { port: number };

@@ -2,12 +2,12 @@ import type { Tasks } from '../clock.ts';
 import { native } from './native-timers.ts';
 
 /**
- * One turn of the event loop: everything that the poll phase delivered has been handled, then what was deferred runs,
- * then every connection that was written to sends what it gathered in one system call.
+ * Runs work at the end of an event loop iteration (a "turn"). After all input from the poll phase has been handled,
+ * deferred tasks run, and then each connection sends its buffered writes in one system call.
  *
- * `setImmediate` is that point: it runs after all callbacks of the poll phase, costs about a microsecond, and while one is
- * pending the next poll does not sleep. A microtask or `nextTick` would run after each single callback, so that
- * a hundred requests that arrived together would become a hundred batches.
+ * It uses `setImmediate`, which runs after the poll phase, costs about a microsecond, and keeps the next poll from
+ * blocking. A microtask or `nextTick` would run after every callback, so a hundred requests that arrived together would
+ * become a hundred batches.
  */
 export class Turn implements Tasks {
   #deferred: (() => void)[] = [];
@@ -23,19 +23,21 @@ export class Turn implements Tasks {
     this.#schedule = schedule;
   }
 
-  /** Deferred from inside a deferred function, `fn` runs in the next turn, after another look at what has arrived. */
+  /**
+   * Runs `fn` at the end of this turn. If called from a deferred task, `fn` runs in the next turn, after polling I/O.
+   */
   defer(fn: () => void): void {
     this.#deferred.push(fn);
     this.#arm();
   }
 
-  /** Registers what is to be flushed when this turn ends. The caller registers once until it has been flushed. */
+  /** Flushes `target` at the end of this turn. Do not register a target again until it has been flushed. */
   flushAtEnd(target: Flushable): void {
     this.#flushes.push(target);
     this.#arm();
   }
 
-  /** Flushes now: called before something that will block the thread, so that nothing waits behind it. */
+  /** Flushes all targets now. Called before blocking the thread, so that buffered writes are not delayed. */
   flush(): void {
     while (this.#flushes.length > 0) {
       const targets = this.#flushes;
@@ -61,7 +63,7 @@ export class Turn implements Tasks {
     try {
       while (done < tasks.length) tasks[done++]!();
     } finally {
-      // After a throw, which ends the process unless somebody catches it there, the rest runs in the next turn.
+      // If a task threw and the process survives the uncaught exception, the remaining tasks run in the next turn.
       for (; done < tasks.length; done++) this.defer(tasks[done]!);
       tasks.length = 0;
       this.flush();

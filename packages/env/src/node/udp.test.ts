@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { bindDatagramSocket } from './udp.ts';
 
-test('what is sent to a known name just before the socket is closed arrives', async () => {
+test('a datagram sent to a cached name just before close is delivered', async () => {
   const at = { host: '127.0.0.1', port: 0 };
   const heard: number[] = [];
   const receiver = await bindDatagramSocket(at, (_from, payload) => heard.push(...payload));

@@ -1,13 +1,13 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { isIP } from 'node:net';
 import { type Address, DATAGRAM_MAX_BYTES, type DatagramSocket } from '../net.ts';
-import { KnownNames } from './known-names.ts';
+import { DnsCache } from './dns-cache.ts';
 import { plainAddress, type Resolved, resolveName } from './names.ts';
 import { netError } from './net-errors.ts';
 
 /**
- * A name with addresses of both families stands for its IPv4 address, to those who bind to it as to those who send to it: a datagram tells nobody that it went
- * to the other one.
+ * Binds a UDP socket. A dual-stack host name resolves to its IPv4 address for both binding and sending. The two must
+ * agree, because a datagram sent to the wrong address is lost silently.
  */
 export async function bindDatagramSocket(
   at: Address,
@@ -16,7 +16,7 @@ export async function bindDatagramSocket(
   const doing = `bind UDP ${at.host}:${at.port}`;
   const host = isIP(at.host) !== 0 || at.host === '' ? at.host : await ownAddress(at.host, doing);
   const isIPv6 = isIP(host) === 6;
-  const names = new KnownNames(!isIPv6 ? [4] : /^[0:]+$/.test(host) ? [4, 6] : [6]);
+  const names = new DnsCache(!isIPv6 ? [4] : /^[0:]+$/.test(host) ? [4, 6] : [6]);
   const socket = createSocket({
     type: isIPv6 ? 'udp6' : 'udp4',
     lookup: isIPv6 ? lookupForIPv6(names) : lookupOf(names),
@@ -24,7 +24,7 @@ export async function bindDatagramSocket(
   try {
     await new Promise<void>((bound, failed) => {
       socket.once('error', (cause) => failed(netError(doing, cause)));
-      // Else workers of `node:cluster` would all be given the same socket.
+      // Without `exclusive`, all `node:cluster` workers would share one socket.
       socket.bind({ port: at.port, address: host, exclusive: true }, () => bound());
     });
   } catch (error) {
@@ -44,10 +44,10 @@ function ownAddress(name: string, doing: string): Promise<string> {
 class NodeDatagramSocket implements DatagramSocket {
   readonly address: Address;
   readonly #socket: Socket;
-  readonly #names: KnownNames;
+  readonly #names: DnsCache;
   #closed = false;
 
-  constructor(socket: Socket, names: KnownNames, receive: (from: Address, payload: Uint8Array) => void) {
+  constructor(socket: Socket, names: DnsCache, receive: (from: Address, payload: Uint8Array) => void) {
     this.#socket = socket;
     this.#names = names;
     const bound = socket.address();
@@ -55,25 +55,25 @@ class NodeDatagramSocket implements DatagramSocket {
     socket.on('message', (payload: Uint8Array, from: RemoteInfo) => {
       if (!this.#closed) receive({ host: plainAddress(from.address), port: from.port }, payload);
     });
-    // What a datagram socket reports after binding concerns single datagrams, and those may get lost.
+    // Errors after binding concern individual datagrams, which are allowed to be lost.
     socket.on('error', ignore);
   }
 
   send(to: Address, payload: Uint8Array): void {
     if (payload.length > DATAGRAM_MAX_BYTES) {
-      throw new RangeError(`datagram of ${payload.length} bytes: at most ${DATAGRAM_MAX_BYTES}, split it`);
+      throw new RangeError(`datagram of ${payload.length} bytes exceeds the limit of ${DATAGRAM_MAX_BYTES}: split it`);
     }
-    // Addresses come from others, and Node.js throws at one that leads nowhere.
+    // Addresses come from peers, and Node.js throws on port 0.
     if (this.#closed || to.port === 0) return;
-    // To a name it leaves later, and by then the sender may have put the next one into the same bytes.
+    // Copy the payload if a DNS lookup is needed, because the caller may reuse the buffer before it is sent.
     this.#socket.send(isIP(to.host) === 0 ? Uint8Array.from(payload) : payload, to.port, to.host, ignore);
   }
 
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    // The last words to names have not left yet.
-    this.#names.hurry();
+    // Send the datagrams that are still waiting for a DNS lookup.
+    this.#names.flush();
     this.#socket.close();
   }
 }
@@ -82,8 +82,8 @@ function ignore(): void {}
 
 type Lookup = (host: string, options: object, done: Resolved) => void;
 
-/** As `dns.lookup` is called. A literal address needs no thread of the pool. */
-function lookupOf(names: KnownNames): Lookup {
+/** Adapts `names` to the signature of `dns.lookup`. IP addresses bypass the thread pool. */
+function lookupOf(names: DnsCache): Lookup {
   return (host, _options, done) => {
     const family = isIP(host);
     if (family !== 0) done(null, host, family);
@@ -91,8 +91,8 @@ function lookupOf(names: KnownNames): Lookup {
   };
 }
 
-/** A socket for both families reaches IPv4 by addresses that are written as IPv6 ones. */
-function lookupForIPv6(names: KnownNames): Lookup {
+/** Like `lookupOf`, for a dual-stack socket, which needs IPv4 addresses in IPv4-mapped form. */
+function lookupForIPv6(names: DnsCache): Lookup {
   const lookup = lookupOf(names);
   return (host, options, done) =>
     lookup(host, options, (error, address, family) => done(error, family === 4 ? `::ffff:${address}` : address, 6));

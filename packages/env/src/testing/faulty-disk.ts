@@ -17,19 +17,18 @@ export type DiskCall =
   | 'truncate';
 
 export interface DiskFault {
-  /** Default: any. */
+  /** The operations to fail. Default: all. */
   readonly calls?: readonly DiskCall[];
-  /** Only of paths that contain this. Default: any. */
+  /** Only fail operations on paths that contain this text. Default: all paths. */
   readonly pathPart?: string;
-  /** Lets so many matching calls pass first. Default 0. */
+  /** Number of matching calls that succeed first. Default 0. */
   readonly skip?: number;
-  /** Fails so many. Default 1. */
+  /** Number of calls to fail. Default 1. */
   readonly times?: number;
-  /** `hang`: the call never ends, and does nothing. */
+  /** The error code to fail with. With `hang`, the call has no effect and never settles. */
   readonly result: DiskErrorCode | 'hang';
   /**
-   * What a failing `write`, `writeDurably` or `sync` does all the same: nothing (default), the first half of the bytes, or everything
-   * but the sync.
+   * The side effect of a failing write: nothing (default), the first half of the bytes, or all bytes without a sync.
    */
   readonly effect?: 'none' | 'half' | 'unsynced';
 }
@@ -51,11 +50,11 @@ const MUTATING: ReadonlySet<DiskCall> = new Set([
 ]);
 
 /**
- * Any disk, whose operations fail as told: with real files, what a full disk or a failed sync does to those above. At most
- * 100 faults may be armed.
+ * Wraps a disk and injects failures, for testing how code handles a full disk or a failed sync on real files. At most
+ * 100 faults can be armed.
  */
 export class FaultyDisk implements Disk {
-  /** Resolves when `dieAfter` has struck. */
+  /** Resolves when the crash scheduled by `dieAfter` occurs. */
   readonly died: Promise<void>;
   readonly #inner: Disk;
   #armed: Armed[] = [];
@@ -71,17 +70,20 @@ export class FaultyDisk implements Disk {
     });
   }
 
-  /** Calls so far that change something, failed ones included. */
+  /** Number of mutating calls so far, including failed ones. */
   get mutations(): number {
     return this.#mutations;
   }
 
   arm(fault: DiskFault): void {
-    if (this.#armed.length >= 100) throw new RangeError('100 disk faults are armed already');
+    if (this.#armed.length >= 100) throw new RangeError('cannot arm more than 100 disk faults');
     this.#armed.push({ ...fault, skipLeft: fault.skip ?? 0, timesLeft: fault.times ?? 1 });
   }
 
-  /** After `count` more calls that change something nothing happens any more, as if the process had died. Of the next one the effect is there. */
+  /**
+   * Simulates a crash: after `count` more mutating calls, every call hangs. `effect` applies to the first one that
+   * hangs.
+   */
   dieAfter(count: number, effect: 'none' | 'half' | 'unsynced' = 'none'): void {
     this.#hangAt = this.#mutations + count;
     this.#lastEffect = effect;

@@ -1,6 +1,6 @@
 /** Serves gRPC (HTTP/2 with prior knowledge) and HTTP/1.1 on one port, detecting the protocol from the first bytes. */
 import { createServer, type Server, type Socket } from 'node:net';
-import { ClientPlaces, FIRST_CLIENTS, type Log } from '@quorate/env';
+import { ConnectionLimiter, FIRST_CLIENTS, type Log } from '@quorate/env';
 import { type Credentials, hasDescriptorFor, SecurePort } from '@quorate/env/node';
 import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from '../http/idle.ts';
 import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
@@ -63,7 +63,7 @@ function describeForeign(head: Buffer): string {
 
 export async function listen(options: PortOptions): Promise<Port> {
   const undecided = new Set<Socket>();
-  const places = new ClientPlaces(options.connectionsMax);
+  const places = new ConnectionLimiter(options.connectionsMax);
   const warn = rateLimitedWarning(options.log);
   const take = (socket: Socket): void => sniff(socket, undecided, options);
   const secure = options.credentials && new SecurePort(options.credentials, { protocols: PROTOCOLS, take });

@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Audit, Core } from '@quorate/cluster/core';
-import { ClientPlaces, type Log } from '@quorate/env';
+import { ConnectionLimiter, type Log } from '@quorate/env';
 import { type Credentials, hasDescriptorFor } from '@quorate/env/node';
 import { answerProbe } from '../etcd/http1/probes.ts';
 import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from './idle.ts';
@@ -154,7 +154,7 @@ export async function startHttpGateway(core: Core, options: HttpGatewayOptions):
     if (guard(sites, request, response, refuse)) return;
     if (live?.answer(pathOf(request.url ?? '/'), request, response) !== true) answer(request, response, core, options);
   });
-  const places = new ClientPlaces(options.connectionsMax);
+  const places = new ConnectionLimiter(options.connectionsMax);
   const warn = rateLimitedWarning(options.log);
   const secured = options.credentials && secure(server, options.credentials);
   server.on('connection', (socket) => {

@@ -4,9 +4,9 @@ import type { Audit, Core, CoreUsers } from '@quorate/cluster/core';
 import type { DataNode } from '@quorate/cluster/store';
 import {
   type Address,
-  ClientPlaces,
   type Connection,
   type ConnectionHandler,
+  ConnectionLimiter,
   type Env,
   FIRST_CLIENTS,
 } from '@quorate/env';
@@ -52,7 +52,7 @@ const LOOK_MS = 10;
 export async function startRedisGateway(env: Env, node: DataNode, options: RedisGatewayOptions): Promise<RedisGateway> {
   const { host, port, copies: given = 1, connectionsMax, audit } = options;
   const copies = typeof given === 'function' ? given : () => given;
-  const places = new ClientPlaces(connectionsMax);
+  const places = new ConnectionLimiter(connectionsMax);
   const keyspace = new Keyspace(node.cells(STORE, { copies: copies() }), () => env.clock.wall(), {
     copies,
     isInDoubt: () => node.isInDoubt,

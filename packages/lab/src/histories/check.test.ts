@@ -19,8 +19,10 @@ test('a malformed line is reported with its number and text', () => {
   expect(() => check(KEYS.replace(':ok, :f :get, :key "k"', ':ok, :f :get, :key "k'))).toThrow(
     /^line 4: column \d+: expected .*\n\{:process 1, :type :ok/,
   );
-  expect(() => check(KEYS.replaceAll(':get', ':dequeue'))).toThrow(/^line 3: :dequeue is none of :get, :put, :append/);
-  expect(() => check('')).toThrow('no operations in it');
+  expect(() => check(KEYS.replaceAll(':get', ':dequeue'))).toThrow(
+    /^line 3: :dequeue is not a key-value operation: expected :get, :put or :append/,
+  );
+  expect(() => check('')).toThrow('the file contains no operations');
 });
 
 test('progress is reported', () => {

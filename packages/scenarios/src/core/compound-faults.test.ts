@@ -6,14 +6,14 @@ const NODES = ['n1', 'n2', 'n3'];
 const profile = drawProfile({ seed: 1n, nodes: NODES, durationMs: 10_000, families: ['suspend'], all: true });
 const sleep = (atMs: number): Fault => ({ kind: 'suspend', atMs, forMs: 500, nodes: ['n1'] });
 
-test('with sleeping nodes also clients sleep, and some nodes wake up without the others', () => {
+test('suspend faults also suspend clients, and some nodes resume inside a partition', () => {
   const drawn = Array.from({ length: 40 }, (_, i) => sleep(i * 100));
   const added = withCompounds(profile, drawn, ['locker1']).filter((fault) => !drawn.includes(fault));
   const sleepers = new Set(added.flatMap((fault) => (fault.kind === 'suspend' ? fault.nodes : [])));
   expect([...sleepers].sort()).toEqual(['@leader', 'locker1', ...NODES]);
   const cuts = added.filter(({ kind }) => kind === 'cut');
   expect(cuts.length).toBeGreaterThan(10);
-  // Whoever sleeps is cut off first, and for longer.
+  // The partition starts before the suspend and lasts longer.
   for (const cut of cuts) {
     const asleep = added[added.indexOf(cut) + 1]!;
     expect(asleep).toMatchObject({ kind: 'suspend', atMs: cut.atMs });

@@ -1,16 +1,17 @@
 /**
- * Faults that matter together and hardly ever meet by chance: a node that stands still, and comes back to a network without the others. Only
- * such a leader can go on believing that it leads when somebody else does. And clients whose machines sleep for longer than their leases last.
+ * Adds fault combinations that matter but rarely occur by chance. One is a paused node that resumes inside a network
+ * partition; only such a leader can still consider itself leader after being replaced. The other is a client that is
+ * suspended for longer than its lease.
  */
 
 import { type Fault, LEADER, type Profile } from '@quorate/sim/nemesis';
 import { isolate } from '@quorate/sim/net';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 
-/** How long the network stays away after the node has come back. */
+/** How long the partition lasts after the node resumes. */
 const LONGER_MS = 500;
 
-/** Adds to the drawn faults when the families that go together are among them. */
+/** Returns the planned faults plus the combinations that the profile's fault families allow. */
 export function withCompounds(
   profile: Profile,
   faults: readonly Fault[],
@@ -18,12 +19,12 @@ export function withCompounds(
 ): readonly Fault[] {
   const families = profile.rates.map(({ family }) => family);
   const added: Fault[] = [];
-  if (families.includes('pause') && families.includes('partition')) added.push(...pausedAlone(profile, faults));
+  if (families.includes('pause') && families.includes('partition')) added.push(...pausedAndIsolated(profile, faults));
   if (families.includes('suspend')) added.push(...asleep(profile, faults, clients));
   return [...faults, ...added].sort((a, b) => a.atMs - b.atMs);
 }
 
-function pausedAlone(profile: Profile, faults: readonly Fault[]): Fault[] {
+function pausedAndIsolated(profile: Profile, faults: readonly Fault[]): Fault[] {
   const random = new SeededStream(parseSeed(profile.seed), 'compound faults');
   return faults.flatMap(({ kind, atMs }): Fault[] => {
     if (kind !== 'pause' || !random.chance(0.5)) return [];
@@ -37,7 +38,7 @@ function pausedAlone(profile: Profile, faults: readonly Fault[]): Fault[] {
   });
 }
 
-/** Half of the sleeping machines find their clients before the other nodes. With every second one a client sleeps. */
+/** For each suspend, adds with probability 1/2 a suspended and partitioned node, and likewise a suspended client. */
 function asleep(profile: Profile, faults: readonly Fault[], clients: readonly string[]): Fault[] {
   const random = new SeededStream(parseSeed(profile.seed), 'sleep');
   return faults.flatMap((fault): Fault[] => {
@@ -48,7 +49,7 @@ function asleep(profile: Profile, faults: readonly Fault[], clients: readonly st
       const node = random.chance(0.5) ? LEADER : random.pick(profile.nodes);
       const forMs = random.between(300, 2500);
       const cuts = isolate(node, profile.nodes);
-      // The cut first: who leads is asked for each of them.
+      // The partition comes first, because each fault looks up the current leader when it starts.
       added.push({ kind: 'cut', atMs, forMs: forMs + LONGER_MS, shape: 'isolate whoever sleeps', cuts });
       added.push({ kind: 'suspend', atMs, forMs, nodes: [node] });
     }

@@ -1,4 +1,4 @@
-/** Real nodes of the core on simulated machines, each with a witness in its kernel. */
+/** Runs real core nodes on simulated machines, with each Raft kernel observed by the witness. */
 
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
 import type { CreateKernel } from '@quorate/cluster/raft';
@@ -7,34 +7,34 @@ import { LostDataError, membersOf, NodeId } from '@quorate/patterns/consensus/ra
 import type { SimNode, World } from '@quorate/sim/world';
 import type { RaftWitness } from './checks/raft-witness.ts';
 import type { Shape } from './shape.ts';
-import { openPasswords } from './users/open-passwords.ts';
+import { fakePasswords } from './users/fake-passwords.ts';
 import type { Violations } from './violations.ts';
 
 const PORT = 7410;
 const DATA = '/data';
-/** Errors by which a process may end: its disk, its network, or the cluster has refused something. Any other is a defect. */
-const ALLOWED_ENDS = ['StorageError', 'DiskError', 'NetError', 'CoreError', 'ProcessEnded'];
+/** Errors that may end a process: failures of its disk, the network or the cluster. Any other error is a bug. */
+const EXPECTED_ERRORS = ['StorageError', 'DiskError', 'NetError', 'CoreError', 'ProcessEnded'];
 
 export function addressOf(name: string): string {
   return `${name}:${PORT}`;
 }
 
-/** How a machine belongs to the cluster when it starts. `out`: not at all, what it once was must not come back. */
-type Belonging = 'founder' | 'joiner' | 'out';
+/** A machine's role when it starts. `out` means that it is not a member and must not start a node. */
+type MachineRole = 'founder' | 'joiner' | 'out';
 
 export class CoreCluster {
   readonly names: readonly string[];
-  /** A machine that is there to take somebody's place. */
+  /** An extra machine for replacing a member. */
   readonly spare: string;
   readonly world: World;
   readonly running: Map<string, CoreNode> = new Map();
-  /** Whose disks were replaced by older copies: they may end when they find out. */
+  /** Nodes whose disk was rolled back to an older copy. They are allowed to exit when they detect it. */
   readonly rewound: Set<string> = new Set();
   readonly #shape: Shape;
   readonly #witness: RaftWitness;
   readonly #violations: Violations;
   readonly #createKernelOf: (name: string) => CreateKernel;
-  readonly #belongs = new Map<string, Belonging>();
+  readonly #belongs = new Map<string, MachineRole>();
 
   constructor(
     world: World,
@@ -52,7 +52,7 @@ export class CoreCluster {
     this.spare = `n${shape.nodes + 1}`;
   }
 
-  /** All machines on which there may be a node. */
+  /** All machines that can host a node. */
   get machines(): readonly string[] {
     return [...this.names, this.spare];
   }
@@ -70,7 +70,7 @@ export class CoreCluster {
     this.#found(name, 'joiner');
   }
 
-  /** The machine leaves for good, and its disk is emptied. */
+  /** Removes the machine permanently and wipes its disk. */
   async retire(name: string): Promise<void> {
     this.#belongs.set(name, 'out');
     const node = this.world.node(name);
@@ -79,11 +79,11 @@ export class CoreCluster {
     node.wipeDisk();
   }
 
-  belongs(name: string): Belonging {
+  belongs(name: string): MachineRole {
     return this.#belongs.get(name) ?? 'out';
   }
 
-  /** Of several that believe to lead: the one of the highest term. */
+  /** The current leader. If several nodes claim to be leader, this is the one with the highest term. */
   get leader(): string | undefined {
     let found: { readonly name: string; readonly term: number } | undefined;
     for (const [name, node] of this.running) {
@@ -95,7 +95,7 @@ export class CoreCluster {
     return found?.name;
   }
 
-  /** Who takes part, as the leader has it; undefined without a leader. */
+  /** The members according to the leader, or undefined if there is no leader. */
   get members(): readonly string[] | undefined {
     const leader = this.leader;
     if (leader === undefined) return undefined;
@@ -104,21 +104,21 @@ export class CoreCluster {
     return [...membersOf(status.raft.configuration)].map((id) => names.get(id) ?? `member ${id}`);
   }
 
-  /** As is committed: no later leader can think otherwise. Undefined before the first change. */
+  /** The voters of the committed configuration. Undefined before the first membership change. */
   get voters(): readonly number[] | undefined {
     return this.#witness.configuration?.voters;
   }
 
-  /** As is committed. Once it is not, it never will be again. */
+  /** Checks membership in the committed configuration. A removed id never becomes a member again. */
   isMember(id: number): boolean {
     const { configuration } = this.#witness;
     return configuration === undefined || membersOf(configuration).has(NodeId.of(id));
   }
 
-  #found(name: string, belonging: Belonging): void {
+  #found(name: string, belonging: MachineRole): void {
     this.#belongs.set(name, belonging);
     const machine = this.world.node(name);
-    // A machine that was out may run a process that does nothing.
+    // A machine that was `out` may be running an idle process.
     if (machine.isRunning) machine.kill();
     if (machine.incarnation === 0) machine.onEnd(() => this.running.delete(name));
     machine.start((env) => this.#main(env, machine));
@@ -143,7 +143,7 @@ export class CoreCluster {
       history,
       storage: { segmentBytes, zeroAheadBytes: 4096 },
       createKernel: this.#createKernelOf(name),
-      ...(users > 0 && { passwords: openPasswords }),
+      ...(users > 0 && { passwords: fakePasswords }),
       ...membership,
     });
     if (machine.incarnation !== incarnation || !machine.isRunning) return node;
@@ -156,27 +156,30 @@ export class CoreCluster {
     return node;
   }
 
-  /** As `quorate serve` does: what is no member any more ends, or clients would stay with it. */
+  /** Stops a removed node, as `quorate serve` does. Otherwise its clients would stay connected to it. */
   #wasRemoved(node: CoreNode, machine: SimNode, incarnation: number): void {
     const { memberId } = node.status;
     if (this.isMember(memberId)) {
-      this.#violations.report('removal', `${machine.name} believes that it was removed, but member ${memberId} is one`);
+      this.#violations.report(
+        'removal',
+        `${machine.name} believes that it was removed, but member ${memberId} is still in the configuration`,
+      );
     }
     this.world.at(this.world.nowMs, 'removed', () => {
       if (machine.incarnation === incarnation && machine.isRunning) void this.retire(machine.name);
     });
   }
 
-  /** A process has died of `error`. */
+  /** Handles a process that died of `error`, and reports a violation if the error is unexpected. */
   ended(name: string, error: unknown): void {
     const reason = rootOf(error);
     this.world.mark(`process ended: ${reason.name}`);
-    if (ALLOWED_ENDS.includes(reason.name)) return;
+    if (EXPECTED_ERRORS.includes(reason.name)) return;
     if (reason instanceof LostDataError && this.rewound.has(name)) {
       this.world.mark('an older copy of a disk was noticed');
       return;
     }
-    this.#violations.report('no-crash', `${name} died of ${reason.stack ?? reason.message}`);
+    this.#violations.report('no-crash', `${name} crashed with ${reason.stack ?? reason.message}`);
   }
 }
 

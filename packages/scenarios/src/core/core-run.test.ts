@@ -8,7 +8,7 @@ import type { SeedOptions } from './seed-options.ts';
 const FAULTY: SeedOptions = { seed: '11', nodes: 3, families: ['kill', 'partition', 'pause', 'slow-disk'], seconds: 2 };
 const CALM: SeedOptions = { seed: '5', nodes: 3, families: [], seconds: 4 };
 
-/** Lets a run go on in slices of those lengths, again and again, to its end. */
+/** Runs to the end in steps, cycling through the given step lengths, and returns the digest. */
 async function inSlices(options: SeedOptions, slicesMs: readonly number[]): Promise<string> {
   const run = new CoreRun(options);
   for (let i = 0; !run.isOver; i++) await run.advanceTo(run.nowMs + slicesMs[i % slicesMs.length]!);
@@ -16,13 +16,13 @@ async function inSlices(options: SeedOptions, slicesMs: readonly number[]): Prom
 }
 
 describe('a run of a seed', () => {
-  test('has the same digest in slices as in one go, however odd they are', async () => {
+  test('has the same digest whether it runs in arbitrary steps or in one go', async () => {
     const { digest } = await runSeed(FAULTY);
     expect(await inSlices(FAULTY, [16])).toBe(digest);
     expect(await inSlices(FAULTY, [0.3, 77.77, 501, 0.001])).toBe(digest);
   });
 
-  test('has the same digest when it is watched', async () => {
+  test('has the same digest when it is observed', async () => {
     const seen: CoreObservation[] = [];
     const watched = await runSeed({ ...FAULTY, onObservation: (each) => void seen.push(each) });
     expect(watched.digest).toBe((await runSeed(FAULTY)).digest);
@@ -30,23 +30,23 @@ describe('a run of a seed', () => {
     expect(new Set(seen.map(({ kind }) => kind))).toEqual(new Set([...kinds, 'healed']));
   });
 
-  test('can do without some of the faults that its seed draws', async () => {
+  test('can skip some of its planned faults', async () => {
     const { faults } = await runSeed(FAULTY);
     const fewer = await runSeed({ ...FAULTY, withoutFaults: [0, 2] });
     expect(fewer.faults).toEqual(faults.filter((_, place) => place !== 0 && place !== 2));
     expect(fewer.digest).toBe((await runSeed({ ...FAULTY, faults: fewer.faults })).digest);
   });
 
-  test('does not go back', async () => {
+  test('cannot go back in time', async () => {
     const run = new CoreRun(CALM);
     await run.advanceTo(100);
-    await expect(run.advanceTo(50)).rejects.toThrow('stands at 100 ms');
-    expect(() => run.intervene({ atMs: 99, kind: 'kill', node: 'n1' })).toThrow('stands at 100 ms');
+    await expect(run.advanceTo(50)).rejects.toThrow('is at 100 ms');
+    expect(() => run.intervene({ atMs: 99, kind: 'kill', node: 'n1' })).toThrow('is at 100 ms');
   });
 });
 
-describe('what somebody does to a running cluster', () => {
-  test('is a list that gives the same digest from the beginning', async () => {
+describe('interventions', () => {
+  test('reproduce the same digest when replayed as a list', async () => {
     const list: Intervention[] = [];
     const live = new CoreRun(CALM);
     const act = (kind: Intervention['kind'], node: string): void => {
@@ -72,14 +72,14 @@ describe('what somebody does to a running cluster', () => {
     expect((await runSeed({ ...CALM, interventions: list.slice(1) })).digest).not.toBe(digest);
   });
 
-  test('waits until its instant is left: what happens by then happens first', async () => {
+  test('are applied after all events up to their time', async () => {
     const interventions: Intervention[] = [{ atMs: 1000, kind: 'kill', node: 'n1' }];
     const [with1, without] = [new CoreRun({ ...CALM, interventions }), new CoreRun(CALM)];
     await Promise.all([with1.advanceTo(1000), without.advanceTo(1000)]);
     expect(with1.digest).toBe(without.digest);
   });
 
-  test('does nothing where there is nothing to do', async () => {
+  test('are ignored when redundant', async () => {
     const kinds = ['start', 'resume', 'mend'] as const;
     const interventions = kinds.map((kind): Intervention => ({ atMs: 500, kind, node: 'n1' }));
     const { violations } = await runSeed({ ...CALM, seconds: 1, interventions });
@@ -87,7 +87,7 @@ describe('what somebody does to a running cluster', () => {
   });
 });
 
-test('a message is received or lost once, by whom and after it was sent', async () => {
+test('each sent message is received or lost at most once, after it was sent', async () => {
   const seen: CoreObservation[] = [];
   await runSeed({ ...FAULTY, onObservation: (each) => void seen.push(each) });
   const sent = new Map(seen.flatMap((each) => (each.kind === 'sent' ? [[each.id, each] as const] : [])));
@@ -101,6 +101,6 @@ test('a message is received or lost once, by whom and after it was sent', async 
   const received = [...fates.values()].filter((fate) => fate === 'received').length;
   expect(sent.size).toBeGreaterThan(300);
   expect(received / sent.size).toBeGreaterThan(0.8);
-  // Nothing is left over but what was under way when the run ended.
+  // Only messages that were in flight at the end of the run are unaccounted for.
   expect(sent.size - fates.size).toBeLessThan(20);
 });

@@ -1,6 +1,7 @@
 /**
- * One run: a cluster, clients and faults, all from one seed. First safety, while faults last; then everything is healed and the cluster
- * must elect, serve and converge within a bound (the two phases of TigerBeetle's simulator); then everything is read once more.
+ * One simulation run, with cluster, clients and faults all derived from one seed. As in TigerBeetle's simulator, it has
+ * a safety phase with faults, and a liveness phase in which the healed cluster must elect a leader, serve requests and
+ * converge within a time limit. Finally all data is read once more.
  */
 import { drawProfile, type Fault, Nemesis, type Profile, planFaults, worldOptions } from '@quorate/sim/nemesis';
 import { World } from '@quorate/sim/world';
@@ -8,10 +9,10 @@ import { checkLinearizability } from './checks/linearizability.ts';
 import { RaftWitness } from './checks/raft-witness.ts';
 import { withCompounds } from './compound-faults.ts';
 import { CoreCluster, nodeNames } from './core-cluster.ts';
-import { Forgetting } from './forgetting.ts';
+import { DiskDamagePolicy } from './disk-damage-policy.ts';
 import { type Intervention, Interventions } from './intervention.ts';
 import { Liveness } from './liveness.ts';
-import { Pace } from './pace.ts';
+import { RunStepper } from './run-stepper.ts';
 import { aimedShape } from './scenario.ts';
 import type { SeedOptions, SeedResult } from './seed-options.ts';
 import { clientNames, drawShape, type Shape } from './shape.ts';
@@ -19,20 +20,21 @@ import { Violations } from './violations.ts';
 import { RunWatch } from './watch/run-watch.ts';
 import { Workload } from './workload/workload.ts';
 
-/** What the seed has drawn: the network, the disks, the clocks, and the faults' families. */
+/** Returns the profile that the seed determines: network, disks, clocks and fault families. */
 export function profileOf({ seed, nodes, families, seconds, scenario }: SeedOptions): Profile {
   const drawn = drawProfile({ seed, nodes: nodeNames(nodes), durationMs: seconds * 1000, families });
   return { ...drawn, ...scenario?.profile };
 }
 
 /**
- * A run that can be driven: `advanceTo` lets it go on, and `finish` to its end. What happens follows from the options alone, and not from how far it was let go
- * at a time, nor from whether anybody looks.
+ * A run that can be stepped with `advanceTo` or completed with `finish`. The result depends only on the options, not on
+ * the step sizes or on whether the run is observed.
  *
- *     const run = new CoreRun({ seed: '7', nodes: 3, families: [], seconds: 10 });
- *     await run.advanceTo(3000);
- *     run.intervene({ atMs: 3000, kind: 'kill', node: run.leader ?? 'n1' });
- *     await run.advanceTo(5000);
+ * @example
+ * const run = new CoreRun({ seed: '7', nodes: 3, families: [], seconds: 10 });
+ * await run.advanceTo(3000);
+ * run.intervene({ atMs: 3000, kind: 'kill', node: run.leader ?? 'n1' });
+ * await run.advanceTo(5000);
  */
 export class CoreRun {
   readonly #options: SeedOptions;
@@ -42,11 +44,11 @@ export class CoreRun {
   readonly #cluster: CoreCluster;
   readonly #workload: Workload;
   readonly #planned: readonly Fault[];
-  /** What is left of them. */
+  /** The planned faults, minus those in `withoutFaults`. */
   readonly #faults: readonly Fault[];
   readonly #watch: RunWatch | undefined;
-  readonly #pace: Pace;
-  #story: Promise<SeedResult> | undefined;
+  readonly #stepper: RunStepper;
+  #completion: Promise<SeedResult> | undefined;
   #isOver = false;
 
   constructor(options: SeedOptions) {
@@ -74,15 +76,15 @@ export class CoreRun {
       return this.#watch?.kernelsOf(name, create) ?? create;
     });
     this.#workload = this.#makeWorkload(shape, profile);
-    this.#pace = new Pace(world, new Interventions(world), options.interventions ?? []);
+    this.#stepper = new RunStepper(world, new Interventions(world), options.interventions ?? []);
   }
 
   /** Simulated time since the run began. */
   get nowMs(): number {
-    return Math.max(this.#world.nowMs, this.#isOver ? 0 : this.#pace.allowedMs);
+    return Math.max(this.#world.nowMs, this.#isOver ? 0 : this.#stepper.allowedMs);
   }
 
-  /** Sixteen hex digits that stand for everything that has happened so far. */
+  /** A hash of everything that has happened so far, as 16 hex digits. */
   get digest(): string {
     return this.#world.digest;
   }
@@ -91,33 +93,35 @@ export class CoreRun {
     return this.#isOver;
   }
 
-  /** Of several that believe to lead: the one of the highest term. */
+  /** The current leader. If several nodes claim to be leader, this is the one with the highest term. */
   get leader(): string | undefined {
     return this.#cluster.leader;
   }
 
-  /** Lets everything happen that happens by that instant, or until the run is over. One call at a time. */
+  /** Runs until simulated time `atMs` or the end of the run. Calls must not overlap. */
   async advanceTo(atMs: number): Promise<void> {
-    if (!(atMs >= this.#pace.allowedMs))
-      throw new RangeError(`the run stands at ${this.#pace.allowedMs} ms and cannot go back to ${atMs}: begin another`);
+    if (!(atMs >= this.#stepper.allowedMs))
+      throw new RangeError(
+        `the run is at ${this.#stepper.allowedMs} ms and cannot go back to ${atMs}: start a new run`,
+      );
     if (this.#isOver) return;
-    const stands = this.#pace.allow(atMs);
-    this.#story ??= this.#tell();
-    await Promise.race([stands, this.#story]);
+    const stands = this.#stepper.allow(atMs);
+    this.#completion ??= this.#execute();
+    await Promise.race([stands, this.#completion]);
   }
 
-  /** Lets it come to its end. */
+  /** Runs to the end and returns the result. */
   async finish(): Promise<SeedResult> {
     await this.advanceTo(Number.POSITIVE_INFINITY);
-    return this.#story!;
+    return this.#completion!;
   }
 
-  /** Does that to a node when its time comes, which must not have passed. After the phase of faults everything is healed, and nobody intervenes. */
+  /** Schedules an intervention. Throws `RangeError` if its time has passed. It is ignored after the fault phase. */
   intervene(intervention: Intervention): void {
     const { atMs } = intervention;
-    if (!(atMs >= this.#pace.allowedMs))
-      throw new RangeError(`the run stands at ${this.#pace.allowedMs} ms: begin another to intervene at ${atMs}`);
-    this.#pace.add(intervention);
+    if (!(atMs >= this.#stepper.allowedMs))
+      throw new RangeError(`the run is at ${this.#stepper.allowedMs} ms: start a new run to intervene at ${atMs}`);
+    this.#stepper.add(intervention);
   }
 
   #makeWorld(profile: Profile): World {
@@ -154,12 +158,12 @@ export class CoreRun {
     });
   }
 
-  async #tell(): Promise<SeedResult> {
+  async #execute(): Promise<SeedResult> {
     this.#cluster.start();
     this.#workload.start();
     const nemesis = this.#makeNemesis();
-    await this.#pace.run({ until: () => this.#violations.any, forMs: this.#options.seconds * 1000 });
-    this.#pace.leaveAlone();
+    await this.#stepper.run({ until: () => this.#violations.any, forMs: this.#options.seconds * 1000 });
+    this.#stepper.clearInterventions();
     this.#workload.end();
     nemesis.heal();
     this.#watch?.healed();
@@ -170,25 +174,25 @@ export class CoreRun {
   }
 
   #makeNemesis(): Nemesis {
-    const forgetting = new Forgetting(this.#cluster, this.#witness);
+    const damagePolicy = new DiskDamagePolicy(this.#cluster, this.#witness);
     const sparesMajority = this.#options.scenario?.sparesMajority ?? true;
     const watch = this.#watch;
     return new Nemesis(this.#world, {
       nodes: this.#cluster.machines,
       faults: this.#faults,
       leader: () => this.#cluster.leader,
-      mayForget: (name, what) => forgetting.mayForget(name, what),
-      // Those whose loss the node can repair; a lost identity is for its operator.
+      mayForget: (name, what) => damagePolicy.mayForget(name, what),
+      // Corrupt only files that the node can repair itself. A lost identity file needs an operator.
       mayFlip: (path, name) =>
-        (path.includes('/log/') || path.includes('/snapshots/')) && (!sparesMajority || forgetting.mayHarm(name)),
+        (path.includes('/log/') || path.includes('/snapshots/')) && (!sparesMajority || damagePolicy.mayDamage(name)),
       onFault: watch && ((fault, phase) => watch.struck(fault, phase, this.#planned.indexOf(fault))),
     });
   }
 
   async #recover(): Promise<void> {
-    const [world, pace, violations] = [this.#world, this.#pace, this.#violations];
+    const [world, stepper, violations] = [this.#world, this.#stepper, this.#violations];
     const liveness = new Liveness(world, this.#cluster, this.#workload, this.#witness, violations, (forMs) =>
-      pace.run({ forMs }),
+      stepper.run({ forMs }),
     );
     if (!violations.any) await liveness.run();
     if (!violations.any) this.#workload.judge();

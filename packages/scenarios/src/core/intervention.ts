@@ -1,20 +1,20 @@
 /**
- * What somebody does to a cluster while it runs. Unlike a fault it does not end by itself: `start` ends a `kill` or a `crash`, `resume` a `pause`, `mend` a
- * `cut`. Plain data, so that a list of them, with the seed, is the whole run.
+ * Manual actions on a running cluster. Unlike faults, they last until undone: `start` undoes `kill` or `crash`,
+ * `resume` undoes `pause`, and `mend` undoes `cut`. They are plain data, so the seed and the list reproduce a run.
  */
 import type { World } from '@quorate/sim/world';
 
 export const INTERVENTIONS = ['kill', 'crash', 'start', 'pause', 'resume', 'cut', 'mend'] as const;
 
 export interface Intervention {
-  /** Simulated time. Everything that happens by then happens first. */
+  /** Simulated time. All events up to this time happen first. */
   readonly atMs: number;
-  /** `kill`: the process. `crash`: the power fails. `cut`: nothing reaches the machine, and nothing leaves it. */
+  /** `kill` ends the process, `crash` simulates a power failure, and `cut` isolates the machine from the network. */
   readonly kind: (typeof INTERVENTIONS)[number];
   readonly node: string;
 }
 
-/** Carries them out on a world, between two events. */
+/** Applies interventions to a world, between two events. */
 export class Interventions {
   readonly #world: World;
   readonly #cuts = new Map<string, Disposable>();
@@ -23,7 +23,7 @@ export class Interventions {
     this.#world = world;
   }
 
-  /** Does nothing where there is nothing to do, as to a node that is down already: a list stays valid when one of it is taken out. */
+  /** Applies one intervention. A redundant one is ignored, so that a list stays valid when entries are removed. */
   carryOut({ kind, node }: Intervention): void {
     const machine = this.#world.node(node);
     switch (kind) {

@@ -1,17 +1,19 @@
 import type { CoreNode } from '@quorate/cluster/node';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { HandMade, keyValue, rangeAnswer } from './checks/hand-made.fixture.ts';
 import type { RaftWitness } from './checks/raft-witness.ts';
+import { keyValue, rangeAnswer, TestHistory } from './checks/test-history.fixture.ts';
 import type { CoreCluster } from './core-cluster.ts';
 import { Liveness } from './liveness.ts';
 import type { Workload } from './workload/workload.ts';
 
 const CAUGHT_UP = 10;
 
-/** A cluster of n1 alone, which n2 joins while the watchers are waited for: empty at first, and `catchesUpMs` later with everything. */
+/**
+ * Runs the check on a cluster of n1, which n2 joins during the wait for watchers. n2 catches up after `catchesUpMs`.
+ */
 async function found(catchesUpMs: number): Promise<readonly string[]> {
-  const history = new HandMade();
+  const history = new TestHistory();
   history.put('k', 1);
   const world = new World({ seed: 1n });
   for (const name of ['n1', 'n2']) world.node(name).start(() => {});
@@ -61,7 +63,7 @@ async function found(catchesUpMs: number): Promise<readonly string[]> {
   return history.found;
 }
 
-test('a node that joins at the end is waited for before its state is looked at', async () => {
+test('waits for a node that joins at the end before checking its state', async () => {
   expect(await found(300)).toEqual([]);
 });
 

@@ -1,6 +1,6 @@
 /**
- * What must come to pass once everything is healed, each within a bound of simulated time: whoever waits is answered, the cluster has
- * one leader and one state, watchers have heard everything, leases that nobody keeps alive are gone, and everything can be read.
+ * Checks what must happen after all faults are healed, each within a limit of simulated time: pending calls complete,
+ * the nodes converge under one leader, all data is readable, abandoned leases expire, and watchers receive all events.
  */
 import type { World } from '@quorate/sim/world';
 import { checkState, divergence } from './checks/convergence.ts';
@@ -9,7 +9,7 @@ import type { CoreCluster } from './core-cluster.ts';
 import type { Violations } from './violations.ts';
 import type { Workload } from './workload/workload.ts';
 
-/** The longest time-out of a call, and an election or two. */
+/** Covers the longest call timeout plus one or two elections. */
 const BOUND_MS = 20_000;
 
 export class Liveness {
@@ -20,7 +20,7 @@ export class Liveness {
   readonly #violations: Violations;
   readonly #pass: (forMs: number) => Promise<unknown>;
 
-  /** `pass` lets simulated time pass, as `world.run` does. */
+  /** `pass` advances simulated time, like `world.run`. */
   constructor(
     world: World,
     cluster: CoreCluster,
@@ -39,13 +39,13 @@ export class Liveness {
 
   async run(): Promise<void> {
     const workload = this.#workload;
-    await this.#until('whoever waits is answered', () => this.#busy());
+    await this.#until('pending calls complete', () => this.#busy());
     await this.#until('the nodes converge', () => this.#divergence());
-    await this.#until('everything is read', () => (workload.readEverything() ? undefined : 'it cannot be read yet'));
-    await this.#until('leases end', () => workload.lingering());
+    await this.#until('all data is read', () => (workload.readEverything() ? undefined : 'the read has not succeeded'));
+    await this.#until('abandoned leases expire', () => workload.lingering());
     await this.#until('the nodes converge again', () => this.#divergence());
-    await this.#until('watchers hear everything', () => workload.outstanding());
-    // One may have joined meanwhile. Who joins from here on is not looked at: it cannot have everything yet.
+    await this.#until('watchers receive all events', () => workload.outstanding());
+    // A member may have joined meanwhile. Members that join after this point are not checked.
     await this.#until('the nodes converge at the end', () => this.#divergence());
     const members = this.#cluster.members ?? [];
     workload.closeObservers();
@@ -54,24 +54,27 @@ export class Liveness {
 
   #busy(): string | undefined {
     const { busy } = this.#workload;
-    return busy === 0 ? undefined : `${busy} actors still wait`;
+    return busy === 0 ? undefined : `${busy} actors are still waiting`;
   }
 
   #divergence(): string | undefined {
     const { members, running } = this.#cluster;
-    return members === undefined ? 'nobody leads' : divergence(running, members, this.#witness.commitIndex);
+    return members === undefined ? 'there is no leader' : divergence(running, members, this.#witness.commitIndex);
   }
 
-  /** `lack` says what is missing. */
-  async #until(what: string, lack: () => string | undefined): Promise<void> {
+  /** Waits until `unmet` returns undefined. On timeout, reports a violation with the reason that it returns. */
+  async #until(what: string, unmet: () => string | undefined): Promise<void> {
     if (this.#violations.any) return;
     const until = this.#world.nowMs + BOUND_MS;
-    while (this.#world.nowMs < until && !this.#violations.any && lack() !== undefined) {
+    while (this.#world.nowMs < until && !this.#violations.any && unmet() !== undefined) {
       await this.#pass(50);
     }
-    const missing = this.#violations.any ? undefined : lack();
+    const missing = this.#violations.any ? undefined : unmet();
     if (missing === undefined) return;
-    this.#violations.report('liveness', `not within ${BOUND_MS / 1000} s after the last fault: ${what}; ${missing}`);
+    this.#violations.report(
+      'liveness',
+      `expected within ${BOUND_MS / 1000} s after the last fault: ${what}; but ${missing}`,
+    );
   }
 
   async #sameState(members: readonly string[]): Promise<void> {
@@ -83,10 +86,10 @@ export class Liveness {
       const { hash, compactRevision } = await this.#world.settle(
         this.#world.node(name).call(() => checkState(name, node, reference, this.#violations)),
       );
-      hashes.set(name, `${hash} from ${compactRevision} on`);
+      hashes.set(name, `${hash} since revision ${compactRevision}`);
     }
     if (new Set(hashes.values()).size <= 1) return;
     const shown = [...hashes].map(([name, hash]) => `${name}: ${hash}`).join(', ');
-    this.#violations.report('convergence', `the hashes of all versions differ: ${shown}`);
+    this.#violations.report('convergence', `the state hashes differ: ${shown}`);
   }
 }

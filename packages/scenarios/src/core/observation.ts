@@ -1,4 +1,4 @@
-/** What can be seen of a run, as plain data: what a world shows of its machines, and what its nodes and clients do there. */
+/** An observable event of a run, as plain data: machine events from the world, and node and client activity. */
 import type { RaftMessage, RaftRole } from '@quorate/patterns/consensus/raft';
 import type { Fault } from '@quorate/sim/nemesis';
 import type { WorldObservation } from '@quorate/sim/world';
@@ -8,9 +8,9 @@ import type { Outcome } from './workload/operation-log.ts';
 export type CoreObservation =
   | WorldObservation
   | SentMessage
-  /** The message of that id has come to its receiver. */
+  /** The message with this id was delivered. */
   | { readonly kind: 'received'; readonly atMs: number; readonly id: number }
-  /** It never will. */
+  /** The message with this id will never be delivered. */
   | { readonly kind: 'lost'; readonly atMs: number; readonly id: number; readonly why: string }
   | SeenNode
   | WrittenEntries
@@ -26,7 +26,7 @@ export type CoreObservation =
       readonly atMs: number;
       readonly id: number;
       readonly outcome: Outcome;
-      /** What came back, or why nothing did. */
+      /** The response, or the error message. */
       readonly answer: string;
     }
   | {
@@ -34,38 +34,38 @@ export type CoreObservation =
       readonly atMs: number;
       readonly phase: 'begins' | 'ends';
       readonly fault: Fault;
-      /** Its place among those that were drawn or laid down. */
+      /** The index of the fault in the planned list. */
       readonly place: number;
     }
-  /** Everything is healed, and the cluster must recover. */
+  /** All faults are healed, and the cluster must now recover. */
   | { readonly kind: 'healed'; readonly atMs: number }
   | ({ readonly kind: 'violation'; readonly atMs: number } & Violation);
 
-/** A node has something to say to another. It leaves at once, or as soon as the disk holds what it speaks of. */
+/** A Raft message between nodes. It is sent immediately, or as soon as the state that it depends on is durable. */
 export interface SentMessage {
   readonly kind: 'sent';
   readonly atMs: number;
-  /** Numbers of one sequence for the whole run. */
+  /** Unique within the run. */
   readonly id: number;
   readonly from: string;
   readonly to: string;
   readonly message: MessageSummary;
 }
 
-/** What there is to say of a message: its bytes would fill the memory of whoever looks. */
+/** A summary of a message without its payload, which would use too much memory. */
 export interface MessageSummary {
   readonly kind: RaftMessage['kind'];
   readonly term: number;
-  /** Of votes: only asking whether there would be one. */
+  /** True for a pre-vote request or response. */
   readonly preVote?: boolean;
   readonly granted?: boolean;
-  /** Entries that it carries. */
+  /** Number of log entries in the message. */
   readonly entries?: number;
-  /** The last entry that it speaks of. */
+  /** The last log index that the message refers to. */
   readonly index?: number;
 }
 
-/** What has changed is what somebody wants to know; the rest is there so that each of these is complete. */
+/** The complete Raft status of a node, emitted whenever any field changes. */
 export interface SeenNode {
   readonly kind: 'node';
   readonly atMs: number;
@@ -75,14 +75,14 @@ export interface SeenNode {
   readonly vote: string | undefined;
   readonly leader: string | undefined;
   readonly lastIndex: number;
-  /** The log is on this node's disk up to here. */
+  /** The highest log index that is durable on this node. */
   readonly durableIndex: number;
   readonly commitIndex: number;
-  /** When it will do something of its own accord: a heartbeat, or an election. */
+  /** When the node's next heartbeat or election timer fires. */
   readonly timerAtMs: number | undefined;
 }
 
-/** Entries have taken the place of all from the first of them on. */
+/** Entries written to a node's log. They replace any existing entries from the first index on. */
 export interface WrittenEntries {
   readonly kind: 'written';
   readonly atMs: number;

@@ -16,35 +16,35 @@ const LAID_OUT: LaidOut = {
 };
 
 describe('a scenario file', () => {
-  test('says what was laid down in it', () => {
+  test('round-trips through formatScenario and readScenario', () => {
     expect(readScenario(JSON.parse(formatScenario(LAID_OUT)))).toEqual(LAID_OUT);
   });
 
-  test('may leave everything out', () => {
+  test('may omit every field', () => {
     expect(readScenario({})).toEqual({});
   });
 
-  test('may name some operations, and the others are drawn', () => {
+  test('may set some operation weights and leave the rest to the seed', () => {
     const { scenario } = readScenario({ scenario: { shape: { weights: { put: 7 } } } });
     const drawn = drawShape('1', 3);
     expect(aimedShape(drawn, scenario!).weights).toEqual({ ...drawn.weights, put: 7 });
   });
 
   test.each([
-    ['[]', 'the file: an object was expected'],
-    ['{"seed": "1"}', 'the file has seed; there are: nodes, seconds, families, scenario, faults'],
-    ['{"nodes": 0}', 'nodes: a whole number from 1 to 9 was expected, not 0'],
-    ['{"seconds": 1.5}', 'seconds: a whole number'],
-    ['{"families": ["fire"]}', 'families[0] is "fire"; there are: partition,'],
-    ['{"families": "kill"}', 'families: a list was expected'],
-    ['{"scenario": {"shape": {"clients": "two"}}}', 'scenario.shape.clients: a number was expected, not "two"'],
-    ['{"scenario": {"shape": {"raft": {}}}}', 'scenario.shape has raft'],
-    ['{"scenario": {"shape": {"weights": {"push": 1}}}}', 'scenario.shape.weights has push'],
-    ['{"scenario": {"raft": {"reads": "fast"}}}', 'scenario.raft.reads is "fast"; there are: index, lease'],
-    ['{"scenario": {"raft": {"prevote": true}}}', 'scenario.raft has prevote'],
-    ['{"scenario": {"profile": {"seed": "1"}}}', 'scenario.profile has seed'],
-    ['{"faults": [{"kind": "kill"}]}', 'faults: line 1 is no fault'],
-  ])('is not understood when it says %s', (text, why) => {
+    ['[]', 'the file: expected an object'],
+    ['{"seed": "1"}', 'the file has the unknown field seed; valid fields: nodes, seconds, families, scenario, faults'],
+    ['{"nodes": 0}', 'nodes: expected an integer from 1 to 9, got 0'],
+    ['{"seconds": 1.5}', 'seconds: expected an integer'],
+    ['{"families": ["fire"]}', 'families[0] is "fire"; valid values: partition,'],
+    ['{"families": "kill"}', 'families: expected an array'],
+    ['{"scenario": {"shape": {"clients": "two"}}}', 'scenario.shape.clients: expected a number, got "two"'],
+    ['{"scenario": {"shape": {"raft": {}}}}', 'scenario.shape has the unknown field raft'],
+    ['{"scenario": {"shape": {"weights": {"push": 1}}}}', 'scenario.shape.weights has the unknown field push'],
+    ['{"scenario": {"raft": {"reads": "fast"}}}', 'scenario.raft.reads is "fast"; valid values: index, lease'],
+    ['{"scenario": {"raft": {"prevote": true}}}', 'scenario.raft has the unknown field prevote'],
+    ['{"scenario": {"profile": {"seed": "1"}}}', 'scenario.profile has the unknown field seed'],
+    ['{"faults": [{"kind": "kill"}]}', 'faults: line 1 is not a valid fault'],
+  ])('is rejected if it contains %s', (text, why) => {
     expect(() => readScenario(JSON.parse(text))).toThrow(RangeError);
     expect(() => readScenario(JSON.parse(text))).toThrow(why);
   });

@@ -1,5 +1,5 @@
 /**
- * A run that is laid out in a file, so that one command shows it again:
+ * The contents of a scenario file, which lets one command reproduce a run:
  *
  *     {
  *       "nodes": 3, "seconds": 5, "families": [],
@@ -7,7 +7,7 @@
  *       "faults": [{ "kind": "kill", "atMs": 400, "forMs": 20, "nodes": ["@leader"] }]
  *     }
  *
- * What it lays down is not drawn; whatever it leaves out is. The seed is not in it: any may be run.
+ * Anything that the file omits is derived from the seed. The file contains no seed, so it can be run with any.
  */
 import { FAULT_FAMILIES, type Fault, formatFaults, parseFaults } from '@quorate/sim/nemesis';
 import type { Scenario } from './scenario.ts';
@@ -22,7 +22,7 @@ type Checks = Readonly<Record<string, Check>>;
 const NODES_MAX = 9;
 const SECONDS_MAX = 3600;
 
-/** What stands in such a file, once its JSON has been read. Throws `RangeError` that names what is wrong where. */
+/** Validates the parsed JSON of a scenario file. Throws a `RangeError` that names the invalid field. */
 export function readScenario(found: unknown): LaidOut {
   expectFields(found, 'the file', {
     nodes: wholeUpTo(NODES_MAX),
@@ -47,12 +47,12 @@ function expectScenario(value: unknown, path: string): void {
   });
 }
 
-/** All that are drawn have the same fields, of the same types. */
+/** A sample shape for validation. All generated shapes have the same fields and types. */
 const SHAPE = Object.fromEntries(
   Object.entries(drawShape('1', 3)).filter(([name]) => name !== 'nodes' && name !== 'raft'),
 );
 
-/** As the sample has it, with as many of its fields as there are. */
+/** Checks that `value` has only fields of `sample`, with the same types. Fields may be omitted. */
 function expectLike(value: unknown, path: string, sample: object): void {
   const checks = Object.entries(sample).map(([name, like]): [string, Check] => [
     name,
@@ -62,7 +62,7 @@ function expectLike(value: unknown, path: string, sample: object): void {
   expectFields(value, path, Object.fromEntries(checks));
 }
 
-/** What a Raft group may be told, and of what type it is. */
+/** A validator for each Raft group option. */
 const RAFT: { readonly [option in keyof Required<NonNullable<Scenario['raft']>>]: Check } = {
   electionTimeoutMs: number,
   heartbeatIntervalMs: number,
@@ -106,7 +106,7 @@ function expectFields(value: unknown, path: string, checks: Checks): void {
   object(value, path);
   for (const [name, field] of Object.entries(value as object)) {
     if (!Object.hasOwn(checks, name)) {
-      throw new RangeError(`${path} has ${name}; there are: ${Object.keys(checks).join(', ')}`);
+      throw new RangeError(`${path} has the unknown field ${name}; valid fields: ${Object.keys(checks).join(', ')}`);
     }
     checks[name]!(field, path === 'the file' ? name : `${path}.${name}`);
   }
@@ -114,12 +114,12 @@ function expectFields(value: unknown, path: string, checks: Checks): void {
 
 function object(value: unknown, path: string): void {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new RangeError(`${path}: an object was expected, not ${JSON.stringify(value)}`);
+    throw new RangeError(`${path}: expected an object, got ${JSON.stringify(value)}`);
   }
 }
 
 function list(value: unknown, path: string): readonly unknown[] {
-  if (!Array.isArray(value)) throw new RangeError(`${path}: a list was expected, not ${JSON.stringify(value)}`);
+  if (!Array.isArray(value)) throw new RangeError(`${path}: expected an array, got ${JSON.stringify(value)}`);
   return value;
 }
 
@@ -133,17 +133,17 @@ function boolean(value: unknown, path: string): void {
 
 function expectType(value: unknown, path: string, type: string): void {
   if (typeof value === type) return;
-  throw new RangeError(`${path}: a ${type} was expected, not ${JSON.stringify(value)}`);
+  throw new RangeError(`${path}: expected a ${type}, got ${JSON.stringify(value)}`);
 }
 
 function expectOneOf(value: unknown, path: string, known: readonly string[]): void {
   if (known.includes(value as string)) return;
-  throw new RangeError(`${path} is ${JSON.stringify(value)}; there are: ${known.join(', ')}`);
+  throw new RangeError(`${path} is ${JSON.stringify(value)}; valid values: ${known.join(', ')}`);
 }
 
 function wholeUpTo(most: number): Check {
   return (value, path) => {
     if (Number.isSafeInteger(value) && (value as number) >= 1 && (value as number) <= most) return;
-    throw new RangeError(`${path}: a whole number from 1 to ${most} was expected, not ${JSON.stringify(value)}`);
+    throw new RangeError(`${path}: expected an integer from 1 to ${most}, got ${JSON.stringify(value)}`);
   };
 }

@@ -10,31 +10,31 @@ export interface SeedOptions {
   readonly seed: string;
   readonly nodes: number;
   readonly families: readonly FaultFamily[];
-  /** Simulated time with faults. */
+  /** Length of the fault phase in simulated seconds. */
   readonly seconds: number;
-  /** Instead of those that the seed draws. */
+  /** Explicit faults that replace those derived from the seed. */
   readonly faults?: readonly Fault[] | undefined;
-  /** Those of them that are left out, by their places in the list, from 0 on. */
+  /** Zero-based indexes of faults to skip. */
   readonly withoutFaults?: readonly number[] | undefined;
-  /** What somebody does to the nodes besides. */
+  /** Manual actions on nodes, in addition to the faults. */
   readonly interventions?: readonly Intervention[] | undefined;
-  /** What else is not to be drawn. */
+  /** Overrides for settings that are otherwise derived from the seed. */
   readonly scenario?: Scenario | undefined;
-  /** Hears every event, message and log line. */
+  /** Receives a trace of every event, message and log line. */
   readonly onTrace?: ((line: string) => void) | undefined;
-  /** Told what happens while it does. The run is the same without. */
+  /** Receives observations during the run. Observing does not change the run. */
   readonly onObservation?: ((observation: CoreObservation) => void) | undefined;
-  /** How the world is run, which has no influence on what happens there. */
+  /** Execution options of the world. They do not change the result. */
   readonly world?: Pick<WorldOptions, 'guard' | 'drain'> | undefined;
 }
 
 export interface SeedResult {
   readonly seed: string;
-  /** Sixteen hex digits that stand for everything that happened. */
+  /** A hash of everything that happened, as 16 hex digits. */
   readonly digest: string;
   readonly simulatedMs: number;
   readonly events: number;
-  /** Committed entries of the log. */
+  /** Number of committed log entries. */
   readonly entries: number;
   readonly faults: readonly Fault[];
   readonly injected: ReadonlyMap<string, number>;

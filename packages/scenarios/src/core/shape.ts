@@ -1,6 +1,7 @@
 /**
- * What a run is like, drawn from its seed before it begins: swarm testing (Groce et al., ISSTA 2012). A seed has only some
- * of the operations, with weights of its own, because a run with all of them hides what a run with few of them shows.
+ * The workload and settings of a run, derived from its seed. This is swarm testing (Groce et al., ISSTA 2012): each
+ * seed uses a weighted subset of the operations, because a run with all of them can hide bugs that a run with few
+ * exposes.
  */
 import type { HistoryLimits } from '@quorate/cluster/node';
 import type { GroupOptions } from '@quorate/cluster/raft';
@@ -23,28 +24,28 @@ export type OperationKind = (typeof OPERATIONS)[number];
 export interface Shape {
   readonly nodes: number;
   readonly clients: number;
-  /** Callers per client, each with one call at a time. */
+  /** Concurrent callers per client. Each makes one call at a time. */
   readonly callers: number;
   readonly keys: number;
   readonly meanPauseMs: number;
   readonly weights: Readonly<Record<OperationKind, number>>;
-  /** Of the writes: so many get a large value, ... */
+  /** The fraction of writes that get a large value. */
   readonly largeValueShare: number;
-  /** ... up to so many bytes in all. */
+  /** The total size of all large values in the run. */
   readonly largeValueBytesMax: number;
   readonly watchers: number;
   readonly lessees: number;
   readonly lockers: number;
-  /** Clients say their names, of which there are so many, and an administrator changes all the time what they may do. 0: everybody may do everything. */
+  /** Number of users. Clients authenticate, and an administrator keeps changing their permissions. 0 disables this. */
   readonly users: number;
-  /** Somebody transfers leadership and replaces members. */
+  /** Whether an operator replaces members during the run. */
   readonly changesMembers: boolean;
   readonly transfersLead: boolean;
-  /** Between two acts of whoever does. */
+  /** The mean interval between operator actions. */
   readonly meanOperationMs: number;
   readonly raft: GroupOptions;
   readonly segmentBytes: number;
-  /** What the cluster compacts by itself. */
+  /** The cluster's automatic compaction settings. */
   readonly history: HistoryLimits;
 }
 
@@ -52,7 +53,7 @@ export function drawShape(seed: string, nodes: number): Shape {
   const random = new SeededStream(parseSeed(seed), 'shape');
   const usual = OPERATIONS.filter((kind) => kind !== 'add');
   const drawn = usual.map((kind, i) => [kind, i > 1 && random.chance(0.3) ? 0 : random.pick([1, 2, 4])]);
-  // From streams of their own: what is drawn here says nothing about the rest.
+  // Use separate random streams, so that these draws do not affect the others.
   const adding = new SeededStream(parseSeed(seed), 'shape of adding');
   const weights = { ...Object.fromEntries(drawn), add: adding.chance(0.3) ? adding.pick([1, 4]) : 0 };
   const sizes = new SeededStream(parseSeed(seed), 'shape of values');
@@ -65,7 +66,7 @@ export function drawShape(seed: string, nodes: number): Shape {
     keys: random.between(2, 5),
     meanPauseMs: random.pick([5, 15, 40]),
     weights,
-    // Seldom many: they cost a third of such a run's events per second.
+    // Large values are rare because they reduce a run's event rate by a third.
     largeValueShare: sizes.chance(1 / 16) ? 0.15 : sizes.chance(1 / 8) ? 0.03 : 0,
     largeValueBytesMax: 640 * 1024,
     watchers: random.pick([0, 1, 2]),
@@ -90,7 +91,7 @@ export function drawShape(seed: string, nodes: number): Shape {
   };
 }
 
-/** The machines of those who use the cluster. */
+/** Returns the names of the client machines. */
 export function clientNames({ clients, lessees, lockers }: Shape): string[] {
   const named = (prefix: string, count: number): string[] =>
     Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
@@ -108,8 +109,8 @@ export function describeShape(shape: Shape): string {
   const operations = OPERATIONS.filter((kind) => weights[kind] > 0).map((kind) => `${kind} ${weights[kind]}`);
   const parts = [
     `${shape.clients} clients of ${shape.callers} callers, ${shape.keys} keys, a call every ${shape.meanPauseMs} ms`,
-    `operations ${operations.join(', ')}; ${shape.watchers} watchers, ${shape.lessees} lessees, ${shape.lockers} lockers${shape.users > 0 ? `, ${shape.users} users with names` : ''}; of the writes ${100 * shape.largeValueShare} % with large values`,
-    `members ${shape.changesMembers ? 'change' : 'stay'}, the lead is ${shape.transfersLead ? '' : 'not '}handed over, every ${shape.meanOperationMs} ms`,
+    `operations ${operations.join(', ')}; ${shape.watchers} watchers, ${shape.lessees} lease holders, ${shape.lockers} lock clients${shape.users > 0 ? `, ${shape.users} authenticated users` : ''}; ${100 * shape.largeValueShare} % of writes with large values`,
+    `membership changes ${shape.changesMembers ? 'on' : 'off'}, leadership transfers ${shape.transfersLead ? 'on' : 'off'}, every ${shape.meanOperationMs} ms`,
     `election ${raft.electionTimeoutMs} ms, reads by ${raft.reads}, pre-vote ${raft.preVote}, a snapshot every ${raft.snapshotEntries} entries with ${raft.trailingEntries} kept, ${raft.appendBytesMax} bytes per append, ${raft.inflightMessagesMax} in flight, segments of ${shape.segmentBytes} bytes, ${kept} kept`,
   ];
   return parts.map((part) => `workload    ${part}`).join('\n');

@@ -1,4 +1,4 @@
-/** The sum of many runs, and how it is printed. */
+/** Accumulates the results of many runs and formats a summary. */
 import type { SeedResult } from './seed-options.ts';
 import type { Outcome } from './workload/operation-log.ts';
 
@@ -7,7 +7,7 @@ export class Tally {
   simulatedMs = 0;
   events = 0;
   violations = 0;
-  /** Processor time of the runs, which other work on the machine does not stretch. */
+  /** CPU time of the runs. Unlike wall time, it is unaffected by other load on the machine. */
   cpuMs = 0;
   readonly injected: Map<string, number> = new Map();
   readonly marks: Map<string, number> = new Map();
@@ -36,10 +36,10 @@ export class Tally {
       for (const outcome of Object.keys(total) as Outcome[]) total[outcome] += counts[outcome];
     }
     return [
-      `${this.seeds} seeds: ${(this.simulatedMs / 1000).toFixed(0)} s simulated in ${(wallMs / 1000).toFixed(1)} s (${cpuSeconds.toFixed(1)} s of processor)`,
-      `${this.events} events, ${rateOver(wallMs / 1000)} events per second, ${rateOver(cpuSeconds)} per second of processor time`,
+      `${this.seeds} seeds: ${(this.simulatedMs / 1000).toFixed(0)} s simulated in ${(wallMs / 1000).toFixed(1)} s (${cpuSeconds.toFixed(1)} s of CPU time)`,
+      `${this.events} events, ${rateOver(wallMs / 1000)} events per second, ${rateOver(cpuSeconds)} per second of CPU time`,
       `faults      ${listed(this.injected) || 'none'}`,
-      `operations  ${total.answered} answered, ${total.refused} refused, ${total.unknown} without an answer; ${[...this.operations.keys()].sort().join(', ')}`,
+      `operations  ${total.answered} succeeded, ${total.refused} rejected, ${total.unknown} with unknown outcome; ${[...this.operations.keys()].sort().join(', ')}`,
       `reached     ${listed(this.marks, SHOWN_MARKS)}`,
       `${this.violations} violations`,
     ];

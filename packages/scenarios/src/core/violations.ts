@@ -1,17 +1,17 @@
-/** What a check has found: its name, and what was seen, in words that can be understood without the code. */
+/** A failed check: its name, and a description that makes sense without the source code. */
 export interface Violation {
   readonly check: string;
   readonly what: string;
-  /** Virtual time since the world began. */
+  /** Simulated time since the start of the run. */
   readonly timeMs: number;
-  /** The client's call that it is about, where there is one: by the number under which it is observed. */
+  /** The id of the client call concerned, if any, as used in observations. */
   readonly call?: number;
 }
 
-/** Violations of one run that are kept: the first ones explain, the others only follow. */
+/** Maximum number of violations kept per run. Later ones are usually consequences of the first. */
 const KEPT_MAX = 8;
 
-/** Where the checks of one run report. The run ends soon after the first report. */
+/** Collects the violations of one run. The run ends soon after the first one. */
 export class Violations {
   readonly found: Violation[] = [];
   readonly #nowMs: () => number;

@@ -1,3 +1,5 @@
+export type { Mutant, Plan } from './mutant.ts';
+export { mutants } from './mutants.ts';
 export {
   brokenPipelines,
   damagedVoter,
@@ -15,6 +17,4 @@ export {
   reignsCutShort,
   rightsComeAndGo,
   voterForgets,
-} from './aims.ts';
-export type { Mutant, Plan } from './mutant.ts';
-export { mutants } from './mutants.ts';
+} from './plans.ts';

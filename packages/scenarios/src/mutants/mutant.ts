@@ -1,22 +1,25 @@
 import type { SeedOptions } from '../core/index.ts';
 
-/** What a run is given: plain data, since it is another process that runs it. */
+/** The options of a run. They are plain data because another process executes the run. */
 export type Plan = Omit<SeedOptions, 'onTrace'>;
 
-/** A deliberate bug: an exact change of what was built, and how the simulation finds it. Never a switch in shipped code. */
+/**
+ * A deliberate bug that the simulation must find. It is a text replacement in built code, never a switch in shipped
+ * code.
+ */
 export interface Mutant {
   readonly name: string;
-  /** What goes wrong, and whose rule it breaks. */
+  /** A description of the bug and the rule that it violates. */
   readonly story: string;
-  /** Built file, from `packages/` on. */
+  /** The built file to change, relative to `packages/`. */
   readonly file: string;
-  /** Must be there exactly once. */
+  /** The text to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** The run of a seed: drawn from it, but aimed. */
+  /** Returns the targeted run for a seed. */
   readonly plan: (seed: string) => Plan;
-  /** From here on a seed finds it. Undefined while none is known, which fails its test. */
+  /** The first seed to try. Undefined if no detecting seed is known, which fails the mutant's test. */
   readonly seed: string | undefined;
-  /** Names of checks of which any may find it. */
+  /** The checks that may detect the bug. Any one of them is enough. */
   readonly checks: readonly string[];
 }

@@ -1,4 +1,4 @@
-/** What happens to the disks of processes that share data. Each has been killed before, and starts again later. */
+/** Disk faults for store processes. Most are applied while the process is down, before it restarts. */
 import type { SeededStream } from '@quorate/sim/random';
 import type { SimNode } from '@quorate/sim/world';
 import type { StoreFault } from './faults.ts';
@@ -10,7 +10,7 @@ type Copy = ReturnType<SimNode['disk']['copy']>;
 export class Disks {
   readonly #random: SeededStream;
   readonly #copies: Map<string, Copy> = new Map();
-  /** In this run. Only who waits for the disk can tell that it is slow. */
+  /** The slowdown factor for this run. It affects only writes that wait for the disk. */
   readonly #slowness: number;
 
   constructor(random: SeededStream, maySlowDown: boolean) {
@@ -32,7 +32,7 @@ export class Disks {
     if (this.#random.chance(0.5)) this.#copies.set(node.name, node.disk.copy());
   }
 
-  /** No room is left: whoever writes meets it. */
+  /** Makes the disk full, so that further writes fail. */
   fill({ disk }: SimNode): void {
     disk.capacityBytes = disk.usedBytes;
   }

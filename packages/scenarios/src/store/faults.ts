@@ -1,4 +1,4 @@
-/** What may happen to processes that share data, by the names that the simulation of the core has for the same. */
+/** The faults of the store simulation. Those that the core simulation also has use the same names. */
 export const STORE_FAULTS = [
   'partition',
   'pause',
@@ -19,7 +19,10 @@ export const STORE_FAULTS = [
 ] as const;
 export type StoreFault = (typeof STORE_FAULTS)[number];
 
-/** For whoever has a disk. `blackout`: all lose power when a write has just been acknowledged; `ruin`: and one of them its disk. */
-export const OF_DISKS: readonly StoreFault[] = STORE_FAULTS.slice(STORE_FAULTS.indexOf('crash'));
-/** The disk has not what it should have: only others can tell what was there. */
-export const OF_LOST_DISKS: readonly StoreFault[] = ['bit-flip', 'new-disk', 'old-disk', 'ruin'];
+/**
+ * Faults that need a data directory. `blackout`: all machines lose power just after a write is acknowledged. `ruin`:
+ * the same, and one also loses its disk.
+ */
+export const DISK_FAULTS: readonly StoreFault[] = STORE_FAULTS.slice(STORE_FAULTS.indexOf('crash'));
+/** Faults that lose data on disk, which can then be recovered only from other processes. */
+export const DISK_LOSS_FAULTS: readonly StoreFault[] = ['bit-flip', 'new-disk', 'old-disk', 'ruin'];

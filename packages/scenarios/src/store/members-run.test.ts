@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MembersRun } from './members-run.ts';
 
-test('forty processes find each other within seconds, know of a death at once when one does, and take nobody else for dead', () => {
+test('forty members discover each other in seconds, spread a failure quickly, and declare no healthy member dead', () => {
   const figures = new MembersRun({ seed: '1', members: 40, deaths: 2, slow: 2 }).run();
   expect(figures.togetherMs).toBeLessThan(5000);
   for (const { firstMs, allMs } of figures.detections) {

@@ -1,6 +1,4 @@
-/**
- * How soon a large group finds out who has died, whom it takes for dead that lives, and what that costs, in simulated time.
- */
+/** Measures the SWIM failure detector in a large simulated group: detection time, false positives and traffic. */
 import type { SwimOptions } from '@quorate/patterns/detection';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { SwimGroup } from './swim-group.ts';
@@ -8,38 +6,40 @@ import { SwimGroup } from './swim-group.ts';
 export interface MembersRunOptions {
   readonly seed: string;
   readonly members: number;
-  /** Who die, one after the other. */
+  /** Number of members to kill, one after another. */
   readonly deaths: number;
-  /** Processes that stand still again and again, as on a machine that is busy with something else. */
+  /** Number of members that pause repeatedly, as on an overloaded machine. */
   readonly slow: number;
   readonly swim?: Partial<SwimOptions> | undefined;
 }
 
-/** Of each death. */
+/** The detection times for one killed member. */
 export interface Detection {
-  /** Until somebody took it for dead. */
+  /** Time until the first member declared it dead. */
   readonly firstMs: number;
-  /** Until all did. */
+  /** Time until all members had declared it dead. */
   readonly allMs: number;
 }
 
 export interface MembersFigures {
-  /** From the start of all until all knew all. */
+  /** Time from startup until every member knew all others. */
   readonly togetherMs: number;
-  /** With nothing going on, headers of IP and UDP included. */
+  /** Traffic per member in an idle group, including IP and UDP headers. */
   readonly bytesPerSecond: number;
   readonly packetsPerSecond: number;
   readonly detections: readonly Detection[];
-  /** How often a process was taken for dead by somebody while it lived: those that stood still, and others. */
+  /** How often a live member was declared dead, for slow and healthy members separately. */
   readonly falseAlarms: { readonly slow: number; readonly healthy: number };
 }
 
 const QUIET_MS = 60_000;
 const DEATH_MS = 120_000;
-/** As long as others stand still: each for between these two, then it runs for as long. */
+/**
+ * Length of the phase with slow members. Each alternates between pausing and running, for random times in `STILL_MS`.
+ */
 const SLOW_MS = 300_000;
 const STILL_MS = { least: 1_000, most: 16_000 } as const;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 export class MembersRun {
   readonly #options: MembersRunOptions;
@@ -48,9 +48,9 @@ export class MembersRun {
   readonly #names: readonly string[];
   readonly #slow: ReadonlySet<string>;
   readonly #falseAlarms = { slow: 0, healthy: 0 };
-  /** How many each knows to be there. */
+  /** Number of other members that each member knows. */
   readonly #known: Map<string, number> = new Map();
-  /** Who was killed, and who has noticed when. */
+  /** The member that was just killed, and the times at which others detected it. */
   #dead: { readonly name: string; readonly seenAtMs: number[] } | undefined;
 
   constructor(options: MembersRunOptions) {
@@ -58,22 +58,22 @@ export class MembersRun {
     this.#random = new SeededStream(parseSeed(options.seed), 'members');
     this.#group = new SwimGroup(this.#random, options.swim);
     this.#names = Array.from({ length: options.members }, (_, at) => `10.0.${at >> 8}.${at & 255}:7600`);
-    // The first ones are those that all others begin with.
+    // Skip the first three members, which are the seeds.
     this.#slow = new Set(this.#names.slice(3, 3 + options.slow));
     this.#group.learned = (by, { member, state, before }) => {
       if (before === undefined) this.#known.set(by, (this.#known.get(by) ?? 0) + 1);
-      if (state.rank === 'dead') this.#takenForDead(member);
+      if (state.rank === 'dead') this.#declaredDead(member);
     };
   }
 
-  /** `progress` hears what is being measured. */
+  /** Runs all measurements. `progress` receives the name of each phase. */
   run(progress: (what: string) => void = () => {}): MembersFigures {
-    progress('all start');
+    progress('starting all members');
     for (const name of this.#names) this.#group.start(name, this.#names.slice(0, 3));
     const togetherMs = this.#untilTogether();
-    progress('news settles');
+    progress('waiting for gossip to settle');
     this.#group.run(QUIET_MS);
-    progress('nothing happens');
+    progress('measuring idle traffic');
     const sent = { packets: 0, bytes: 0 };
     this.#group.sent = sent;
     this.#group.run(QUIET_MS);
@@ -85,8 +85,8 @@ export class MembersRun {
       return this.#detectionOf(name);
     });
     if (this.#slow.size > 0) {
-      progress(`${this.#slow.size} stand still now and then`);
-      for (const name of this.#slow) this.#standStill(name, this.#group.nowMs + SLOW_MS);
+      progress(`pausing ${this.#slow.size} members intermittently`);
+      for (const name of this.#slow) this.#pause(name, this.#group.nowMs + SLOW_MS);
       this.#group.run(SLOW_MS);
     }
     return {
@@ -98,14 +98,14 @@ export class MembersRun {
     };
   }
 
-  #takenForDead(name: string): void {
+  #declaredDead(name: string): void {
     if (name === this.#dead?.name) this.#dead.seenAtMs.push(this.#group.nowMs);
     else if (this.#group.isRunning(name)) this.#falseAlarms[this.#slow.has(name) ? 'slow' : 'healthy'] += 1;
   }
 
   #untilTogether(): number {
     const others = this.#names.length - 1;
-    while (!this.#names.every((name) => this.#known.get(name) === others)) this.#group.run(LOOK_MS);
+    while (!this.#names.every((name) => this.#known.get(name) === others)) this.#group.run(POLL_MS);
     return this.#group.nowMs;
   }
 
@@ -116,19 +116,19 @@ export class MembersRun {
     this.#group.kill(name);
     this.#dead = dead;
     const all = this.#names.filter((each) => this.#group.isRunning(each)).length;
-    while (dead.seenAtMs.length < all && this.#group.nowMs - diedAtMs < DEATH_MS) this.#group.run(LOOK_MS);
+    while (dead.seenAtMs.length < all && this.#group.nowMs - diedAtMs < DEATH_MS) this.#group.run(POLL_MS);
     const lastMs = dead.seenAtMs.length < all ? Number.POSITIVE_INFINITY : dead.seenAtMs.at(-1)!;
     return { firstMs: (dead.seenAtMs[0] ?? Number.POSITIVE_INFINITY) - diedAtMs, allMs: lastMs - diedAtMs };
   }
 
-  #standStill(name: string, untilMs: number): void {
+  #pause(name: string, untilMs: number): void {
     const { least, most } = STILL_MS;
     const stillMs = this.#random.between(least, most);
     const atMs = this.#group.nowMs + this.#random.between(least, most);
     if (atMs + stillMs > untilMs) return;
     this.#group.at(atMs, () => {
-      this.#group.standStill(name, stillMs);
-      this.#group.at(atMs + stillMs, () => this.#standStill(name, untilMs));
+      this.#group.pause(name, stillMs);
+      this.#group.at(atMs + stillMs, () => this.#pause(name, untilMs));
     });
   }
 }

@@ -1,13 +1,13 @@
 import { StoreRun, type StoreSeedOptions } from './store-run.ts';
 
 export interface PartitionSeedOptions extends StoreSeedOptions {
-  /** How many processes keep each key. */
+  /** Number of replicas of each key. */
   readonly replicas: number;
-  /** Whether others take the place of those that cannot be reached. */
+  /** Whether other processes stand in for unreachable replicas (sloppy quorum). */
   readonly sloppy: boolean;
 }
 
-/** Processes that keep each key in some of them: `StoreRun` with `replicas`. */
+/** A `StoreRun` with partitioned stores, for which `replicas` is required. */
 export class PartitionRun extends StoreRun {
   constructor(options: PartitionSeedOptions) {
     super(options);

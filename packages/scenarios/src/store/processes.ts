@@ -1,25 +1,25 @@
-/** Processes that share data in one simulated world: they start, end, come and go for good. */
+/** Manages the store processes of one simulated world: starting, killing, adding and removing them. */
 import { CoreError } from '@quorate/cluster/client';
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
-import { CoreBeside } from './core-beside.ts';
+import { CompanionCore } from './companion-core.ts';
 import { Disks } from './disks.ts';
 import type { StoreFault } from './faults.ts';
 
 const PORT = 7600;
-/** Small, so that logs are cut in every run. */
+/** Small, so that the log is compacted in every run. */
 const LOG_BYTES = 4096;
 
 export interface ProcessesOptions {
   readonly seed: string;
-  /** Whether they have a data directory. Default: as the seed says. */
+  /** Whether the processes have a data directory. Default: derived from the seed. */
   readonly onDisk: boolean | undefined;
   readonly haveSlowDisks: boolean;
   readonly haveCore: boolean;
   readonly compareMs: number;
   readonly replaceMs: number;
-  /** Code of a process that has started. */
+  /** Called inside each process once it has started. */
   readonly main: (name: string, node: DataNode, env: Env) => void;
 }
 
@@ -27,10 +27,10 @@ export class Processes {
   readonly world: World;
   readonly disks: Disks;
   readonly onDisk: boolean;
-  readonly core: CoreBeside | undefined;
-  /** Those that should be there. */
+  readonly core: CompanionCore | undefined;
+  /** The processes that should be running. */
   readonly names: Set<string> = new Set();
-  /** Those that are. */
+  /** The processes that are running. */
   readonly running: Map<string, DataNode> = new Map();
   readonly #options: ProcessesOptions;
   #named = 0;
@@ -40,15 +40,15 @@ export class Processes {
     this.world = new World({ seed: options.seed });
     this.disks = new Disks(this.world.stream('disks'), options.haveSlowDisks);
     this.onDisk = options.onDisk ?? this.world.stream('kind').chance(0.5);
-    this.core = options.haveCore ? new CoreBeside(this.world, PORT) : undefined;
+    this.core = options.haveCore ? new CompanionCore(this.world, PORT) : undefined;
   }
 
   static addressOf(name: string): string {
     return `${name}:${PORT}`;
   }
 
-  /** Whether all run that should, and each knows of the others, and of nobody else. */
-  get haveMet(): boolean {
+  /** True if all processes are running and each has exactly the expected member list. */
+  get haveDiscoveredAll(): boolean {
     const all = this.#addresses.sort().join();
     return (
       this.running.size === this.names.size && [...this.running.values()].every((each) => each.members.join() === all)
@@ -59,7 +59,7 @@ export class Processes {
     return [...this.names, ...(this.core?.names ?? [])].map(Processes.addressOf);
   }
 
-  /** A new one, which does not run yet. */
+  /** Adds a process without starting it, and returns its name. */
   add(): string {
     this.#named += 1;
     const name = `n${this.#named}`;
@@ -75,7 +75,7 @@ export class Processes {
   start(name: string): void {
     const { compareMs, replaceMs, main } = this.#options;
     const node = this.world.node(name);
-    // Without it nobody can start there.
+    // A process cannot start on a full disk.
     this.disks.makeRoom(node);
     const seeds = this.#addresses;
     node.start(async (env) => {
@@ -97,8 +97,8 @@ export class Processes {
     return node;
   }
 
-  /** It stops in order, and does not come back. With `drain` it gives away before what it keeps. */
-  async dismiss(name: string, how: 'leave' | 'drain'): Promise<void> {
+  /** Stops a process gracefully and permanently. With `drain`, it first hands its partitions over. */
+  async remove(name: string, how: 'leave' | 'drain'): Promise<void> {
     const [node, data] = [this.world.node(name), this.running.get(name)];
     this.names.delete(name);
     if (how === 'drain') await node.call(() => data && drained(data));
@@ -106,13 +106,13 @@ export class Processes {
     await node.stop();
   }
 
-  /** From one other only: both still reach the rest. */
+  /** Partitions two processes from each other. Both can still reach the rest. */
   cutBetween(name: string, other: string, forMs: number): void {
     this.#cut(name, [other], forMs);
   }
 
   cutOff(name: string, forMs: number): void {
-    // One that still reaches the core may ask it for something else than the others do.
+    // Sometimes leave the core reachable, so that the isolated process can propose a conflicting placement.
     const core = this.core?.names.filter(() => this.world.stream('cuts').chance(0.7)) ?? [];
     this.#cut(name, [...this.others(name), ...core], forMs);
   }
@@ -122,7 +122,7 @@ export class Processes {
     this.world.at(this.world.nowMs + forMs, 'the cut ends', () => cut[Symbol.dispose]());
   }
 
-  /** Nothing stands in anybody's way any more, and all run. */
+  /** Heals all faults and starts or resumes every process. */
   heal(): void {
     this.world.net.heal();
     this.core?.heal();
@@ -135,7 +135,7 @@ export class Processes {
   }
 }
 
-/** One that is cut off finds nobody to take its part, and says so: it is asked again. */
+/** Drains a node, retrying while it is partitioned and has no peer to hand over to. */
 async function drained(node: DataNode): Promise<void> {
   try {
     await node.drain();

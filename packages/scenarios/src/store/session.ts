@@ -1,6 +1,6 @@
-/** What one process has read since it started: it is not to see the past again. */
+/** Checks monotonic reads for one run of a process: it must never see an older state than it has already seen. */
 import type { Violations } from '../core/violations.ts';
-import type { Ledger } from './ledger.ts';
+import type { WriteHistory } from './write-history.ts';
 
 interface Seen {
   readonly there: ReadonlySet<string>;
@@ -9,9 +9,9 @@ interface Seen {
 
 interface SessionOptions {
   readonly who: string;
-  readonly ledger: Ledger;
+  readonly writeHistory: WriteHistory;
   readonly violations: Violations;
-  /** After so many losses what was read may be lost. */
+  /** After this many data losses, earlier reads no longer constrain later ones. */
   readonly outlivesLosses: number;
 }
 
@@ -23,35 +23,36 @@ export class Session {
 
   constructor(options: SessionOptions) {
     this.#options = options;
-    this.#losses = options.ledger.losses;
+    this.#losses = options.writeHistory.losses;
   }
 
-  /** Counters only grow here. */
+  /** Checks a counter read. Counters only increase in this workload. */
   count(place: string, found: number): void {
     this.#look();
     const before = this.#counts.get(place) ?? 0;
-    if (found < before) this.#report(`counts ${found} at ${place}, and had counted ${before}`);
+    if (found < before) this.#report(`reads ${found} at ${place} after reading ${before}`);
     this.#counts.set(place, found);
   }
 
-  /** Each of these is written once: what has gone does not come again, and goes only when somebody takes it away. */
+  /** Checks a read of unique values: a removed one must not return, and one may disappear only if `mayGo` allows it. */
   values(place: string, found: readonly string[], mayGo: (id: string) => boolean): void {
     this.#look();
     const there = new Set(found);
     const before = this.#values.get(place) ?? { there: new Set(), gone: new Set() };
-    for (const id of found) if (before.gone.has(id)) this.#report(`has ${id} at ${place} again, which was gone`);
+    for (const id of found)
+      if (before.gone.has(id)) this.#report(`reads ${id} at ${place} again after it had disappeared`);
     for (const id of before.there)
       if (!there.has(id)) {
-        if (!mayGo(id)) this.#report(`does not have ${id} at ${place} any more, and nobody has taken it away`);
+        if (!mayGo(id)) this.#report(`no longer reads ${id} at ${place}, although it was never removed`);
         before.gone.add(id);
       }
     this.#values.set(place, { there, gone: before.gone });
   }
 
   #look(): void {
-    const { ledger, outlivesLosses } = this.#options;
-    if (ledger.losses - this.#losses < outlivesLosses) return;
-    this.#losses = ledger.losses;
+    const { writeHistory, outlivesLosses } = this.#options;
+    if (writeHistory.losses - this.#losses < outlivesLosses) return;
+    this.#losses = writeHistory.losses;
     this.#counts.clear();
     this.#values.clear();
   }

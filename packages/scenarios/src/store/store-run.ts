@@ -1,41 +1,43 @@
 /**
- * Processes that share data, under faults, from one seed. While faults last everybody reads and writes; then all is healed, and all must have the same, with everything that was
- * acknowledged.
+ * One simulation run of the replicated stores, derived from one seed. All processes read and write under faults. Then
+ * the faults are healed, and the processes must converge on a state that includes every acknowledged write.
  */
 import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { SeededStream } from '@quorate/sim/random';
 import { type Violation, Violations } from '../core/violations.ts';
-import { Chatter } from './chatter.ts';
+import { FaultInjector } from './fault-injector.ts';
 import { STORE_FAULTS, type StoreFault } from './faults.ts';
-import { Judge } from './judge.ts';
-import type { Keeping } from './keeping.ts';
-import { KeptByAll } from './kept-by-all.ts';
-import { KeptBySome } from './kept-by-some.ts';
-import { Ledger } from './ledger.ts';
-import { OneHistory } from './one-history.ts';
-import { Participant, whileAway } from './participant.ts';
-import { valuePlaces } from './places.ts';
+import { FullReplication } from './full-replication.ts';
+import { ignoreUnavailable, Participant } from './participant.ts';
+import { PartitionedReplication } from './partitioned-replication.ts';
+import { PlacementCheck } from './placement-check.ts';
 import { Processes } from './processes.ts';
+import { PubSubCheck } from './pub-sub-check.ts';
+import { ReadCheck } from './read-check.ts';
+import type { ReplicationModel } from './replication-model.ts';
+import { RoamingClient } from './roaming-client.ts';
 import { Session } from './session.ts';
-import { Strikes } from './strikes.ts';
-import { Traveller } from './traveller.ts';
+import { valueSlots } from './value-slots.ts';
+import { WriteHistory } from './write-history.ts';
 
 export interface StoreSeedOptions {
   readonly seed: string;
   readonly nodes: number;
-  /** Simulated time with faults. */
+  /** Length of the fault phase in simulated seconds. */
   readonly seconds: number;
-  /** Whether processes have a data directory. Default: as the seed says. */
+  /** Whether the processes have a data directory. Default: derived from the seed. */
   readonly onDisk?: boolean | undefined;
-  /** How many processes keep each key. Default: all. */
+  /** Number of replicas of each key. Default: every process stores every key. */
   readonly replicas?: number | undefined;
-  /** With `replicas`: whether others take the place of those that cannot be reached. */
+  /** With `replicas`: whether other processes stand in for unreachable replicas (sloppy quorum). */
   readonly sloppy?: boolean | undefined;
-  /** With `replicas` from 2 on: three nodes of a consistent core, which have faults too, commit who keeps what. */
+  /**
+   * With `replicas` of 2 or more: a three-node consistent core, also subject to faults, commits partition ownership.
+   */
   readonly core?: boolean | undefined;
-  /** Default: all. */
+  /** The faults to inject. Default: all. */
   readonly faults?: readonly StoreFault[] | undefined;
 }
 
@@ -47,19 +49,21 @@ export interface StoreSeedResult {
   readonly violations: readonly Violation[];
   readonly faults: ReadonlyMap<string, number>;
   readonly writes: number;
-  /** That were made with the token of a session, and answered. */
+  /** Number of successful reads made with a session token. */
   readonly sessionReads: number;
 }
 
-const LOOK_MS = 1000;
-const SPEAK_CHANCE = 0.1;
-/** Within which connections that were lost are made again. */
+const POLL_MS = 1000;
+const PUBLISH_CHANCE = 0.1;
+/** Time within which lost connections are re-established. */
 const CONNECTED_MS = 10_000;
-/** With `replicas`, a write of a process that has just started may be under way for so long, and come between two who read. */
+/**
+ * With `replicas`, a write from a newly started process can be in flight this long and land between the final reads.
+ */
 const CALL_MS = 10_000;
-/** After this what is in memory is on the disk, too. */
+/** Time within which data in memory reaches the disk. */
 const WRITTEN_MS = 1000;
-/** Until others take the place of a process that is away. */
+/** Time after which an unreachable process is replaced as an owner. */
 const REPLACE_MS = 15_000;
 
 export class StoreRun {
@@ -67,16 +71,16 @@ export class StoreRun {
   readonly #random: SeededStream;
   readonly #processes: Processes;
   readonly #violations: Violations;
-  readonly #ledger: Ledger;
-  readonly #judge: Judge;
-  readonly #keeping: Keeping;
-  readonly #strikes: Strikes;
-  readonly #traveller: Traveller;
-  readonly #history: OneHistory | undefined;
+  readonly #writeHistory: WriteHistory;
+  readonly #judge: ReadCheck;
+  readonly #model: ReplicationModel;
+  readonly #injector: FaultInjector;
+  readonly #roamingClient: RoamingClient;
+  readonly #history: PlacementCheck | undefined;
   readonly #participants: Map<string, Participant> = new Map();
-  readonly #chatters: Map<string, Chatter> = new Map();
+  readonly #pubSubChecks: Map<string, PubSubCheck> = new Map();
   #starts = 0;
-  /** Nobody writes, so that all may get to have the same. */
+  /** While true, no process writes, so that they can converge. */
   #isQuiet = false;
   #isHealing = false;
 
@@ -96,18 +100,23 @@ export class StoreRun {
     this.#processes = processes;
     this.#random = processes.world.stream('scenario');
     this.#violations = new Violations(nowMs);
-    this.#history = options.core === true ? new OneHistory(this.#violations) : undefined;
-    this.#ledger = new Ledger(nowMs, replicas !== undefined);
-    this.#judge = new Judge(this.#ledger, this.#violations);
-    this.#keeping =
+    this.#history = options.core === true ? new PlacementCheck(this.#violations) : undefined;
+    this.#writeHistory = new WriteHistory(nowMs, replicas !== undefined);
+    this.#judge = new ReadCheck(this.#writeHistory, this.#violations);
+    this.#model =
       replicas === undefined
-        ? new KeptByAll(processes, this.#ledger)
-        : new KeptBySome(processes, this.#ledger, replicas, sloppy);
+        ? new FullReplication(processes, this.#writeHistory)
+        : new PartitionedReplication(processes, this.#writeHistory, replicas, sloppy);
     for (let i = 0; i < nodes; i++) processes.add();
-    const shared = { processes, keeping: this.#keeping, ledger: this.#ledger, random: this.#random };
-    this.#strikes = new Strikes({ ...shared, faults });
+    const shared = { processes, model: this.#model, writeHistory: this.#writeHistory, random: this.#random };
+    this.#injector = new FaultInjector({ ...shared, faults });
     const random = processes.world.stream('traveller');
-    this.#traveller = new Traveller({ stores: this.#keeping.options, random, violations: this.#violations, nowMs });
+    this.#roamingClient = new RoamingClient({
+      stores: this.#model.options,
+      random,
+      violations: this.#violations,
+      nowMs,
+    });
   }
 
   async run(): Promise<StoreSeedResult> {
@@ -116,7 +125,7 @@ export class StoreRun {
     if (core !== undefined) {
       core.heal();
       await world.run({ forMs: 3000 });
-      this.#strikes.divide();
+      this.#injector.divide();
     }
     for (const name of names) this.#processes.start(name);
     await world.run({ forMs: 3000 });
@@ -124,40 +133,49 @@ export class StoreRun {
     while (world.nowMs < endMs && !this.#violations.any) {
       this.#isQuiet = this.#random.chance(0.3);
       await world.run({ forMs: this.#random.between(50, this.#random.chance(0.2) ? 10_000 : 2000) });
-      await this.#lookWhetherSettled();
-      this.#strikes.strike();
+      await this.#checkSettled();
+      this.#injector.inject();
     }
     if (!this.#violations.any) await this.#heal();
     const { digest, nowMs, events } = world;
     const { found: violations } = this.#violations;
-    const { written: writes } = this.#ledger;
-    const { reads: sessionReads } = this.#traveller;
-    return { seed, digest, simulatedMs: nowMs, events, violations, faults: this.#strikes.struck, writes, sessionReads };
+    const { written: writes } = this.#writeHistory;
+    const { reads: sessionReads } = this.#roamingClient;
+    return {
+      seed,
+      digest,
+      simulatedMs: nowMs,
+      events,
+      violations,
+      faults: this.#injector.injected,
+      writes,
+      sessionReads,
+    };
   }
 
-  /** What a process does from its start on. */
+  /** Starts the workload of a process. */
   #live(name: string, node: DataNode, env: Env): void {
-    const [keeping, ledger, violations] = [this.#keeping, this.#ledger, this.#violations];
-    const session = new Session({ who: name, ledger, violations, outlivesLosses: keeping.sessionLosses });
-    const shared = { keeping, ledger, judge: this.#judge, random: this.#random };
+    const [model, writeHistory, violations] = [this.#model, this.#writeHistory, this.#violations];
+    const session = new Session({ who: name, writeHistory, violations, outlivesLosses: model.sessionLosses });
+    const shared = { model, writeHistory, judge: this.#judge, random: this.#random };
     const participant = new Participant({ ...shared, name, node, session });
     this.#participants.set(name, participant);
-    void node.fatal.then(() => this.#strikes.end(name, 'kill', 1000));
+    void node.fatal.then(() => this.#injector.end(name, 'kill', 1000));
     void node.presence('all').join(name);
-    // Who uses it keeps a part of it.
-    node.store('names', keeping.options);
+    // Opening the store makes this process an owner of some of its partitions.
+    node.store('names', model.options);
     this.#history?.watch(name, node);
     const random = env.random.stream('workload');
     this.#starts += 1;
-    const chatter = new Chatter(`${name} (start ${this.#starts})`, node, this.#random, violations);
-    this.#chatters.set(name, chatter);
+    const pubSub = new PubSubCheck(`${name} (start ${this.#starts})`, node, this.#random, violations);
+    this.#pubSubChecks.set(name, pubSub);
     const later = (): void => {
       env.timers.at(Instant.add(env.clock.monotonic(), 5 + random.below(300)), () => {
         if (this.#isHealing || !this.#processes.names.has(name)) return;
         if (!this.#isQuiet) {
           participant.act();
-          if (this.#random.chance(SPEAK_CHANCE)) chatter.speak();
-          this.#traveller.visit(name, node).catch(whileAway);
+          if (this.#random.chance(PUBLISH_CHANCE)) pubSub.publishSome();
+          this.#roamingClient.visit(name, node).catch(ignoreUnavailable);
         }
         later();
       });
@@ -165,33 +183,36 @@ export class StoreRun {
     later();
   }
 
-  /** Whether all have the same; then nothing can be lost with one of them. */
-  async #lookWhetherSettled(): Promise<void> {
-    if (!this.#keeping.isSettled()) return;
+  /** Checks for convergence, after which the loss of one process cannot lose data. */
+  async #checkSettled(): Promise<void> {
+    if (!this.#model.isSettled()) return;
     const { running, onDisk, world } = this.#processes;
     if (onDisk) {
       const before = [...running.values()];
       this.#isQuiet = true;
       await world.run({ forMs: WRITTEN_MS });
-      if (before.some((node) => ![...running.values()].includes(node)) || !this.#keeping.isSettled()) return;
+      if (before.some((node) => ![...running.values()].includes(node)) || !this.#model.isSettled()) return;
     }
-    this.#keeping.settled();
+    this.#model.settled();
   }
 
   async #heal(): Promise<void> {
     this.#isHealing = true;
-    this.#ledger.lieInWait = undefined;
+    this.#writeHistory.onAcknowledged = undefined;
     const { world } = this.#processes;
     this.#processes.heal();
-    const { healedMs } = this.#keeping;
+    const { healedMs } = this.#model;
     const untilMs = world.nowMs + healedMs;
-    await world.run({ forMs: LOOK_MS });
+    await world.run({ forMs: POLL_MS });
     this.#tie();
     if (this.#options.replicas !== undefined) await world.run({ forMs: CALL_MS });
-    do await world.run({ forMs: LOOK_MS });
-    while (!this.#keeping.isSettled() && world.nowMs < untilMs);
-    if (!this.#keeping.isSettled())
-      return this.#violations.report('convergence', `after ${healedMs} ms without faults they differ`);
+    do await world.run({ forMs: POLL_MS });
+    while (!this.#model.isSettled() && world.nowMs < untilMs);
+    if (!this.#model.isSettled())
+      return this.#violations.report(
+        'convergence',
+        `the processes have not converged after ${healedMs} ms without faults`,
+      );
     await this.#judgeAll();
     await this.#judgeChannel();
   }
@@ -199,16 +220,16 @@ export class StoreRun {
   async #judgeChannel(): Promise<void> {
     const { world, running } = this.#processes;
     await world.run({ forMs: CONNECTED_MS });
-    const all = [...running.keys()].map((name) => ({ name, chatter: this.#chatters.get(name)! }));
-    for (const { name, chatter } of all) void world.node(name).call(() => chatter.speak());
-    await world.run({ forMs: LOOK_MS });
-    for (const listener of all) for (const { chatter } of all) listener.chatter.expectLastOf(chatter);
+    const all = [...running.keys()].map((name) => ({ name, pubSub: this.#pubSubChecks.get(name)! }));
+    for (const { name, pubSub } of all) void world.node(name).call(() => pubSub.publishSome());
+    await world.run({ forMs: POLL_MS });
+    for (const listener of all) for (const { pubSub } of all) listener.pubSub.expectLastOf(pubSub);
   }
 
-  /** Two set the same at once, and their clocks show the same. */
+  /** Makes two processes set the same key concurrently, with identical clocks. */
   #tie(): void {
     const { running, world } = this.#processes;
-    const place = this.#random.pick(valuePlaces(this.#keeping.options).filter(({ isAll }) => !isAll));
+    const place = this.#random.pick(valueSlots(this.#model.options).filter(({ isAll }) => !isAll));
     for (const name of [...running.keys()].slice(0, 2)) {
       world.node(name).clock.heal();
       void world.node(name).call(() => this.#participants.get(name)!.tie(place));
@@ -221,15 +242,21 @@ export class StoreRun {
     let before: readonly string[] | undefined;
     for (const [name, node] of running) {
       const participant = this.#participants.get(name)!;
-      const look = (): Promise<string[]> => participant.lookAtAll(({ fate }) => fate === 'kept');
+      const look = (): Promise<string[]> => participant.readAll(({ fate }) => fate === 'kept');
       const seen = await world.settle(world.node(name).call(look));
       before ??= seen;
       const other = before.find((each, at) => each !== seen[at]);
       if (other !== undefined)
-        this.#violations.report('agreement', `${name} reads ${seen[before.indexOf(other)]}, and another ${other}`);
+        this.#violations.report(
+          'agreement',
+          `${name} reads ${seen[before.indexOf(other)]}, but another process reads ${other}`,
+        );
       const present = (await node.presence('all').list()).map(({ id }) => id);
       if (present.join() !== all)
-        this.#violations.report('presence', `${name} sees ${present.join(', ') || 'nobody'}: there are ${all}`);
+        this.#violations.report(
+          'presence',
+          `${name} sees ${present.join(', ') || 'no process'} as present, expected ${all}`,
+        );
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Many members of one group without anything around them: the protocol's kernels, with the options of its driver, and messages between them that take a millisecond. A thousand
- * of them run where a hundred processes with their codecs and sockets do.
+ * A lightweight simulation of a SWIM group: bare protocol kernels with the driver's options and a fixed 1 ms latency.
+ * Without codecs and sockets, it runs a thousand members at the cost of a hundred full processes.
  */
 import { GOSSIP_DEFAULTS, packetsOf } from '@quorate/cluster/membership';
 import { Instant } from '@quorate/patterns/base';
@@ -8,16 +8,16 @@ import { Swim, type SwimEffect, type SwimInput, type SwimOptions } from '@quorat
 import type { SeededStream } from '@quorate/sim/random';
 
 const LATENCY_MS = 1;
-/** Of IP and UDP. */
+/** IP plus UDP headers. */
 const HEADER_BYTES = 28;
 const CHECKSUM_BYTES = 4;
 
 interface Running {
   readonly swim: Swim;
-  /** What was to happen while it stood still. */
+  /** Inputs that arrived while the member was paused. */
   readonly waiting: SwimInput[];
-  standsStill: boolean;
-  /** Of the timer that counts. */
+  isPaused: boolean;
+  /** The time of the current timer. Ticks scheduled for other times are ignored. */
   tickAtMs: number;
 }
 
@@ -27,13 +27,13 @@ export class SwimGroup {
   readonly #swimOptions: Partial<SwimOptions>;
   readonly #random: SeededStream;
   readonly #running: Map<string, Running> = new Map();
-  /** By the millisecond in which they happen. */
+  /** Scheduled events by millisecond. */
   readonly #events: Map<number, GroupEvent[]> = new Map();
   readonly #out: SwimEffect[] = [];
   #nowMs = 0;
-  /** Counts while it is set. */
+  /** If set, accumulates the traffic sent. */
   sent: { packets: number; bytes: number } | undefined;
-  /** Hears what members learn of others. */
+  /** Called when a member learns of a change in another member's state. */
   learned: (by: string, effect: SwimEffect & { readonly kind: 'member' }) => void = () => {};
 
   constructor(random: SeededStream, swim: Partial<SwimOptions> = {}) {
@@ -58,7 +58,7 @@ export class SwimGroup {
       random: () => this.#random.float(),
     };
     const swim = new Swim(options, Instant.of(this.#nowMs));
-    this.#running.set(name, { swim, waiting: [], standsStill: false, tickAtMs: Number.POSITIVE_INFINITY });
+    this.#running.set(name, { swim, waiting: [], isPaused: false, tickAtMs: Number.POSITIVE_INFINITY });
     this.#step(name, { kind: 'join', seeds });
   }
 
@@ -66,12 +66,12 @@ export class SwimGroup {
     this.#running.delete(name);
   }
 
-  standStill(name: string, forMs: number): void {
+  pause(name: string, forMs: number): void {
     const member = this.#running.get(name)!;
-    member.standsStill = true;
+    member.isPaused = true;
     this.at(this.#nowMs + forMs, () => {
-      member.standsStill = false;
-      // A timer that is due comes before what has arrived.
+      member.isPaused = false;
+      // As in a real event loop, an expired timer runs before pending input.
       this.#step(name, { kind: 'tick' });
       for (const input of member.waiting.splice(0)) this.#step(name, input);
     });
@@ -98,7 +98,7 @@ export class SwimGroup {
   #arrive(name: string, input: SwimInput): void {
     const member = this.#running.get(name);
     if (member === undefined || (input.kind === 'tick' && member.tickAtMs !== this.#nowMs)) return;
-    if (!member.standsStill) this.#step(name, input);
+    if (!member.isPaused) this.#step(name, input);
     else if (input.kind !== 'tick') member.waiting.push(input);
   }
 

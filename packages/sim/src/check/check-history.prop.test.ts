@@ -7,7 +7,7 @@ import type { Operation, Verdict } from './operation.ts';
 import { partitionByTouchedKeys } from './partition.ts';
 import { type StoreInput, type StoreOutput, storeModel } from './store-history.fixture.ts';
 
-/** The definition, tried out: some order of the operations (those without a return: any of them) that time allows and the model accepts. */
+/** Checks linearizability by definition: tries every real-time order, with any subset of the pending operations. */
 function verdictByBruteForce<I, O, S>(history: readonly Operation<I, O>[], model: Model<I, O, S>): Verdict {
   const search = (left: readonly Operation<I, O>[], state: S): boolean => {
     if (left.every((operation) => operation.return === Infinity)) return true;
@@ -26,7 +26,7 @@ function verdictByBruteForce<I, O, S>(history: readonly Operation<I, O>[], model
   return search(history, model.initial) ? 'linearizable' : 'illegal';
 }
 
-/** Up to seven operations at times so few that ties and overlaps are the rule. */
+/** Generates up to seven operations over so few distinct times that ties and overlaps are common. */
 const historyOf = <I, O>(operation: fc.Arbitrary<{ input: I; output: O }>): fc.Arbitrary<Operation<I, O>[]> =>
   fc.array(
     fc
@@ -114,7 +114,7 @@ describe('the checker and the definition agree', () => {
   });
 });
 
-test('the longest order is one that the model accepts, and the refused operation is not in it', () => {
+test('the longest order is valid and excludes the rejected operation', () => {
   fc.assert(
     fc.property(historyOf(registerOperation), (history) => {
       for (const part of checkHistory(history, registerModel).parts) {

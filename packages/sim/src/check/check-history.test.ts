@@ -49,26 +49,26 @@ describe('a history is illegal when', () => {
     expect(verdict(write(1, 1, Infinity), read(1, 2, 3), read(undefined, 4, 5))).toBe('illegal'));
 });
 
-test('the refused operation and the order before it are told', () => {
+test('reports the rejected operation and the order before it', () => {
   const history = [write(1, 1, 2), write(2, 3, 9), read(2, 4, 5), read(1, 6, 7), read(2, 10, 11)];
   const [part] = checkHistory(history, registerModel).parts;
   expect(part).toMatchObject({ name: 'all operations', verdict: 'illegal', longest: [0, 1, 2], refused: 3 });
 });
 
-test('a call after its return is an error of the caller, not a verdict', () => {
+test('throws if an operation returns before it is called', () => {
   expect(() => verdict(write(1, 5, 2))).toThrow(
     'operation 0 of the history: expected numbers with call ≤ return, got 5 and 2',
   );
 });
 
-test('a partition that forgets an operation is refused', () => {
+test('rejects a partition that omits an operation', () => {
   const forgetful = { ...kvModel, partition: () => [{ name: 'a', operations: [0] }] };
   expect(() => checkHistory(kvHistory({ seed: 1, clients: 2, operations: 3, keys: 1 }), forgetful)).toThrow(
     'model kv: partition() must put each of the 3 operations into exactly one part',
   );
 });
 
-/** Twelve concurrent appends and a read that none of their orders explains: the search has to try them all. */
+/** Twelve concurrent appends and a read that no order explains, which forces an exhaustive search. */
 const hopeless = (client: number, key: string): Parameters<typeof checkHistory<KvIn, KvOut, string>>[0][number][] => [
   ...Array.from({ length: 12 }, (_, i) => ({
     client: client + i,
@@ -82,7 +82,7 @@ const hopeless = (client: number, key: string): Parameters<typeof checkHistory<K
 type KvIn = Parameters<typeof kvModel.step>[1];
 type KvOut = NonNullable<Parameters<typeof kvModel.step>[2]>;
 
-test('a check tells how far it is', () => {
+test('a check reports its progress', () => {
   const told: CheckProgress[] = [];
   const history = [...hopeless(0, 'a'), ...kvHistory({ seed: 1, clients: 2, operations: 9, keys: 1 })];
   checkHistory(history, kvModel, { stepsMax: 10_000, onProgress: (progress) => told.push(progress) });
@@ -90,7 +90,7 @@ test('a check tells how far it is', () => {
   expect(told.at(-1)).toEqual({ steps: 10_000, parts: 2, decided: 1 });
 });
 
-describe('the verdict is unknown, never yes,', () => {
+describe('the verdict is unknown', () => {
   test('when the caller stops the check', () => {
     let asked = 0;
     const result = checkHistory(hopeless(0, 'a'), kvModel, { stop: () => ++asked > 3 });
@@ -100,15 +100,15 @@ describe('the verdict is unknown, never yes,', () => {
   test('when it is stopped before it began', () => {
     expect(checkHistory([write(1, 1, 2)], registerModel, { stop: () => true }).verdict).toBe('unknown');
   });
-  test('when the steps are used up', () => {
+  test('when the step limit is reached', () => {
     const result = checkHistory(hopeless(0, 'a'), kvModel, { stepsMax: 10_000 });
     expect(result.verdict).toBe('unknown');
     expect(result.steps).toBe(10_000);
   });
-  test('when the memory is used up', () => {
+  test('when the memory limit is reached', () => {
     expect(checkHistory(hopeless(0, 'a'), kvModel, { bytesMax: 4_000_000 }).verdict).toBe('unknown');
   });
-  test('when one part is, although the others are linearizable', () => {
+  test('when one part is unknown and the others are linearizable', () => {
     const good = { ...hopeless(50, 'b')[0]!, call: 1, return: 2 };
     const result = checkHistory([...hopeless(0, 'a'), good], kvModel, { stepsMax: 20_000 });
     expect(result.parts.map((part) => part.verdict)).toEqual(['unknown', 'linearizable']);
@@ -116,7 +116,7 @@ describe('the verdict is unknown, never yes,', () => {
   });
 });
 
-test('an error in one part is found although the part before it would take for ever', () => {
+test('a violation in one part is found even if an earlier part is intractable', () => {
   const bad = { ...hopeless(50, 'b')[12]!, call: 1, return: 2 };
   const result = checkHistory([...hopeless(0, 'a'), ...hopeless(20, 'c'), bad], kvModel);
   expect(result.verdict).toBe('illegal');
@@ -124,14 +124,14 @@ test('an error in one part is found although the part before it would take for e
   expect(result.steps).toBeLessThan(20_000);
 });
 
-describe('histories that are good by construction', () => {
-  test.each([1, 2, 3, 4, 5])('are accepted, and refused with one false read (seed %i)', (seed) => {
+describe('histories that are linearizable by construction', () => {
+  test.each([1, 2, 3, 4, 5])('are accepted, and rejected once one read is falsified (seed %i)', (seed) => {
     const history = kvHistory({ seed, clients: 12, operations: 1200, keys: 4, unansweredOneIn: 100 });
     expect(checkHistory(history, kvModel).verdict).toBe('linearizable');
     expect(checkHistory(withOneFalseRead(history, 20 * seed), kvModel).verdict).toBe('illegal');
   });
 
-  test('may be long: a hundred thousand operations in one part take memory in proportion', () => {
+  test('need only linear memory for a hundred thousand operations in one part', () => {
     const history = kvHistory({ seed: 1, clients: 4, operations: 100_000, keys: 1 }).map((operation) => ({
       ...operation,
       input: operation.input.kind === 'append' ? { ...operation.input, kind: 'put' as const } : operation.input,
@@ -142,14 +142,14 @@ describe('histories that are good by construction', () => {
   });
 });
 
-describe('answers that carry a revision, and evidence of what unanswered operations did,', () => {
+describe('responses with revisions, plus evidence about pending operations,', () => {
   const history = storeHistory({ seed: 1, clients: 10, operations: 5000, unansweredOneIn: 20, evidence: true });
-  test('leave one order for the writes: a check takes steps in proportion to the operations', () => {
+  test('fix the order of writes, so the number of steps is linear', () => {
     const result = checkHistory(history, storeModel);
     expect(result.verdict).toBe('linearizable');
     expect(result.steps).toBeLessThan(100 * history.length);
   });
-  test('make an error as easy to find', () => {
+  test('make a violation equally cheap to find', () => {
     const reads = history.flatMap(({ output, return: end }, at) =>
       output?.values.length === 1 && end < Infinity ? [at] : [],
     );
@@ -163,7 +163,7 @@ describe('answers that carry a revision, and evidence of what unanswered operati
     expect(result.parts[0]?.refused).toBe(changed);
     expect(result.steps).toBeLessThan(100 * history.length);
   });
-  test('are refused when they contradict what others saw', () => {
+  test('are rejected if they contradict other responses', () => {
     const at = history.findIndex((operation) => operation.return === Infinity && operation.input.put !== undefined);
     const { values, revision } = history[at]!.output!;
     const moved = { ...history[at]!, output: { values, revision: (revision ?? 0) + 1 } };
@@ -171,7 +171,7 @@ describe('answers that carry a revision, and evidence of what unanswered operati
   });
 });
 
-test('a model that never leads to a known state is refused by memory, not by a crash', () => {
+test('a model that never repeats a state hits the memory limit instead of crashing', () => {
   const counter: Model<null, true, number> = {
     name: 'counter',
     initial: 0,

@@ -3,25 +3,27 @@ import type { Model, Part } from './model.ts';
 import type { Operation, Verdict } from './operation.ts';
 import { type PartResult, PartRun } from './part-run.ts';
 
-/** Steps that one part gets before the next has its turn. */
+/** Number of search steps that one part runs before the next part gets a turn. */
 const SLICE_STEPS = 4096;
 const BYTES_MAX = 1 << 30;
 
 export interface CheckOptions {
-  /** Asked every few thousand steps; true ends the check, whose verdict is then `unknown` unless an error was found before. */
+  /**
+   * Called every few thousand steps. Return true to stop; the verdict is then `unknown` unless a violation was found.
+   */
   readonly stop?: () => boolean;
-  /** Steps of the model in all parts together; past them the verdict is `unknown`. Default: no bound. */
+  /** Maximum model steps over all parts, after which the verdict is `unknown`. Default: no limit. */
   readonly stepsMax?: number;
-  /** What the search may keep in memory, approximately, in all parts together; past it the verdict is `unknown`. Default 1 GiB. */
+  /** Approximate memory limit over all parts, after which the verdict is `unknown`. Default 1 GiB. */
   readonly bytesMax?: number;
-  /** Told every few thousand steps. */
+  /** Called every few thousand steps. */
   readonly onProgress?: (progress: CheckProgress) => void;
 }
 
 export interface CheckProgress {
   readonly steps: number;
   readonly parts: number;
-  /** Of them: those with a verdict. */
+  /** Number of parts that have a verdict. */
   readonly decided: number;
 }
 
@@ -32,9 +34,11 @@ export interface CheckResult {
 }
 
 /**
- * Decides whether a history is linearizable: whether its operations can be put into one order, which respects real time, that the
- * model accepts (Herlihy and Wing, TOPLAS 1990). Parts are searched in turn, a slice each, so that an error in a small one is found
- * although another explodes; the first illegal part ends the check. Deciding is NP-complete: give `stop` or a bound.
+ * Checks whether a history is linearizable, that is, whether the model accepts some order of its operations that
+ * respects real time (Herlihy and Wing, TOPLAS 1990).
+ *
+ * Parts are searched round-robin, so a violation in a small part is found even if another part is intractable. The
+ * first illegal part ends the check. The problem is NP-complete, so pass `stop` or a limit.
  */
 export function checkHistory<Input, Output, State>(
   history: readonly Operation<Input, Output>[],

@@ -1,18 +1,18 @@
-/** Slots at the start; always a power of two, at most half of them used. */
+/** Initial number of slots. The count is always a power of two, and at most half are used. */
 const SLOTS_MIN = 1 << 6;
 
 export type Added = 'new' | 'known' | 'full';
 
 /**
- * The configurations that a search has been in: a set of fixed-length records of 32-bit words, in typed arrays, by open addressing.
- * Exact: hashes only choose the slot. A `Map` would end at 2^24 entries.
+ * The set of search configurations already visited: an open-addressing hash set of fixed-length records in typed
+ * arrays. Records are compared exactly, not by hash. A `Map` is not used because it is limited to 2^24 entries.
  */
 export class ConfigurationCache {
-  /** The record to be added: the caller writes its words here. */
+  /** Scratch buffer. The caller writes a record here before calling `add`. */
   readonly record: Uint32Array;
   readonly #bytesMax: number;
   readonly #words: number;
-  /** 0: free; otherwise the number of the record + 1. */
+  /** 0 for a free slot, otherwise the record's index plus 1. */
   #slots: Uint32Array = new Uint32Array(SLOTS_MIN);
   #hashes: Uint32Array = new Uint32Array(SLOTS_MIN / 2);
   #records: Uint32Array;
@@ -33,7 +33,9 @@ export class ConfigurationCache {
     return this.#slots.byteLength + this.#hashes.byteLength + this.#records.byteLength;
   }
 
-  /** Adds `record`, whose hash is `hash` (any 32 bits), unless it is there. `full`: it is not, and there is no more room. */
+  /**
+   * Adds `record`, with the given 32-bit hash, if it is absent. Returns `full` if that would exceed the memory limit.
+   */
   add(hash: number): Added {
     const unsigned = hash >>> 0;
     const mask = this.#slots.length - 1;
@@ -80,7 +82,7 @@ const widened = (array: Uint32Array): Uint32Array => {
   return wider;
 };
 
-/** MurmurHash3's finalizer: all 32 bits of the hash reach the low ones. */
+/** MurmurHash3's finalizer, which mixes all 32 bits into the low ones. */
 export const spread = (hash: number): number => {
   let h = hash;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);

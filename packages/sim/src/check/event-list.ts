@@ -3,20 +3,20 @@ import type { Operation } from './operation.ts';
 export const NONE = -1;
 
 /**
- * The calls and returns of one part of a history as two doubly linked lists in typed arrays, from which operations are lifted out
- * and put back in constant time (Wing and Gong, "Testing and verifying concurrent objects", JPDC 1993; Lowe, "Testing for
- * linearizability", 2017).
+ * The calls and returns of one part of a history, as two doubly linked lists in typed arrays. Operations are removed
+ * and reinserted in constant time (Wing and Gong, "Testing and verifying concurrent objects", JPDC 1993; Lowe, "Testing
+ * for linearizability", 2017).
  *
- * Operations are numbered anew: the `answered` ones first, then those that never returned, each kind in the order of its calls.
- * A node is an operation's number for its call, `count` + that number for its return. Operations without a return have a list of
- * their own, so that a search can try them last: they are needed rarely and are always there.
+ * Operations are renumbered: completed (`answered`) ones first, then pending ones, each in call order. A call's node is
+ * the operation's number, and a return's node is `count` plus that number. Pending operations have their own list so
+ * that the search can try them last: they are always available but rarely needed.
  */
 export class EventList {
   readonly count: number;
   readonly answered: number;
-  /** By number: the operation's index in the part it was built from. */
+  /** Maps an operation's number to its index in the original part. */
   readonly order: Int32Array;
-  /** By node: place among all events. */
+  /** Maps a node to its position among all events. */
   readonly position: Int32Array;
   readonly next: Int32Array;
   readonly answeredHead: number;
@@ -44,7 +44,7 @@ export class EventList {
   #link(numbered: readonly { readonly call: number; readonly return: number }[]): void {
     const timeOf = (node: number): number =>
       node < this.count ? (numbered[node]?.call as number) : (numbered[node - this.count]?.return as number);
-    // Stable and by node on ties: calls come before returns.
+    // Ties are broken by node number, which puts calls before returns.
     const events = Array.from({ length: this.position.length }, (_, node) => node).sort(
       (a, b) => timeOf(a) - timeOf(b) || a - b,
     );
@@ -60,13 +60,13 @@ export class EventList {
     }
   }
 
-  /** Takes an operation's call, and its return if it has one, out of the list. */
+  /** Removes an operation's call, and its return if any, from the list. */
   lift(operation: number): void {
     this.#unlink(operation);
     if (operation < this.answered) this.#unlink(this.count + operation);
   }
 
-  /** Puts back what `lift` took out. Only in the reverse order of lifting. */
+  /** Undoes `lift`. Calls must be made in the reverse order of lifting. */
   unlift(operation: number): void {
     if (operation < this.answered) this.#relink(this.count + operation);
     this.#relink(operation);

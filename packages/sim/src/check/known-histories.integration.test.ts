@@ -10,7 +10,7 @@ import { registerModel } from './models/register.ts';
 import type { Verdict } from './operation.ts';
 
 const own = new URL('./testdata/', import.meta.url);
-/** Beside the repository; not part of it. */
+/** An optional data directory outside the repository. */
 const shared = new URL('../../../../../shared/data/histories/', import.meta.url);
 const isPresent = existsSync(shared);
 if (!isPresent) console.warn(`Skipped: no histories with known verdicts in ${fileURLToPath(shared)}`);
@@ -18,7 +18,7 @@ if (!isPresent) console.warn(`Skipped: no histories with known verdicts in ${fil
 const verdictOf = (good: boolean): Verdict => (good ? 'linearizable' : 'illegal');
 const isRegister = (file: string): boolean => /^(etcd|register)/.test(basename(file));
 
-/** `flipped`: the place, among answered reads, of one that gets a value nobody wrote. */
+/** Checks a history file. `flipped` is the index of a completed read to falsify with a value that was never written. */
 function check(file: URL, flipped?: number): CheckResult {
   const text = readFileSync(file, 'utf8');
   let reads = 0;
@@ -41,7 +41,7 @@ function check(file: URL, flipped?: number): CheckResult {
 }
 
 describe('our own histories', () => {
-  test.each(readdirSync(own))('%s is judged as its name says', (name) => {
+  test.each(readdirSync(own))('%s gets the verdict in its name', (name) => {
     expect(check(new URL(name, own)).verdict).toBe(verdictOf(name.includes('-ok')));
   });
 });
@@ -56,13 +56,13 @@ describe.skipIf(!isPresent)('the histories with known verdicts', () => {
     expect(check(new URL(name, shared)).verdict).toBe(verdictOf(expected));
   });
 
-  test('none of them is left out', () => {
+  test('every file has an expected verdict', () => {
     const files = readdirSync(shared).filter((name) => /\.(log|txt)$/.test(name));
     expect(files.sort()).toEqual(Object.keys(verdicts).sort());
     expect(files.length).toBeGreaterThan(50);
   });
 
-  test.each(good)('%s is refused once a single read is falsified', (name) => {
+  test.each(good)('%s is rejected once a single read is falsified', (name) => {
     const file = new URL(name, shared);
     for (let flipped = 0; flipped < 12; flipped += 1) {
       expect(check(file, flipped).verdict, `${basename(name)} with read ${flipped} changed`).toBe('illegal');

@@ -3,7 +3,7 @@ import type { Operation } from './operation.ts';
 
 export type KvOperation = Operation<KvInput, KvOutput>;
 
-/** xorshift32: the same numbers everywhere. */
+/** A deterministic xorshift32 generator. */
 export const randomFrom = (seed: number): ((bound: number) => number) => {
   let x = Math.imul(seed + 1, 0x9e3779b1) | 1;
   return (bound) => {
@@ -15,8 +15,8 @@ export const randomFrom = (seed: number): ((bound: number) => number) => {
 };
 
 /**
- * The history of a store that is linearizable by construction: each operation takes effect at one moment between its call and its
- * return. One in `unansweredOneIn` never returns, and takes effect or not.
+ * Generates a history that is linearizable by construction: each operation takes effect at one point between its call
+ * and its return. One in `unansweredOneIn` never returns and may or may not take effect.
  */
 export function kvHistory(options: {
   readonly seed: number;
@@ -37,7 +37,7 @@ export function kvHistory(options: {
     if (!isAnswered && below(2) === 0) store.set(input.key, value);
     const output: KvOutput = input.kind === 'get' ? { kind: 'value', value } : { kind: 'done' };
     history.push({ client, input, output: isAnswered ? output : undefined, call, return: isAnswered ? end : Infinity });
-    if (effect < call || effect > end) throw new Error('the plan is wrong');
+    if (effect < call || effect > end) throw new Error('an effect was scheduled outside its operation');
   }
   return history.sort((a, b) => a.call - b.call);
 }
@@ -68,7 +68,7 @@ function plan(
   });
 }
 
-/** The history with one answered `get`, the `which`-th, telling what was never written. */
+/** Returns the history with completed `get` number `which` changed to a value that was never written. */
 export function withOneFalseRead(history: readonly KvOperation[], which: number): KvOperation[] {
   let reads = 0;
   return history.map((operation) =>

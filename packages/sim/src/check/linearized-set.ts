@@ -4,12 +4,14 @@ import type { EventList } from './event-list.ts';
 const ALL = 0xffffffff;
 
 /**
- * The operations linearized so far, as bits, with a Zobrist hash. Copied out it is short even in a long history: answered operations
- * before some point are all in it, and none called after the first missing one's return can be, so a window of words and where
- * it starts say everything. Operations without a return are kept in full.
+ * The set of operations linearized so far, as a bit set with a Zobrist hash.
+ *
+ * Copies stay small even for long histories. All completed operations before some point are in the set, and none called
+ * after the first missing one returned can be, so a window of words and its offset describe the set. Pending operations
+ * are stored in full.
  */
 export class LinearizedSet {
-  /** Length of a copy. */
+  /** The length of a copy in 32-bit words. */
   readonly words: number;
   hash = 0;
   readonly #answered: number;
@@ -47,7 +49,7 @@ export class LinearizedSet {
     this.#base = Math.min(this.#base, operation >>> 5);
   }
 
-  /** Writes `words` words to the start of `target`; equal sets write equal words. */
+  /** Writes `words` words to the start of `target`. Equal sets produce equal words. */
   copyTo(target: Uint32Array): void {
     target[0] = this.#base;
     let at = 1;
@@ -62,7 +64,7 @@ const flip = (bits: Uint32Array, index: number): void => {
 
 const zobrist = (operation: number): number => spread(Math.imul(operation + 1, 0x9e3779b1));
 
-/** Words from the one that holds an operation to the one that holds the last operation called before it returned, at most. */
+/** Returns the window size: the most words between an operation and the last one called before it returned. */
 const windowWords = (list: EventList): number => {
   let [words, lastCalled] = [1, 0];
   for (let node = list.next[list.answeredHead] as number; node >= 0; node = list.next[node] as number) {

@@ -1,26 +1,26 @@
 import { ILLEGAL, type Model } from './model.ts';
 import type { Operation } from './operation.ts';
 
-/** Entries of the transition table; past it every step asks the model. 4 MiB. */
+/** Maximum size of the transition cache (4 MiB). For states beyond it, every step calls the model. */
 const TABLE_ENTRIES_MAX = 1 << 20;
-/** What a state is taken to occupy beside its identity. */
+/** Estimated memory per state, excluding its identity. */
 const STATE_BYTES = 128;
 const UNSEEN = 0;
 const REFUSED = -1;
 
 /**
- * A model run over one part of a history with its states interned: a state is a small integer, equal states are equal integers,
- * and a transition seen once is an array access.
+ * Runs a model over one part of a history. States are interned as small integers and transitions are cached, so a
+ * repeated transition is an array lookup.
  */
 export class Machine<Input, Output, State> {
-  /** An estimate of what the interned states occupy. */
+  /** Estimated memory used by the interned states. */
   bytes = 0;
   readonly initial: number;
   readonly #model: Model<Input, Output, State>;
   readonly #operations: readonly Operation<Input, Output>[];
   readonly #states: State[] = [];
   readonly #ids = new Map<string | number, number>();
-  /** Row per state, column per operation: the next state + 1, `REFUSED`, or `UNSEEN`. */
+  /** One row per state and one column per operation, holding the next state plus 1, `REFUSED` or `UNSEEN`. */
   #table: Int32Array;
   readonly #rowsMax: number;
 
@@ -35,7 +35,7 @@ export class Machine<Input, Output, State> {
     this.initial = this.#intern(model.initial);
   }
 
-  /** The state after `operation` in `state`, or −1. */
+  /** Returns the state after applying `operation` to `state`, or −1 if the model rejects it. */
   step(state: number, operation: number): number {
     if (state >= this.#rowsMax) return this.#ask(state, operation);
     const at = state * this.#operations.length + operation;

@@ -1,22 +1,22 @@
 /**
- * One operation of a history, as its client saw it. `call` and `return` are instants or sequence numbers of one clock; only their
- * order counts. Where a call and a return coincide the two operations count as concurrent, which can hide an error but never
- * invents one: prefer sequence numbers, which cannot tie.
+ * One operation of a history, as seen by its client. `call` and `return` are timestamps or sequence numbers from a
+ * single clock, and only their order matters. If a call and a return tie, the two operations count as concurrent, which
+ * can hide a violation but never invents one. Prefer sequence numbers, which cannot tie.
  */
 export interface Operation<Input, Output> {
-  /** Who called. An operation is a row's box in the picture; the checker itself does not use it. */
+  /** The calling client. It selects the row in the picture and does not affect the check. */
   readonly client: number | string;
   readonly input: Input;
   /**
-   * Undefined: the client does not know what the operation answered, nor, without a `return`, whether it happened. Where there is other
-   * evidence of what an unanswered operation did, such as a replicated log, give that: every operation whose effect is uncertain
-   * multiplies the orders to be tried. Leave out those that certainly never happened.
+   * The result, or undefined if unknown. If other evidence such as a replicated log shows what a pending operation did,
+   * supply that, because every uncertain operation multiplies the orders to try. Omit operations that certainly did not
+   * happen.
    */
   readonly output: Output | undefined;
   readonly call: number;
-  /** Infinity when no answer came: the operation may take effect at any later time, or never. */
+  /** Infinity if there was no response. The operation may then take effect at any later time, or never. */
   readonly return: number;
 }
 
-/** `unknown` means that time or memory ran out before an answer; it is never a yes. */
+/** The result of a check. `unknown` means that it ran out of time or memory, and must not be treated as a pass. */
 export type Verdict = 'linearizable' | 'illegal' | 'unknown';

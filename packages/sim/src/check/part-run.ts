@@ -9,18 +9,18 @@ export interface PartResult {
   /** Indices into the history. */
   readonly operations: readonly number[];
   readonly steps: number;
-  /** The longest order of this part's operations that the model accepts, as far as it was found: indices into the history. */
+  /** The longest valid order found for this part, as history indexes. */
   readonly longest: readonly number[];
-  /** Where that order ends: the operation that had to come next, and that the model refused. An index into the history. */
+  /** The history index of the operation that had to follow `longest` and that the model rejected. */
   readonly refused: number | undefined;
 }
 
-/** The search of one part: begun at the first slice, dropped with its memory at the verdict. */
+/** The search of one part. It starts on first use, and frees its memory once there is a verdict. */
 export class PartRun<Input, Output, State> {
   readonly #part: Part;
   readonly #model: Model<Input, Output, State>;
   readonly #history: readonly Operation<Input, Output>[];
-  /** The operations searched: those of the part but reads that nobody knows the answer of. Indices into the history. */
+  /** History indexes of the operations to search: all in the part except reads with unknown output. */
   readonly #searched: readonly number[];
   #search: Search<Input, Output, State> | undefined;
   #verdict: Verdict | undefined;
@@ -44,12 +44,12 @@ export class PartRun<Input, Output, State> {
     return this.#search?.steps ?? this.#progress.steps;
   }
 
-  /** What the search occupies, approximately. */
+  /** Approximate memory used by the search. */
   get bytes(): number {
     return this.#search?.bytes ?? 0;
   }
 
-  /** Searches on for about `steps` steps. */
+  /** Continues the search for about `steps` steps. */
   advance(steps: number, bytesMax: number): void {
     if (this.#search === undefined) {
       const operations = this.#searched.map((index) => this.#history[index] as Operation<Input, Output>);

@@ -1,7 +1,7 @@
 import type { Part } from './model.ts';
 import type { Operation } from './operation.ts';
 
-/** One part per key, for models whose operations touch one key each. Parts come in the order in which keys appear. */
+/** Creates one part per key, in order of first appearance. For models whose operations each touch a single key. */
 export function partitionByKey<Input>(
   operations: readonly Operation<Input, unknown>[],
   keyOf: (input: Input) => string,
@@ -17,8 +17,8 @@ export function partitionByKey<Input>(
 }
 
 /**
- * For operations that may touch several keys: keys that one operation touches together belong to one part. An operation without
- * keys is a part of its own.
+ * Partitions operations that can touch several keys. Keys touched by the same operation share a part, and an operation
+ * without keys gets its own.
  */
 export function partitionByTouchedKeys<Input>(
   operations: readonly Operation<Input, unknown>[],

@@ -4,21 +4,23 @@ import { LinearizedSet } from './linearized-set.ts';
 import type { Machine } from './machine.ts';
 import type { Operation, Verdict } from './operation.ts';
 
-/** In place of a limit: the operation is a read, which can only be refused later: no order is lost by taking it as soon as it is accepted. */
+/**
+ * Stored instead of a limit for a read. Taking a read as soon as it is valid loses no order, so it has no alternatives.
+ */
 const FORCED = -2;
 
-/** How far the search got: what a person needs to see why there is no order. */
+/** How far the search got, which explains why no valid order exists. */
 export interface Progress {
-  /** Operations in the longest order found that the model accepts, as indices into the part. */
+  /** The longest valid order found, as indexes into the part. */
   readonly longest: readonly number[];
-  /** The operation that had to come next and that the model refused, as an index into the part. */
+  /** The operation that had to come next and that the model rejected, as an index into the part. */
   readonly refused: number | undefined;
 }
 
 /**
- * Looks for an order of one part's operations that the model accepts and that respects real time: depth first, with the set of
- * configurations (operations linearized, state) already tried, after Lowe. Worst case exponential in the number of concurrent
- * operations; linear in the length of a history whose operations hardly overlap.
+ * Searches for a linearization of one part, depth first, skipping configurations (linearized set and state) that were
+ * already visited, as described by Lowe. The worst case is exponential in the number of concurrent operations. With
+ * little overlap it is linear in the length of the history.
  */
 export class Search<Input, Output, State> {
   steps = 0;
@@ -26,14 +28,16 @@ export class Search<Input, Output, State> {
   readonly #list: EventList;
   readonly #done: LinearizedSet;
   readonly #cache: ConfigurationCache;
-  /** Answered operations not yet linearized. */
+  /** Number of completed operations not yet linearized. */
   #remaining: number;
   #state: number;
-  /** The call to be tried next, or a return when every answered call before it has been tried. */
+  /** The next call to try. It reaches a return once all completed operations called before that have been tried. */
   #cursor: number;
-  /** While operations without a return are tried: the position before which they must have been called. Otherwise `NONE`. */
+  /**
+   * While pending operations are being tried, the position before which they must have been called. Otherwise `NONE`.
+   */
   #limit = NONE;
-  /** The operations linearized, with the state and the limit before each. */
+  /** The linearized operations. `#states` and `#limits` hold the state and limit before each. */
   readonly #stack: Int32Array;
   readonly #states: Int32Array;
   readonly #limits: Int32Array;
@@ -41,7 +45,7 @@ export class Search<Input, Output, State> {
   readonly #longest: Int32Array;
   #longestDepth = 0;
   #longestAnswered = -1;
-  /** How many entries at the bottom of `#longest` and `#stack` are the same. */
+  /** The length of the common prefix of `#longest` and `#stack`. */
   #sharedDepth = 0;
   #refused = NONE;
 
@@ -66,7 +70,7 @@ export class Search<Input, Output, State> {
     return this.#cache.bytes + this.#machine.bytes;
   }
 
-  /** Goes on for about `steps` steps of the model; undefined when there is no answer yet. */
+  /** Runs about `steps` model steps. Returns undefined if there is no verdict yet. */
   run(steps: number): Verdict | undefined {
     const list = this.#list;
     const end = this.steps + steps;
@@ -98,15 +102,15 @@ export class Search<Input, Output, State> {
     return { longest, refused: this.#refused === NONE ? undefined : order[this.#refused] };
   }
 
-  /** Linearizes `operation` next, if the model accepts it and the outcome has not been tried. */
+  /** Linearizes `operation` next, if the model accepts it and the resulting configuration is new. */
   #try(operation: number): 'linearized' | 'refused' | 'dead' | 'full' {
     this.steps += 1;
     const next = this.#machine.step(this.#state, this.#list.order[operation] as number);
     if (next < 0) return 'refused';
     const isAnswered = operation < this.#list.answered;
-    // Without effect here, and without an answer to account for, it may as well happen later.
+    // A pending operation that changes nothing here can be postponed.
     if (next === this.#state && !isAnswered) return 'refused';
-    // A read can only be refused later: where it is accepted, nothing else needs to be tried.
+    // Once a read is valid, no alternative needs to be tried: postponing it could only make it invalid.
     const isForced = this.#machine.isRead(this.#list.order[operation] as number);
     const done = this.#done;
     done.add(operation);
@@ -133,7 +137,7 @@ export class Search<Input, Output, State> {
     this.#cursor = this.#list.next[this.#list.answeredHead] as number;
   }
 
-  /** Takes back operations up to one that had an alternative, and turns to it; false when there is none. */
+  /** Undoes operations back to the last one with an alternative. Returns false if there is none. */
   #backtrack(): boolean {
     this.#keepLongest();
     do {
@@ -157,7 +161,7 @@ export class Search<Input, Output, State> {
     return 'linearizable';
   }
 
-  /** Remembers the order reached when it accounts for more answered operations than any before. */
+  /** Saves the current order if it covers more completed operations than any before. */
   #keepLongest(): void {
     const answered = this.#list.answered - this.#remaining;
     if (answered <= this.#longestAnswered) return;
@@ -168,7 +172,7 @@ export class Search<Input, Output, State> {
     this.#refused = this.#firstReturn();
   }
 
-  /** The operation whose return no other one's precedes among those not linearized. */
+  /** Returns the unlinearized operation that returns first. */
   #firstReturn(): number {
     let node = this.#list.next[this.#list.answeredHead] as number;
     while (node !== NONE && node < this.#list.count) node = this.#list.next[node] as number;

@@ -2,7 +2,9 @@ import { randomFrom } from './kv-history.fixture.ts';
 import { ILLEGAL, type Model } from './model.ts';
 import type { Operation } from './operation.ts';
 
-/** Several keys under one revision, as in etcd: a write adds one to the revision and answers it; a read answers values. */
+/**
+ * A multi-key store with one revision counter, as in etcd. A write increments and returns it; a read returns values.
+ */
 export type StoreInput = { readonly put?: readonly string[]; readonly get?: readonly string[]; readonly value: number };
 export type StoreOutput = { readonly values: readonly number[]; readonly revision: number | undefined };
 export type StoreState = { readonly revision: number; readonly values: Readonly<Record<string, number>> };
@@ -26,8 +28,8 @@ export const storeModel: Model<StoreInput, StoreOutput, StoreState> = {
 };
 
 /**
- * The history of such a store, linearizable by construction. One in `unansweredOneIn` operations never returns, and takes effect or
- * not; with `evidence`, those that did carry what they did as their output, and the others are left out.
+ * Generates a history of that store that is linearizable by construction. One in `unansweredOneIn` operations never
+ * returns and may or may not take effect. With `evidence`, those that did have an output and the rest are omitted.
  */
 export function storeHistory(options: {
   readonly seed: number;

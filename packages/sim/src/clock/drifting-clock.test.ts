@@ -12,7 +12,7 @@ test('a clock that gains 200 ppm is 720 ms ahead after an hour', () => {
   expect(clock.wallMs()).toBe(WORLD_EPOCH_MS + 3_600_720);
 });
 
-test('a change of rate neither jumps nor goes back', () => {
+test('changing the rate does not make the clock jump', () => {
   const source = { nowUs: 0 };
   const clock = new DriftingClock(source);
   let before = clock.elapsedMs();
@@ -27,7 +27,7 @@ test('a change of rate neither jumps nor goes back', () => {
   expect(() => clock.setDriftPpm(500_000)).toThrow(RangeError);
 });
 
-test('a jump moves the wall clock only, and healing sets it right without moving the monotonic one', () => {
+test('jump and heal move the wall clock but not the monotonic one', () => {
   const source = { nowUs: 5e6 };
   const clock = new DriftingClock(source);
   clock.setDriftPpm(10_000);
@@ -42,7 +42,7 @@ test('a jump moves the wall clock only, and healing sets it right without moving
   expect(clock.rate).toBe(1);
 });
 
-test('timers follow their own node’s clock, and never fire before their time on it', async () => {
+test('timers follow their node’s clock and never fire early by it', async () => {
   const world = new World({ seed: 1n, turnMs: 0.001 });
   const firedAtMs: number[] = [];
   for (const [name, ppm] of [

@@ -1,9 +1,9 @@
 /**
- * A machine's oscillator and what hangs on it: an oscillator that runs at its own rate, and a wall clock that people and
- * daemons set. The oscillator's changes of rate are small and never make it go back; the wall clock may do anything.
+ * A machine's clocks: an oscillator with its own drift, and a wall clock on top of it. The oscillator never goes
+ * backwards, while the wall clock can be set to any time.
  */
 
-/** 2025-01-01T00:00:00Z: where every world's wall clocks begin. */
+/** The initial wall-clock time of every world: 2025-01-01T00:00:00Z. */
 export const WORLD_EPOCH_MS: number = 1_735_689_600_000;
 
 export interface ClockSource {
@@ -17,7 +17,7 @@ export class DriftingClock {
   #anchorMs = 0;
   #wallOffsetMs = 0;
   #sleptMs = 0;
-  /** What the oscillator had counted when the machine fell asleep; undefined while it is awake. */
+  /** The oscillator's value when the machine was suspended. Undefined while it is awake. */
   #asleepAtMs: number | undefined;
 
   constructor(source: ClockSource) {
@@ -29,7 +29,7 @@ export class DriftingClock {
     return this.#anchorMs + ((this.#source.nowUs - this.#anchorUs) * this.#rate) / 1000;
   }
 
-  /** The same without the time that the machine slept: what Linux calls monotonic. */
+  /** Like `elapsedMs`, but excluding suspended time, as in Linux's `CLOCK_MONOTONIC`. */
   awakeMs(): number {
     return (this.#asleepAtMs ?? this.elapsedMs()) - this.#sleptMs;
   }
@@ -56,12 +56,12 @@ export class DriftingClock {
     return this.#rate;
   }
 
-  /** How far the wall clock is from a perfect one. */
+  /** The wall clock's offset from true time. */
   get errorMs(): number {
     return this.elapsedMs() + this.#wallOffsetMs - this.#source.nowUs / 1000;
   }
 
-  /** Parts per million: 200 gains 0.2 ms per second. Quartz is within 100, a bad virtual machine within 1,000. */
+  /** Sets the drift in parts per million; 200 gains 0.2 ms per second. Quartz is within 100, a poor VM within 1,000. */
   setDriftPpm(ppm: number): void {
     if (!(Math.abs(ppm) < 500_000)) throw new RangeError(`a drift must be within ±500,000 ppm, but was ${ppm}`);
     this.#anchorMs = this.elapsedMs();
@@ -69,13 +69,13 @@ export class DriftingClock {
     this.#rate = 1 + ppm / 1e6;
   }
 
-  /** Sets the wall clock forward, or back when negative. */
+  /** Moves the wall clock forward, or backward if `byMs` is negative. */
   jump(byMs: number): void {
     if (!Number.isFinite(byMs)) throw new RangeError(`a clock must jump by a finite number of ms, got ${byMs}`);
     this.#wallOffsetMs += byMs;
   }
 
-  /** Sets the wall clock right and the rate to 1. */
+  /** Corrects the wall clock and removes the drift. */
   heal(): void {
     this.setDriftPpm(0);
     this.#wallOffsetMs = this.#source.nowUs / 1000 - this.elapsedMs();

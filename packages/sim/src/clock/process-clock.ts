@@ -4,14 +4,14 @@ import type { Engine } from '../engine/engine.ts';
 import { EventCode, IDLE, SimEvent } from '../engine/sim-event.ts';
 import type { DriftingClock } from './drifting-clock.ts';
 
-/** Says whether an event may run now. While its process is paused, the process keeps it for later. */
+/** Decides whether an event may run now. A paused process queues it for later. */
 export interface Admission {
   readonly nodeId: number;
   readonly isAlive: boolean;
   admit(event: SimEvent): boolean;
 }
 
-/** One process's clock. Its monotonic zero is another one in every process, so that instants of two cannot be compared. */
+/** The clock of one process. Each process has a different monotonic origin, so their instants are not comparable. */
 export class ProcessClock implements Clock {
   readonly #clock: DriftingClock;
   readonly #zeroMs: number;
@@ -21,7 +21,7 @@ export class ProcessClock implements Clock {
     this.#zeroMs = zeroMs;
   }
 
-  /** As `Env` promises it: the platform's clock stands still while the machine sleeps, and what it slept is added. */
+  /** Includes suspended time, as `Env` requires, although the platform's own monotonic clock would exclude it. */
   monotonic(): Instant {
     return Instant.of(this.#clock.awakeMs() + this.#clock.sleptMs() + this.#zeroMs);
   }
@@ -45,7 +45,7 @@ export class ProcessTimers implements Timers {
   }
 
   at(when: Instant, fn: () => void): Disposable {
-    if (!(when >= Number.NEGATIVE_INFINITY)) throw new RangeError(`timer: the instant must be a number, got ${when}`);
+    if (!(when >= Number.NEGATIVE_INFINITY)) throw new RangeError(`timer deadline must be a number, got ${when}`);
     const timer = new TimerEvent(this, when, fn);
     if (this.owner.isAlive && when !== Number.POSITIVE_INFINITY) this.arm(timer);
     return timer;
@@ -92,7 +92,7 @@ export class TimerEvent extends SimEvent implements Disposable {
   }
 }
 
-/** How long a delay of the event loop is remembered. */
+/** How long an event loop delay is reported. */
 const REMEMBERED_MS = 1000;
 
 export class ProcessLoop implements EventLoop {
@@ -108,7 +108,7 @@ export class ProcessLoop implements EventLoop {
     return this.#clock.monotonic() - this.#at < REMEMBERED_MS ? this.#worstMs : 0;
   }
 
-  /** The process stood still for so long. */
+  /** Records that the process was paused for `delayMs`. */
   observe(delayMs: number): void {
     this.#worstMs = Math.max(delayMs, this.delayMs());
     this.#at = this.#clock.monotonic();

@@ -1,7 +1,9 @@
-/** All the fates worth trying after a crash: every subset while there are few operations, and every kind of torn write. */
+/** Enumerates the crash outcomes worth testing: subsets of the pending operations, and every kind of torn write. */
 import { type CrashVariant, type Outcome, type PendingOperation, sectorsOf, type Torn } from './crash.ts';
 
-/** With at most this many pending operations every subset is tried; beyond, prefixes and single changes. */
+/**
+ * Up to this many pending operations, every subset is tried. Above it, only prefixes and single-operation differences.
+ */
 const SUBSETS_UP_TO = 5;
 
 export function* crashVariants(pending: readonly PendingOperation[]): Generator<CrashVariant> {

@@ -1,7 +1,7 @@
 /**
- * What a power failure may leave of the changes that no sync had made durable: any subset of them in any order, and
- * of a write any of its sectors, with or without the growth of the file (Pillai et al., "All File Systems Are Not
- * Created Equal", OSDI 2014). A sector's bytes outside the write are never harmed.
+ * The crash model. After a power failure, any subset of the unsynced changes may survive, in any order. A write may
+ * survive in any subset of its sectors, with or without the file's growth (Pillai et al., "All File Systems Are Not
+ * Created Equal", OSDI 2014). Bytes outside the write are never damaged, even in the same sector.
  */
 import type { SeededStream } from '../random/index.ts';
 import type { NameChange } from './directory-image.ts';
@@ -13,7 +13,7 @@ import {
   SECTOR_BYTES,
 } from './file-image.ts';
 
-/** One change that a power failure may take away. */
+/** An unsynced change that a power failure can lose. */
 export type PendingOperation =
   | { readonly kind: 'write'; readonly sequence: number; readonly file: FileImage; readonly change: PendingWrite }
   | { readonly kind: 'truncate'; readonly sequence: number; readonly file: FileImage; readonly change: PendingTruncate }
@@ -21,15 +21,15 @@ export type PendingOperation =
 
 export type Outcome = 'kept' | 'lost' | Torn;
 
-/** A write of which only some sectors came to the device. */
+/** A torn write: only some of its sectors reached the device. */
 export interface Torn {
-  /** One letter per sector that the write touches: `n`ew bytes, `o`ld bytes, `z`eros in place of the write's bytes. */
+  /** One letter per sector of the write: `n` for the new bytes, `o` for the old bytes, `z` for zeros. */
   readonly sectors: string;
-  /** The file's size afterwards: as if the write was whole, as far as new sectors reach, or as it was. */
+  /** The resulting file size: as after the whole write, up to the last surviving sector, or unchanged. */
   readonly size: 'whole' | 'reached' | 'old';
 }
 
-/** A fate for each pending operation, in their order. */
+/** One possible result of a crash: an outcome for each pending operation, in order. */
 export interface CrashVariant {
   readonly name: string;
   readonly outcomes: readonly Outcome[];
@@ -41,7 +41,7 @@ export function sectorsOf(write: PendingWrite): number {
   return last - first + 1;
 }
 
-/** Puts what survived of a write onto the durable bytes. */
+/** Applies the surviving sectors of a torn write to the durable bytes. */
 export function replayTorn(onto: DurableBytes, write: PendingWrite, bytes: Uint8Array, torn: Torn): void {
   const sizeBefore = onto.size;
   const end = write.position + write.lengthBytes;
@@ -58,7 +58,7 @@ export function replayTorn(onto: DurableBytes, write: PendingWrite, bytes: Uint8
   if (torn.size === 'whole' && onto.size < end) onto.resize(end);
 }
 
-/** Draws one fate as a seed decides: nothing kept, a prefix with a torn end, any subset, or all. */
+/** Picks a random crash variant: nothing kept, all kept, a prefix with a torn last write, or an arbitrary subset. */
 export function drawCrash(pending: readonly PendingOperation[], random: SeededStream): CrashVariant {
   const style = random.below(8);
   if (pending.length === 0 || style === 0) return { name: 'nothing kept', outcomes: pending.map(() => 'lost') };

@@ -1,4 +1,4 @@
-/** The simulated disk does what real files do, as far as a program can see that no power failure interrupts. */
+/** Checks that, without power failures, the simulated disk behaves like real files. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ const step = fc.oneof(
 type Write = { do: 'write' | 'writeDurably'; handle: number; position: number; length: number; byte: number };
 type Step = (typeof step extends fc.Arbitrary<infer T> ? T : never) | Write;
 
-/** So that most steps find something. */
+/** Setup steps, so that most random steps act on existing files. */
 const PRELUDE: readonly Step[] = [
   { do: 'makeDirectory', directory: '/d' },
   { do: 'open', path: '/f', handle: 0, mode: 'create' },
@@ -58,7 +58,7 @@ const PRELUDE: readonly Step[] = [
   { do: 'writeDurably', handle: 1, position: 0, length: 4, byte: 2 },
 ];
 
-/** Carries out the steps, and says what each gave. */
+/** Runs the steps and returns the result of each. */
 async function play(disk: Disk, base: string, steps: readonly Step[]): Promise<string[]> {
   const handles: (File | undefined)[] = [];
   const seen: string[] = [];
@@ -74,7 +74,7 @@ async function play(disk: Disk, base: string, steps: readonly Step[]): Promise<s
   return seen;
 }
 
-/** Systems disagree on how they refuse a write through a handle that is for reading or closed. */
+/** Normalises error codes. Platforms differ on the error for writing to a read-only or closed handle. */
 function refusal(code: string): string {
   return code === 'permission-denied' || code === 'closed' || code === 'other' ? 'misuse' : code;
 }

@@ -1,6 +1,6 @@
 /**
- * A directory's names, twice: as the running system sees them and as they would be found after the power failed. A
- * change of names is one object even when it touches two directories, so that a rename survives whole or not at all.
+ * A directory's entries in two versions: as the running system sees them, and as they would be after a power failure. A
+ * change is a single object even if it touches two directories, so a rename is atomic across a crash.
  */
 import type { FileImage } from './file-image.ts';
 
@@ -32,7 +32,7 @@ export class DirectoryImage {
     this.id = id;
   }
 
-  /** Oldest first. A rename is pending in the directory of its new name. */
+  /** Unsynced changes, oldest first. A rename is pending in its target directory. */
   get pending(): readonly NameChange[] {
     return this.#pending;
   }
@@ -44,8 +44,8 @@ export class DirectoryImage {
   }
 
   /**
-   * Makes the changes of this directory's names up to and including `sequence` durable. A rename from elsewhere brings
-   * what had happened there before it.
+   * Makes this directory's changes up to and including `sequence` durable. A rename from another directory also makes
+   * that directory's earlier changes durable.
    */
   sync(sequence: number): void {
     for (let next = this.#pending[0]; next !== undefined && next.sequence <= sequence; next = this.#pending[0]) {
@@ -57,7 +57,7 @@ export class DirectoryImage {
   }
 }
 
-/** Carries a change out on whatever maps stand for the directories. A name that has since passed to another stays. */
+/** Applies a change to the given directory maps. A name that now refers to a different node is not removed. */
 export function replayNames(change: NameChange, namesOf: (directory: DirectoryImage) => Map<string, Node>): void {
   const { sets, removes } = change;
   if (removes !== undefined) {

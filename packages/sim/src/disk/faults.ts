@@ -2,19 +2,19 @@ import { DiskError } from '@quorate/env';
 import type { SeededStream } from '../random/index.ts';
 
 /**
- * What an operation asks of the device. `names` are creations, renames and removals; `query` asks for names and sizes,
- * opens, locks and closes, and never fails by itself.
+ * The kind of a disk operation. `names` covers create, rename and remove. `query` covers list, exists, size, open and
+ * close, and never fails randomly.
  */
 export type DiskOperationKind = 'query' | 'read' | 'write' | 'sync' | 'names';
 
-/** Rates are probabilities per operation. All zero is a healthy disk. */
+/** Failure probabilities per operation. All zero means a healthy disk. */
 export interface DiskFaultRates {
   readonly readError: number;
-  /** The bytes may or may not have been taken all the same. */
+  /** A failed write may or may not have been applied. */
   readonly writeError: number;
-  /** What was to be synced is dropped, wholly or in part, and a later sync does not bring it back. */
+  /** A failed sync drops some or all of the unsynced changes, and a later sync does not restore them. */
   readonly syncError: number;
-  /** A bit in the range that is read has flipped on the device, for good. */
+  /** A read permanently flips one bit within its range on the device. */
   readonly readBitFlip: number;
 }
 
@@ -29,7 +29,7 @@ interface PlannedFailure {
 /** Decides which operations fail. At most 1,000 failures can be planned at a time. */
 export class DiskFaults {
   rates: DiskFaultRates = NO_DISK_FAULTS;
-  /** How many operations have failed by decision of this object. */
+  /** Number of faults injected so far. */
   injected = 0;
   readonly #random: SeededStream;
   #planned: PlannedFailure[] = [];
@@ -38,9 +38,11 @@ export class DiskFaults {
     this.#random = random;
   }
 
-  /** The next `times` operations of that kind on paths that start so will fail with `io`. */
+  /**
+   * Makes the next `times` (default 1) operations of this kind fail with `io`, if their path starts with `pathStart`.
+   */
   failNext(kind: DiskOperationKind, options: { readonly pathStart?: string; readonly times?: number } = {}): void {
-    if (this.#planned.length >= 1000) throw new RangeError('1,000 disk failures are planned already');
+    if (this.#planned.length >= 1000) throw new RangeError('cannot plan more than 1,000 disk failures');
     this.#planned.push({ kind, pathStart: options.pathStart ?? '/', left: options.times ?? 1 });
   }
 
@@ -49,7 +51,7 @@ export class DiskFaults {
     this.#planned = [];
   }
 
-  /** The error for this operation, or undefined when it shall succeed. */
+  /** Returns the error to inject into this operation, or undefined if it should succeed. */
   draw(kind: DiskOperationKind, path: string): DiskError | undefined {
     if (!this.#isPlanned(kind, path) && !this.#random.chance(this.#rateOf(kind))) return undefined;
     this.injected += 1;
@@ -62,7 +64,7 @@ export class DiskFaults {
     return flips;
   }
 
-  /** One side of a coin: whether the bytes of a failed operation arrived all the same. */
+  /** A fair coin flip that decides whether a failed operation's bytes were written anyway. */
   coin(): boolean {
     return this.#random.below(2) === 0;
   }

@@ -1,12 +1,12 @@
 /**
- * One file's bytes, twice: as the running system sees them (`live`, the page cache) and as they would be found after
- * the power failed (`durable`), with the changes in between as a list. A pending write holds no copy of its bytes as
- * long as the live image still shows them; a later change that overlaps it makes it keep its own.
+ * A file's contents in two versions: as the running system sees them (`live`, the page cache), and as they would be
+ * after a power failure (`durable`). The difference is a list of pending changes. A pending write copies its bytes only
+ * when a later change overwrites them in the live image.
  */
 
 import { clear } from '@quorate/patterns/base';
 
-/** Devices write sectors whole or not at all. */
+/** The unit that a device writes atomically. */
 export const SECTOR_BYTES = 512;
 
 export interface PendingWrite {
@@ -14,7 +14,7 @@ export interface PendingWrite {
   readonly sequence: number;
   readonly position: number;
   readonly lengthBytes: number;
-  /** Undefined while the live image still shows them. */
+  /** Undefined while the live image still contains the bytes. */
   bytes: Uint8Array | undefined;
 }
 
@@ -26,7 +26,7 @@ export interface PendingTruncate {
 
 export type PendingChange = PendingWrite | PendingTruncate;
 
-/** A growable byte image. Bytes past its size are zero. Clones share memory until one of them changes. */
+/** A growable byte buffer, zero beyond its size. Clones are copy-on-write. */
 class Bytes {
   size = 0;
   #buffer: Uint8Array = new Uint8Array(0);
@@ -41,7 +41,7 @@ class Bytes {
     return copy;
   }
 
-  /** A view, valid until the next change. */
+  /** Returns a view that is valid until the next change. */
   view(start: number, end: number): Uint8Array {
     return this.#buffer.subarray(Math.min(start, this.size), Math.min(end, this.size));
   }
@@ -82,9 +82,9 @@ function growth(capacity: number, neededBytes: number): number {
 export class FileImage {
   readonly kind = 'file';
   readonly id: number;
-  /** Where it was last seen: for messages. */
+  /** The file's last known path, for messages. */
   path: string;
-  /** Names and open handles; a file with neither takes no space. */
+  /** Counts of directory entries and open handles. A file with neither uses no space. */
   links = 0;
   handles = 0;
   readonly #live: Bytes;
@@ -106,12 +106,12 @@ export class FileImage {
     return this.#durable.size;
   }
 
-  /** Changes that no sync has made durable, oldest first. */
+  /** Unsynced changes, oldest first. */
   get pending(): readonly PendingChange[] {
     return this.#pending;
   }
 
-  /** A copy of the live bytes; fewer than asked for only at the end. */
+  /** Returns a copy of the live bytes. It is shorter than requested only at the end of the file. */
   read(position: number, lengthBytes: number): Uint8Array {
     return this.#live.view(position, position + lengthBytes).slice();
   }
@@ -151,8 +151,8 @@ export class FileImage {
   }
 
   /**
-   * What a failed sync does: the changes are no longer pending, so no later sync writes them, and the live image still
-   * shows them; `reached` says of each whether it came to the device all the same.
+   * Simulates a failed sync. The changes stay visible in the live image but are no longer pending, so a later sync does
+   * not write them. `reached` decides for each whether it reached the device anyway.
    */
   failSync(sequence: number, reached: () => boolean): void {
     let count = 0;
@@ -164,18 +164,18 @@ export class FileImage {
     this.#forget(count);
   }
 
-  /** Flips one bit on the device, and in the page cache as if the page had been evicted since. */
+  /** Flips one bit on the device and in the page cache, as if the page had been evicted and read again. */
   flipBit(offset: number, bit: number): void {
     this.#durable.flip(offset, bit);
     this.#live.flip(offset, bit);
   }
 
-  /** The bytes of a pending write. */
+  /** Returns the bytes of a pending write. */
   bytesOf(write: PendingWrite): Uint8Array {
     return write.bytes ?? this.#live.view(write.position, write.position + write.lengthBytes);
   }
 
-  /** The file after a power failure. `replay` puts the changes that survived onto the durable bytes. */
+  /** Returns the file as it is after a power failure. `replay` applies the surviving changes to the durable bytes. */
   afterCrash(replay: (onto: DurableBytes) => void): FileImage {
     const bytes = this.#durable.clone();
     if (this.#pending.length > 0) replay(bytes);
@@ -202,7 +202,7 @@ export class FileImage {
   }
 }
 
-/** What a crash may do to the durable bytes. */
+/** The operations that crash recovery can apply to a file's durable bytes. */
 export interface DurableBytes {
   readonly size: number;
   set(chunk: Uint8Array, position: number): void;

@@ -6,8 +6,8 @@ import { ActionRequest, SyncDirectoryRequest } from './request.ts';
 import type { SimDisk } from './sim-disk.ts';
 
 /**
- * The disk as one process sees it. Ends with the process: from then on no promise of it settles, as no code of a dead
- * process runs.
+ * One process's view of a disk. Once the process ends, its pending promises never settle, because a dead process runs
+ * no code.
  */
 export class DiskMount implements Disk {
   readonly owner: string;
@@ -59,7 +59,7 @@ export class DiskMount implements Disk {
     return this.#names(path, () => {
       const { locks, volume } = this.disk;
       locks.assertFree(path);
-      // The file stays when the process dies, and tells nothing then.
+      // The lock file outlives a dead process, so its existence does not mean that the lock is held.
       if (volume.find(path) === undefined) volume.release(volume.create(path));
       locks.take(path, this);
       return {
@@ -101,7 +101,7 @@ export class DiskMount implements Disk {
   }
 }
 
-/** Locks held by processes; gone with them. */
+/** The file locks of one disk. A lock is released when its process ends. */
 export class Locks {
   readonly #holders = new Map<string, DiskMount>();
 
@@ -114,7 +114,7 @@ export class Locks {
     this.#holders.set(path, mount);
   }
 
-  /** False when it was not held. */
+  /** Releases a lock. Returns false if `mount` did not hold it. */
   release(path: string, mount: DiskMount): boolean {
     return this.#holders.get(path) === mount && this.#holders.delete(path);
   }

@@ -3,7 +3,7 @@ import type { FileImage } from './file-image.ts';
 import type { DiskMount } from './mount.ts';
 import { ActionRequest, DiskRequest } from './request.ts';
 
-/** A handle. It follows its file through renames and removal. */
+/** An open file handle. It stays valid when the file is renamed or removed. */
 export class OpenFile implements File {
   readonly path: string;
   readonly mount: DiskMount;
@@ -112,7 +112,7 @@ class WriteRequest extends DiskRequest<void> {
     this.mount.disk.volume.write(this.#file.writableImage(), this.#chunks, this.#position);
   }
 
-  /** The system may have taken the bytes before it failed. */
+  /** A failed write may still have been applied. */
   override runFailing(): void {
     if (this.mount.disk.faults.coin()) this.run();
   }
@@ -137,7 +137,7 @@ class TruncateRequest extends DiskRequest<void> {
   }
 }
 
-/** Covers what had been written when the sync began, no more. */
+/** A sync, which covers only the writes made before it began. */
 class SyncRequest extends DiskRequest<void> {
   readonly #image: FileImage;
   #upTo = 0;

@@ -1,19 +1,19 @@
 import type { Delay } from '../random/index.ts';
 import type { DiskOperationKind } from './faults.ts';
 
-/** One request on its way to the device. */
+/** A pending request to the device. */
 export interface DiskOperation {
   readonly kind: DiskOperationKind;
   readonly path: string;
-  /** Bytes written or asked for: for latency and for the trace. */
+  /** Number of bytes to read or write, used for latency and tracing. */
   readonly sizeBytes: number;
-  /** What a write carries. */
+  /** The data of a write. */
   readonly chunks: readonly Uint8Array[] | undefined;
-  /** Carries it out and settles its promise. Nothing happens when its process is gone. */
+  /** Executes the request and settles its promise. Does nothing if its process has ended. */
   perform(): void;
 }
 
-/** Decides when an operation is carried out. Must not call `perform` within `schedule`. */
+/** Decides when an operation executes. It must not call `perform` synchronously from `schedule`. */
 export interface DiskScheduler {
   schedule(operation: DiskOperation, delayUs: number): void;
 }
@@ -24,11 +24,11 @@ export interface DiskLatency {
   readonly write: Delay;
   readonly sync: Delay;
   readonly names: Delay;
-  /** What reading and writing take per byte, on top. */
+  /** Throughput. The transfer time is added to the latency of reads and writes. */
   readonly bytesPerMs: number;
 }
 
-/** About a good solid-state disk. */
+/** Roughly the latencies of a good SSD. */
 export const DEFAULT_DISK_LATENCY: DiskLatency = {
   query: { minMs: 0.02, meanMs: 0.02 },
   read: { minMs: 0.05, meanMs: 0.05 },

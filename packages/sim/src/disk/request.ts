@@ -3,19 +3,19 @@ import type { DiskOperationKind } from './faults.ts';
 import type { DiskMount } from './mount.ts';
 import type { DiskOperation } from './operation.ts';
 
-/** Not among the operations on their way. */
-export const NOWHERE = -1;
+/** The `slot` of a request that is not in flight. */
+export const NOT_IN_FLIGHT = -1;
 
-/** What a process has asked of its disk, with the promise that waits for it. Subclasses say what is done to the volume. */
+/** A process's disk request and its promise. Subclasses define its effect on the volume. */
 export abstract class DiskRequest<T> implements DiskOperation {
   readonly mount: DiskMount;
   readonly kind: DiskOperationKind;
   readonly path: string;
   readonly sizeBytes: number;
-  /** True when it can change what a crash leaves: these are the operations that are counted. */
+  /** True if the request can change the state after a crash. Only such requests count for `crashAfter`. */
   readonly mutates: boolean;
-  /** Owned by `SimDisk`. */
-  slot: number = NOWHERE;
+  /** The request's index in the list of in-flight requests. Managed by `SimDisk`. */
+  slot: number = NOT_IN_FLIGHT;
   #resolve: ((value: T) => void) | undefined;
   #reject: ((error: unknown) => void) | undefined;
   #value: T | undefined;
@@ -29,21 +29,21 @@ export abstract class DiskRequest<T> implements DiskOperation {
     this.mutates = mutates;
   }
 
-  /** What a write carries. */
+  /** The data of a write. */
   get chunks(): readonly Uint8Array[] | undefined {
     return undefined;
   }
 
-  /** Called when the request is handed over, before any delay. */
+  /** Called when the request is submitted, before any delay. */
   begin(): void {}
 
   /** Returns the promise's value or throws a `DiskError`. */
   abstract run(): T;
 
-  /** What happens to the volume when a fault has been drawn. */
+  /** The effect on the volume when a fault is injected. Default: none. */
   runFailing(): void {}
 
-  /** A second request that carries on from this one under the same promise. */
+  /** Returns a follow-up request that completes the same promise, if any. */
   next(): DiskRequest<T> | undefined {
     return undefined;
   }
@@ -56,7 +56,7 @@ export abstract class DiskRequest<T> implements DiskOperation {
     this.mount.disk.perform(this);
   }
 
-  /** Does it to the volume. The caller hears of it by `settle`. */
+  /** Applies the request to the volume. `settle` later reports the result to the caller. */
   carryOut(): void {
     try {
       this.#value = this.run();
@@ -69,17 +69,17 @@ export abstract class DiskRequest<T> implements DiskOperation {
     try {
       this.runFailing();
     } catch {
-      // The injected error is the one that is told.
+      // Report the injected error instead.
     }
     this.#error = error;
   }
 
-  /** Does it to the volume, for a process that is gone. */
+  /** Applies the request to the volume after its process has ended. */
   carryOutUnheard(): void {
     try {
       this.run();
     } catch {
-      // There is nobody left to hear of it.
+      // There is no caller left to report it to.
     }
   }
 
@@ -102,10 +102,10 @@ export abstract class DiskRequest<T> implements DiskOperation {
   }
 }
 
-/** Any request, as the disk handles it. */
+/** A request of any result type, as the disk sees it. */
 export type AnyRequest = Omit<DiskRequest<unknown>, 'run' | 'next' | 'submit'>;
 
-/** For what happens too rarely to deserve a class of its own. */
+/** A request defined by a closure, for operations too rare to need their own class. */
 export class ActionRequest<T> extends DiskRequest<T> {
   readonly #action: () => T;
 
@@ -119,7 +119,7 @@ export class ActionRequest<T> extends DiskRequest<T> {
   }
 }
 
-/** Makes the names in a directory durable, as they were when the sync began. */
+/** Makes a directory's entries durable, as they were when the sync began. */
 export class SyncDirectoryRequest extends DiskRequest<void> {
   #upTo = 0;
 

@@ -14,7 +14,7 @@ async function contentOf(disk: SimDisk, path: string): Promise<string | undefine
   return text(await file.read(0, await file.size()));
 }
 
-/** A file whose creation is durable. */
+/** Creates a file durably. */
 async function durableFile(disk: SimDisk, path: string, content = ''): Promise<File> {
   const file = await disk.open(path, 'create');
   await file.writeDurably([bytes(content)], 0);
@@ -28,7 +28,7 @@ const codeOf = (promise: Promise<unknown>): Promise<string> =>
     (error: unknown) => (error instanceof DiskError ? error.code : String(error)),
   );
 
-/** Every content that a crash could leave of a file; undefined when it is not there. */
+/** Returns every content that the file could have after a crash. Undefined means that it does not exist. */
 async function afterEveryCrash(disk: SimDisk, path: string): Promise<Set<string | undefined>> {
   const found = new Set<string | undefined>();
   for (const variant of disk.crashVariants()) found.add(await contentOf(disk.afterCrash(variant), path));
@@ -49,7 +49,7 @@ describe('a healthy disk', () => {
     expect(text(await file.read(0, 100))).toBe('hello\0\0');
   });
 
-  test('answers misuse with the code of its kind', async () => {
+  test('rejects invalid operations with the matching error code', async () => {
     const disk = new SimDisk();
     await disk.makeDirectory('/d/e');
     const file = await disk.open('/d/f', 'create');
@@ -79,7 +79,7 @@ describe('a healthy disk', () => {
   });
 });
 
-describe('what a power failure takes', () => {
+describe('a power failure', () => {
   test('synced bytes survive every variant; unsynced ones may or may not be there', async () => {
     const disk = new SimDisk();
     const file = await durableFile(disk, '/a', 'safe');
@@ -107,7 +107,7 @@ describe('what a power failure takes', () => {
     expect(disk.pending().map((operation) => operation.kind)).toEqual(['names', 'write']);
   });
 
-  test('a file created, renamed or removed is so for certain only after its directory was synced', async () => {
+  test('a create, rename or remove is durable only after its directory is synced', async () => {
     const disk = new SimDisk();
     const file = await disk.open('/a', 'create');
     await file.writeDurably([bytes('x')], 0);
@@ -143,7 +143,7 @@ describe('what a power failure takes', () => {
     expect(await afterEveryCrash(disk, '/state')).toContain('');
   });
 
-  test('unsynced writes may survive in any subset, so also a later one without an earlier one', async () => {
+  test('any subset of unsynced writes may survive, including a later one without an earlier one', async () => {
     const disk = new SimDisk();
     const file = await durableFile(disk, '/a', '....');
     await file.write([bytes('1')], 0);
@@ -153,7 +153,7 @@ describe('what a power failure takes', () => {
     for (const content of ['....', '1...', '.2..', '..3.', '1.3.', '123.']) expect(contents).toContain(content);
   });
 
-  test('a write may tear at sectors, to old bytes or zeros, and never harms bytes beside it', async () => {
+  test('a write may tear at sector boundaries, to old bytes or zeros, without damaging adjacent bytes', async () => {
     const disk = new SimDisk();
     const file = await disk.open('/a', 'create');
     await file.writeDurably([filled(3 * SECTOR_BYTES, 1)], 0);
@@ -192,7 +192,7 @@ describe('what a power failure takes', () => {
     for (const content of ['abcd', 'ab', 'abxd', 'abx']) expect(contents).toContain(content);
   });
 
-  test('the same seed draws the same fate, and seeds differ', () => {
+  test('the same seed picks the same variant, and different seeds differ', () => {
     const disk = new SimDisk();
     void disk.open('/a', 'create').then((file) => file.write([filled(5000, 7)], 0));
     const fates = (seed: bigint): string =>
@@ -205,7 +205,7 @@ describe('what a power failure takes', () => {
     expect(new Set([1n, 2n, 3n, 4n, 5n].map(fates)).size).toBeGreaterThan(1);
   });
 
-  test('a fate that is given is carried out to the letter, whatever was on its way', async () => {
+  test('an explicit variant is applied exactly, regardless of operations in flight', async () => {
     for (const kept of ['lost', 'kept'] as const) {
       const disk = new SimDisk();
       const mount = disk.mount('a', { schedule: () => {} });
@@ -218,7 +218,7 @@ describe('what a power failure takes', () => {
     }
   });
 
-  test('the death of a process alone takes nothing that was written', async () => {
+  test('a process death without a power failure loses no written data', async () => {
     const disk = new SimDisk();
     const scheduler = { schedule: (operation: { perform(): void }) => queueMicrotask(() => operation.perform()) };
     const mount = disk.mount('first', scheduler);
@@ -234,7 +234,7 @@ describe('what a power failure takes', () => {
 });
 
 describe('crash after the n-th operation', () => {
-  /** Appends records and says which were acknowledged. */
+  /** Appends records and notes which were acknowledged. */
   async function append(disk: SimDisk, acknowledged: number[], sync: boolean): Promise<void> {
     const file = await disk.open('/log', 'create');
     await disk.syncDirectory('/');
@@ -276,7 +276,7 @@ describe('crash after the n-th operation', () => {
 });
 
 describe('live faults', () => {
-  test('a failed sync drops what was dirty, and the next sync succeeds without bringing it back', async () => {
+  test('a failed sync drops unsynced changes, and the next sync succeeds without restoring them', async () => {
     let lost = 0;
     for (let seed = 0n; seed < 20n; seed++) {
       const disk = new SimDisk({ seed });
@@ -294,7 +294,7 @@ describe('live faults', () => {
     expect(lost).toBeLessThan(20);
   });
 
-  test('a failed write leaves the bytes or leaves them not, and read errors lose nothing', async () => {
+  test('a failed write may or may not be applied, and read errors lose nothing', async () => {
     const contents = new Set<string | undefined>();
     for (let seed = 0n; seed < 20n; seed++) {
       const disk = new SimDisk({ seed });
@@ -308,7 +308,7 @@ describe('live faults', () => {
     expect(contents).toEqual(new Set(['old', 'new']));
   });
 
-  test('rates fail some operations, and healing ends it', async () => {
+  test('fault rates fail some operations until the disk is healed', async () => {
     const disk = new SimDisk({ seed: 5n });
     const file = await durableFile(disk, '/a', 'x');
     disk.faults.rates = { readError: 0.5, writeError: 0.5, syncError: 0.5, readBitFlip: 0 };
@@ -320,7 +320,7 @@ describe('live faults', () => {
     for (let i = 0; i < 50; i++) expect(await codeOf(file.writeDurably([bytes('y')], 0))).toBe('fulfilled');
   });
 
-  test('a full disk takes what fits in whole sectors and says no-space; removing a file makes room', async () => {
+  test('a full disk writes the whole sectors that fit and reports no-space; removing a file frees space', async () => {
     const disk = new SimDisk({ capacityBytes: 2048 });
     const other = await durableFile(disk, '/other', 'x'.repeat(1000));
     const file = await disk.open('/a', 'create');
@@ -347,7 +347,7 @@ describe('live faults', () => {
     expect(disk.flipRandomBit(() => false)).toBeUndefined();
   });
 
-  test('bits rot in what is read, and stay so', async () => {
+  test('bits flipped by reads stay flipped', async () => {
     const disk = new SimDisk({ seed: 9n });
     await durableFile(disk, '/a', 'abc');
     disk.faults.rates = { readError: 0, writeError: 0, syncError: 0, readBitFlip: 1 };
@@ -372,7 +372,7 @@ describe('live faults', () => {
   });
 });
 
-test('of several slow-downs at once the slowest counts, and each ends by itself', () => {
+test('the largest of overlapping slowdowns applies, and each ends independently', () => {
   const disk = new SimDisk();
   const [first, second] = [disk.slowDown(10), disk.slowDown(50)];
   expect(disk.latencyFactor).toBe(50);

@@ -1,11 +1,12 @@
 /**
- * A disk that loses, tears, refuses and rots on demand. Stand-alone it is a `Disk` of its own, whose operations are
- * carried out at once or one by one; in a `World` every process gets a mount, and virtual time decides.
+ * A simulated disk that can lose, tear, reject and corrupt writes. On its own it is a `Disk` whose operations complete
+ * immediately or step by step. In a `World`, each process gets a mount and operations take virtual time.
  *
- *     const disk = new SimDisk({ seed: 1n });
- *     disk.crashAfter(7);                                   // power fails right after the 7th operation
- *     await Promise.race([script(disk), disk.crashed]);
- *     for (const variant of disk.crashVariants()) await recover(disk.afterCrash(variant));
+ * @example
+ * const disk = new SimDisk({ seed: 1n });
+ * disk.crashAfter(7); // Power fails right after the seventh operation.
+ * await Promise.race([script(disk), disk.crashed]);
+ * for (const variant of disk.crashVariants()) await recover(disk.afterCrash(variant));
  */
 import type { Disk, File } from '@quorate/env';
 import { parseSeed, type Seed, SeededStream, type SeedInput } from '../random/index.ts';
@@ -22,7 +23,7 @@ export interface SimDiskOptions {
   readonly seed?: SeedInput | Seed;
   /** Default 1 GiB. */
   readonly capacityBytes?: number;
-  /** Of the stand-alone disk: `immediate` (default) carries an operation out within the call, `stepped` on `step()`. */
+  /** For a stand-alone disk: `immediate` (default) executes each operation synchronously, `stepped` on `step()`. */
   readonly completion?: 'immediate' | 'stepped';
   readonly latency?: Partial<DiskLatency>;
 }
@@ -30,10 +31,10 @@ export interface SimDiskOptions {
 export class SimDisk implements Disk {
   readonly faults: DiskFaults;
   readonly locks: Locks = new Locks();
-  /** Resolves when `crashAfter` has struck. */
+  /** Resolves when the crash scheduled by `crashAfter` occurs. */
   readonly crashed: Promise<void>;
   latency: DiskLatency;
-  /** Multiplies every delay: a latency spike while it is over 1. */
+  /** A multiplier for all delays. Values above 1 simulate a latency spike. */
   latencyFactor = 1;
   #volume: Volume;
   #mount: DiskMount;
@@ -70,7 +71,7 @@ export class SimDisk implements Disk {
     return this.#volume;
   }
 
-  /** Bytes that all files together may have. */
+  /** The maximum total size of all files. */
   get capacityBytes(): number {
     return this.#volume.capacityBytes;
   }
@@ -83,7 +84,7 @@ export class SimDisk implements Disk {
     return this.#volume.usedBytes;
   }
 
-  /** How many operations that a crash could tell apart have been carried out. `writeDurably` counts as two. */
+  /** Number of mutating operations executed so far. `writeDurably` counts as two. */
   get operations(): number {
     return this.#operations;
   }
@@ -92,7 +93,7 @@ export class SimDisk implements Disk {
     return this.#hasCrashed;
   }
 
-  // A stand-alone disk is its own only process.
+  // A stand-alone disk implements `Disk` through a built-in mount.
 
   makeDirectory(path: string): Promise<void> {
     return this.#mount.makeDirectory(path);
@@ -126,14 +127,14 @@ export class SimDisk implements Disk {
     return this.#mount.lock(path);
   }
 
-  /** The disk for one process. `owner` is named to others that meet its locks. */
+  /** Creates one process's view of the disk. `owner` appears in the errors for its locks. */
   mount(owner: string, scheduler: DiskScheduler): DiskMount {
     return this.#mounted(owner, scheduler);
   }
 
   /**
-   * The process has died and the system lives on: what was written stays, synced or not. Each operation on its way was
-   * carried out or not, as the seed decides.
+   * Simulates the death of a process without a power failure. Its writes remain, synced or not. The seed decides which
+   * of its in-flight operations were executed.
    */
   unmount(mount: DiskMount): void {
     for (const request of this.#waiting.all()) {
@@ -144,7 +145,9 @@ export class SimDisk implements Disk {
     mount.end();
   }
 
-  /** The power failed: all mounts end, and of what was not durable there remains what `variant` or else the seed says. */
+  /**
+   * Simulates a power failure. All mounts end, and `variant` (or else the seed) decides which unsynced changes survive.
+   */
   crash(variant?: CrashVariant): CrashVariant {
     if (variant === undefined) this.#carryOutSome();
     for (const mount of this.#mounts) mount.end();
@@ -156,58 +159,60 @@ export class SimDisk implements Disk {
     return fate;
   }
 
-  /** Lets the power fail right after the `count`-th operation from now on has been carried out and before its caller hears of it. */
+  /** Schedules a power failure just after `count` more mutating operations, before the last one's promise settles. */
   crashAfter(count: number): void {
     this.#crashAfter = this.#operations + count;
-    if (count === 0) this.#strike();
+    if (count === 0) this.#triggerCrash();
   }
 
-  /** What a power failure now could take away, oldest first. */
+  /** Returns the unsynced changes that a power failure could lose, oldest first. */
   pending(): PendingOperation[] {
     return this.#volume.pending();
   }
 
-  /** All fates worth trying of what is pending now. */
+  /** Enumerates the crash outcomes worth testing for the currently pending changes. */
   crashVariants(): Generator<CrashVariant> {
     return crashVariants(this.#volume.pending());
   }
 
-  /** Another disk, as this one would be found after a power failure. This one stays as it is, so that all variants can be tried. */
+  /** Returns a copy of this disk as it would be after a power failure. This disk is unchanged. */
   afterCrash(variant: CrashVariant): SimDisk {
     const disk = new SimDisk({ seed: this.#seed, latency: this.latency, completion: this.#completion });
     disk.#volume = this.#volume.afterCrash(variant);
     return disk;
   }
 
-  /** Empties the disk. Mounts must have ended. */
+  /** Erases the disk. All mounts must have ended. */
   wipe(): void {
     this.#volume = new Volume(this.#volume.capacityBytes);
   }
 
-  /** All files as they are now, for `putBack`. */
+  /** Returns a snapshot of all files, for `putBack`. */
   copy(): Volume {
     return this.#volume.copy();
   }
 
-  /** The files of an earlier copy, and no others. Mounts must have ended. */
+  /** Replaces all files with a snapshot from `copy`. All mounts must have ended. */
   putBack(copy: Volume): void {
     const { capacityBytes } = this.#volume;
     this.#volume = copy.copy();
     this.#volume.capacityBytes = capacityBytes;
   }
 
-  /** The disk is slower by `factor` until the end that is returned is called. Of several at once the slowest counts: they do not add up. */
+  /**
+   * Slows the disk by `factor` until the returned function is called. Of overlapping slowdowns, the largest applies.
+   */
   slowDown(factor: number): () => void {
     const slowness = { factor };
     this.#slowed = [...this.#slowed, slowness];
-    this.#lookAtSlowness();
+    this.#updateLatencyFactor();
     return () => {
       this.#slowed = this.#slowed.filter((each) => each !== slowness);
-      this.#lookAtSlowness();
+      this.#updateLatencyFactor();
     };
   }
 
-  #lookAtSlowness(): void {
+  #updateLatencyFactor(): void {
     this.latencyFactor = Math.max(1, ...this.#slowed.map(({ factor }) => factor));
   }
 
@@ -223,7 +228,7 @@ export class SimDisk implements Disk {
     for (const request of stalled) this.enqueue(request);
   }
 
-  /** Ends all faults; what they have done stays. */
+  /** Ends all faults. Damage that they have already caused remains. */
   heal(): void {
     this.faults.heal();
     this.#slowed = [];
@@ -234,11 +239,14 @@ export class SimDisk implements Disk {
   /** Flips one bit of a file, on the device and in the cache. */
   flipBit(path: string, offset: number, bit = 0): void {
     const node = this.#volume.find(path);
-    if (node?.kind !== 'file') throw new RangeError(`no file at ${path} to flip a bit in`);
+    if (node?.kind !== 'file') throw new RangeError(`cannot flip a bit: there is no file at ${path}`);
     node.flipBit(offset, bit);
   }
 
-  /** Flips a bit that the seed chooses in a non-empty file whose path the filter lets pass. Says where, or undefined when there is none. */
+  /**
+   * Flips a random bit in a non-empty file that `accept` allows. Returns its location, or undefined if there is no such
+   * file.
+   */
   flipRandomBit(
     accept: (path: string) => boolean = () => true,
   ): { path: string; offset: number; bit: number } | undefined {
@@ -251,19 +259,19 @@ export class SimDisk implements Disk {
     return flip;
   }
 
-  /** Of the stepped disk: how many operations wait. */
+  /** Number of waiting operations on a stepped disk. */
   get waiting(): number {
     return this.#waiting.line.length;
   }
 
-  /** Of the stepped disk: carries out one waiting operation, by default the oldest. False when there is none. */
+  /** Executes one waiting operation on a stepped disk, by default the oldest. Returns false if there is none. */
   step(index = 0): boolean {
     const [request] = this.#waiting.line.splice(index, 1);
     request?.perform();
     return request !== undefined;
   }
 
-  /** Called by requests. */
+  /** Schedules a request. Called by `DiskRequest`. */
   enqueue(request: AnyRequest): void {
     const { scheduler } = request.mount;
     if (scheduler !== undefined) {
@@ -273,7 +281,7 @@ export class SimDisk implements Disk {
     else request.perform();
   }
 
-  /** Called by operations whose time has come. */
+  /** Executes a request whose delay has elapsed. Called by `DiskRequest`. */
   perform(request: AnyRequest): void {
     this.#waiting.arrive(request);
     if (!request.mount.isAlive || this.#hasCrashed) return;
@@ -287,7 +295,7 @@ export class SimDisk implements Disk {
     if (request.mutates) {
       this.#operations += 1;
       if (this.#operations >= this.#crashAfter) {
-        this.#strike();
+        this.#triggerCrash();
         return;
       }
     }
@@ -300,7 +308,7 @@ export class SimDisk implements Disk {
     return mount;
   }
 
-  /** What was on its way when the power failed may have come to the system, and is then one more unsynced change. */
+  /** An operation in flight at a power failure may have reached the page cache, making it one more unsynced change. */
   #carryOutSome(): void {
     for (const request of this.#waiting.all()) {
       const { kind } = request;
@@ -313,7 +321,7 @@ export class SimDisk implements Disk {
     return Math.round((this.#delays.delayUs(this.latency[request.kind]) + transferUs) * this.latencyFactor);
   }
 
-  #strike(): void {
+  #triggerCrash(): void {
     this.#hasCrashed = true;
     this.#mount.end();
     this.#announceCrash();

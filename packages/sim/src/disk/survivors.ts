@@ -2,7 +2,7 @@ import { type CrashVariant, type PendingOperation, replayTorn } from './crash.ts
 import { DirectoryImage, type Node, replayNames } from './directory-image.ts';
 import type { FileImage } from './file-image.ts';
 
-/** Builds the tree that is found after a crash. */
+/** Builds the directory tree that exists after a crash. */
 export class Survivors {
   readonly #names = new Map<DirectoryImage, Map<string, Node>>();
   readonly #made = new Map<Node, Node>();

@@ -1,6 +1,6 @@
 /**
- * The file system of a simulated disk, synchronously: names, bytes, what is durable of them and what a crash leaves.
- * Faults, delays and processes are the business of `SimDisk` and `DiskMount`.
+ * The synchronous file system of a simulated disk: directories, file contents, durability and crash results. `SimDisk`
+ * and `DiskMount` add faults, delays and processes.
  */
 import { DiskError } from '@quorate/env';
 import { assert } from '@quorate/patterns/base';
@@ -10,7 +10,7 @@ import { FileImage, SECTOR_BYTES } from './file-image.ts';
 import { Survivors } from './survivors.ts';
 
 export class Volume {
-  /** Bytes of all files that have a name or an open handle. */
+  /** Total size of all files that have a directory entry or an open handle. */
   usedBytes = 0;
   capacityBytes: number;
   #root: DirectoryImage;
@@ -24,7 +24,7 @@ export class Volume {
     this.#root = new DirectoryImage(0);
   }
 
-  /** The number of the newest change. A sync takes it when it starts: what changes later is not covered. */
+  /** The sequence number of the latest change. A sync reads it when it starts and covers no later changes. */
   get sequence(): number {
     return this.#sequence;
   }
@@ -66,7 +66,7 @@ export class Volume {
 
   create(path: string): FileImage {
     const { directory, name } = this.#parent(path);
-    if (directory.live.has(name)) throw new DiskError('exists', path, `${path} exists already`);
+    if (directory.live.has(name)) throw new DiskError('exists', path, `${path} already exists`);
     const file = new FileImage(this.#nextId++, path);
     this.#change({
       kind: 'create',
@@ -85,7 +85,7 @@ export class Volume {
     this.#reclaim(file);
   }
 
-  /** When the space does not suffice, what fits is written, in whole sectors, and `no-space` thrown. */
+  /** Writes to a file. If the disk fills up, it writes the whole sectors that fit and throws `no-space`. */
   write(file: FileImage, chunks: readonly Uint8Array[], position: number): void {
     let end = position;
     for (const chunk of chunks) end += chunk.length;
@@ -112,7 +112,7 @@ export class Volume {
     if (file.pending.length === 0) this.#dirtyFiles.delete(file);
   }
 
-  /** What a failed sync leaves: see `FileImage.failSync`. */
+  /** Simulates a failed sync. See `FileImage.failSync`. */
   failSync(file: FileImage, sequence: number, reached: () => boolean): void {
     file.failSync(sequence, reached);
     if (file.pending.length === 0) this.#dirtyFiles.delete(file);
@@ -161,14 +161,14 @@ export class Volume {
     if (node.kind === 'file') this.#unlink(node);
   }
 
-  /** All files that have a name, by path. */
+  /** Returns all files that have a directory entry, by path. */
   files(): Map<string, FileImage> {
     const found = new Map<string, FileImage>();
     collect(this.#root, '', found);
     return found;
   }
 
-  /** What a power failure now might take away, oldest first. */
+  /** Returns the unsynced changes that a power failure could lose, oldest first. */
   pending(): PendingOperation[] {
     const operations: PendingOperation[] = [];
     for (const file of this.#dirtyFiles) {
@@ -183,10 +183,13 @@ export class Volume {
     return operations.sort((a, b) => a.sequence - b.sequence);
   }
 
-  /** The file system that is found after a power failure with that fate. This one stays as it is. */
+  /** Returns the volume as it would be after a power failure with this variant. This volume is unchanged. */
   afterCrash(variant: CrashVariant): Volume {
     const pending = this.pending();
-    assert(pending.length === variant.outcomes.length, 'a crash variant must be of the operations pending now');
+    assert(
+      pending.length === variant.outcomes.length,
+      'the crash variant does not match the currently pending operations',
+    );
     const volume = new Volume(this.capacityBytes);
     volume.#nextId = this.#nextId;
     volume.#root = new Survivors(pending, variant).directory(this.#root);
@@ -197,12 +200,12 @@ export class Volume {
     return volume;
   }
 
-  /** The same files, each with all that was written, synced or not. */
+  /** Returns a copy that includes all changes, synced or not. */
   copy(): Volume {
     return this.afterCrash({ name: 'copy', outcomes: this.pending().map(() => 'kept') });
   }
 
-  /** Everything is as durable as if it had been synced: for setting a scene. */
+  /** Makes all changes durable. Useful for test setup. */
   settle(): void {
     for (const file of this.#dirtyFiles) file.sync(this.#sequence);
     for (const directory of this.#dirtyDirectories) directory.sync(this.#sequence);
@@ -287,7 +290,7 @@ function assertReplaceable(node: Node, replaced: Node, path: string): void {
   throw new DiskError(
     replaced.kind === 'directory' ? 'not-empty' : 'exists',
     path,
-    `${path} is in the way of a rename`,
+    `cannot rename onto ${path}: it exists and cannot be replaced`,
   );
 }
 

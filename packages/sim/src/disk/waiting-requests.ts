@@ -1,37 +1,37 @@
 import type { DiskMount } from './mount.ts';
-import { type AnyRequest, NOWHERE } from './request.ts';
+import { type AnyRequest, NOT_IN_FLIGHT } from './request.ts';
 
-/** Requests that have not been carried out: on their way to the device, stalled by a fault, or waiting for a step. */
+/** Requests that have not executed yet: in flight, stalled by a fault, or waiting for `step`. */
 export class WaitingRequests {
   stalled: AnyRequest[] = [];
-  /** Of a stepped disk, oldest first. */
+  /** The queue of a stepped disk, oldest first. */
   readonly line: AnyRequest[] = [];
-  /** Every request knows its slot, so that leaving costs nothing; the order is not that of arrival. */
-  readonly #onTheWay: AnyRequest[] = [];
+  /** In-flight requests in no particular order. Each knows its index, so removal is O(1). */
+  readonly #inFlight: AnyRequest[] = [];
 
   depart(request: AnyRequest): void {
-    request.slot = this.#onTheWay.length;
-    this.#onTheWay.push(request);
+    request.slot = this.#inFlight.length;
+    this.#inFlight.push(request);
   }
 
   arrive(request: AnyRequest): void {
     const { slot } = request;
-    if (slot === NOWHERE) return;
-    request.slot = NOWHERE;
-    const last = this.#onTheWay.pop()!;
+    if (slot === NOT_IN_FLIGHT) return;
+    request.slot = NOT_IN_FLIGHT;
+    const last = this.#inFlight.pop()!;
     if (last === request) return;
-    this.#onTheWay[slot] = last;
+    this.#inFlight[slot] = last;
     last.slot = slot;
   }
 
   all(): AnyRequest[] {
-    return [...this.#onTheWay, ...this.stalled, ...this.line];
+    return [...this.#inFlight, ...this.stalled, ...this.line];
   }
 
-  /** Forgets what that process, or everybody, has asked for. */
+  /** Drops the requests of `mount`, or all requests if it is omitted. */
   forget(mount?: DiskMount): void {
     const stays = (request: AnyRequest): boolean => mount !== undefined && request.mount !== mount;
-    for (const request of this.#onTheWay.filter((each) => !stays(each))) this.arrive(request);
+    for (const request of this.#inFlight.filter((each) => !stays(each))) this.arrive(request);
     this.stalled = this.stalled.filter(stays);
     this.line.splice(0, this.line.length, ...this.line.filter(stays));
   }

@@ -1,14 +1,14 @@
 import { hex32 } from '../random/seed.ts';
 
 /**
- * A rolling 64-bit digest of everything that happened. Two runs with equal digests did the same things in the same
- * order; it is no defence against somebody who looks for collisions. Integer operations only, so equal on every engine.
+ * A rolling 64-bit hash of everything that happens in a run. Equal digests indicate the same events in the same order.
+ * It is not cryptographic. It uses only integer operations, so it is the same on every JavaScript engine.
  */
 export class Digest {
   #a = 0x6a09e667 | 0;
   #b = 0xbb67ae85 | 0;
 
-  /** Takes in 32 bits. */
+  /** Adds a 32-bit word. */
   fold(word: number): void {
     const a = Math.imul(this.#a ^ word, 0x9e3779b1);
     const b = Math.imul((this.#b + word) ^ (a >>> 15), 0x85ebca77);
@@ -16,7 +16,7 @@ export class Digest {
     this.#b = ((b << 11) | (b >>> 21)) + 0x165667b1;
   }
 
-  /** Takes in a non-negative integer below 2^53. */
+  /** Adds a non-negative integer below 2^53. */
   foldWide(value: number): void {
     this.fold(value | 0);
     if (value > 0xffffffff) this.fold((value / 4294967296) | 0);
@@ -27,13 +27,13 @@ export class Digest {
     for (let i = 0; i < text.length; i++) this.fold(text.charCodeAt(i));
   }
 
-  /** Sixteen hex digits. */
+  /** Returns the digest as 16 hex digits. */
   hex(): string {
     return hex32(mix(this.#a)) + hex32(mix(this.#b ^ this.#a));
   }
 }
 
-/** A 32-bit hash of a byte sequence: four bytes per step. */
+/** Returns a 32-bit hash of the bytes, processing four at a time. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x2f0b4f1d ^ bytes.length;
   const whole = bytes.length & ~3;

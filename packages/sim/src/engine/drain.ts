@@ -1,13 +1,13 @@
 /**
- * Runs all waiting promise reactions between two events. This file is the one place in `sim` that touches the host's
- * event loop. Why it must: drivers use promises (the disk's, the client's), and an event that ran before the reactions
- * of the one before it would make the run depend on how many turns of the microtask queue a chain of promises takes.
+ * How pending promise callbacks are run between two events. This is the only part of the simulator that uses the host's
+ * event loop. Without draining, the order of events would depend on the length of promise chains in drivers.
  *
- * - `synchronous`: Node's `process._tickCallback` (undocumented, there from Node 20 to 26) empties the queue within the
- *   call. Only outside of a microtask, hence the start in a fresh macrotask. About 15 ns when there is nothing to do.
- * - a function: of a host whose promises are not those of the language, and that empties their queue by it.
- * - `macrotask`: everywhere else, one `MessageChannel` message per event. The host empties the queue before it delivers
- *   the next message. About fifty times slower, and with the same digest.
+ * - `synchronous`: Node's `process._tickCallback` (undocumented, present in Node.js 20 to 26) empties the microtask
+ *   queue during the call. It works only outside a microtask, so a run starts in a fresh macrotask. It takes about 15
+ *   ns if the queue is empty.
+ * - A function that empties the queue, for hosts with their own promise implementation.
+ * - `macrotask`: one `MessageChannel` message per event, before which the host empties the queue. It works everywhere
+ *   and gives the same digest, but is about fifty times slower.
  */
 export type DrainStrategy = 'synchronous' | 'macrotask' | (() => void);
 
@@ -15,13 +15,13 @@ interface HostWithTicks {
   readonly process?: { readonly _tickCallback?: () => void };
 }
 
-/** The host's synchronous drain, or undefined when it has none. */
+/** Returns the host's synchronous drain function, or undefined if it has none. */
 export function findSynchronousDrain(): (() => void) | undefined {
   const host = (globalThis as HostWithTicks).process;
   return typeof host?._tickCallback === 'function' ? host._tickCallback.bind(host) : undefined;
 }
 
-/** Calls back in fresh macrotasks, one per `next`, until closed. */
+/** Runs each callback passed to `next` in a fresh macrotask. */
 export class MacrotaskChannel {
   readonly #channel = new MessageChannel();
   #callback: (() => void) | undefined;

@@ -12,17 +12,17 @@ export interface EngineOptions {
   readonly observe?: ((observation: WorldObservation) => void) | undefined;
 }
 
-/** What network, clocks, disks and processes of one world share: time, order, randomness, digest and trace. */
+/** The state shared by all parts of a world: time, event order, randomness, digest and trace. */
 export class Engine {
   readonly seed: Seed;
   readonly queue: EventQueue = new EventQueue();
   readonly digest: Digest = new Digest();
   readonly trace: Trace;
-  /** What a node notices comes at multiples of this: things that arrive within one are one turn of its event loop. */
+  /** Events are delivered at multiples of this, so that events close in time form one event loop iteration. */
   readonly turnUs: number;
-  /** Undefined when nobody looks: check first, since what is told costs an object. */
+  /** Undefined if there is no observer. Check it first, to avoid allocating the observation. */
   readonly observe: ((observation: WorldObservation) => void) | undefined;
-  /** Whose code runs now; set when an event is admitted, cleared when its promises have been drained. */
+  /** The process whose code is running. It is set when an event is admitted and cleared after its promises drain. */
   current: object | undefined;
   readonly #afterEvent: (() => void)[] = [];
   readonly #names: string[] = [];
@@ -47,7 +47,7 @@ export class Engine {
     return deriveSeed(this.seed, label);
   }
 
-  /** The turn in which something that happens at `atUs` is noticed. */
+  /** Rounds a time up to the next turn boundary. */
   align(atUs: number): number {
     return Math.ceil(atUs / this.turnUs) * this.turnUs;
   }
@@ -67,7 +67,7 @@ export class Engine {
     return event;
   }
 
-  /** Calls `action` when the present event and all its promises are through; at once when there is none. */
+  /** Runs `action` after the current event and its promise callbacks have finished. */
   afterEvent(action: () => void): void {
     this.#afterEvent.push(action);
   }
@@ -78,13 +78,13 @@ export class Engine {
     for (const action of this.#afterEvent.splice(0)) action();
   }
 
-  /** Something that somebody did to the world: in the digest as well as in the trace. */
+  /** Records an external action, such as a fault, in the digest and trace. Changing `text` changes the digest. */
   record(nodeId: number, text: string): void {
     this.digest.foldText(text);
     this.note('fault', nodeId, text);
   }
 
-  /** An entry of the readable trace. Check `trace.enabled` first where building the text costs. */
+  /** Adds a trace entry. If building the text is expensive, check `trace.enabled` first. */
   note(kind: TraceEntry['kind'], nodeId: number, text: string): void {
     this.trace.add({ timeMs: this.queue.nowUs / 1000, node: this.nameOf(nodeId), kind, text });
   }

@@ -28,7 +28,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('next' as const), limitUs: fc.nat(25) }) },
 );
 
-test('events come by instant and then in the order they were asked for, whatever is cancelled', () => {
+test('events are ordered by time and then by scheduling order, with arbitrary cancellations', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const queue = new EventQueue();
@@ -36,7 +36,7 @@ test('events come by instant and then in the order they were asked for, whatever
       let waiting: Noted[] = [];
       for (const action of steps) {
         if (action.kind === 'add') {
-          // The oracle: an instant that has passed counts as now.
+          // In the model, a past time counts as now.
           const event = new Noted(Math.max(action.atUs, queue.nowUs), all.length);
           queue.schedule(event, action.atUs);
           all.push(event);

@@ -1,34 +1,34 @@
 /**
- * All that will happen, ordered by instant and then by when it was asked for. A four-way heap in typed arrays holds the
- * future; what is due at the present instant stands in line. Events know their place, so that a timer which is disposed
- * leaves at once: drivers re-arm timers far more often than these fire.
+ * The queue of future events, ordered by time and then by scheduling order. Future events are in a 4-ary heap in typed
+ * arrays, and events due now are in a FIFO. Each event knows its index, so it can be removed immediately; drivers
+ * cancel timers far more often than the timers fire.
  */
 import { IDLE, READY, type SimEvent } from './sim-event.ts';
 
 export class EventQueue {
-  /** Virtual time: whole microseconds since the world began. */
+  /** Virtual time in whole microseconds since the start of the world. */
   nowUs = 0;
   #sequence = 0;
   #size = 0;
   #times = new Float64Array(256);
   #sequences = new Float64Array(256);
   #events: SimEvent[] = [];
-  /** Those of the present instant, from `#readyHead` to `#readyEnd`. */
+  /** Events due now, from `#readyHead` to `#readyEnd`. */
   #ready: (SimEvent | undefined)[] = [];
   #readyHead = 0;
   #readyEnd = 0;
 
-  /** Events that wait, for the present instant or a later one. */
+  /** Number of scheduled events. */
   get size(): number {
     return this.#size + this.#readyEnd - this.#readyHead;
   }
 
-  /** O(log n). An instant that has passed, or is now, means after everything that is already due. */
+  /** Schedules an event in O(log n). If `atUs` is now or in the past, it runs after all events that are already due. */
   schedule(event: SimEvent, atUs: number): void {
     event.sequence = this.#sequence++;
     if (!(atUs > this.nowUs)) {
-      // It would stand in the heap where nothing can be compared with it, and keep others from their turn.
-      if (Number.isNaN(atUs)) throw new RangeError(`${event.describe()}: the time it is to happen at must be a number`);
+      // NaN cannot be compared, so it would corrupt the order of the heap.
+      if (Number.isNaN(atUs)) throw new RangeError(`${event.describe()}: the event time must be a number`);
       event.slot = READY;
       this.#ready[this.#readyEnd++] = event;
       return;
@@ -38,7 +38,7 @@ export class EventQueue {
     this.#up(slot, atUs, event.sequence, event);
   }
 
-  /** No effect when it does not wait. */
+  /** Removes an event. Does nothing if it is not scheduled. */
   cancel(event: SimEvent): void {
     const { slot } = event;
     event.slot = IDLE;
@@ -49,12 +49,12 @@ export class EventQueue {
     }
   }
 
-  /** Whether two events wait for the same later instant. */
+  /** True if both events are scheduled for the same future time. */
   areTogether(one: SimEvent, other: SimEvent): boolean {
     return one.slot >= 0 && other.slot >= 0 && this.#times[one.slot] === this.#times[other.slot];
   }
 
-  /** Takes out the next event at or before `limitUs` and advances time to it. Undefined when there is none. */
+  /** Removes the next event at or before `limitUs` and advances time to it. Returns undefined if there is none. */
   next(limitUs: number): SimEvent | undefined {
     if (this.#size > 0 && this.#times[0]! <= this.nowUs) return this.#pop();
     while (this.#readyHead < this.#readyEnd) {
@@ -74,7 +74,7 @@ export class EventQueue {
     return this.#pop();
   }
 
-  /** Moves time on when nothing is due until then. */
+  /** Advances time. No event may be due before `atUs`. */
   advanceTo(atUs: number): void {
     if (atUs > this.nowUs) this.nowUs = atUs;
   }

@@ -1,6 +1,6 @@
 /**
- * Hidden inputs of the host, replaced by stubs that throw while a world runs: whoever reads a real clock, sets a real
- * timer or draws unseeded randomness in there gives another run every time.
+ * Thrown when code in a simulated run uses the host's clock, timers or randomness, which would make the run
+ * irreproducible. While a world runs, those functions are replaced with stubs that throw this error.
  */
 export class DeterminismError extends Error {
   override readonly name = 'DeterminismError';
@@ -19,12 +19,12 @@ const FUNCTIONS = [
 type Slot = { readonly target: object; readonly name: string; readonly before: PropertyDescriptor | undefined };
 
 /**
- * Installs the stubs. Disposing the result puts everything back. Each use is also told to `report`, since the code that is
- * at fault may catch what it is thrown.
+ * Installs the stubs until the result is disposed. Each call is also passed to `report`, because the offending code may
+ * catch the error.
  */
 export function installGuard(report: (error: DeterminismError) => void): Disposable {
   const forbidden = (name: string) => (): never => {
-    const why = 'was called inside a simulated run: use what Env gives, or the run is not repeatable';
+    const why = 'was called inside a simulated run: use Env instead, or the run is not reproducible';
     const error = new DeterminismError(`${name} ${why}`);
     report(error);
     throw error;
@@ -54,7 +54,7 @@ export function installGuard(report: (error: DeterminismError) => void): Disposa
   };
 }
 
-/** A `Date` that still converts given instants, and only refuses to say what time it is. */
+/** Returns a `Date` that still converts explicit times but throws when asked for the current time. */
 function guardedDate(real: DateConstructor, now: () => never): DateConstructor {
   return new Proxy(real, {
     get: (target, key, receiver) => (key === 'now' ? now : Reflect.get(target, key, receiver)),

@@ -1,11 +1,11 @@
 import type { DiskOperationKind } from '../disk/faults.ts';
 
 /**
- * What can be seen of a world while it runs: plain data, made only for whoever looks. Looking draws nothing and makes no event, so a run does the same
- * whether anybody looks or not.
+ * An observable event of a world, as plain data. Observations are created only if there is an observer. They use no
+ * randomness and schedule no events, so they never change a run.
  */
 export type WorldObservation =
-  /** The one process of a machine has changed its state. `why` is for people. */
+  /** A machine's process changed state. `why` is display text. */
   | {
       readonly kind: 'process';
       readonly atMs: number;
@@ -15,7 +15,7 @@ export type WorldObservation =
       /** Set if the machine lost power, so that its connections were not closed. */
       readonly reason?: 'power-loss';
     }
-  /** One direction between two machines carries nothing any more, or carries again. */
+  /** One direction of a link was interrupted or restored. */
   | {
       readonly kind: 'link';
       readonly atMs: number;
@@ -23,7 +23,7 @@ export type WorldObservation =
       readonly to: string;
       readonly isOpen: boolean;
     }
-  /** A disk's turn to do what it was asked for `tookMs` ago. */
+  /** A disk is executing an operation that was submitted `tookMs` ago. */
   | {
       readonly kind: 'disk';
       readonly atMs: number;

@@ -1,4 +1,4 @@
-/** What kind of thing happened: part of the digest and of the readable trace. Numbers are never reused. */
+/** Event types. The numbers are part of the digest and must never be reused. */
 export const EventCode = {
   control: 1,
   timer: 2,
@@ -12,19 +12,19 @@ export const EventCode = {
 } as const;
 export type EventCode = (typeof EventCode)[keyof typeof EventCode];
 
-/** Not waiting in the queue. */
+/** The `slot` of an event that is not scheduled. */
 export const IDLE = -1;
-/** Waiting in line for the present instant. */
+/** The `slot` of an event that is due now. */
 export const READY = -2;
 
-/** Something that will happen at an instant of virtual time. Subclasses carry the data, so that no closure is needed. */
+/** An event at a point in virtual time. Subclasses hold their data in fields, which avoids allocating closures. */
 export abstract class SimEvent {
   readonly code: EventCode;
-  /** The node it happens on, by number; -1 for the world itself. */
+  /** The id of the node on which it happens, or -1 for the world itself. */
   readonly nodeId: number;
-  /** Owned by the queue: the place in the heap, `IDLE` or `READY`. */
+  /** The heap index, `IDLE` or `READY`. Managed by the queue. */
   slot: number = IDLE;
-  /** Owned by the queue: breaks ties, and is in the digest. */
+  /** The scheduling order, which breaks ties and is part of the digest. Managed by the queue. */
   sequence = 0;
 
   constructor(code: EventCode, nodeId: number) {
@@ -34,11 +34,11 @@ export abstract class SimEvent {
 
   abstract fire(): void;
 
-  /** One line for people. */
+  /** Returns a one-line description for the trace. */
   abstract describe(): string;
 }
 
-/** For what happens too rarely to deserve a class of its own. */
+/** An event defined by a closure, for events too rare to need their own class. */
 export class ActionEvent extends SimEvent {
   readonly #label: string;
   readonly #action: () => void;

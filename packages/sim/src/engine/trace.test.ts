@@ -14,7 +14,7 @@ test('a ring keeps the last entries, oldest first', () => {
   expect(filled({ last: 0 }).entries()).toEqual([]);
 });
 
-test('a full trace keeps all, and none keeps none', () => {
+test('a full trace keeps all entries, and a disabled one keeps none', () => {
   expect(filled('full').format().split('\n')).toHaveLength(5);
   expect(filled('full').format()).toContain('4.000 a        mark 4');
   expect(filled('off').entries()).toEqual([]);

@@ -1,8 +1,8 @@
-/** The readable form of a run, off by default because it costs a string per event. */
+/** A human-readable record of a run. It is off by default because it allocates a string per event. */
 
 export interface TraceEntry {
   readonly timeMs: number;
-  /** Undefined for what happens to the world as a whole. */
+  /** Undefined for events of the world as a whole. */
   readonly node: string | undefined;
   readonly kind: 'event' | 'log' | 'mark' | 'fault' | 'send';
   readonly text: string;
@@ -10,12 +10,12 @@ export interface TraceEntry {
 
 export type TraceMode = 'off' | 'full' | { readonly last: number };
 
-/** Of a full trace, this many entries are kept; later ones are counted only. */
+/** Maximum number of entries in a full trace. Later ones are only counted. */
 const FULL_MAX = 2_000_000;
 
 export class Trace {
   readonly enabled: boolean;
-  /** Entries that found no place: the oldest of a ring, the newest of a full trace. */
+  /** Number of entries discarded: the oldest ones with `{ last }`, the newest ones with `full`. */
   dropped = 0;
   readonly #last: number | undefined;
   readonly #entries: TraceEntry[] = [];
@@ -38,7 +38,7 @@ export class Trace {
     this.#head = (this.#head + 1) % this.#last;
   }
 
-  /** Oldest first. */
+  /** Returns the entries, oldest first. */
   entries(): readonly TraceEntry[] {
     return [...this.#entries.slice(this.#head), ...this.#entries.slice(0, this.#head)];
   }

@@ -1,61 +1,64 @@
 /**
- * A fault as data: when, to whom, for how long. A run's faults are a list of these, so that a run can be shown, replayed
- * with a shorter list, and minimised. Every fault ends by itself; taking one out of the list takes out its end too.
+ * A fault as plain data: its time, targets and duration. A run's faults are a list, which can be displayed, replayed
+ * and minimised. Each fault includes its own end, so any of them can be removed from the list.
  */
 import type { Cut, LinkQuality } from '../net/index.ts';
 
 interface Timed {
-  /** Milliseconds since the nemesis began. */
+  /** The start time in milliseconds after the nemesis was created. */
   readonly atMs: number;
   readonly forMs: number;
 }
 
-/** Nodes by name. `@leader` means whoever leads when the fault begins, as the scenario tells. */
+/** A fault on named nodes. `@leader` stands for the leader at the time the fault begins. */
 interface Targeted extends Timed {
   readonly nodes: readonly string[];
 }
 
 export type Fault =
-  /** Directions that carry nothing. `shape` is for people. */
+  /** A network partition: the listed directions carry no traffic. `shape` is a display label. */
   | (Timed & { readonly kind: 'cut'; readonly shape: string; readonly cuts: readonly Cut[] })
-  /** All that the nodes send or receive stands still, and then comes at once. */
+  /** All traffic to and from the nodes is held, and then delivered in a burst. */
   | (Targeted & { readonly kind: 'clog' })
   | (Timed & { readonly kind: 'degrade'; readonly quality: Partial<LinkQuality> })
-  /** Connections of the nodes are reset. */
+  /** All connections of the nodes are reset. */
   | (Targeted & { readonly kind: 'reset' })
   /** `kill -9` and a restart. */
   | (Targeted & { readonly kind: 'kill' })
-  /** The power fails, unsynced bytes are lost or torn, and it comes back. */
+  /** A power failure, in which unsynced data is lost or torn, and a restart. */
   | (Targeted & { readonly kind: 'crash' })
   | (Targeted & { readonly kind: 'pause' })
-  /** The machine sleeps, and with it its monotonic clock and its network. */
+  /** The machine is suspended, including its monotonic clock and its network. */
   | (Targeted & { readonly kind: 'suspend' })
   | (Targeted & { readonly kind: 'drift'; readonly ppm: number })
-  /** The wall clock is set wrong, and set right again. */
+  /** The wall clock jumps by `byMs`, and jumps back when the fault ends. */
   | (Targeted & { readonly kind: 'jump'; readonly byMs: number })
-  /** The wall clock jumps to and fro. */
+  /** The wall clock jumps back and forth every `periodMs`. */
   | (Targeted & { readonly kind: 'strobe'; readonly byMs: number; readonly periodMs: number })
   | (Targeted & { readonly kind: 'slow-disk'; readonly factor: number })
   /** Syncs hang. */
   | (Targeted & { readonly kind: 'stuck-sync' })
-  /** So many bytes are left. */
+  /** The disk has only `freeBytes` of free space. */
   | (Targeted & { readonly kind: 'disk-full'; readonly freeBytes: number })
-  /** The next sync fails and loses what it was to make durable. */
+  /** The next sync fails and loses the changes that it covered. */
   | (Targeted & { readonly kind: 'failed-sync' })
   | (Targeted & { readonly kind: 'failed-write' })
   /** Killed, and restarted with a bit flipped in one of its files. */
   | (Targeted & { readonly kind: 'bit-flip' })
   /** Killed, and restarted with an empty disk. */
   | (Targeted & { readonly kind: 'new-disk' })
-  /** Killed at the end, or soon after it if it may not forget yet, and restarted with the disk as it was at the beginning. */
+  /**
+   * The disk is rolled back to its state at the start of the fault. The node is killed and restarted at the end of the
+   * fault, or shortly afterwards if `mayForget` does not allow it yet.
+   */
   | (Targeted & { readonly kind: 'old-disk' });
 
 export type FaultKind = Fault['kind'];
 
-/** Who leads when the fault begins. Also names an end of a cut. */
+/** A placeholder for the leader at the time a fault begins. Valid in `nodes` and as either end of a cut. */
 export const LEADER = '@leader';
 
-/** One line for people. */
+/** Returns a one-line description of a fault. */
 export function describeFault(fault: Fault): string {
   const { kind, atMs, forMs, ...rest } = fault;
   const details = Object.entries(rest).map(([name, value]) => {
@@ -66,18 +69,18 @@ export function describeFault(fault: Fault): string {
   return `${kind} at ${atMs} ms for ${forMs} ms: ${details.join(', ')}`;
 }
 
-/** One JSON object per line. */
+/** Serialises faults with one JSON object per line. */
 export function formatFaults(faults: readonly Fault[]): string {
   return faults.map((fault) => `${JSON.stringify(fault)}\n`).join('');
 }
 
-/** Reads what `formatFaults` wrote. Throws `SyntaxError` or `RangeError` that names the line. */
+/** Parses the output of `formatFaults`. Throws a `SyntaxError` or `RangeError` that names the line. */
 export function parseFaults(text: string): Fault[] {
   const faults: Fault[] = [];
   for (const [index, line] of text.split('\n').entries()) {
     if (line.trim() === '') continue;
     const fault = parsed(line, index + 1);
-    if (!isFault(fault)) throw new RangeError(`line ${index + 1} is no fault: ${line}`);
+    if (!isFault(fault)) throw new RangeError(`line ${index + 1} is not a valid fault: ${line}`);
     faults.push(fault);
   }
   return faults;
@@ -87,11 +90,11 @@ function parsed(line: string, number: number): Fault {
   try {
     return JSON.parse(line) as Fault;
   } catch (cause) {
-    throw new SyntaxError(`line ${number} is no fault: ${(cause as Error).message}`, { cause });
+    throw new SyntaxError(`line ${number} is not a valid fault: ${(cause as Error).message}`, { cause });
   }
 }
 
-/** What each kind has besides its times. */
+/** The required fields of each kind, besides `atMs` and `forMs`. */
 const SHAPES: Readonly<Record<FaultKind, Readonly<Record<string, 'string' | 'number' | 'object'>>>> = {
   cut: { shape: 'string', cuts: 'object' },
   clog: { nodes: 'object' },

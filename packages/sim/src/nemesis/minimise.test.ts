@@ -3,7 +3,7 @@ import { minimise } from './index.ts';
 
 const numbers = Array.from({ length: 64 }, (_, i) => i);
 
-test('finds the two items that it takes, out of many, in few runs', async () => {
+test('finds the two required items among many in few runs', async () => {
   let runs = 0;
   const found = await minimise(numbers, async (items) => {
     runs += 1;
@@ -13,7 +13,7 @@ test('finds the two items that it takes, out of many, in few runs', async () => 
   expect(runs).toBeLessThan(100);
 });
 
-test('gives nothing when it fails without any, and one when one is enough', async () => {
+test('returns an empty list if no item is needed, and one item if one is enough', async () => {
   expect(await minimise(numbers, async () => true)).toEqual([]);
   expect(await minimise(numbers, async (items) => items.includes(63))).toEqual([63]);
 });

@@ -1,10 +1,10 @@
 /**
- * Finds a short list of faults that still makes a run fail: Zeller and Hildebrandt's ddmin ("Simplifying and Isolating
- * Failure-Inducing Input", IEEE TSE 28(2), 2002). The result is 1-minimal: without any single one of its faults the run
- * passes, unless `budget` ran out before.
+ * Shrinks a failing list of faults with ddmin (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing
+ * Input", IEEE TSE 28(2), 2002). Unless `budget` runs out, the result is 1-minimal: removing any single fault makes the
+ * run pass.
  */
 export interface MinimiseOptions {
-  /** Runs that may be spent. Default 500. */
+  /** Maximum number of runs. Default 500. */
   readonly budget?: number;
 }
 

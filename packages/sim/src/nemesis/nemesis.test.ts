@@ -11,15 +11,15 @@ const sleep = (env: Env, ms: number): Promise<void> =>
     env.timers.at(Instant.add(env.clock.monotonic(), ms), resolve);
   });
 
-/** What the nodes of a small cluster did in one window of time. */
+/** The activity of a small cluster during one time window. */
 interface Observed {
-  /** `a>b` for every pair that was heard. */
+  /** Contains `a>b` if b received a message from a. */
   readonly heard: Set<string>;
   readonly starts: Map<string, number>;
   readonly syncs: Map<string, number>;
   readonly resets: Set<string>;
   readonly ticks: Map<string, number>;
-  /** How wrong the wall clock was at the worst. */
+  /** The largest wall-clock error of each node. */
   readonly errorMs: Map<string, number>;
   readonly contents: Set<string>;
 }
@@ -51,7 +51,7 @@ class Cluster {
     const seen = fresh();
     this.seen = seen;
     await this.world.run({ forMs: 10 });
-    // What was on its way when the fault began.
+    // Ignore messages that were in flight when the fault began.
     seen.heard.clear();
     await this.world.run({ forMs: forMs - 10 });
     this.seen = fresh();
@@ -108,7 +108,7 @@ class Cluster {
 
 const every = NODES.flatMap((from) => NODES.map((to) => `${from}>${to}`)).sort();
 
-/** Lets one fault happen, observes while it lasts, and then after `heal`. */
+/** Injects one fault and observes the cluster during it and after `heal`. */
 async function during(
   fault: Fault,
   leader?: () => string | undefined,
@@ -124,23 +124,23 @@ async function during(
 
 const times = { atMs: 0, forMs: 1000 };
 
-describe('a cut that names the leader', () => {
+describe('a cut that targets the leader', () => {
   const cuts = isolate(LEADER, NODES);
   const fault: Fault = { kind: 'cut', ...times, shape: 'isolate the leader', cuts };
 
-  test('cuts off whoever leads when it begins, but not from itself', async () => {
+  test('isolates the current leader, but not from itself', async () => {
     const { during: seen } = await during(fault, () => 'b');
     expect(every.filter((pair) => !seen.heard.has(pair))).toEqual(['a>b', 'b>a', 'b>c', 'c>b']);
   });
 
-  test('is skipped without one', async () => {
+  test('is skipped if there is no leader', async () => {
     const { during: seen, nemesis } = await during(fault, () => undefined);
     expect([...seen.heard].sort()).toEqual(every);
     expect(nemesis.skipped).toBe(1);
   });
 });
 
-describe('each fault does what it says, and is healed', () => {
+describe('each fault has its documented effect and can be healed', () => {
   const cases: Record<string, { fault: Fault; check: (seen: Observed, cluster: Cluster) => void }> = {
     nothing: {
       fault: { kind: 'clog', atMs: 5000, forMs: 1, nodes: ['a'] },
@@ -267,7 +267,7 @@ test('a fault ends by itself, and faults overlap', async () => {
   expect((await cluster.observe(200)).heard.has('a>b')).toBe(true);
 });
 
-test('a fault may aim at whoever leads when it begins, and is skipped when nobody does', async () => {
+test('a fault can target the current leader, and is skipped if there is none', async () => {
   const fault: Fault = { kind: 'kill', ...times, nodes: [LEADER] };
   const aimed = await during(fault, () => 'b');
   expect([...aimed.during.heard].some((pair) => pair.includes('b'))).toBe(false);
@@ -276,7 +276,7 @@ test('a fault may aim at whoever leads when it begins, and is skipped when nobod
   expect([...blind.during.heard].sort()).toEqual(every);
 });
 
-test('healing starts nothing twice and ends what has not begun', async () => {
+test('healing starts no node twice and cancels future faults', async () => {
   const cluster = new Cluster();
   await cluster.start();
   const faults: Fault[] = [{ kind: 'crash', atMs: 300, forMs: 10, nodes: NODES }];
@@ -287,7 +287,7 @@ test('healing starts nothing twice and ends what has not begun', async () => {
   expect(nemesis.injected.size).toBe(0);
 });
 
-test('a node is not given another disk before it may forget what is on its own', async () => {
+test('a disk is not replaced until mayForget allows it', async () => {
   const cluster = new Cluster();
   await cluster.start();
   const asked: string[] = [];

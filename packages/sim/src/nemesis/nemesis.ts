@@ -1,11 +1,14 @@
 /**
- * Carries a list of faults out on a world, looks after nodes that died of them, and in the end heals everything, so that
- * the scenario can demand progress: safety while faults last, liveness afterwards.
+ * Injects a list of faults into a world, restarts nodes that die of them, and finally heals everything. A scenario
+ * checks safety during the faults and liveness afterwards.
  *
- *     const profile = drawProfile({ seed, nodes, durationMs: 10_000 });
- *     const world = new World(worldOptions(profile));
- *     const nemesis = new Nemesis(world, { nodes, faults: planFaults(profile) });
- *     …start the nodes… ; await world.run({ forMs: profile.durationMs }); nemesis.heal(); …
+ * @example
+ * const profile = drawProfile({ seed, nodes, durationMs: 10_000 });
+ * const world = new World(worldOptions(profile));
+ * const nemesis = new Nemesis(world, { nodes, faults: planFaults(profile) });
+ * // Start the nodes here.
+ * await world.run({ forMs: profile.durationMs });
+ * nemesis.heal();
  */
 import type { Cut } from '../net/index.ts';
 import type { SimNode, World } from '../world/index.ts';
@@ -14,42 +17,42 @@ import { describeFault, type Fault, type FaultKind, LEADER } from './fault.ts';
 export interface NemesisOptions {
   readonly nodes: readonly string[];
   readonly faults: readonly Fault[];
-  /** Who leads now, for faults that aim at the leader. Without one such a fault is skipped. */
+  /** Returns the current leader. Faults that target `@leader` are skipped if there is none. */
   readonly leader?: () => string | undefined;
-  /** In which files of that node bits may flip now. Default: in any. */
+  /** Decides whether a bit may be flipped in this file now. Default: always. */
   readonly mayFlip?: (path: string, node: string) => boolean;
   /**
-   * Whether that node's disk may be replaced now: by an empty one (`all`), or by an older copy (`some`). A system cannot always tell what its members have
-   * forgotten; the scenario knows what it promises. Default: always.
+   * Decides whether a node's disk may now be replaced by an empty one (`all`) or an older copy (`some`). Use it to stay
+   * within the system's fault model, since not every loss of data is detectable. Default: always.
    */
   readonly mayForget?: (node: string, what: 'all' | 'some') => boolean;
-  /** A node that ended by itself is started again after this, as a supervisor would. Default 200; Infinity never. */
+  /** Delay before a node that exited by itself is restarted, as by a supervisor. Default 200; Infinity disables it. */
   readonly restartAfterMs?: number;
-  /** Hears of each fault that finds something to do, when it begins and when it ends. */
+  /** Called when a fault begins and when it ends. Not called for skipped faults. */
   readonly onFault?: ((fault: Fault, phase: 'begins' | 'ends') => void) | undefined;
 }
 
 type Undo = () => void;
 
-/** A disk that may not be replaced by its older copy yet: so often, with such pauses, it is tried again. */
+/** How often to retry a disk rollback that `mayForget` does not allow yet. */
 const PUT_BACK_ATTEMPTS = 40;
 const PUT_BACK_AGAIN_MS = 50;
 
 export class Nemesis {
   /** How many faults of each kind have begun. */
   readonly injected: Map<FaultKind, number> = new Map();
-  /** Faults that found nothing to do: no leader, or a node that was down already. */
+  /** Number of faults skipped because they had no target: no leader, or a node that was already down. */
   skipped = 0;
   readonly #world: World;
   readonly #options: NemesisOptions;
   readonly #waiting = new Set<Disposable>();
   readonly #active = new Set<Undo>();
-  /** Taken down by a fault that will bring them up again. */
+  /** Nodes stopped by a fault that will also restart them. */
   readonly #down = new Set<SimNode>();
   readonly #driftsPpm = new Map<SimNode, number>();
   #isHealed = false;
 
-  /** From now on the faults happen; their times count from here. */
+  /** Schedules the faults, with times relative to now. */
   constructor(world: World, options: NemesisOptions) {
     this.#world = world;
     this.#options = options;
@@ -67,7 +70,7 @@ export class Nemesis {
     }
   }
 
-  /** Ends all faults, begins no more, and has every node running on a sound machine. What faults have destroyed stays so. */
+  /** Ends all faults, cancels future ones, and starts or resumes every node. Data that faults destroyed stays lost. */
   heal(): void {
     this.#isHealed = true;
     for (const event of this.#waiting) event[Symbol.dispose]();
@@ -106,7 +109,7 @@ export class Nemesis {
     this.#waiting.add(event);
   }
 
-  /** Lets the fault begin, and gives its end. Undefined when there is nothing to do it to. */
+  /** Starts a fault and returns a function that ends it, or undefined if it has no target. */
   #apply(fault: Fault): Undo | undefined {
     const { net } = this.#world;
     if (fault.kind === 'cut') {
@@ -176,7 +179,7 @@ export class Nemesis {
     }
   }
 
-  /** Whoever leads is not cut from itself. Undefined when there is no leader to cut. */
+  /** Resolves `@leader` in a list of cuts, dropping self-links. Returns undefined if there is no leader. */
   #cuts(cuts: readonly Cut[]): readonly Cut[] | undefined {
     if (!cuts.some(({ from, to }) => from === LEADER || to === LEADER)) return cuts;
     const leader = this.#options.leader?.();
@@ -190,7 +193,7 @@ export class Nemesis {
     return resolved.filter((name) => name !== undefined).map((name) => this.#world.node(name));
   }
 
-  /** Takes running nodes down, and brings them up in the end. */
+  /** Stops the running nodes with `down`, and returns a function that restarts them. */
   #takeDown(nodes: readonly SimNode[], down: (node: SimNode) => void): Undo | undefined {
     return each(
       nodes.filter((node) => node.isRunning),
@@ -205,14 +208,14 @@ export class Nemesis {
     );
   }
 
-  /** Now, or as soon as that node may forget what it has written since. */
+  /** Rolls a node's disk back to `copy`, now or as soon as `mayForget` allows it. */
   #putBack(node: SimNode, copy: ReturnType<SimNode['disk']['copy']>, attempts: number): void {
     if (node.isRunning && !node.isPaused && this.#mayForget(node.name, 'some')) {
       node.kill();
       node.putBackDisk(copy);
       node.start();
     } else if (attempts > 1 && !this.#isHealed) {
-      const event = this.#world.at(this.#world.nowMs + PUT_BACK_AGAIN_MS, 'an older disk waits', () => {
+      const event = this.#world.at(this.#world.nowMs + PUT_BACK_AGAIN_MS, 'retry disk rollback', () => {
         this.#waiting.delete(event);
         this.#putBack(node, copy, attempts - 1);
       });
@@ -262,7 +265,7 @@ export class Nemesis {
   }
 }
 
-/** Faults of a node's disk. */
+/** Starts a disk fault and returns a function that ends it. */
 function disturbDisk(fault: Fault, node: SimNode): Undo {
   const { disk } = node;
   switch (fault.kind) {
@@ -280,7 +283,7 @@ function disturbDisk(fault: Fault, node: SimNode): Undo {
       disk.faults.failNext('write');
       return () => {};
     default:
-      throw new RangeError(`${fault.kind} is no fault of a disk`);
+      throw new RangeError(`${fault.kind} is not a disk fault`);
   }
 }
 

@@ -20,7 +20,7 @@ const profileOf = (seed: bigint, all = false): ReturnType<typeof drawProfile> =>
   drawProfile({ seed, nodes, durationMs: 10_000, all });
 
 describe('the plan', () => {
-  test('is the same for the same seed, in order, within the run, and survives being written and read', () => {
+  test('is deterministic, sorted, within the run, and round-trips through formatFaults', () => {
     for (let seed = 0n; seed < 20n; seed++) {
       const faults = planFaults(profileOf(seed));
       expect(planFaults(profileOf(seed))).toEqual(faults);
@@ -30,7 +30,7 @@ describe('the plan', () => {
     }
   });
 
-  test('has, over the seeds, every family and every kind, but in most runs only some', () => {
+  test('covers every family and kind across seeds, but only some in most runs', () => {
     const kinds = new Set<FaultKind>();
     const families = new Set<string>();
     let runsWithAll = 0;
@@ -46,7 +46,7 @@ describe('the plan', () => {
     expect(profileOf(1n, true).rates.length).toBe(FAULT_FAMILIES.length);
   });
 
-  test('damages a minority of nodes only, and none of two', () => {
+  test('damages only a minority of nodes, and neither of two', () => {
     const damaging: FaultKind[] = ['disk-full', 'failed-sync', 'failed-write', 'bit-flip', 'new-disk', 'old-disk'];
     const damaged = (faults: readonly Fault[]): Set<string> =>
       new Set(faults.flatMap((fault) => (damaging.includes(fault.kind) && 'nodes' in fault ? fault.nodes : [])));
@@ -57,7 +57,7 @@ describe('the plan', () => {
     expect(damaged(planFaults(two)).size).toBe(0);
   });
 
-  test('leaves a family’s faults as they were when another family is taken out', () => {
+  test('keeps a family’s faults unchanged when another family is removed', () => {
     const profile = profileOf(3n, true);
     const without = { ...profile, rates: profile.rates.filter((rate) => rate.family !== 'kill') };
     expect(planFaults(without)).toEqual(planFaults(profile).filter((fault) => fault.kind !== 'kill'));
@@ -69,7 +69,7 @@ describe('the plan', () => {
     expect(planFaults(drawProfile({ seed: 1n, nodes, durationMs: 10_000, families: [] }))).toEqual([]);
   });
 
-  test('prints what the seed has decided', () => {
+  test('describes the profile', () => {
     const text = describeProfile(profileOf(1n, true));
     for (const word of ['seed        1', 'nodes', 'network', 'disk', 'damageable', ...FAULT_FAMILIES])
       expect(text).toContain(word);
@@ -85,8 +85,8 @@ describe('the plan', () => {
     '5',
     'null',
     '{',
-  ])('a list with the line %s is refused', (line) =>
-    expect(() => parseFaults(`\n${line}\n`)).toThrow('line 2 is no fault: '),
+  ])('a list with the line %s is rejected', (line) =>
+    expect(() => parseFaults(`\n${line}\n`)).toThrow('line 2 is not a valid fault: '),
   );
 });
 
@@ -107,7 +107,7 @@ describe('a run', () => {
     return world.digest;
   }
 
-  test('is replayed exactly from its list of faults, and is another one without one of them', async () => {
+  test('is replayed exactly from its list of faults, and differs if one is removed', async () => {
     for (let seed = 0n; seed < 5n; seed++) {
       const digest = await digestOf(seed);
       expect(await digestOf(seed)).toBe(digest);

@@ -1,15 +1,18 @@
-/** Expands a profile into the list of its faults. */
+/** Expands a profile into a list of faults. */
 import { betweenGroups, bridge, type Cut, isolate, majoritiesRing, oneWay } from '../net/index.ts';
 import { parseSeed, SeededStream } from '../random/index.ts';
 import { type Fault, LEADER } from './fault.ts';
 import { DAMAGING, type FaultFamily, type FaultRate, type Profile } from './profile.ts';
 
-/** Faults of one run. */
+/** Maximum number of faults in one run. */
 const FAULTS_MAX = 10_000;
-/** Longer than the leases of leaders usually are. */
+/** Added to every suspend, so that it outlasts a typical leader lease. */
 const SLEEP_MS_MIN = 300;
 
-/** In order of their beginnings. Equal profiles give equal lists; a family's faults do not depend on the other families. */
+/**
+ * Returns the profile's faults in start order. The result is deterministic, and each family is independent of the
+ * others.
+ */
 export function planFaults(profile: Profile): Fault[] {
   const faults: Fault[] = [];
   for (const rate of profile.rates) {
@@ -79,7 +82,7 @@ class Draw {
     }
   }
 
-  /** Any one, and often whoever leads. */
+  /** Picks one node, a third of the time the leader. */
   #one(): string {
     return this.#random.below(3) === 0 ? LEADER : this.#fixed();
   }
@@ -88,7 +91,7 @@ class Draw {
     return this.#random.pick(this.#nodes);
   }
 
-  /** One, a minority, a majority, or all. */
+  /** Picks one node, a minority, a majority or all nodes. */
   #some(): string[] {
     const random = this.#random;
     const all = this.#nodes.length;

@@ -1,7 +1,7 @@
 /**
- * Which faults a run has, how often, and what it is like between them: drawn from the seed, in the manner of swarm
- * testing (Groce et al., ISSTA 2012). Most seeds have only some families, because a run with all of them hides what a
- * run with few of them shows.
+ * A profile is the set of fault families, their rates and the baseline conditions of a run, derived from the seed. As
+ * in swarm testing (Groce et al., ISSTA 2012), most seeds use only some families, because a run with all of them can
+ * hide bugs that a run with few exposes.
  */
 import type { LinkQuality } from '../net/index.ts';
 import { type Delay, parseSeed, SeededStream, type SeedInput } from '../random/index.ts';
@@ -28,15 +28,15 @@ export const FAULT_FAMILIES = [
 ] as const;
 export type FaultFamily = (typeof FAULT_FAMILIES)[number];
 
-/** What takes bytes that had been acknowledged away from a node, or stops it. Only a minority of nodes suffers it in one run. */
+/** Families that destroy acknowledged data or stop a node. They affect only a minority of the nodes in a run. */
 export const DAMAGING: readonly FaultFamily[] = ['disk-full', 'failed-sync', 'bit-flip', 'new-disk', 'old-disk'];
 
-/** Drawn from streams of their own, so that seeds go on drawing of the others what they always have. */
+/** Families that use their own random streams, so that they do not change what a seed draws for the others. */
 const LATER: readonly FaultFamily[] = ['new-disk', 'old-disk', 'suspend'];
 
 export interface FaultRate {
   readonly family: FaultFamily;
-  /** Between the beginnings of two faults of the family. */
+  /** The mean time between the starts of two faults of this family. */
   readonly meanIntervalMs: number;
   readonly meanDurationMs: number;
 }
@@ -46,12 +46,12 @@ export interface Profile {
   readonly nodes: readonly string[];
   readonly durationMs: number;
   readonly rates: readonly FaultRate[];
-  /** Who may suffer damaging faults. */
+  /** The nodes that damaging faults may target. */
   readonly damageable: readonly string[];
   readonly turnMs: number;
   readonly quality: Partial<LinkQuality>;
   readonly syncLatency: Delay;
-  /** How wrong each node's clock runs all the time. */
+  /** The constant clock drift of each node. */
   readonly driftPpm: readonly number[];
 }
 
@@ -59,9 +59,9 @@ export interface ProfileOptions {
   readonly seed: SeedInput;
   readonly nodes: readonly string[];
   readonly durationMs: number;
-  /** Families that may be drawn. Default: all. */
+  /** The families to choose from. Default: all. */
   readonly families?: readonly FaultFamily[];
-  /** True: every family that may be is on. Default false: the seed chooses. */
+  /** Enables all of `families` instead of letting the seed choose a subset. Default false. */
   readonly all?: boolean;
 }
 
@@ -95,7 +95,7 @@ export function drawProfile(options: ProfileOptions): Profile {
   };
 }
 
-/** From a handful of faults in the run to several per second; a family's faults overlap at times. */
+/** Picks a rate between a few faults per run and several per second. Faults of one family can overlap. */
 function drawRate(family: FaultFamily, durationMs: number, random: SeededStream): FaultRate {
   const perRun = random.pick([2, 4, 8, 16]);
   const meanIntervalMs = Math.max(200, Math.round(durationMs / perRun));
@@ -103,7 +103,7 @@ function drawRate(family: FaultFamily, durationMs: number, random: SeededStream)
   return { family, meanIntervalMs, meanDurationMs: Math.min(meanDurationMs, meanIntervalMs * 2) };
 }
 
-/** The world that the profile asks for. */
+/** Returns the `World` options for a profile. */
 export function worldOptions(profile: Profile): Pick<WorldOptions, 'seed' | 'turnMs' | 'net' | 'disk'> {
   return {
     seed: profile.seed,
@@ -113,7 +113,7 @@ export function worldOptions(profile: Profile): Pick<WorldOptions, 'seed' | 'tur
   };
 }
 
-/** The option block that is printed with a seed: everything that the seed has decided before the run begins. */
+/** Formats a profile for printing next to its seed. */
 export function describeProfile(profile: Profile): string {
   const { latency, split } = profile.quality;
   const lines = [

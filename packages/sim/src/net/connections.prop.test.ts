@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { World } from '../world/index.ts';
 import { sleep } from './two-nodes.fixture.ts';
 
-/** The n-th byte of every stream: a byte that is lost, doubled or out of place shows. */
+/** The expected byte at each stream position, which reveals lost, duplicated or reordered bytes. */
 const byteAt = (position: number): number => (Math.imul(position, 2654435761) >>> 13) & 255;
 
 class Sender {
@@ -27,7 +27,7 @@ class Receiver {
   }
 }
 
-/** A client that writes and a server that pauses now and then, on a network with every disturbance that spares connections. */
+/** Sends data to a server that pauses intermittently, under every network fault that does not break connections. */
 async function transfer(seed: bigint): Promise<{ sender: Sender; receiver: Receiver; disturbed: number }> {
   const quality = { loss: 0.02, split: 0.2, latency: { minMs: 0.1, meanMs: 3 } };
   const world = new World({ seed, turnMs: 0.2, net: { quality, limits: { windowBytes: 20_000 } } });
@@ -81,7 +81,7 @@ async function transfer(seed: bigint): Promise<{ sender: Sender; receiver: Recei
   return { sender, receiver, disturbed: world.net.disturbedPackets };
 }
 
-test('every byte arrives once and in its place, and then the end, whatever disturbs the network', async () => {
+test('every byte arrives once and in order, followed by the close, under any network faults', async () => {
   let disturbed = 0;
   for (let seed = 0n; seed < 40n; seed++) {
     const result = await transfer(seed);

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { bytes, connected, type End, endOf, handlerOf, make, sleep, write } from './two-nodes.fixture.ts';
 
 describe('connections', () => {
-  test('carry bytes both ways, in order, and close in order after what was queued', async () => {
+  test('carry bytes in order in both directions, and close cleanly after queued data', async () => {
     const world = make();
     const { client, server } = await connected(world);
     await world.settle(
@@ -21,7 +21,7 @@ describe('connections', () => {
     expect(server.events).toEqual(['closed']);
   });
 
-  test('what was written before the connection stood arrives, and so when it was closed at once', async () => {
+  test('deliver data written while connecting, even if closed immediately', async () => {
     const world = make();
     const server = endOf();
     const client = endOf();
@@ -37,7 +37,7 @@ describe('connections', () => {
     expect(client.events).toEqual(['closed']);
   });
 
-  test('a closed one sends all to a peer that takes it slowly, and says so when the peer takes nothing', async () => {
+  test('send all data to a slow reader after close, and report an error if the peer reads nothing', async () => {
     for (const isReader of [true, false]) {
       const world = make({}, { net: { limits: { windowBytes: 1000, lingerMs: 100, stalledMs: 300 } } });
       const { client, server } = await connected(world);
@@ -76,7 +76,7 @@ describe('connections', () => {
     expect(ends.server.chunks).toBeLessThan(50);
   });
 
-  test('a half-close is heard, and the other direction goes on', async () => {
+  test('report a half-close while the other direction stays open', async () => {
     const world = make();
     const server = endOf();
     const client = endOf();
@@ -101,7 +101,7 @@ describe('connections', () => {
     expect(client.events).toEqual(['closed']);
   });
 
-  test('refused when nobody listens or accept refuses, not found when there is no such host, timed out without an answer', async () => {
+  test('fail with refused, not-found or timed-out as appropriate', async () => {
     const world = make();
     const ends: Record<string, End> = {};
     world.node('dead');
@@ -130,7 +130,7 @@ describe('connections', () => {
     expect(ends['dead:1']!.events).toEqual(['closed: timed-out']);
   });
 
-  test('an address is used once, and freed by closing or by the end of its process', async () => {
+  test('an address can be bound once, and is freed on close or process exit', async () => {
     const world = make();
     const codes: string[] = [];
     const codeOf = (promise: Promise<unknown>): Promise<string> =>
@@ -161,7 +161,7 @@ describe('connections', () => {
     expect(codes).toEqual([...once, ...once]);
   });
 
-  test('the handler is never called inside a call of its owner, and closed comes once and last', async () => {
+  test('the handler is never called synchronously, and closed is called once and last', async () => {
     const world = make({ reset: 0.1 }, { seed: 3n });
     let inside = false;
     let [calls, closedCalls] = [0, 0];
@@ -216,7 +216,7 @@ describe('connections', () => {
     expect(closedCalls).toBeGreaterThan(300);
   });
 
-  test('a reader that pauses fills the sender, who is congested until it drains', async () => {
+  test('a paused reader makes the sender congested until it drains', async () => {
     const world = make({}, { net: { limits: { windowBytes: 10_000, highWaterBytes: 20_000 } } });
     const { client, server } = await connected(world);
     await world.settle(world.node('s').call(() => server.connection.pause()));

@@ -5,7 +5,7 @@ import type { Link, Packet, Pipe } from './link.ts';
 import type { NetProcess } from './process.ts';
 import type { NetStack } from './stack.ts';
 
-/** Datagrams that wait for a paused process; more are lost, as when a socket's buffer is full. */
+/** Maximum datagrams queued for a paused process. Further ones are dropped, as with a full socket buffer. */
 const WAITING_MAX = 1000;
 
 export class SimDatagramSocket implements DatagramSocket {
@@ -56,7 +56,7 @@ export class Datagram extends SimEvent implements Packet {
   readonly pipe: Pipe | undefined = undefined;
   readonly from: Address;
   readonly payload: Uint8Array;
-  /** It has arrived and waits for its process. */
+  /** True once the datagram has arrived and is waiting for its paused process. */
   isWaiting = false;
   readonly #link: Link;
   readonly #target: NetStack;

@@ -29,11 +29,11 @@ describe('datagrams', () => {
   const isSorted = (numbers: number[]): boolean => numbers.every((n, i) => i === 0 || numbers[i - 1]! <= n);
   const calm = { latency: { minMs: 0.3, meanMs: 0 } };
 
-  test('arrive once and in order on a calm network', async () => {
+  test('arrive once and in order on a healthy network', async () => {
     expect(await sendMany(calm)).toEqual(Array.from({ length: 500 }, (_, i) => i));
   });
 
-  test('are lost, doubled and overtaken as often as asked', async () => {
+  test('are lost, duplicated and reordered at the configured rates', async () => {
     const lossy = await sendMany({ ...calm, loss: 0.3 });
     expect(lossy.length).toBeGreaterThan(300);
     expect(lossy.length).toBeLessThan(400);
@@ -45,7 +45,7 @@ describe('datagrams', () => {
     expect(isSorted(reordered)).toBe(false);
   });
 
-  test('are lost in a cut and late after a hold', async () => {
+  test('are lost in a partition and delayed by a hold', async () => {
     expect(await sendMany(calm, (world) => world.net.partition(['c'], ['s']))).toEqual([]);
     const held = await sendMany(calm, (world) => {
       const hold = world.net.hold({ from: 'c' });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { connected, endOf, handlerOf, make, write } from './two-nodes.fixture.ts';
 
-describe('disturbances of connections', () => {
-  test('a cut delays bytes until it ends, and then they all come in order', async () => {
+describe('connections under network faults', () => {
+  test('a partition delays bytes until it ends, and then they arrive in order', async () => {
     const world = make();
     const { client, server } = await connected(world);
     const cut = world.net.partition(['c'], ['s']);
@@ -14,7 +14,7 @@ describe('disturbances of connections', () => {
     expect(server.received).toBe('0123456789');
   });
 
-  test('a one-way cut stops one direction only', async () => {
+  test('a one-way partition blocks only one direction', async () => {
     const world = make();
     const { client, server } = await connected(world);
     const cut = world.net.cut([{ from: 'c', to: 's' }]);
@@ -40,7 +40,7 @@ describe('disturbances of connections', () => {
     expect(server.received.length).toBe(2500);
   });
 
-  test('a cut that lasts makes both ends give up', async () => {
+  test('a long partition makes both ends time out', async () => {
     const world = make();
     const { client, server } = await connected(world);
     world.net.partition(['c'], ['s']);
@@ -51,7 +51,7 @@ describe('disturbances of connections', () => {
     expect(server.events).toEqual(['closed: timed-out']);
   });
 
-  test('a peer without power is silent: a half-open connection until somebody gives up', async () => {
+  test('a power failure leaves the peer with a half-open connection until it times out', async () => {
     const world = make();
     const { client, server } = await connected(world);
     world.node('s').crash();
@@ -63,7 +63,7 @@ describe('disturbances of connections', () => {
     expect(server.events).toEqual([]);
   });
 
-  test('a peer that has been rebooted answers with a reset', async () => {
+  test('a rebooted peer responds with a reset', async () => {
     const world = make();
     const { client } = await connected(world);
     world.node('s').crash();
@@ -74,7 +74,7 @@ describe('disturbances of connections', () => {
     expect(client.events).toEqual(['connected', 'closed: reset']);
   });
 
-  test('when a process is killed its system closes the connections', async () => {
+  test('the connections of a killed process are closed', async () => {
     const ends = new Set<string>();
     for (let seed = 0n; seed < 10n; seed++) {
       const world = make({}, { seed });
@@ -86,7 +86,7 @@ describe('disturbances of connections', () => {
     expect(ends).toEqual(new Set(['closed', 'closed: reset']));
   });
 
-  test('a paused process keeps its connections, and its system accepts more', async () => {
+  test('a paused process keeps its connections, and new ones are still accepted', async () => {
     const world = make();
     const { client, server } = await connected(world);
     world.node('s').pause();
@@ -129,7 +129,7 @@ describe('disturbances of connections', () => {
     expect([ends.client.events.at(-1), ends.server.events.at(-1)]).toEqual(['closed: reset', 'closed: reset']);
   });
 
-  test('clogged and held packets come late, all at once', async () => {
+  test('clogged and held packets arrive late, in a burst', async () => {
     const world = make();
     const { client, server } = await connected(world);
     world.net.clog({ from: 'c' }, 500);
@@ -147,7 +147,7 @@ describe('disturbances of connections', () => {
     expect(server.received).toBe('clogged held');
   });
 
-  test('bandwidth takes its time', async () => {
+  test('limited bandwidth delays delivery', async () => {
     const world = make({ bytesPerMs: 1000, split: 0 });
     const { client, server } = await connected(world);
     await write(world, 'c', client, 'x'.repeat(200_000));
@@ -158,7 +158,7 @@ describe('disturbances of connections', () => {
     expect(server.received.length).toBe(200_000);
   });
 
-  test('disturbances overlap and end in any order, and heal ends all', async () => {
+  test('faults overlap and end in any order, and heal ends all of them', async () => {
     const world = make();
     const { client, server } = await connected(world);
     const one = world.net.partition(['c'], ['s']);

@@ -1,7 +1,7 @@
 import { EventCode, SimEvent } from '../engine/sim-event.ts';
 import type { TcpEndpoint } from './tcp-endpoint.ts';
 
-/** Something that an end does in its process's time. */
+/** A deferred action of a TCP endpoint. It runs as an event of the endpoint's process, so a pause delays it. */
 export class EndpointEvent extends SimEvent {
   readonly #endpoint: TcpEndpoint;
   readonly #label: string;

@@ -1,17 +1,17 @@
 /**
- * One direction between two nodes. Packets are delayed here, and stand still while the link is cut or held: bytes of a
- * connection until their sender tries again after the end of it, as retransmission does; datagrams only of a held link.
+ * One direction between two nodes, which delays packets. While it is cut or held, TCP segments wait and are
+ * retransmitted afterwards. Datagrams wait on a held link and are lost on a cut one.
  */
 import type { Engine } from '../engine/engine.ts';
 import type { SimEvent } from '../engine/sim-event.ts';
 import type { SeededStream } from '../random/index.ts';
 import type { LinkQuality } from './quality.ts';
 
-/** The order-keeping state of one direction of one connection. */
+/** The state that keeps one direction of one connection in order. */
 export interface Pipe {
-  /** Nothing of it arrives before this. */
+  /** The arrival time of the latest segment. No later segment arrives before it. */
   lastArrivalUs: number;
-  /** Which interruption of the link it has last waited out. */
+  /** The number of the last link interruption for which a retransmission delay was applied. */
   interruption: number;
 }
 
@@ -21,10 +21,10 @@ export interface Packet extends SimEvent {
   readonly pipe: Pipe | undefined;
 }
 
-/** Retransmission timeouts: the first, and the longest after doubling that this model waits. */
+/** The initial retransmission timeout, and its maximum under exponential backoff. */
 const RETRANSMIT_FIRST_US = 200_000;
 const RETRANSMIT_MAX_US = 2_000_000;
-/** Packets that stand still on one link; more are lost, connections' included. */
+/** Maximum packets waiting on one link. Further ones are lost, even TCP segments. */
 const STALLED_MAX = 100_000;
 
 export class Link {
@@ -33,7 +33,7 @@ export class Link {
   quality: LinkQuality;
   /** How often the link has been interrupted. */
   interruptions = 0;
-  /** Packets that were lost, doubled or held back by the quality of the link or a cut. */
+  /** Number of packets lost, duplicated or delayed by link quality or an interruption. */
   disturbed = 0;
   readonly #engine: Engine;
   readonly #random: SeededStream;
@@ -84,7 +84,7 @@ export class Link {
     if (!this.isInterrupted) this.#resume();
   }
 
-  /** What is sent until then arrives afterwards. */
+  /** Delays all packets sent before `atUs` until after that time. */
   clogUntil(atUs: number): void {
     this.#clogUntilUs = Math.max(this.#clogUntilUs, atUs);
   }
@@ -93,7 +93,7 @@ export class Link {
     this.#clogUntilUs = 0;
   }
 
-  /** Sends a segment of a connection. The receiver puts segments in order where this does not. */
+  /** Sends a TCP segment. The receiver restores the order if segments still arrive out of order. */
   sendOrdered(packet: Packet & { readonly pipe: Pipe }): void {
     if (this.isInterrupted) {
       this.#stall(packet);
@@ -107,7 +107,7 @@ export class Link {
     this.#scheduleOrdered(packet, atUs);
   }
 
-  /** Sends a datagram, which may come to nothing. `copy` makes the same datagram again. */
+  /** Sends a datagram, which may be lost. `copy` creates a duplicate of it. */
   sendDatagram(packet: Packet, copy: () => Packet): void {
     if (this.#cuts > 0 || this.#random.chance(this.quality.loss)) {
       this.disturbed += 1;
@@ -124,19 +124,19 @@ export class Link {
     }
   }
 
-  /** Called by a packet that would arrive now: true when it cannot, because the link broke under it. */
+  /** Called when a packet is about to arrive. Returns true if the link was interrupted while it was in flight. */
   stops(packet: Packet): boolean {
     if (!this.isInterrupted) return false;
     if (packet.pipe !== undefined || this.#cuts === 0) this.#stall(packet);
     return true;
   }
 
-  /** The sending machine is gone, and with it everything that it would have sent again. */
+  /** Drops the waiting packets, because the sending machine is down and cannot retransmit them. */
   forget(): void {
     this.#stalled = [];
   }
 
-  /** How long one packet takes now, without the order of a connection. */
+  /** Samples the latency of one packet, ignoring connection ordering. */
   latencyUs(): number {
     return this.#random.delayUs(this.quality.latency);
   }
@@ -175,7 +175,9 @@ export class Link {
     this.#tell(false);
   }
 
-  /** Every connection tries again at a time of its own; what was held comes at once. */
+  /**
+   * Releases the waiting packets. Each connection retransmits after its own random delay, and datagrams immediately.
+   */
   #resume(): void {
     this.#tell(true);
     const stalled = this.#stalled;

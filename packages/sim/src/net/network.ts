@@ -1,6 +1,6 @@
 /**
- * The network between all nodes of a world, and the levers that disturb it. Each lever returns its own end, so that
- * disturbances may overlap and end in any order; `heal` ends them all.
+ * The network between all nodes of a world, with methods that inject faults. A fault lasts until its result is
+ * disposed, so faults can overlap and end in any order. `heal` ends all of them.
  */
 import type { Address, Connection, ConnectionHandler } from '@quorate/env';
 import type { Engine } from '../engine/engine.ts';
@@ -18,7 +18,7 @@ export interface NetworkOptions {
   readonly limits?: Partial<NetLimits>;
 }
 
-/** Which directions a lever moves: all of them unless restricted. */
+/** Selects the links that a fault affects. An omitted field matches every node. */
 export interface Directions {
   readonly from?: string;
   readonly to?: string;
@@ -47,14 +47,14 @@ export class SimNetwork {
     this.limits = { ...DEFAULT_NET_LIMITS, ...options.limits };
   }
 
-  /** Packets that some disturbance has lost, delayed, doubled or stopped so far. */
+  /** Number of packets that faults have lost, delayed or duplicated so far. */
   get disturbedPackets(): number {
     let sum = 0;
     for (const link of this.#allLinks()) sum += link.disturbed;
     return sum;
   }
 
-  /** Cuts directions until disposed. */
+  /** Blocks the given directions until the result is disposed. */
   cut(cuts: readonly Cut[]): Disposable {
     const links = cuts.map(({ from, to }) => this.#linkByName(from, to));
     for (const link of links) this.#interrupting(link, () => link.cut());
@@ -66,18 +66,18 @@ export class SimNetwork {
     });
   }
 
-  /** Nodes of different groups cannot reach each other until disposed. */
+  /** Partitions the network into groups until the result is disposed. */
   partition(...groups: readonly (readonly string[])[]): Disposable {
     return this.cut(betweenGroups(groups));
   }
 
-  /** Nothing reaches that node, and nothing leaves it, until disposed. */
+  /** Isolates a node in both directions until the result is disposed. */
   unplug(name: string): Disposable {
     const others = [...this.#byName.keys()].filter((other) => other !== name);
     return this.partition([name], others);
   }
 
-  /** Packets of these directions stand still until disposed, and then all come. */
+  /** Holds packets in these directions until the result is disposed, and then delivers them all. */
   hold(directions: Directions): Disposable {
     const links = this.#linksOf(directions);
     for (const link of links) this.#interrupting(link, () => link.hold());
@@ -89,12 +89,12 @@ export class SimNetwork {
     });
   }
 
-  /** What is sent within the next `forMs` arrives after it, all at once. */
+  /** Delays packets sent in the next `forMs` until that time has passed. */
   clog(directions: Directions, forMs: number): void {
     for (const link of this.#linksOf(directions)) link.clogUntil(this.engine.nowUs + forMs * 1000);
   }
 
-  /** Changes latency, loss and so on until disposed. Where several apply, the newest wins. */
+  /** Overrides latency, loss and other link properties until disposed. The most recent override wins. */
   degrade(quality: Partial<LinkQuality>, directions: Directions = {}): Disposable {
     const degradation: Degradation = { quality, directions };
     this.#degradations.add(degradation);
@@ -110,18 +110,18 @@ export class SimNetwork {
     const [one, other] = [this.#require(a), this.#require(b)];
     for (const endpoint of one.endpoints) {
       if (endpoint.peer.stack !== other) continue;
-      endpoint.fail('reset', 'reset on the way');
-      endpoint.peer.fail('reset', 'reset on the way');
+      endpoint.fail('reset', 'connection reset by the network');
+      endpoint.peer.fail('reset', 'connection reset by the network');
     }
   }
 
-  /** Ends every disturbance. */
+  /** Ends all network faults. */
   heal(): void {
     for (const disturbance of this.#disturbances) disturbance[Symbol.dispose]();
     for (const link of this.#allLinks()) link.unclog();
   }
 
-  // What follows is for nodes and stacks.
+  // The remaining methods are for `SimNode` and `NetStack`.
 
   attach(nodeId: number, name: string): NetStack {
     const stack = new NetStack(this, nodeId, name);
@@ -164,7 +164,7 @@ export class SimNetwork {
     return near;
   }
 
-  /** A machine without power sends nothing again. */
+  /** Drops a machine's waiting packets after a power failure, since it cannot retransmit them. */
   forgetPacketsFrom(nodeId: number): void {
     for (const link of this.#links[nodeId] ?? []) link?.forget();
   }
@@ -174,20 +174,26 @@ export class SimNetwork {
     interrupt();
     if (wasInterrupted) return;
     const { interruptions } = link;
-    this.engine.act(this.limits.deadAfterMs * 1000, EventCode.control, -1, 'connections across a cut give up', () => {
-      if (link.isInterrupted && link.interruptions === interruptions) this.#giveUpAcross(link);
-    });
+    this.engine.act(
+      this.limits.deadAfterMs * 1000,
+      EventCode.control,
+      -1,
+      'connections across a partition time out',
+      () => {
+        if (link.isInterrupted && link.interruptions === interruptions) this.#timeOutAcross(link);
+      },
+    );
   }
 
-  /** One end gets no answer, the other hears nothing at all. */
-  #giveUpAcross(link: Link): void {
+  /** Times out the connections across an interrupted link, at both ends. */
+  #timeOutAcross(link: Link): void {
     for (const [here, there] of [
       [link.from, link.to],
       [link.to, link.from],
     ] as const) {
       for (const endpoint of this.#stacks[here]!.endpoints) {
         if (endpoint.peer.stack.nodeId !== there || endpoint.openedAtUs > link.interruptedAtUs) continue;
-        endpoint.fail('timed-out', 'no sign of life');
+        endpoint.fail('timed-out', 'the peer is unreachable');
       }
     }
   }
@@ -246,7 +252,7 @@ export class SimNetwork {
 
   #require(name: string): NetStack {
     const stack = this.#byName.get(name);
-    if (stack === undefined) throw new RangeError(`no node is called ${JSON.stringify(name)}`);
+    if (stack === undefined) throw new RangeError(`unknown node ${JSON.stringify(name)}`);
     return stack;
   }
 

@@ -1,13 +1,13 @@
 import { clear } from '@quorate/patterns/base';
 import type { Slab } from './slab.ts';
 
-/** Bytes that the process has written and the system has not taken. Bounded by its owner, who is told `congested`. */
+/** The send buffer: bytes written by the process but not yet sent. The writer must bound it by checking `congested`. */
 export class Outbox {
   sizeBytes = 0;
   readonly #slab: Slab;
   #chunks: Uint8Array[] = [];
   #head = 0;
-  /** Bytes of the first chunk that have been taken. */
+  /** Number of bytes of the first chunk that have been sent. */
   #offset = 0;
 
   constructor(slab: Slab) {
@@ -26,7 +26,7 @@ export class Outbox {
     this.sizeBytes = 0;
   }
 
-  /** The next `sizeBytes` bytes, as a copy that belongs to the receiver. */
+  /** Removes the next `sizeBytes` bytes and returns them as a copy that the receiver may keep. */
   take(sizeBytes: number): Uint8Array {
     const taken = this.#slab.take(sizeBytes);
     let filled = 0;

@@ -5,7 +5,7 @@ const nodes = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const hears = (cuts: readonly Cut[], to: string, all: readonly string[]): string =>
   all.filter((from) => !cuts.some((cut) => cut.from === from && cut.to === to)).join('');
 
-test('groups reach only their own, and nodes of no group reach all', () => {
+test('nodes reach only their own group, and nodes in no group reach all', () => {
   const cuts = betweenGroups([['a', 'b'], ['c']]);
   expect(nodes.slice(0, 4).map((node) => hears(cuts, node, ['a', 'b', 'c', 'd']))).toEqual([
     'abd',
@@ -15,17 +15,17 @@ test('groups reach only their own, and nodes of no group reach all', () => {
   ]);
 });
 
-test('an isolated node hears itself alone', () => {
+test('an isolated node reaches only itself', () => {
   const cuts = isolate('b', ['a', 'b', 'c']);
   expect(['a', 'b', 'c'].map((node) => hears(cuts, node, ['a', 'b', 'c']))).toEqual(['ac', 'b', 'ac']);
 });
 
-test('a bridge is heard by both halves, which do not hear each other', () => {
+test('a bridge reaches both halves, which cannot reach each other', () => {
   const five = nodes.slice(0, 5);
   expect(five.map((node) => hears(bridge('c', five), node, five))).toEqual(['abc', 'abc', 'abcde', 'cde', 'cde']);
 });
 
-test('in a ring of majorities every node hears a majority, and no two the same', () => {
+test('in a ring of majorities, every node receives from a different majority', () => {
   for (let size = 3; size <= 7; size++) {
     const all = nodes.slice(0, size);
     const heard = all.map((node) => hears(majoritiesRing(all), node, all));
@@ -37,7 +37,7 @@ test('in a ring of majorities every node hears a majority, and no two the same',
   }
 });
 
-test('a one-way cut leaves the way back', () => {
+test('a one-way partition leaves the reverse direction open', () => {
   expect(oneWay(['a'], ['a', 'b', 'c'])).toEqual([
     { from: 'a', to: 'b' },
     { from: 'a', to: 'c' },

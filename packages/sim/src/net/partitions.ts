@@ -1,6 +1,6 @@
 /**
- * Shapes of partitions, as the list of directions that are cut (the "grudges" of Kingsbury's Jepsen). A direction is
- * cut from sender to receiver, so that one-way cuts need nothing special.
+ * A blocked direction from sender to receiver. A network partition is a list of these (a "grudge" in Kingsbury's
+ * Jepsen), so asymmetric partitions need no special handling.
  */
 import { assert } from '@quorate/patterns/base';
 
@@ -9,7 +9,7 @@ export interface Cut {
   readonly to: string;
 }
 
-/** Nobody in one group reaches anybody in another. Nodes in no group reach all. */
+/** Blocks all traffic between different groups. Nodes in no group are unaffected. */
 export function betweenGroups(groups: readonly (readonly string[])[]): Cut[] {
   const cuts: Cut[] = [];
   for (const group of groups) {
@@ -21,12 +21,12 @@ export function betweenGroups(groups: readonly (readonly string[])[]): Cut[] {
   return cuts;
 }
 
-/** One node alone. */
+/** Isolates one node from all others. */
 export function isolate(node: string, nodes: readonly string[]): Cut[] {
   return betweenGroups([[node], nodes.filter((other) => other !== node)]);
 }
 
-/** Two groups that only `middle` connects: it reaches both, and they do not reach each other. */
+/** Splits the nodes into two halves that cannot reach each other, while `middle` reaches both. */
 export function bridge(middle: string, nodes: readonly string[]): Cut[] {
   const others = nodes.filter((node) => node !== middle);
   const half = others.length >> 1;
@@ -34,8 +34,8 @@ export function bridge(middle: string, nodes: readonly string[]): Cut[] {
 }
 
 /**
- * Every node hears a majority, itself included, and no two hear the same one: nodes stand in a ring, in the given order,
- * and hear only their nearest neighbours. With an even number to hear they hear both ways, else one way reaches further.
+ * Gives every node a different majority. The nodes form a ring in the given order, and each receives only from itself
+ * and its nearest neighbours. With an odd number of neighbours, the extra one follows it in the ring.
  */
 export function majoritiesRing(nodes: readonly string[]): Cut[] {
   assert(nodes.length >= 3, 'a ring of majorities needs at least three nodes');
@@ -52,7 +52,7 @@ export function majoritiesRing(nodes: readonly string[]): Cut[] {
   return cuts;
 }
 
-/** What the senders send does not reach the receivers; the way back is open. */
+/** Blocks traffic from `from` to `to`, but not in the reverse direction. */
 export function oneWay(from: readonly string[], to: readonly string[]): Cut[] {
   return from.flatMap((sender) =>
     to.filter((receiver) => receiver !== sender).map((receiver) => ({ from: sender, to: receiver })),

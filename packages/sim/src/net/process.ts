@@ -1,26 +1,26 @@
 import type { SimEvent } from '../engine/sim-event.ts';
 
-/** What the network needs to know of the process that owns a socket. */
+/** The network's view of the process that owns a socket. */
 export interface NetProcess {
   readonly isAlive: boolean;
-  /** True when the event may run now. A paused process keeps it for later, a dead one drops it. */
+  /** Returns true if the event may run now. A paused process queues it, and a dead one drops it. */
   admit(event: SimEvent): boolean;
-  /** Calls `flush` when the present turn of the event loop ends. */
+  /** Calls `flush` at the end of the current event loop iteration. */
   flushAtEnd(target: { flush(): void }): void;
 }
 
-/** Figures of the simulated systems' TCP. */
+/** Parameters of the simulated TCP stack. */
 export interface NetLimits {
-  /** A connection with more bytes than this unsent is congested. */
+  /** A connection is congested when it has more unsent bytes than this. */
   readonly highWaterBytes: number;
-  /** Bytes on the way or not yet read by the peer's process. */
+  /** Maximum bytes in flight or unread by the peer's process. */
   readonly windowBytes: number;
   readonly connectTimeoutMs: number;
-  /** After so long without a sign of life a connection is given up. */
+  /** A connection times out after this long without traffic from the peer. */
   readonly deadAfterMs: number;
-  /** How long a closing end that has sent everything waits for the peer's end. */
+  /** How long a closing endpoint that has sent all its data waits for the peer to close. */
   readonly lingerMs: number;
-  /** How long one with bytes left waits for a peer that takes none. */
+  /** How long a closing endpoint with unsent data waits for a peer that is not reading. */
   readonly stalledMs: number;
 }
 

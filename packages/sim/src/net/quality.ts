@@ -1,22 +1,22 @@
 import type { Delay } from '../random/index.ts';
 
-/** What one direction between two nodes is like. Shares are probabilities per packet. */
+/** The properties of one direction between two nodes. Rates are probabilities per packet. */
 export interface LinkQuality {
   readonly latency: Delay;
-  /** Datagrams are gone; bytes of a connection come later, after one or more retransmissions. */
+  /** The loss rate. A lost datagram is dropped; a lost TCP segment is delayed by retransmission. */
   readonly loss: number;
-  /** Datagrams that arrive twice. */
+  /** The rate at which datagrams are duplicated. */
   readonly duplicate: number;
-  /** Datagrams that are held back, up to ten mean latencies, so that later ones overtake them. */
+  /** The rate at which datagrams are delayed by up to ten mean latencies, so that later ones overtake them. */
   readonly reorder: number;
-  /** Writes whose bytes arrive in several chunks, cut anywhere. */
+  /** The rate at which a TCP write is split into chunks at random offsets. */
   readonly split: number;
-  /** Writes at which the connection is reset instead. */
+  /** The rate at which a TCP write resets the connection instead. */
   readonly reset: number;
   readonly bytesPerMs: number;
 }
 
-/** A good local network: a quarter of a millisecond one way, and chunk borders that mean nothing. */
+/** A good local network: 0.25 ms one way, no loss, and occasionally split writes. */
 export const DEFAULT_QUALITY: LinkQuality = {
   latency: { minMs: 0.15, meanMs: 0.1 },
   loss: 0,
@@ -27,5 +27,5 @@ export const DEFAULT_QUALITY: LinkQuality = {
   bytesPerMs: Number.POSITIVE_INFINITY,
 };
 
-/** Within one machine nothing is lost, whatever the network does. */
+/** The quality of traffic within one machine, which is not affected by network degradation. */
 export const LOOPBACK_QUALITY: LinkQuality = { ...DEFAULT_QUALITY, latency: { minMs: 0.02, meanMs: 0.01 } };

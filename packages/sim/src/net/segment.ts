@@ -3,8 +3,8 @@ import type { Link, Packet, Pipe } from './link.ts';
 import type { TcpEndpoint } from './tcp-endpoint.ts';
 
 /**
- * What travels between two ends of a connection. `open`, `opened` and `confirmed` are the three steps of the handshake;
- * `window` says that the receiver has taken bytes and the sender may go on.
+ * The kinds of TCP segment. `open`, `opened` and `confirmed` are the three-way handshake. `window` tells the sender
+ * that the receiver has read data, so it may send more.
  */
 export type SegmentKind = 'open' | 'opened' | 'confirmed' | 'data' | 'end' | 'reset' | 'window';
 
@@ -14,9 +14,9 @@ export class Segment extends SimEvent implements Packet {
   readonly pipe: Pipe;
   readonly receiver: TcpEndpoint;
   bytes: Uint8Array | undefined;
-  /** Its place among the ordered segments of its direction; -1 for those that have none. */
+  /** The sequence number within its direction, or -1 for an unordered segment. */
   order = -1;
-  /** It has come to the receiver's machine, where a paused process may let it wait. */
+  /** True once the segment has reached the receiving machine, where it may wait for a paused process. */
   #arrived = false;
   #isInOrder = false;
 

@@ -1,4 +1,4 @@
-/** Carves small buffers out of large ones, which is several times cheaper than an allocation each. */
+/** A slab allocator. Slicing small buffers from a large one is several times faster than allocating each. */
 const SLAB_BYTES = 64 * 1024;
 const LARGE_BYTES = 8 * 1024;
 
@@ -6,7 +6,7 @@ export class Slab {
   #slab = new Uint8Array(SLAB_BYTES);
   #used = 0;
 
-  /** A zeroed piece that nobody else has. */
+  /** Returns a zeroed buffer that overlaps no other. */
   take(sizeBytes: number): Uint8Array {
     if (sizeBytes > LARGE_BYTES) return new Uint8Array(sizeBytes);
     if (this.#used + sizeBytes > SLAB_BYTES) {

@@ -1,4 +1,4 @@
-/** The network side of one machine: its ports, its ends of connections, and what happens to them when it goes down. */
+/** The network stack of one machine: its ports and TCP endpoints, and what happens to them when it goes down. */
 import {
   type Address,
   type Connection,
@@ -39,7 +39,7 @@ export class NetStack {
   isUp = true;
   readonly #listeners = new Map<number, BoundListener>();
   #nextPort = EPHEMERAL_FIRST;
-  /** Far ends that do not know yet that their peer here is gone. */
+  /** Remote endpoints that have not yet noticed that this machine lost their connection. */
   readonly #abandoned = new Set<TcpEndpoint>();
 
   constructor(network: SimNetwork, nodeId: number, name: string) {
@@ -54,7 +54,7 @@ export class NetStack {
     return this.network.limits;
   }
 
-  /** The network as one process of this machine sees it. */
+  /** Returns the `Net` for one process of this machine. */
   netOf(process: NetProcess): Net {
     return {
       connect: (to, handler) => this.#connect(process, to, handler),
@@ -63,7 +63,7 @@ export class NetStack {
     };
   }
 
-  /** Who accepts what that far end has dialled. */
+  /** Returns the listener that accepts a connection from `dialler`, if any. */
   listenerFor(dialler: TcpEndpoint): BoundListener | undefined {
     const listener = this.#listeners.get(dialler.remote.port);
     if (listener === undefined || !listener.process.isAlive) return undefined;
@@ -79,13 +79,13 @@ export class NetStack {
     throw new NetError('address-not-available', `${this.name} has no free port left`);
   }
 
-  /** The system closes all that a dead process had open; its peers hear of it as far as the network lets them. */
+  /** Closes all sockets of a dead process, as the operating system does. Reachable peers are notified. */
   processEnded(process: NetProcess): void {
     for (const endpoint of this.endpoints) if (endpoint.process === process) endpoint.abandon();
     this.#release(process);
   }
 
-  /** Silence: peers find out by themselves. */
+  /** Drops all connections without notifying the peers, which must detect the failure themselves. */
   powerFailed(): void {
     this.isUp = false;
     for (const endpoint of this.endpoints) {
@@ -96,13 +96,13 @@ export class NetStack {
     this.sockets.clear();
     this.network.forgetPacketsFrom(this.nodeId);
     const delayUs = this.limits.deadAfterMs * 1000;
-    const bereft = [...this.#abandoned];
-    this.engine.act(delayUs, EventCode.control, this.nodeId, 'peers give up', () => {
-      for (const endpoint of bereft) this.#giveUp(endpoint);
+    const orphaned = [...this.#abandoned];
+    this.engine.act(delayUs, EventCode.control, this.nodeId, 'peers time out', () => {
+      for (const endpoint of orphaned) this.#giveUp(endpoint);
     });
   }
 
-  /** The machine is there again: peers that try again are told that it knows nothing of them. */
+  /** Brings the machine back up. Peers that retransmit on their old connections get a reset. */
   powerRestored(): void {
     this.isUp = true;
     for (const endpoint of this.#abandoned) {
@@ -115,7 +115,7 @@ export class NetStack {
   #giveUp(endpoint: TcpEndpoint): void {
     if (!this.#abandoned.delete(endpoint)) return;
     if (this.isUp) endpoint.peer.answerReset();
-    else endpoint.fail('timed-out', 'the peer has fallen silent');
+    else endpoint.fail('timed-out', 'the peer is not responding');
   }
 
   #connect(process: NetProcess, to: Address, handler: ConnectionHandler): Connection {
@@ -160,7 +160,7 @@ export class NetStack {
 
   sendDatagram(fromPort: number, to: Address, payload: Uint8Array): void {
     if (payload.length > DATAGRAM_MAX_BYTES) {
-      throw new RangeError(`a datagram holds at most ${DATAGRAM_MAX_BYTES} bytes, but had ${payload.length}`);
+      throw new RangeError(`datagram of ${payload.length} bytes exceeds the limit of ${DATAGRAM_MAX_BYTES}: split it`);
     }
     const target = this.network.stackOf(LOOPBACK.has(to.host) ? this.name : to.host);
     if (target === undefined) return;

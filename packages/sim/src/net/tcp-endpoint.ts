@@ -1,13 +1,13 @@
 /**
- * One end of a connection, in the manner of TCP as a Node process sees it. Both ends exist from the start; the far one
+ * One end of a simulated TCP connection, as a Node.js process sees it. Both ends are created together; the remote one
  * is `absent` until the first segment reaches its machine.
  *
- *     absent --open--> opening --opened/confirmed--> open --close()--> closing --all sent, then peer's end or linger--> closed
- *                         |                            |                  |                                 ^
- *                         +-- refused, timed out ------+-- destroy(), reset, timed out, process or power ---+
+ *     absent --open--> opening --opened/confirmed--> open --close()--> closing --all sent, FIN or linger--> closed
+ *                         |                            |                  |                                   ^
+ *                         +-- refused, timed out ------+-- destroy(), reset, timeout, kill or power failure --+
  *
- * `closing` sends what is queued, then its end, and ignores what comes in. The handler is only ever called from an event
- * of its own process, never within a call of the owner's.
+ * In `closing`, the endpoint sends its queued data and then a FIN (`end`), and ignores input. The handler is called
+ * only from events of its own process, never synchronously from a method of the connection.
  */
 import { type Address, type Connection, type ConnectionHandler, NetError, type NetErrorCode } from '@quorate/env';
 import { withoutStack } from '@quorate/patterns/base';
@@ -28,7 +28,7 @@ export class TcpEndpoint implements Connection {
   readonly openedAtUs: number;
   peer!: TcpEndpoint;
   process: NetProcess | undefined;
-  /** Bytes that this end's process has taken. */
+  /** Number of bytes that this end's process has read. */
   takenBytes = 0;
   #sender!: TcpSender;
   #handler: ConnectionHandler | undefined;
@@ -41,7 +41,7 @@ export class TcpEndpoint implements Connection {
   #readPaused = false;
   #inbox: Segment[] = [];
   #nextOrder = 0;
-  /** Segments that came before their turn; at most a window's worth. */
+  /** Segments that arrived out of order. The window bounds their total size. */
   readonly #early = new Map<number, Segment>();
   #timeout: SimEvent | undefined;
 
@@ -58,25 +58,26 @@ export class TcpEndpoint implements Connection {
     this.#sender = new TcpSender(this.stack, this.id, peer, out, back);
   }
 
-  /** The process's side of an outgoing connection. */
+  /** Starts an outgoing connection. */
   begin(process: NetProcess, handler: ConnectionHandler): void {
     this.process = process;
     this.#handler = handler;
     this.#sender.send('open');
     const { connectTimeoutMs } = this.stack.limits;
     this.#timeout = this.#later(connectTimeoutMs * 1000, 'connect timeout', () => {
-      if (this.#phase === 'opening') this.#finish(this.#error('timed-out', `no answer within ${connectTimeoutMs} ms`));
+      if (this.#phase === 'opening')
+        this.#finish(this.#error('timed-out', `no response within ${connectTimeoutMs} ms`));
     });
   }
 
-  /** The same, to a host that does not exist. */
+  /** Like `begin`, for a host that does not exist. The connection fails with `not-found`. */
   beginInVain(process: NetProcess, handler: ConnectionHandler): void {
     this.process = process;
     this.#handler = handler;
-    this.fail('not-found', 'no host has that name');
+    this.fail('not-found', 'unknown host');
   }
 
-  /** A machine that knows nothing of this connection, or no more, answers the peer that tries again. */
+  /** Sends a reset, as a machine does when a peer retransmits on a connection that it does not know. */
   answerReset(): void {
     this.#sender.send('reset');
   }
@@ -119,20 +120,20 @@ export class TcpEndpoint implements Connection {
   destroy(): void {
     if (this.#phase === 'closed') return;
     this.abandon();
-    this.#later(0, 'destroyed', () => this.#tellClosed(undefined));
+    this.#later(0, 'destroyed', () => this.#notifyClosed(undefined));
   }
 
-  /** The system closes the connection for a process that has destroyed it or is no more: nobody here is told. */
+  /** Closes the connection without calling the handler, as the OS does for a destroyed socket or a dead process. */
   abandon(): void {
     if (this.#phase === 'closed') return;
     const established = this.#phase !== 'opening';
-    // As systems do: unread bytes make it a reset. Else either, since the peer must bear both.
+    // As in real TCP, unread data causes a reset. Otherwise pick reset or FIN at random, since peers must handle both.
     const asReset = this.#inbox.length > 0 || this.#endSent || this.#sender.out.random.below(2) === 0;
     this.vanish();
     if (established) this.#sender.send(asReset ? 'reset' : 'end');
   }
 
-  /** The power failed: not a packet leaves. */
+  /** Discards the endpoint without sending anything, as in a power failure. */
   vanish(): void {
     this.#phase = 'closed';
     if (this.#timeout !== undefined) this.stack.engine.queue.cancel(this.#timeout);
@@ -144,20 +145,20 @@ export class TcpEndpoint implements Connection {
     this.stack.endpoints.delete(this);
   }
 
-  /** The system reports a failure to the process. */
+  /** Closes the connection and reports an error to the handler. */
   fail(code: NetErrorCode, why: string): void {
     if (this.#phase === 'closed') return;
     const error = this.#error(code, why);
     this.vanish();
-    this.#later(0, `failed: ${code}`, () => this.#tellClosed(error));
+    this.#later(0, `failed: ${code}`, () => this.#notifyClosed(error));
   }
 
-  /** Called at the end of a turn in which something was written, and when the peer has taken bytes. */
+  /** Sends queued data. Called at the end of a turn with writes, and when the peer opens the window. */
   flush(): void {
     this.#inFlush = false;
     if (this.#phase !== 'open' && this.#phase !== 'closing') return;
     const outcome = this.#sender.sendQueued();
-    if (outcome === 'reset') this.#finish(this.#error('reset', 'reset on the way'));
+    if (outcome === 'reset') this.#finish(this.#error('reset', 'connection reset by the network'));
     else if (outcome === 'done' && this.#phase === 'closing') this.#sendEnd();
     else if (outcome === 'done' && this.#congested) {
       this.#congested = false;
@@ -165,7 +166,7 @@ export class TcpEndpoint implements Connection {
     }
   }
 
-  /** Puts arriving segments in order: one that comes before its turn is kept, and comes again when it is its turn. */
+  /** Returns true if the segment is next in order. An early one is held and redelivered when its turn comes. */
   isNext(segment: Segment): boolean {
     const { order } = segment;
     if (order < 0 || this.#phase === 'closed') return true;
@@ -182,7 +183,7 @@ export class TcpEndpoint implements Connection {
     return true;
   }
 
-  /** A segment has come to this end's machine. */
+  /** Handles a segment that has reached this machine. */
   receive(segment: Segment): void {
     if (!this.stack.isUp) return;
     const { kind } = segment;
@@ -195,7 +196,7 @@ export class TcpEndpoint implements Connection {
     if (this.process === undefined || this.process.admit(segment)) this.#handle(segment);
   }
 
-  /** The way back is open again: what the peer took meanwhile becomes known. */
+  /** Rechecks the peer's window after the reverse link is restored, because updates may have been missed. */
   probeWindow(): void {
     if (this.#sender.waitsForWindow) this.#later(0, 'window probe', () => this.flush());
   }
@@ -214,8 +215,8 @@ export class TcpEndpoint implements Connection {
         else this.#take(segment);
         break;
       case 'reset':
-        if (this.#phase === 'opening') this.#finish(this.#error('refused', 'nobody listens there'));
-        else this.#finish(this.#error('reset', 'reset by the peer'));
+        if (this.#phase === 'opening') this.#finish(this.#error('refused', 'connection refused'));
+        else this.#finish(this.#error('reset', 'connection reset by peer'));
         break;
       case 'window':
         this.#sender.waitsForWindow = false;
@@ -294,13 +295,13 @@ export class TcpEndpoint implements Connection {
     this.#watchPeer(this.bufferedBytes);
   }
 
-  /** As long as the peer takes bytes, however slowly, the rest is sent. */
+  /** Aborts a closing connection if the peer reads nothing for `stalledMs`. Slow progress keeps it open. */
   #watchPeer(leftBytes: number): void {
     this.#timeout = this.#later(this.stack.limits.stalledMs * 1000, 'stalled', () => {
       if (this.#phase !== 'closing' || this.#endSent) return;
       if (this.bufferedBytes < leftBytes) return this.#watchPeer(this.bufferedBytes);
       this.#sender.send('reset');
-      this.#finish(this.#error('timed-out', 'closed with bytes left that the peer does not take'));
+      this.#finish(this.#error('timed-out', 'closed with unsent data because the peer is not reading'));
     });
   }
 
@@ -319,14 +320,14 @@ export class TcpEndpoint implements Connection {
     this.process?.flushAtEnd(this);
   }
 
-  /** In an event of the owner's process: the connection is over, and the handler hears of it. */
+  /** Closes the connection and calls the handler. Must be called from an event of the owning process. */
   #finish(error: NetError | undefined): void {
     if (this.#phase === 'closed') return;
     this.vanish();
-    this.#tellClosed(error);
+    this.#notifyClosed(error);
   }
 
-  #tellClosed(error: NetError | undefined): void {
+  #notifyClosed(error: NetError | undefined): void {
     const handler = this.#handler;
     this.#handler = undefined;
     handler?.closed(error);

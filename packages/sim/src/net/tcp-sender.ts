@@ -1,6 +1,6 @@
 /**
- * The sending half of an end: what is queued, how much may be on its way, and in what pieces it travels. Pieces are cut
- * and joined at random, since a stream has no borders and decoders must not see any.
+ * The sending half of a TCP endpoint: send buffer, flow control and segmentation. Chunks are split and merged at
+ * random, because decoders must not rely on write boundaries in a stream.
  */
 import { hashBytes } from '../engine/digest.ts';
 import type { Link, Pipe } from './link.ts';
@@ -9,14 +9,14 @@ import { Segment, type SegmentKind } from './segment.ts';
 import type { NetStack } from './stack.ts';
 import type { TcpEndpoint } from './tcp-endpoint.ts';
 
-/** A write is delivered in chunks of at most this, as a read of the system's is. */
+/** The maximum size of a delivered chunk, as for a real socket read. */
 const CHUNK_MAX_BYTES = 64 * 1024;
 
 export class TcpSender {
   readonly outbox: Outbox;
   readonly out: Link;
   readonly back: Link;
-  /** The peer's process must take bytes before more may leave. */
+  /** True while the window is full and the peer's process must read before more can be sent. */
   waitsForWindow = false;
   readonly #stack: NetStack;
   readonly #id: number;
@@ -24,9 +24,9 @@ export class TcpSender {
   readonly #pipe: Pipe = { lastArrivalUs: 0, interruption: 0 };
   #sentSegments = 0;
   #sentBytes = 0;
-  /** As far as this end has heard. */
+  /** Bytes that the peer is known to have read. */
   #takenBytes = 0;
-  /** The newest data on its way, to which more may be added while it arrives at the same time. */
+  /** The latest data segment in flight. Data that would arrive at the same time is merged into it. */
   #newest: Segment | undefined;
 
   constructor(stack: NetStack, id: number, receiver: TcpEndpoint, out: Link, back: Link) {
@@ -38,12 +38,12 @@ export class TcpSender {
     this.outbox = new Outbox(stack.slab);
   }
 
-  /** Something was sent that the peer has not been heard to have taken. */
+  /** True if there is data that the peer is not known to have read. */
   get isUnanswered(): boolean {
     return this.#sentBytes > this.#takenBytes || this.outbox.sizeBytes > 0;
   }
 
-  /** Sends what the window lets pass. `reset` says that the network has reset the connection instead. */
+  /** Sends as much as the window allows. Returns `reset` if the network reset the connection instead. */
   sendQueued(): 'done' | 'waiting' | 'reset' {
     while (this.outbox.sizeBytes > 0) {
       if (!this.back.isInterrupted) this.#takenBytes = this.#receiver.takenBytes;
@@ -59,7 +59,7 @@ export class TcpSender {
 
   send(kind: SegmentKind, bytes?: Uint8Array): Segment {
     const segment = new Segment(kind, this.out, this.#pipe, this.#receiver, bytes);
-    // A reset overtakes what it makes worthless, and a window has no place of its own.
+    // Resets and window updates are unordered, so they can overtake data.
     if (kind !== 'reset' && kind !== 'window') segment.order = this.#sentSegments++;
     this.out.sendOrdered(segment);
     return segment;
@@ -87,7 +87,7 @@ export class TcpSender {
     return true;
   }
 
-  /** Two chunks that arrive at the same time are read as one. */
+  /** Sends data, merging it into the previous segment if both arrive at the same time. */
   #sendOrJoin(bytes: Uint8Array): void {
     const before = this.#newest;
     const segment = this.send('data', bytes);

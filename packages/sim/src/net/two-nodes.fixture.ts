@@ -1,4 +1,4 @@
-/** Two nodes, a server `s` and a client `c`, and what their ends of a connection hear. */
+/** Sets up a server `s` and a client `c`, and records the events at both ends of their connection. */
 import type { Connection, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { World, type WorldOptions } from '../world/index.ts';
@@ -14,7 +14,7 @@ export const sleep = (env: Env, ms: number): Promise<void> =>
 export const make = (quality: Partial<LinkQuality> = {}, options: Partial<WorldOptions> = {}): World =>
   new World({ seed: 11n, ...options, net: { quality, ...options.net } });
 
-/** What one end has heard. */
+/** The recorded events of one endpoint. */
 export interface End {
   connection: Connection;
   received: string;
@@ -50,7 +50,7 @@ export const endOf = (connection?: Connection): End => ({
   events: [],
 });
 
-/** Connects client `c` with server `s`, and gives both ends. */
+/** Connects client `c` to server `s` and returns both ends. */
 export async function connected(world: World): Promise<{ client: End; server: End }> {
   const client = endOf();
   const server = endOf();
@@ -68,6 +68,6 @@ export async function connected(world: World): Promise<{ client: End; server: En
   return { client, server };
 }
 
-/** Writes as code of the client's process. */
+/** Writes to a connection from inside the given node's process. */
 export const write = (world: World, node: string, end: End, content: string): Promise<void> =>
   world.settle(world.node(node).call(() => end.connection.write(bytes(content))));

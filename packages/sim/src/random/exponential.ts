@@ -1,6 +1,6 @@
 /**
- * The exponential distribution's quantile without `Math.log`: ECMA-262 lets engines approximate that one, and a last
- * bit that differs would give another run. Only +, −, × and ÷ are used, which IEEE 754 fixes.
+ * The exponential quantile function without `Math.log`. ECMA-262 lets engines approximate the logarithm, and a one-bit
+ * difference would change a run. Only +, −, × and ÷ are used, whose results IEEE 754 specifies exactly.
  */
 
 const LN_2 = lnNear1(2);

@@ -1,6 +1,6 @@
 import { assert } from '@quorate/patterns/base';
 
-/** A run's 64-bit seed: a bigint, or text in decimal or `0x` hex. All randomness of a run follows from it. */
+/** A run's 64-bit seed, as a bigint or as decimal or `0x` hex text. It determines all randomness in the run. */
 export type SeedInput = bigint | string;
 
 /** A parsed seed: two halves of 32 bits. */
@@ -11,7 +11,7 @@ export interface Seed {
 
 const LIMIT = 1n << 64n;
 
-/** Throws `RangeError` when `input` is not an integer in [0, 2^64). */
+/** Parses a seed. Throws `RangeError` unless `input` is an integer in [0, 2^64). */
 export function parseSeed(input: SeedInput): Seed {
   const value = typeof input === 'bigint' ? input : parseText(input);
   if (value < 0n || value >= LIMIT) throw new RangeError(`a seed must be in [0, 2^64), but was ${value}`);
@@ -26,24 +26,24 @@ function parseText(text: string): bigint {
   return BigInt(trimmed);
 }
 
-/** The form in which seeds are printed, and which `parseSeed` reads back. */
+/** Formats a seed as hex text that `parseSeed` accepts. */
 export function formatSeed(seed: Seed): string {
   return `0x${hex32(seed.high)}${hex32(seed.low)}`;
 }
 
-/** Eight hex digits. */
+/** Formats a 32-bit word as eight hex digits. */
 export function hex32(word: number): string {
   return (word >>> 0).toString(16).padStart(8, '0');
 }
 
-/** The seed of a named part. Parts do not shift each other: a new label leaves all others as they were. */
+/** Derives an independent seed for a label. Adding a label does not affect the others. */
 export function deriveSeed(seed: Seed, label: string): Seed {
   const words = new Uint32Array(4);
   expandSeed(seed, label, words);
   return { high: words[0]!, low: words[1]! };
 }
 
-/** Fills four words from seed and label: two multiply-rotate lanes over the label's UTF-16 units, then finalisers. */
+/** Hashes seed and label into four words, using two multiply-rotate lanes over the label and a finaliser. */
 export function expandSeed(seed: Seed, label: string, words: Uint32Array): void {
   assert(words.length === 4, 'a stream has four words of state');
   let a = seed.high ^ 0x9e3779b9;

@@ -3,7 +3,7 @@ import { exponentialQuantile } from './exponential.ts';
 import { deriveSeed, formatSeed, parseSeed, SeededStream } from './index.ts';
 
 describe('seeds', () => {
-  test('are read as bigint, decimal or hex, and printed so that they are read back', () => {
+  test('parse from bigint, decimal or hex, and round-trip through formatSeed', () => {
     const seed = parseSeed(0xdeadbeef00000001n);
     expect(formatSeed(seed)).toBe('0xdeadbeef00000001');
     expect(parseSeed(formatSeed(seed))).toEqual(seed);
@@ -11,7 +11,7 @@ describe('seeds', () => {
     expect(parseSeed(2n ** 64n - 1n)).toEqual({ high: 0xffffffff, low: 0xffffffff });
   });
 
-  test.each(['', 'x', '-1', '1.5', '0x', '18446744073709551616'])('%j is refused', (text) => {
+  test.each(['', 'x', '-1', '1.5', '0x', '18446744073709551616'])('%j is rejected', (text) => {
     expect(() => parseSeed(text)).toThrow(RangeError);
   });
 
@@ -50,7 +50,7 @@ describe('a stream', () => {
     `);
   });
 
-  test('draws evenly below a bound, also beyond 32 bits', () => {
+  test('is uniform below a bound, including bounds above 32 bits', () => {
     const random = stream();
     const counts = [0, 0, 0, 0, 0, 0];
     for (let i = 0; i < 60_000; i++) counts[random.below(6)]! += 1;
@@ -66,7 +66,7 @@ describe('a stream', () => {
     expect(() => random.below(0)).toThrow(RangeError);
   });
 
-  test('floats are in [0, 1), chances come as often as asked, and zero draws nothing', () => {
+  test('floats are in [0, 1), chance matches its probability, and chance(0) consumes nothing', () => {
     const random = stream();
     let [hits, outside] = [0, 0];
     for (let i = 0; i < 10_000; i++) {
@@ -81,13 +81,13 @@ describe('a stream', () => {
     expect(one.uint32()).toBe(other.uint32());
   });
 
-  test('fills bytes, also in odd numbers', () => {
+  test('fills buffers of odd length', () => {
     const filled = stream().fill(new Uint8Array(7));
     expect(filled).toEqual(stream().fill(new Uint8Array(7)));
     expect(new Set(stream().fill(new Uint8Array(4000))).size).toBe(256);
   });
 
-  test('shuffles into every order', () => {
+  test('shuffles into every permutation', () => {
     const random = stream();
     const seen = new Set<string>();
     for (let i = 0; i < 500; i++) seen.add(random.shuffled(['a', 'b', 'c', 'd']).join(''));
@@ -95,14 +95,14 @@ describe('a stream', () => {
   });
 });
 
-describe('the exponential', () => {
-  test('is close to -ln of a uniform number, without asking the engine for a logarithm', () => {
+describe('the exponential distribution', () => {
+  test('approximates -ln of a uniform number without Math.log', () => {
     for (const word of [0, 1, 2, 3, 255, 65_535, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 2, 2 ** 32 - 1]) {
       expect(exponentialQuantile(word)).toBeCloseTo(-Math.log((word + 1) / 2 ** 32), 6);
     }
   });
 
-  test('has the mean that was asked for, and delays never fall below their floor', () => {
+  test('has the requested mean, and delays never fall below their minimum', () => {
     const random = new SeededStream(parseSeed(2n), 'delay');
     let [sum, least] = [0, Number.POSITIVE_INFINITY];
     for (let i = 0; i < 50_000; i++) {

@@ -1,6 +1,6 @@
 /**
- * A named random stream: sfc32 (Doty-Humphrey, PractRand), which needs only 32-bit integer operations and so gives
- * the same numbers on every engine. The exponential avoids `Math.log`, which engines may round differently.
+ * A named random stream using sfc32 (Doty-Humphrey, PractRand). It needs only 32-bit integer operations and avoids
+ * `Math.log`, so it produces the same numbers on every JavaScript engine.
  */
 import type { RandomStream } from '@quorate/env';
 import { assert } from '@quorate/patterns/base';
@@ -9,7 +9,7 @@ import { expandSeed, type Seed } from './seed.ts';
 
 const TWO_32 = 4294967296;
 
-/** A delay in milliseconds: a floor plus an exponentially distributed part with that mean. */
+/** A delay distribution in milliseconds: `minMs` plus an exponentially distributed part with mean `meanMs`. */
 export interface Delay {
   readonly minMs: number;
   readonly meanMs: number;
@@ -72,7 +72,7 @@ export class SeededStream implements RandomStream {
     return target;
   }
 
-  /** True with the given probability. Draws nothing when it is 0, so that a fault switched off costs nothing. */
+  /** Returns true with the given probability. For 0 it consumes no random number, so a disabled fault costs nothing. */
   chance(probability: number): boolean {
     return probability > 0 && this.float() < probability;
   }
@@ -82,13 +82,13 @@ export class SeededStream implements RandomStream {
     return min + this.below(max - min + 1);
   }
 
-  /** A sample of `delay`, in whole microseconds. */
+  /** Samples `delay`, in whole microseconds. */
   delayUs(delay: Delay): number {
     const extraMs = delay.meanMs > 0 ? delay.meanMs * exponentialQuantile(this.uint32()) : 0;
     return Math.round((delay.minMs + extraMs) * 1000);
   }
 
-  /** An exponential sample with that mean. At most about 22 times the mean. */
+  /** Returns an exponentially distributed sample, at most about 22 times `mean`. */
   exponential(mean: number): number {
     return mean * exponentialQuantile(this.uint32());
   }
@@ -98,7 +98,7 @@ export class SeededStream implements RandomStream {
     return items[this.below(items.length)]!;
   }
 
-  /** A new array, shuffled (Fisher and Yates). */
+  /** Returns a shuffled copy (Fisher-Yates). */
   shuffled<T>(items: readonly T[]): T[] {
     const result = [...items];
     for (let i = result.length - 1; i > 0; i--) {

@@ -1,4 +1,4 @@
-/** The suites that every implementation of the environment must pass, run on the simulated one. */
+/** Runs the `Env` conformance suites against the simulator. */
 import {
   type ConformanceCase,
   clockConformance,
@@ -14,7 +14,7 @@ const named = <S>(cases: readonly ConformanceCase<S>[]): [string, ConformanceCas
   cases.map((each) => [each.name, each]);
 const SEEDS = [1n, 2n, 3n];
 
-/** A world with processes that do nothing by themselves. */
+/** Creates a world with idle processes. */
 async function idle(seed: bigint, ...names: string[]): Promise<World> {
   const world = new World({ seed });
   for (const name of names) world.node(name).start(() => {});
@@ -43,7 +43,7 @@ describe('the random streams of a process', () => {
   });
 });
 
-describe('a disk by itself', () => {
+describe('a stand-alone disk', () => {
   test.each(named(diskConformance))('%s', async (_name, each) => {
     const disk = new SimDisk();
     await disk.makeDirectory('/d');

@@ -13,7 +13,7 @@ const sleep = (env: Env, ms: number): Promise<void> =>
     env.timers.at(Instant.add(env.clock.monotonic(), ms), resolve);
   });
 
-/** Gossips a number over both kinds of sockets, and writes what it hears to a log. */
+/** A program that gossips a number over TCP and UDP and logs what it receives to a file. */
 export function gossiper(name: string, extra: () => number = () => 0): Main {
   return async (env) => {
     let sum = extra();

@@ -26,7 +26,7 @@ describe.each(['synchronous', 'macrotask'] as const)('with the %s drain', (drain
   });
 });
 
-test('given instants can still be converted', async () => {
+test('Date still converts explicit times', async () => {
   const world = new World({ seed: 1n });
   let shown = '';
   world.node('a').start(() => {
@@ -36,7 +36,7 @@ test('given instants can still be converted', async () => {
   expect(shown).toBe('1970-01-01T00:00:00.000Z');
 });
 
-test('everything is put back, by identity', async () => {
+test('the original functions are restored', async () => {
   const before = [Date, Date.now, Math.random, setTimeout, queueMicrotask, performance.now, crypto.randomUUID];
   const world = new World({ seed: 1n });
   world.node('a').start(() => {
@@ -47,13 +47,13 @@ test('everything is put back, by identity', async () => {
   for (const [i, value] of [Date, Date.now, Math.random, setTimeout].entries()) expect(value).toBe(before[i]);
 });
 
-test('without the guard hidden inputs pass unnoticed', async () => {
+test('without the guard, nondeterministic calls go undetected', async () => {
   const world = new World({ seed: 1n, guard: false });
   world.node('a').start(() => void Date.now());
   await world.run({ forMs: 1 });
 });
 
-test('who catches the error does not hide it', async () => {
+test('catching the error does not hide it', async () => {
   const world = new World({ seed: 1n, onProcessError: 'exit' });
   world.node('a').start(() => {
     try {

@@ -2,15 +2,15 @@ import { describe, expect, test } from 'vitest';
 import { gossiper, runScenario } from './determinism.fixture.ts';
 import { World, type WorldObservation } from './index.ts';
 
-describe('what is seen of a world', () => {
-  test('changes nothing: the digest is that of a run that nobody watches', async () => {
+describe('observing a world', () => {
+  test('does not change the digest', async () => {
     const seen: WorldObservation[] = [];
     const watched = await runScenario({ seed: '1', onObservation: (each) => void seen.push(each) });
     expect(watched).toBe(await runScenario({ seed: '1' }));
     expect(new Set(seen.map(({ kind }) => kind))).toEqual(new Set(['process', 'link', 'disk']));
   });
 
-  test('tells of processes, cuts and disks, each with its time', async () => {
+  test('reports processes, links and disk operations with their times', async () => {
     const seen: WorldObservation[] = [];
     const world = new World({ seed: 1n, onObservation: (each) => void seen.push(each) });
     for (const name of ['a', 'b']) world.node(name).start(gossiper(name));

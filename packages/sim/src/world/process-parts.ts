@@ -2,7 +2,7 @@ import type { Log, LogFields, Random, RandomStream } from '@quorate/env';
 import { type Seed, SeededStream } from '../random/index.ts';
 import type { SimNode } from './sim-node.ts';
 
-/** Streams by name, a function of the run's seed, the node, how often it has been started, and the name. */
+/** Named random streams, determined by the run's seed, the node, its incarnation and the name. */
 export class ProcessRandom implements Random {
   readonly #seed: Seed;
   readonly #streams = new Map<string, SeededStream>();

@@ -4,8 +4,8 @@ import { EventCode, READY, SimEvent } from '../engine/sim-event.ts';
 import type { SimProcess } from './sim-process.ts';
 
 /**
- * The end of one turn of a process's event loop: it comes after everything that arrived at the same instant, runs what
- * was deferred, and then flushes every connection that was written to. What is deferred meanwhile waits for the next.
+ * The end of one event loop iteration of a process. It runs after all events that arrived at the same time, executes
+ * the deferred tasks, and then flushes every connection with writes. Tasks deferred meanwhile wait for the next turn.
  */
 export class ProcessTurn extends SimEvent implements Tasks {
   readonly #process: SimProcess;

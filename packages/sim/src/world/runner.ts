@@ -2,18 +2,18 @@ import { type DrainStrategy, findSynchronousDrain, MacrotaskChannel } from '../e
 import type { Engine } from '../engine/engine.ts';
 import { installGuard } from '../engine/guard.ts';
 
-/** At least one of `until` and `forMs` must be given; the first condition that holds ends the run. */
+/** When to stop a run. At least one option is required, and the first condition met ends the run. */
 export interface RunOptions {
-  /** Asked before every event. */
+  /** Checked before every event. */
   readonly until?: () => boolean;
-  /** So much virtual time. Default 600,000. */
+  /** The maximum virtual time in milliseconds. Default 600,000 if `until` is set. */
   readonly forMs?: number;
-  /** So many events: for hosts that must draw in between. */
+  /** The maximum number of events. Useful for hosts that must render between steps. */
   readonly maxEvents?: number;
 }
 
 export interface RunResult {
-  /** `idle`: nothing will ever happen any more. */
+  /** Why the run stopped. `idle` means that no events remain. */
   readonly reason: 'until' | 'time' | 'events' | 'idle';
   readonly events: number;
   readonly nowMs: number;
@@ -22,13 +22,13 @@ export interface RunResult {
 export interface RunnerOptions {
   readonly guard: boolean;
   readonly drain: DrainStrategy | undefined;
-  /** An event has thrown. Called while `engine.current` is still who threw. */
+  /** Called when an event throws, while `engine.current` is still the process that threw. */
   onError(error: unknown): void;
 }
 
 const DEFAULT_FOR_MS = 600_000;
 
-/** The loop: take the next event, put it into the digest, let it happen, drain the promises. */
+/** The main loop: takes the next event, adds it to the digest, fires it, and drains promise callbacks. */
 export class Runner {
   events = 0;
   readonly #engine: Engine;
@@ -46,19 +46,19 @@ export class Runner {
     }
   }
 
-  /** Ends the run with this error, after the present event. Only the first counts. */
+  /** Ends the run with this error after the current event. Only the first error is kept. */
   fail(error: unknown): void {
     this.#failure ??= { error };
   }
 
   async run(options: RunOptions): Promise<RunResult> {
-    if (this.#isRunning) throw new RangeError('the world is running already: wait for the run to end');
+    if (this.#isRunning) throw new RangeError('the world is already running: wait for the current run to end');
     if (options.until === undefined && options.forMs === undefined && options.maxEvents === undefined) {
-      throw new RangeError('run needs an end: `until`, `forMs` or `maxEvents`');
+      throw new RangeError('run needs a stop condition: `until`, `forMs` or `maxEvents`');
     }
     for (const name of ['forMs', 'maxEvents'] as const) {
       const bound = options[name] ?? 0;
-      if (!(bound >= 0)) throw new RangeError(`run: ${name} must be a number from 0 on, got ${bound}`);
+      if (!(bound >= 0)) throw new RangeError(`run: ${name} must be a non-negative number, got ${bound}`);
     }
     this.#isRunning = true;
     const channel = new MacrotaskChannel();
@@ -70,7 +70,7 @@ export class Runner {
     }
   }
 
-  /** All in one macrotask. Promises can only be drained outside of a microtask, hence the hop. */
+  /** Runs all events in one fresh macrotask, because promises cannot be drained from inside a microtask. */
   #runFast(options: RunOptions, channel: MacrotaskChannel): Promise<RunResult> {
     return new Promise((resolve, reject) => {
       channel.next(() => {
@@ -97,7 +97,8 @@ export class Runner {
   }
 
   /**
-   * One macrotask per event: the reactions to the event before are through when it begins. Host code runs in between, so the guard is only up while an event happens.
+   * Runs one macrotask per event, so the previous event's promise callbacks have finished when the next begins. Host
+   * code runs in between, so the guard is installed only during an event.
    */
   #runSlowly(options: RunOptions, channel: MacrotaskChannel): Promise<RunResult> {
     const plan = new Plan(this.#engine, options);
@@ -129,7 +130,7 @@ export class Runner {
     return this.#options.guard ? installGuard((error) => this.fail(error)) : undefined;
   }
 
-  /** Lets one event happen. A reason ends the run instead. */
+  /** Fires the next event, or returns the reason to stop. */
   #step(plan: Plan): RunResult['reason'] | undefined {
     const engine = this.#engine;
     const { queue, digest } = engine;
@@ -168,7 +169,7 @@ function drainOf(strategy: DrainStrategy | undefined): (() => void) | undefined 
   return strategy === 'macrotask' ? undefined : findSynchronousDrain();
 }
 
-/** One call of `run`. */
+/** The limits and progress of one call to `run`. */
 class Plan {
   readonly until: (() => boolean) | undefined;
   readonly limitUs: number;

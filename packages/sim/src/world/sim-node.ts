@@ -1,4 +1,4 @@
-/** One machine: a name on the network, a disk and a clock that outlive its processes, and at most one process. */
+/** A simulated machine: a host name, a disk and a clock that outlive its processes, and at most one process. */
 import type { Env, LogFields } from '@quorate/env';
 import { DriftingClock } from '../clock/index.ts';
 import { type CrashVariant, SimDisk, type Volume } from '../disk/index.ts';
@@ -12,12 +12,12 @@ import { SimProcess } from './sim-process.ts';
 import type { WorldOptions } from './world.ts';
 
 /**
- * A program. What it returns, or what its promise resolves to, is disposed by `stop()` when it is disposable. When it
- * throws or rejects the process dies.
+ * The program of a process. If its result (or resolved value) is disposable, `stop()` disposes it. If it throws or
+ * rejects, the process dies.
  */
 export type Main = (env: Env) => unknown;
 
-/** What a node tells its world. */
+/** The part of the world that a node uses. */
 export interface NodeHost {
   readonly engine: Engine;
   readonly net: SimNetwork;
@@ -37,7 +37,7 @@ export class SimNode {
   #process: SimProcess | undefined;
   #result: Promise<unknown> | undefined;
   #incarnation = 0;
-  /** While the machine sleeps. */
+  /** The network isolation that applies while the machine is suspended. */
   #unplugged: Disposable | undefined;
   readonly #endListeners: ((by: 'itself' | 'others') => void)[] = [];
 
@@ -59,20 +59,20 @@ export class SimNode {
     return this.#process?.isPaused === true;
   }
 
-  /** The running process's environment. Throws when there is none. */
+  /** The environment of the running process. Throws if there is none. */
   get env(): Env {
     return this.#running().env;
   }
 
-  /** How often a process has been started here. */
+  /** Number of times that a process has been started on this machine. */
   get incarnation(): number {
     return this.#incarnation;
   }
 
-  /** Starts a process, in an event of its own. Without an argument: the program that ran here last. */
+  /** Starts a process in a new event. Without an argument, it runs the previous program again. */
   start(main: Main | undefined = this.#main): void {
-    if (this.isRunning) throw new RangeError(`${this.name} is running already: kill or stop it first`);
-    if (main === undefined) throw new RangeError(`${this.name} has never been started: give it a program`);
+    if (this.isRunning) throw new RangeError(`${this.name} is already running: kill or stop it first`);
+    if (main === undefined) throw new RangeError(`${this.name} has never been started: pass a program to start()`);
     const { engine } = this.#host;
     if (!this.stack.isUp) this.stack.powerRestored();
     this.#main = main;
@@ -86,7 +86,7 @@ export class SimNode {
     });
   }
 
-  /** Runs `fn` as code of the running process, in an event of its own. Never settles when the process dies before. */
+  /** Runs `fn` inside the running process, in a new event. The promise never settles if the process dies first. */
   call<T>(fn: (env: Env) => T | Promise<T>): Promise<T> {
     const process = this.#running();
     return new Promise<T>((resolve, reject) => {
@@ -100,7 +100,7 @@ export class SimNode {
     });
   }
 
-  /** Disposes what the program has returned, then ends the process. */
+  /** Stops the process gracefully: disposes the program's result, then ends the process. */
   async stop(): Promise<void> {
     const process = this.#running();
     const result = this.#result;
@@ -110,24 +110,24 @@ export class SimNode {
     if (this.#process === process && process.isAlive) this.#endProcess('is stopped', 'others');
   }
 
-  /** Calls `listener` whenever a process has ended here, by its own exit or error, or by `kill`, `crash` and `stop`. */
+  /** Calls `listener` whenever a process ends: by `itself` (exit or error) or by `others` (`kill`, `crash`, `stop`). */
   onEnd(listener: (by: 'itself' | 'others') => void): void {
     this.#endListeners.push(listener);
   }
 
-  /** The process ends by itself. What it wrote stays; the system closes its sockets. Call `start` to have it again. */
+  /** Ends the process as if it had exited. Its writes remain and its sockets are closed. Call `start` to restart it. */
   exit(reason: string): void {
     this.#endProcess(`exits: ${reason}`, 'itself');
   }
 
-  /** `kill -9`: the process ends at once, or after the present event when it does this to itself. The system lives on. */
+  /** Simulates `kill -9`. The process ends immediately, or after the current event if it kills itself. */
   kill(): void {
     this.#endProcess('is killed', 'others');
   }
 
   /**
-   * The power fails: also the system is gone. Unsynced changes survive as the disk's seed decides, or as `variant` says;
-   * peers hear nothing until the node has been started again.
+   * Simulates a power failure. `variant`, or else the seed, decides which unsynced changes survive. Peers are not
+   * notified until the node starts again.
    */
   crash(variant?: CrashVariant): void {
     this.#soon(() => {
@@ -142,7 +142,9 @@ export class SimNode {
     });
   }
 
-  /** SIGSTOP: nothing reaches the process until it is resumed, by hand or after `forMs`; then all comes in a burst. */
+  /**
+   * Simulates SIGSTOP until `resume` is called or `forMs` has passed. Events are queued and then delivered in a burst.
+   */
   pause(forMs?: number): void {
     const process = this.#running();
     this.#soon(() => {
@@ -155,8 +157,9 @@ export class SimNode {
   }
 
   /**
-   * The machine sleeps until it is resumed, by hand or after `forMs`. Also its system is away: nobody reaches it, and what is sent to it comes when its sender
-   * tries again. Its monotonic clock stands still, which `Env` makes up for, and timers that became due meanwhile fire late.
+   * Suspends the whole machine until `resume` is called or `forMs` has passed. It is unreachable, and data sent to it
+   * arrives on retransmission. Its monotonic clock stops, which `Env` compensates for, and timers that became due fire
+   * late.
    */
   suspend(forMs?: number): void {
     const process = this.#running();
@@ -167,16 +170,16 @@ export class SimNode {
       this.#unplugged = this.#host.net.unplug(this.name);
       this.#changed('asleep', forMs === undefined ? 'falls asleep' : `sleeps for ${forMs} ms`);
       if (forMs === undefined) return;
-      this.#host.engine.act(forMs * 1000, EventCode.control, this.id, 'sleep ends', () => this.#resume(process));
+      this.#host.engine.act(forMs * 1000, EventCode.control, this.id, 'suspend ends', () => this.#resume(process));
     });
   }
 
-  /** After `pause` or `suspend`. */
+  /** Resumes the process after `pause` or `suspend`. */
   resume(): void {
     this.#resume(this.#running());
   }
 
-  /** Kills what runs, if anything, and starts the same program again. */
+  /** Kills the running process, if any, and starts the same program again. */
   restart(): void {
     this.#soon(() => {
       if (this.isRunning) this.#endProcess('is killed', 'others');
@@ -184,23 +187,23 @@ export class SimNode {
     });
   }
 
-  /** A new, empty disk. The node must not be running. */
+  /** Erases the disk. The node must not be running. */
   wipeDisk(): void {
     if (this.isRunning) throw new RangeError(`${this.name} is running: kill it before its disk is wiped`);
     this.#note('loses its disk');
     this.disk.wipe();
   }
 
-  /** An earlier copy of its disk, from `disk.copy()`, takes the place of what it has. The node must not be running. */
+  /** Rolls the disk back to a snapshot from `disk.copy()`. The node must not be running. */
   putBackDisk(copy: Volume): void {
     if (this.isRunning) throw new RangeError(`${this.name} is running: kill it before its disk is replaced`);
     this.#note('gets back an older copy of its disk');
     this.disk.putBack(copy);
   }
 
-  // What follows is for the parts of the simulation.
+  // The remaining methods are internal to the simulator.
 
-  /** The process has thrown out of an event or its program has rejected. */
+  /** Ends the process because an event threw or its program rejected. */
   failed(process: object | undefined, error: unknown): void {
     if (process !== this.#process || !this.isRunning) return;
     this.#endProcess(`dies of an error: ${error instanceof Error ? error.message : String(error)}`, 'itself');
@@ -256,7 +259,7 @@ export class SimNode {
     return this.#process;
   }
 
-  /** At once, or after the present event when it is this node's own: code that runs now cannot be taken back. */
+  /** Runs `action` now, or after the current event if this node's code is running and so cannot be interrupted. */
   #soon(action: () => void): void {
     const { engine } = this.#host;
     if (engine.current !== undefined && engine.current === this.#process) engine.afterEvent(action);

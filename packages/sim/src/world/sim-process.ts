@@ -1,7 +1,7 @@
 /**
- * One life of a program on a node: what it holds, whether it runs, and its `Env`. A paused process (SIGSTOP) keeps what
- * comes for it, in order, and works it off in a burst when it is resumed. So does one whose machine slept, but its timers are late: they go by a clock that
- * stood still. A dead one runs no callback ever again.
+ * One run of a program on a node, with its state and its `Env`. A paused process (SIGSTOP) queues its events and
+ * handles them in a burst when resumed. So does a suspended one, but its timers fire late because their clock was
+ * stopped. A dead process never runs another callback.
  */
 import type { Env } from '@quorate/env';
 import { ProcessClock, ProcessLoop, ProcessTimers, TimerEvent } from '../clock/process-clock.ts';
@@ -15,9 +15,9 @@ import { ProcessLog, ProcessRandom } from './process-parts.ts';
 import { ProcessTurn } from './process-turn.ts';
 import type { SimNode } from './sim-node.ts';
 
-/** Things kept for a paused process. Windows and socket buffers bound them long before; beyond this the model is wrong. */
+/** Maximum events queued for a paused process. TCP windows and socket buffers keep the real number far lower. */
 const KEPT_MAX = 1_000_000;
-/** So long after a sleep `Env` on Node.js has found out that timers are overdue. */
+/** The longest time that the Node.js `Env` takes to notice overdue timers after a suspend. */
 const OVERDUE_MS_MAX = 100;
 
 export class SimProcess implements NetProcess {
@@ -30,11 +30,11 @@ export class SimProcess implements NetProcess {
   readonly #turn: ProcessTurn;
   #state: 'running' | 'paused' | 'ended' = 'running';
   #kept: SimEvent[] = [];
-  /** How many of the kept have been worked off. */
+  /** Number of queued events already replayed. */
   #done = 0;
   #replayed: SimEvent | undefined;
   #pausedAtMs = 0;
-  /** Timers that the machine has slept over. */
+  /** Timers that became due while the machine was suspended. */
   #overdue: TimerEvent[] = [];
   #isAsleep = false;
 
@@ -89,7 +89,7 @@ export class SimProcess implements NetProcess {
     this.#pausedAtMs = this.env.clock.monotonic();
   }
 
-  /** Paused, with the whole machine. */
+  /** Pauses the process as part of a machine suspend. */
   suspend(): void {
     if (this.#state !== 'running') return;
     this.pause();
@@ -105,7 +105,7 @@ export class SimProcess implements NetProcess {
     if (this.#kept.length > 0) this.engine.queue.schedule(new ReplayEvent(this), 0);
   }
 
-  /** The first of them fires when the platform's clock has come to it, and all that are due by then fire with it. */
+  /** Reschedules the overdue timers. They all fire together when the stopped platform clock reaches the first one. */
   #rearm(): void {
     const [first] = this.#overdue;
     if (first === undefined) return;
@@ -121,7 +121,7 @@ export class SimProcess implements NetProcess {
     this.#overdue = [];
   }
 
-  /** Lets the oldest kept event happen, and comes back for the next one until none is left. */
+  /** Fires the oldest queued event, and schedules the replay of the next one. */
   replayOne(): void {
     if (this.#state !== 'running') return;
     const event = this.#kept[this.#done];
@@ -141,7 +141,8 @@ export class SimProcess implements NetProcess {
       this.#overdue.push(event);
       return;
     }
-    if (this.#kept.length >= KEPT_MAX) throw new RangeError(`more than ${KEPT_MAX} events wait for a paused process`);
+    if (this.#kept.length >= KEPT_MAX)
+      throw new RangeError(`more than ${KEPT_MAX} events are queued for a paused process`);
     this.#kept.push(event);
   }
 
@@ -195,6 +196,6 @@ class ReplayEvent extends SimEvent {
   }
 
   override describe(): string {
-    return 'works off what came during a pause';
+    return 'replay of an event queued during a pause';
   }
 }

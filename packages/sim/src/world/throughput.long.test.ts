@@ -1,11 +1,11 @@
-/** What the machinery itself costs: `npm run test:long -- throughput` prints events per second of CPU time. */
+/** Measures the simulator's own overhead. `npm run test:long -- throughput` prints events per second of CPU time. */
 import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
 import { World } from './index.ts';
 
 const EVENTS = 1_000_000;
 
-/** Lets the world warm up, then measures. CPU time, because other work on the machine must not decide. */
+/** Warms the world up and then measures it. Uses CPU time, so that other load on the machine does not matter. */
 async function eventsPerSecond(label: string, world: World, count: () => number): Promise<number> {
   await world.run({ maxEvents: EVENTS / 4 });
   const [events, counted] = [world.events, count()];

@@ -12,7 +12,7 @@ const sleep = (env: Env, ms: number): Promise<void> =>
   });
 
 describe('time', () => {
-  test('timers fire in order, not before their time, and never inside the call', async () => {
+  test('timers fire in order, never early and never synchronously', async () => {
     const world = new World({ seed: 1n });
     const fired: string[] = [];
     world.node('a').start((env) => {
@@ -32,20 +32,20 @@ describe('time', () => {
     expect(world.nowMs).toBe(100);
   });
 
-  test('times that are no numbers are refused, and what was planned before goes on', async () => {
+  test('NaN times are rejected without affecting scheduled events', async () => {
     const world = new World({ seed: 1n });
     let happened = false;
     world.at(5, 'planned', () => {
       happened = true;
     });
-    expect(() => world.at(Number.NaN, 'lost', () => {})).toThrow('lost: the time it is to happen at must be a number');
+    expect(() => world.at(Number.NaN, 'lost', () => {})).toThrow('lost: the event time must be a number');
     expect(() => world.node('a').clock.jump(Number.NaN)).toThrow(RangeError);
-    await expect(world.run({ forMs: Number.NaN })).rejects.toThrow('forMs must be a number from 0 on, got NaN');
+    await expect(world.run({ forMs: Number.NaN })).rejects.toThrow('forMs must be a non-negative number, got NaN');
     await world.run({ forMs: 10 });
     expect(happened).toBe(true);
   });
 
-  test('a hundred simulated hours of nothing take no time', async () => {
+  test('a hundred idle simulated hours pass instantly', async () => {
     const world = new World({ seed: 1n });
     let fired = false;
     world.node('a').start((env) => {
@@ -58,7 +58,7 @@ describe('time', () => {
     expect(world.events).toBe(2);
   });
 
-  test('what is deferred runs after everything that arrived at the same instant, and all of it is one batch', async () => {
+  test('deferred tasks run as one batch after all events of the same turn', async () => {
     const world = new World({ seed: 1n, turnMs: 1 });
     const order: string[] = [];
     world.node('a').start((env) => {
@@ -123,7 +123,7 @@ describe('processes', () => {
     expect(await world.node('a').disk.exists('/f')).toBe(true);
   });
 
-  test('a process that kills itself ends after the present event', async () => {
+  test('a process that kills itself ends after the current event', async () => {
     const world = new World({ seed: 1n });
     const order: string[] = [];
     world.node('a').start((env) => {
@@ -136,7 +136,7 @@ describe('processes', () => {
     expect(order).toEqual(['rest of the event', 'and its promises']);
   });
 
-  test('a paused process gets everything afterwards, in order, in a burst, and knows that it stood still', async () => {
+  test('a paused process gets its events in order in a burst, and sees the event loop delay', async () => {
     const world = new World({ seed: 1n });
     const seen: { text: string; atMs: number; delayMs: number }[] = [];
     world.node('a').start((env) =>
@@ -165,7 +165,7 @@ describe('processes', () => {
     expect(world.node('a').env.loop.delayMs()).toBe(0);
   });
 
-  test('a machine that slept counts that time, its timers are late, and it hears then what was sent to it', async () => {
+  test('a suspended machine counts the suspended time, fires timers late, and then receives pending data', async () => {
     const world = new World({ seed: 1n });
     const seen: { what: string; atMs: number }[] = [];
     const note = (what: string): void => void seen.push({ what, atMs: world.nowMs });
@@ -187,7 +187,7 @@ describe('processes', () => {
     node.suspend(5000);
     await world.run({ forMs: 4999 });
     expect(seen).toEqual([]);
-    // Also for who looks at it from outside.
+    // The same holds when the clock is read from outside the process.
     expect(node.env.clock.monotonic() - begunAt).toBeCloseTo(5499, 6);
     expect(node.clock.awakeMs()).toBeCloseTo(500, 6);
     await world.run({ forMs: 2 });
@@ -199,7 +199,7 @@ describe('processes', () => {
     expect(seen.filter(({ what }) => what !== 'data').map(({ atMs }) => Math.round(atMs))).toEqual([5600, 5600]);
   });
 
-  test('a machine that is killed or loses power in its sleep is awake afterwards', async () => {
+  test('a machine that is killed or loses power while suspended is awake afterwards', async () => {
     for (const end of ['kill', 'crash'] as const) {
       const world = new World({ seed: 1n });
       const node = world.node('a');
@@ -226,7 +226,7 @@ describe('processes', () => {
     }
   });
 
-  test('a restarted process draws other numbers and starts another monotonic clock, on the same disk', async () => {
+  test('a restarted process has new random streams and a new monotonic origin, but the same disk', async () => {
     const world = new World({ seed: 1n });
     const lives: { drawn: number; monotonic: number; files: readonly string[] }[] = [];
     const node = world.node('a');
@@ -262,7 +262,7 @@ describe('processes', () => {
     expect(world.node('a').isRunning).toBe(false);
   });
 
-  test('an error in a process ends the run and says where, when and with which seed', async () => {
+  test('an error in a process ends the run and reports the node, time and seed', async () => {
     const make = (options: Partial<WorldOptions>): World => {
       const world = new World({ seed: 7n, ...options });
       world.node('a').start(async (env) => {
@@ -285,7 +285,7 @@ describe('processes', () => {
     expect(tolerant.nodes.map((node) => node.isRunning)).toEqual([false, false]);
   });
 
-  test('what never settles is reported', async () => {
+  test('a promise that never settles is reported', async () => {
     const world = new World({ seed: 1n });
     await expect(world.settle(new Promise(() => {}), 100)).rejects.toThrow(SimulationError);
     expect(await world.settle(Promise.resolve(5))).toBe(5);
@@ -324,7 +324,7 @@ function talk(env: Env, host: string): void {
     });
 }
 
-test('a host that cannot drain promises at once needs one message per event, and one to begin', async () => {
+test('the macrotask drain uses one message per event, plus one to start', async () => {
   const world = new World({ seed: 1n, drain: 'macrotask' });
   for (let i = 1; i <= 20; i++) world.at(i, 'something', () => {});
   const posted = vi.spyOn(MessagePort.prototype, 'postMessage');

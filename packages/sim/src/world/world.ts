@@ -1,11 +1,12 @@
 /**
- * A whole distributed system in one thread: any number of nodes, a network, disks and clocks, in virtual time. One
- * 64-bit seed decides everything, and `digest` says in 16 digits what happened: equal seeds give equal digests.
+ * A distributed system simulated in one thread and in virtual time, with any number of nodes, a network, disks and
+ * clocks. One 64-bit seed determines everything, so equal seeds give an equal `digest`.
  *
- *     const world = new World({ seed: 42n });
- *     world.node('a').start(async (env) => env.net.listen({ host: 'a', port: 1 }, accept));
- *     world.node('b').start((env) => env.net.connect({ host: 'a', port: 1 }, handler));
- *     await world.run({ forMs: 1000 });
+ * @example
+ * const world = new World({ seed: 42n });
+ * world.node('a').start(async (env) => env.net.listen({ host: 'a', port: 1 }, accept));
+ * world.node('b').start((env) => env.net.connect({ host: 'a', port: 1 }, handler));
+ * await world.run({ forMs: 1000 });
  */
 import type { LogFields } from '@quorate/env';
 import type { SimDiskOptions } from '../disk/index.ts';
@@ -32,24 +33,24 @@ export type ErrorPolicy = 'fail' | 'exit';
 
 export interface WorldOptions {
   readonly seed: SeedInput;
-  /** What a node notices within this time is one turn of its event loop. Default 0.05. */
+  /** Events that reach a node within this many milliseconds form one event loop iteration. Default 0.05. */
   readonly turnMs?: number;
   readonly net?: NetworkOptions;
   readonly disk?: Pick<SimDiskOptions, 'capacityBytes' | 'latency'>;
-  /** The readable trace. Default off; `{ last: 200 }` is cheap enough for long runs. */
+  /** Records a readable trace. Default off. `{ last: 200 }` is cheap enough for long runs. */
   readonly trace?: TraceMode;
-  /** Replaces the host's clocks, timers and randomness by stubs that throw while a run is on. Default true. */
+  /** Replaces the host's clocks, timers and randomness with stubs that throw during a run. Default true. */
   readonly guard?: boolean;
-  /** How promises are drained between events. Default: the fastest that the host has. */
+  /** How promises are drained between events. Default: the fastest method available. */
   readonly drain?: DrainStrategy;
-  /** A process that throws: `fail` (default) ends the run with the error, `exit` lets only the process die. */
+  /** What to do when a process throws: `fail` (default) ends the run with the error, `exit` ends only the process. */
   readonly onProcessError?: ErrorPolicy | ((failure: ProcessFailure) => ErrorPolicy);
   readonly onLog?: (line: LogLine) => void;
-  /** Told what happens, as data. It must not touch the world. */
+  /** Receives observations as plain data. It must not modify the world. */
   readonly onObservation?: ((observation: WorldObservation) => void) | undefined;
 }
 
-/** A run that went wrong, with what is needed to see it again. */
+/** A run failed. The message includes the seed and time needed to reproduce it. */
 export class SimulationError extends Error {
   override readonly name = 'SimulationError';
 }
@@ -60,14 +61,14 @@ export interface ProcessFailure {
   readonly error: unknown;
 }
 
-/** Failures that are remembered. */
+/** Maximum number of entries in `failures`. */
 const FAILURES_MAX = 1000;
 
 export class World implements NodeHost {
   readonly engine: Engine;
   readonly net: SimNetwork;
   readonly options: WorldOptions;
-  /** How often each coverage mark was hit. Every message that a process logs is a mark under its text. */
+  /** Hit counts of coverage marks. Every log message also counts as a mark named by its text. */
   readonly marks: Map<string, number> = new Map();
   /** Processes that died of an error. */
   readonly failures: ProcessFailure[] = [];
@@ -91,17 +92,17 @@ export class World implements NodeHost {
     });
   }
 
-  /** In the form that is printed and read back. */
+  /** The seed as hex text. */
   get seed(): string {
     return formatSeed(this.engine.seed);
   }
 
-  /** Virtual time since the world began. */
+  /** Virtual time since the start of the world. */
   get nowMs(): number {
     return this.engine.nowUs / 1000;
   }
 
-  /** Sixteen hex digits that stand for everything that has happened so far. */
+  /** A hash of everything that has happened so far, as 16 hex digits. */
   get digest(): string {
     return this.engine.digest.hex();
   }
@@ -110,7 +111,7 @@ export class World implements NodeHost {
     return this.engine.trace;
   }
 
-  /** Events that have happened. */
+  /** Number of events processed so far. */
   get events(): number {
     return this.#runner.events;
   }
@@ -119,7 +120,7 @@ export class World implements NodeHost {
     return [...this.#nodes.values()];
   }
 
-  /** The node of that name, which is also its host name. Made at the first call. */
+  /** Returns the named node, creating it on first use. The name is also its host name. */
   node(name: string): SimNode {
     let node = this.#nodes.get(name);
     if (node === undefined) {
@@ -129,28 +130,30 @@ export class World implements NodeHost {
     return node;
   }
 
-  /** A stream of randomness for the scenario itself. */
+  /** Returns a random stream for the scenario's own use. */
   stream(name: string): SeededStream {
     return this.engine.stream(`scenario ${name}`);
   }
 
-  /** Calls `action` at that time of the world, as an event of its own that belongs to no node. */
+  /** Schedules `action` at virtual time `timeMs`, as an event that belongs to no node. */
   at(timeMs: number, label: string, action: () => void): Disposable {
     const event = this.engine.act(timeMs * 1000 - this.engine.nowUs, EventCode.control, -1, label, action);
     return { [Symbol.dispose]: () => this.engine.queue.cancel(event) };
   }
 
-  /** Counts that a place has been reached. */
+  /** Counts a coverage mark, which shows that a code path was reached. */
   mark(name: string): void {
     this.marks.set(name, (this.marks.get(name) ?? 0) + 1);
   }
 
-  /** Lets events happen until one of the conditions holds. See `RunOptions`. */
+  /** Processes events until one of the conditions in `options` is met. */
   run(options: RunOptions): Promise<RunResult> {
     return this.#runner.run(options);
   }
 
-  /** Runs until `promise` has settled, and gives what it gives. Rejects when that takes longer than `withinMs` of virtual time. */
+  /**
+   * Runs until `promise` settles and returns its result. Rejects if that takes more than `withinMs` of virtual time.
+   */
   async settle<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
     let settled = false;
     const finish = (): void => {
@@ -160,7 +163,7 @@ export class World implements NodeHost {
     const { reason } = await this.run({ until: () => settled, forMs: withinMs });
     if (settled) return promise;
     throw new SimulationError(
-      `a promise had not settled when the run ended (${reason}) at ${this.nowMs} ms, seed ${this.seed}: give it more than ${withinMs} ms, or look for what it waits for`,
+      `a promise had not settled when the run ended (${reason}) at ${this.nowMs} ms, seed ${this.seed}: allow more than ${withinMs} ms, or find out what it is waiting for`,
     );
   }
 
@@ -175,7 +178,7 @@ export class World implements NodeHost {
     );
   }
 
-  /** An event has thrown: the process whose code it was dies of it. Without one the scenario or this package is at fault. */
+  /** Handles an exception from an event: it kills the owning process, or fails the run if there is none. */
   #eventFailed(error: unknown): void {
     const node = this.nodes.find((candidate) => candidate.owns(this.engine.current));
     if (node !== undefined) node.failed(this.engine.current, error);

@@ -73,5 +73,5 @@ test('shows expiring stores by their user keys, and gathers partitioned stores f
 test('rejects a client with the wrong data key and says why', async () => {
   const other = join(directory, 'other.key');
   writeFileSync(other, makeSharedKey());
-  await expect(said(members(), [], other)).rejects.toThrow(/it does not have the key that is in use here/);
+  await expect(said(members(), [], other)).rejects.toThrow(/the peer does not have the key that this process uses/);
 });

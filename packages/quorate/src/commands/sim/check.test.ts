@@ -59,8 +59,13 @@ describe('the exit status', () => {
   test.each([
     ['no such file', [join(directory, 'absent')], {}, 'no such file'],
     ['a directory', [directory], {}, 'a directory'],
-    ['a file of the other model', [endless], {}, ':1: unreadable as a register history: :append is none of'],
-    ['an empty file', [file('empty')], {}, 'no operations in it'],
+    [
+      'a file of the other model',
+      [endless],
+      {},
+      ':1: unreadable as a register history: :append is not a register operation',
+    ],
+    ['an empty file', [file('empty')], {}, 'the file contains no operations'],
     ['an unknown model', [good], { model: 'queue' }, '--model: expected register or kv, got queue'],
     ['no files', [], {}, 'expected one or more files'],
     ['no time', [good], { timeoutSeconds: Number.NaN }, '--timeout: expected a positive number'],

@@ -1,10 +1,10 @@
-/** Liveness: once all is healed, everybody has the same state, and it is the reference's. */
+/** Liveness check: once all faults are healed, every node must reach the state of the reference model. */
 import type { CoreNode } from '@quorate/cluster/node';
 import { showRange, showVersions } from '../oracle/answers.ts';
 import type { ReferenceStore } from '../oracle/reference-store.ts';
 import type { Violations } from '../violations.ts';
 
-/** Why the nodes have not converged; undefined when they have. */
+/** Returns the reason why the nodes have not converged, or undefined if they have. */
 export function divergence(
   nodes: ReadonlyMap<string, CoreNode>,
   members: readonly string[],
@@ -15,16 +15,16 @@ export function divergence(
     if (node === undefined) return `${name} is not running`;
     const { appliedIndex, damaged, leader } = node.status.raft;
     if (damaged) return `${name} is still damaged`;
-    if (leader === undefined) return `${name} knows no leader`;
+    if (leader === undefined) return `${name} has no known leader`;
     if (appliedIndex < commitIndex) return `${name} has applied ${appliedIndex} of ${commitIndex} entries`;
   }
   const leads = members.filter((name) => nodes.get(name)?.status.raft.role === 'leader');
-  return leads.length === 1 ? undefined : `${leads.length} nodes lead: ${leads.join(', ')}`;
+  return leads.length === 1 ? undefined : `${leads.length} nodes are leader: ${leads.join(', ')}`;
 }
 
 const EVERYTHING = { kind: 'range', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } as const;
 
-/** Reads everything on one node, as code of its process. */
+/** Compares one node's full state with the reference model and returns its hash. Must run in that node's process. */
 export async function checkState(
   name: string,
   node: CoreNode,
@@ -35,7 +35,7 @@ export async function checkState(
   const expected = showVersions(reference.history.range('\0', '\0'));
   const found = showRange(response);
   if (response.revision !== reference.revision || found !== expected) {
-    const what = `${name} ends at revision ${response.revision} with ${found}\n    must end at revision ${reference.revision} with ${expected}`;
+    const what = `${name} ends at revision ${response.revision} with ${found}\n    expected revision ${reference.revision} with ${expected}`;
     violations.report('convergence', what);
   }
   return node.core.hash(0);

@@ -1,11 +1,11 @@
 import { CoreError } from '@quorate/cluster/client';
 import { describe, expect, test } from 'vitest';
 import { CounterCheck } from './counter-check.ts';
-import { bytes, HandMade, keyValue } from './hand-made.fixture.ts';
+import { bytes, keyValue, TestHistory } from './test-history.fixture.ts';
 
-/** Two acknowledged increments and one without an answer; then the counter has been put that often. */
+/** Checks a counter at `version` after two acknowledged increments and one with unknown outcome. */
 function judged(version: number): string[] {
-  const history = new HandMade();
+  const history = new TestHistory();
   for (let i = 0; i < 2; i++) history.operations.answered(history.begin('increment'), '');
   const unknown = new CoreError('timed-out', 'no answer', { outcome: 'unknown' });
   history.operations.failed(history.begin('increment'), unknown);
@@ -17,7 +17,7 @@ function judged(version: number): string[] {
 }
 
 describe('a counter', () => {
-  test.each([2, 3])('may be %s after two acknowledged increments and one without an answer', (version) => {
+  test.each([2, 3])('may be %s after two acknowledged increments and one with unknown outcome', (version) => {
     expect(judged(version)).toEqual([]);
   });
 
@@ -25,20 +25,20 @@ describe('a counter', () => {
     expect(judged(version)).toEqual(['exactly-once']);
   });
 
-  test('of 4 was incremented twice by a retry, or by one that was refused', () => {
+  test('of 4 includes a duplicate or a rejected increment', () => {
     expect(judged(4)).toEqual(['exactly-once']);
   });
 
-  test('that nobody has incremented is not looked at', () => {
-    const history = new HandMade();
+  test('that was never incremented is not checked', () => {
+    const history = new TestHistory();
     new CounterCheck(history.operations, history.violations).judge(undefined);
     expect(history.found).toEqual([]);
   });
 });
 
-/** Additions of 1 and 2 are acknowledged, one of 3 has no answer, one of 4 was refused; then the sum is found. */
+/** Checks the sum `found` after 1 and 2 were acknowledged, 3 had an unknown outcome, and 4 was rejected. */
 function judgedSum(found: string | undefined): string[] {
-  const history = new HandMade();
+  const history = new TestHistory();
   for (const mark of [1, 2]) history.operations.answered(history.begin('add', mark), '');
   const unknown = new CoreError('timed-out', 'no answer', { outcome: 'unknown' });
   history.operations.failed(history.begin('add', 3), unknown);
@@ -49,11 +49,11 @@ function judgedSum(found: string | undefined): string[] {
 }
 
 describe('a sum', () => {
-  test.each(['3', '6'])('may be %s after 1 and 2 were added, and 3 perhaps', (found) => {
+  test.each(['3', '6'])('may be %s after 1 and 2 were added and 3 may have been', (found) => {
     expect(judgedSum(found)).toEqual([]);
   });
 
-  test.each([undefined, '2', '7', 'NaN'])('of %s has lost an addition, or has one twice', (found) => {
+  test.each([undefined, '2', '7', 'NaN'])('of %s has lost or duplicated an addition', (found) => {
     expect(judgedSum(found)).toEqual(['exactly-once']);
   });
 });

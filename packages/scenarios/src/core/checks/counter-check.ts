@@ -1,6 +1,6 @@
 /**
- * Exactly-once, seen from outside: a counter that is incremented blindly, and a sum that numbers are added to, end at no less than was acknowledged, and at no
- * more than was asked for.
+ * Checks exactly-once execution from the client's side. The final values of a counter and a sum must include every
+ * acknowledged update, and nothing beyond the updates that may have been applied.
  */
 import type { KeyValue } from '@quorate/cluster/core';
 import { textOf } from '../oracle/answers.ts';
@@ -16,7 +16,7 @@ export class CounterCheck {
     this.#violations = violations;
   }
 
-  /** Each addition has added its mark. */
+  /** Checks the final sum. Each `add` operation added its own mark. */
   judgeSum(sum: KeyValue | undefined): void {
     let [least, most] = [0, 0];
     for (const { kind, outcome, mark } of this.#operations.all) {
@@ -26,7 +26,7 @@ export class CounterCheck {
     }
     const found = sum === undefined ? 0 : Number(textOf(sum.value));
     if (found >= least && found <= most) return;
-    const what = `the sum is ${found}, but ${least} have been added for certain, and ${most} at the most`;
+    const what = `the sum is ${found}, but must be between ${least} (acknowledged) and ${most} (attempted)`;
     this.#violations.report('exactly-once', what);
   }
 
@@ -36,7 +36,7 @@ export class CounterCheck {
     const found = counter?.version ?? 0;
     const most = row.answered + row.unknown;
     if (found >= row.answered && found <= most) return;
-    const what = `the counter is ${found} after ${row.answered} acknowledged increments and ${row.unknown} without an answer`;
+    const what = `the counter is ${found} after ${row.answered} acknowledged increments and ${row.unknown} with unknown outcome`;
     this.#violations.report('exactly-once', what);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A lease ends by expiry no earlier than its holder can know: never while the holder, by its own clock, is certain that it lives (Gray and
- * Cheriton, "Leases", SOSP 1989, section 2). And one that nobody keeps alive ends.
+ * Checks lease safety and liveness. A lease must not expire while its holder, by its own clock, considers it valid
+ * (Gray and Cheriton, "Leases", SOSP 1989, section 2). A lease that is not renewed must eventually expire.
  */
 import type { Lease } from '@quorate/cluster/client';
 import type { ReferenceLease, ReferenceStore } from '../oracle/reference-store.ts';
@@ -18,16 +18,16 @@ export class LeaseCheck {
     this.#held.set(lease.id, lease);
   }
 
-  /** The expiry is being committed. */
+  /** Called when the expiry of a lease is committed. */
   expired({ id, ttlSeconds }: ReferenceLease): void {
     const lease = this.#held.get(id);
     if (lease === undefined || !lease.alive) return;
     const left = lease.remainingMs.toFixed(1);
-    const what = `lease ${id} of ${ttlSeconds} s expires while its holder is certain of it for ${left} ms more`;
+    const what = `lease ${id} (TTL ${ttlSeconds} s) expired while its holder considered it valid for another ${left} ms`;
     this.#violations.report('lease-safety', what);
   }
 
-  /** Those that nobody keeps alive and that are still there. */
+  /** Returns the leases that still exist although they are no longer renewed. */
   lingering(reference: ReferenceStore): readonly number[] {
     return [...reference.leases.keys()].filter((id) => this.#held.get(id)?.alive !== true);
   }

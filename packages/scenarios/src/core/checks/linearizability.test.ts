@@ -2,12 +2,12 @@ import { CoreError } from '@quorate/cluster/client';
 import { describe, expect, test } from 'vitest';
 import { markedValue } from '../oracle/marks.ts';
 import type { Recorded } from '../workload/operation-log.ts';
-import { HandMade } from './hand-made.fixture.ts';
 import { checkLinearizability } from './linearizability.ts';
+import { TestHistory } from './test-history.fixture.ts';
 
-/** Clients of one key, `k`. Calls and returns happen in the order in which they are written down. */
+/** Records a history on the key `k`. Calls and returns happen in the order of the method calls. */
 class Register {
-  readonly history: HandMade = new HandMade();
+  readonly history: TestHistory = new TestHistory();
 
   read(client: string): Recorded {
     return this.history.begin('get k', 0, [{ key: 'k', kind: 'read', value: undefined }], client);
@@ -28,7 +28,7 @@ class Register {
     return this.history.begin('set k', mark, [touch], client);
   }
 
-  /** Carried out now, at the next revision. */
+  /** Applies the operation now, at the next revision. */
   done(recorded: Recorded, succeeded = true): void {
     const revision = succeeded ? this.history.put('k', recorded.mark) : this.history.reference.revision;
     const what = recorded.touches[0]!.kind === 'write' ? 'put' : `${succeeded} put`;
@@ -47,7 +47,7 @@ class Register {
 }
 
 describe('a history is linearizable', () => {
-  test('when reads find the last write', () => {
+  test('when reads return the last write', () => {
     const key = new Register();
     key.found(key.read('a'), undefined);
     key.done(key.write('a', 1));
@@ -55,7 +55,7 @@ describe('a history is linearizable', () => {
     expect(key.judged()).toEqual([]);
   });
 
-  test('when a read meets a write and finds either value', () => {
+  test('when a read concurrent with a write returns either value', () => {
     const key = new Register();
     const [old, fresh] = [key.read('b'), key.read('c')];
     key.done(key.write('a', 1));
@@ -64,7 +64,7 @@ describe('a history is linearizable', () => {
     expect(key.judged()).toEqual([]);
   });
 
-  test('when a write without an answer was carried out and somebody has found it', () => {
+  test('when a write with unknown outcome was applied and then read', () => {
     const key = new Register();
     const lost = key.write('a', 1);
     key.lost(lost);
@@ -73,7 +73,7 @@ describe('a history is linearizable', () => {
     expect(key.judged()).toEqual([]);
   });
 
-  test('when many write at once, in whatever order: their revisions tell it, and nothing need be searched for', () => {
+  test('when many writes are concurrent, because their revisions fix the order without a search', () => {
     const key = new Register();
     const writes = Array.from({ length: 40 }, (_, i) => key.write(`w${i}`, i + 1));
     for (const write of [...writes].reverse()) key.done(write);
@@ -81,7 +81,7 @@ describe('a history is linearizable', () => {
     expect(key.judged()).toEqual([]);
   });
 
-  test('when one of two that compare and set succeeds', () => {
+  test('when one of two competing compare-and-sets succeeds', () => {
     const key = new Register();
     const [first, second] = [key.swap('a', undefined, 1), key.swap('b', undefined, 2)];
     key.done(first);
@@ -91,7 +91,7 @@ describe('a history is linearizable', () => {
 });
 
 describe('a history is not linearizable', () => {
-  test('when a read finds what had been overwritten before it began', () => {
+  test('when a read returns a value that was overwritten before it began', () => {
     const key = new Register();
     key.done(key.write('a', 1));
     key.done(key.write('a', 2));
@@ -99,7 +99,7 @@ describe('a history is not linearizable', () => {
     expect(key.judged()).toEqual(['linearizability']);
   });
 
-  test('when a later read finds the older value', () => {
+  test('when a later read returns an older value', () => {
     const key = new Register();
     const write = key.write('a', 1);
     key.found(key.read('b'), 1);
@@ -108,13 +108,13 @@ describe('a history is not linearizable', () => {
     expect(key.judged()).toEqual(['linearizability']);
   });
 
-  test('when a read finds what nobody has written', () => {
+  test('when a read returns a value that was never written', () => {
     const key = new Register();
     key.found(key.read('a'), 9);
     expect(key.judged()).toEqual(['linearizability']);
   });
 
-  test('when both of two that compare and set succeed', () => {
+  test('when two competing compare-and-sets both succeed', () => {
     const key = new Register();
     const [first, second] = [key.swap('a', undefined, 1), key.swap('b', undefined, 2)];
     key.done(first);
@@ -122,7 +122,7 @@ describe('a history is not linearizable', () => {
     expect(key.judged()).toEqual(['linearizability']);
   });
 
-  test('when a write without an answer is in no log, and yet somebody has found it', () => {
+  test('when a read returns a write with unknown outcome that is not in the log', () => {
     const key = new Register();
     key.lost(key.write('a', 1));
     key.found(key.read('b'), 1);

@@ -1,7 +1,9 @@
 /**
- * Linearizability of each key as a register with compare-and-set, by search: Wing and Gong, "Testing and Verifying Concurrent Objects"
- * (JPDC 1993), with Lowe's memory of configurations. Does not trust the log for what was answered, only for what became of writes that were
- * not: without that evidence the search would explode. A search that gives up is a failure of the check.
+ * Checks that each key is a linearizable compare-and-set register, using the search of Wing and Gong ("Testing and
+ * Verifying Concurrent Objects", JPDC 1993) with Lowe's memoisation.
+ *
+ * Responses come from the client history, not the log. The log only resolves writes with unknown outcome, without which
+ * the search would explode. An inconclusive search is reported as a violation.
  */
 import { checkHistory, ILLEGAL, type Model, type Operation, partitionByKey } from '@quorate/sim/check';
 import type { ReferenceStore } from '../oracle/reference-store.ts';
@@ -15,9 +17,9 @@ interface Input extends Touch {
 }
 interface Output {
   readonly value: string | undefined;
-  /** Of a write, when it is known. */
+  /** The revision of a write, if known. */
   readonly revision: number | undefined;
-  /** The next smaller one of another write of the key. */
+  /** The revision of the preceding write to the same key. */
   readonly before: number;
   readonly succeeded: boolean;
 }
@@ -37,7 +39,8 @@ const model: Model<Input, Output, State> = {
       if (!holds) return state;
     }
     const revision = output?.revision ?? state.revision;
-    // A write between the two could not come any more. Seen at once: the search would find out only after it had tried all that may come before.
+    // Prune orders that skip a write, which could never be placed later. The search would otherwise find that out only
+    // after trying every prefix.
     const isPassedOver = output !== undefined && output.before > state.revision;
     return isPassedOver || revision < state.revision ? ILLEGAL : { value: input.value, revision };
   },
@@ -59,16 +62,16 @@ export function checkLinearizability(
   if (result.verdict === 'unknown') {
     violations.report(
       'linearizability',
-      `undecided after ${result.steps} steps: the check has failed, not the cluster`,
+      `inconclusive after ${result.steps} steps: this is a failure of the checker, not of the cluster`,
     );
     return;
   }
   const part = result.parts.find(({ verdict }) => verdict === 'illegal');
   const refused = part?.refused === undefined ? undefined : history[part.refused]?.input.recorded.call;
-  violations.report('linearizability', `no order of the operations on ${part?.name} explains their answers`, refused);
+  violations.report('linearizability', `no order of the operations on ${part?.name} explains their responses`, refused);
 }
 
-/** With what `before` says, which takes all operations to know. */
+/** Fills in `Output.before`, which requires the whole history. */
 function inOrder(operations: readonly Operation<Input, Output>[]): Operation<Input, Output>[] {
   const revisions = new Map<string, number[]>();
   for (const { input, output } of operations) {

@@ -1,27 +1,27 @@
 import { describe, expect, test } from 'vitest';
-import { HandMade } from './hand-made.fixture.ts';
 import { LockCheck } from './lock-check.ts';
+import { TestHistory } from './test-history.fixture.ts';
 
-function withLine(): { history: HandMade; check: LockCheck; first: number; second: number } {
-  const history = new HandMade();
+function withLine(): { history: TestHistory; check: LockCheck; first: number; second: number } {
+  const history = new TestHistory();
   const check = new LockCheck('lock', history.reference, history.violations);
   return { history, check, first: history.put('lock/a', 1), second: history.put('lock/b', 2) };
 }
 
-describe('whoever is told that it holds the lock', () => {
-  test('is first in line', () => {
+describe('a client that acquires the lock', () => {
+  test('passes if it is first in the queue', () => {
     const { history, check, first } = withLine();
     check.acquired('locker1', first);
     expect(history.found).toEqual([]);
   });
 
-  test('must not have anybody before it', () => {
+  test('is reported if another client is ahead of it', () => {
     const { history, check, second } = withLine();
     check.acquired('locker2', second);
     expect(history.found).toEqual(['lock']);
   });
 
-  test('may have had somebody before it who is gone', () => {
+  test('passes if the client ahead of it has left', () => {
     const { history, check, second } = withLine();
     history.commit({ kind: 'delete-range', key: new TextEncoder().encode('lock/a') });
     check.acquired('locker2', second);
@@ -29,8 +29,8 @@ describe('whoever is told that it holds the lock', () => {
   });
 });
 
-describe('what is written under the guard', () => {
-  test('is written in the order of tokens', () => {
+describe('guarded writes', () => {
+  test('pass in token order', () => {
     const { history, check, first, second } = withLine();
     for (const [mark, token] of [
       [3, first],
@@ -44,7 +44,7 @@ describe('what is written under the guard', () => {
     expect(history.found).toEqual([]);
   });
 
-  test('must not be written by a holder of the past', () => {
+  test('are reported if made by a former holder', () => {
     const { history, check, first, second } = withLine();
     check.writes(3, second);
     check.writes(4, first);
@@ -54,7 +54,7 @@ describe('what is written under the guard', () => {
     expect(history.found).toEqual(['fencing']);
   });
 
-  test('counts only when it was carried out', () => {
+  test('count only if they were applied', () => {
     const { history, check, first, second } = withLine();
     check.writes(3, second);
     check.writes(4, first);

@@ -1,6 +1,6 @@
 /**
- * Fencing (Kleppmann, "How to do distributed locking", 2016): whoever is told to hold the lock is first in line at that moment, and what
- * is written under the lock's guard is written in the order of tokens, whatever its writers believe.
+ * Checks locks and fencing (Kleppmann, "How to do distributed locking", 2016). A client that acquires the lock must be
+ * first in the queue at that moment, and guarded writes must be applied in fencing token order.
  */
 import type { ReferenceStore } from '../oracle/reference-store.ts';
 import type { Violations } from '../violations.ts';
@@ -9,7 +9,7 @@ export class LockCheck {
   readonly #prefix: string;
   readonly #reference: ReferenceStore;
   readonly #violations: Violations;
-  /** By mark. */
+  /** Fencing tokens by the mark of the write. */
   readonly #tokens = new Map<number, number>();
   #highest = 0;
 
@@ -23,20 +23,23 @@ export class LockCheck {
     const line = this.#reference.history.range(this.#prefix, `${this.#prefix.slice(0, -1)}0`);
     const ahead = line.find(({ createRevision }) => createRevision < token);
     if (ahead === undefined) return;
-    this.#violations.report('lock', `${who} has the lock with token ${token}, but ${ahead.key} is before it in line`);
+    this.#violations.report(
+      'lock',
+      `${who} acquired the lock with token ${token}, but ${ahead.key} is ahead of it in the queue`,
+    );
   }
 
   writes(mark: number, token: number): void {
     this.#tokens.set(mark, token);
   }
 
-  /** At the end: the guarded writes that succeeded, in the order of the log. */
+  /** Checks the token order of all successful guarded writes. Call it at the end of the run. */
   judge(): void {
     for (const { now } of this.#reference.history.changesBetween(0, this.#reference.revision, 'guarded', undefined)) {
       const token = this.#tokens.get(Number(now?.value.slice(1)));
       if (token === undefined) continue;
       if (token < this.#highest) {
-        const what = `${now?.value} is written with token ${token} after one with ${this.#highest}`;
+        const what = `${now?.value} was written with token ${token} after a write with token ${this.#highest}`;
         this.#violations.report('fencing', what);
         return;
       }

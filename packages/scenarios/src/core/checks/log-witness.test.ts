@@ -13,8 +13,8 @@ const restart = (entries: readonly Entry[], damaged = false, at = mark(0, 0)): R
   damaged,
 });
 
-describe('a log seen from outside', () => {
-  test('has what was written, and holds what was synced', () => {
+describe('LogWitness', () => {
+  test('distinguishes written entries from durable ones', () => {
     const log = new LogWitness();
     log.wrote(1, [entry(1, 1)]);
     log.wrote(2, [entry(2, 1)]);
@@ -24,7 +24,7 @@ describe('a log seen from outside', () => {
     expect(log.durableEnd).toEqual({ index: 1, term: 1 });
   });
 
-  test('replaces what is written over, on the disk once that is synced', () => {
+  test('replaces overwritten entries, durably once they are synced', () => {
     const log = new LogWitness();
     log.wrote(1, [entry(1, 1), entry(2, 1), entry(3, 1)]);
     log.persisted(1);
@@ -34,7 +34,7 @@ describe('a log seen from outside', () => {
     expect([log.holds(entry(3, 1)), log.holds(entry(2, 1)), log.holds(entry(2, 2))]).toEqual([false, false, true]);
   });
 
-  test('has everything up to a snapshot, and holds it once that is synced', () => {
+  test('covers all entries up to a snapshot, durably once it is synced', () => {
     const log = new LogWitness();
     log.restored(1, mark(5, 2));
     expect([log.has(entry(3, 1)), log.termAt(5), log.holds(entry(3, 1))]).toEqual([true, 2, false]);
@@ -43,7 +43,7 @@ describe('a log seen from outside', () => {
     expect(log.durableEnd).toEqual({ index: 5, term: 2 });
   });
 
-  test('has lost in a restart what was not synced', () => {
+  test('loses unsynced entries in a restart', () => {
     const log = new LogWitness();
     log.wrote(1, [entry(1, 1)]);
     log.restarted(restart([]));
@@ -51,7 +51,7 @@ describe('a log seen from outside', () => {
     expect([log.has(entry(1, 1)), log.holds(entry(1, 1))]).toEqual([false, false]);
   });
 
-  test('of a damaged node has had what it held, which others may have counted on', () => {
+  test('still counts the entries that a damaged node lost as having been durable', () => {
     const log = new LogWitness();
     log.wrote(1, [entry(1, 1)]);
     log.persisted(1);
@@ -59,7 +59,7 @@ describe('a log seen from outside', () => {
     expect([log.has(entry(1, 1)), log.holds(entry(1, 1))]).toEqual([false, true]);
   });
 
-  test('of a damaged node holds what is found on its disk, though it was killed before it was told', () => {
+  test('counts entries recovered from a damaged disk as durable, even without a confirmed sync', () => {
     const log = new LogWitness();
     log.wrote(1, [entry(1, 1), entry(2, 1), entry(3, 1)]);
     log.persisted(1);

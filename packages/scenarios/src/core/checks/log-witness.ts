@@ -6,10 +6,10 @@ interface Unsynced {
   readonly mark: SnapshotMark | undefined;
 }
 
-/** One node's log from outside: what it has written, and what of it is known to be on its disk. */
+/** Mirrors one node's Raft log: which entries it has written, and which of them are known to be durable. */
 export class LogWitness {
   #mark: Pick<SnapshotMark, 'index' | 'term'> = { index: 0, term: 0 };
-  /** At the index: the term of the entry written there. */
+  /** The term of each written entry, by log index. */
   #written: (number | undefined)[] = [0];
   #durable: (number | undefined)[] = [0];
   #durableMark = 0;
@@ -23,17 +23,17 @@ export class LogWitness {
     return this.#written[index] ?? (index === this.#mark.index ? this.#mark.term : undefined);
   }
 
-  /** The entry, or a snapshot that contains it. */
+  /** True if the node has written the entry, or has a snapshot that covers it. */
   has(entry: Entry): boolean {
     return entry.index <= this.#mark.index || this.#written[entry.index] === entry.term;
   }
 
-  /** It is on the disk, or was until the disk was damaged. */
+  /** True if the entry is durable, or was until the disk was damaged. */
   holds(entry: Entry): boolean {
     return entry.index <= this.#durableMark || this.#durable[entry.index] === entry.term;
   }
 
-  /** Up to what its disk has, as an election compares it (Raft, section 5.4.1). */
+  /** The index and term of the last durable entry, which elections compare (Raft, section 5.4.1). */
   get durableEnd(): { readonly index: number; readonly term: number } {
     const index = Math.max(this.#durableMark, this.#durable.length - 1);
     return { index, term: this.#durable[index] ?? (index === this.#mark.index ? this.#mark.term : 0) };
@@ -50,8 +50,9 @@ export class LogWitness {
   }
 
   /**
-   * What a damaged node has lost it had; others must not count on it again, and that is for the kernel to see to. What it still has is on
-   * its disk, also where it was killed before it was told so.
+   * Records what a node recovered from a damaged disk. Lost entries still count as having been durable; it is the
+   * kernel's job not to rely on them again. Recovered entries are durable, even if the node was killed before their
+   * sync was confirmed.
    */
   #foundOnDamagedDisk(markIndex: number, entries: readonly Entry[]): void {
     this.#durableMark = Math.max(this.#durableMark, markIndex);
@@ -73,7 +74,7 @@ export class LogWitness {
     this.#unsynced.push({ ticket, entries: [], mark });
   }
 
-  /** Everything up to `ticket` is on the disk. */
+  /** Marks all writes up to `ticket` as durable. */
   persisted(ticket: number): void {
     while (this.#unsynced[0] !== undefined && this.#unsynced[0].ticket <= ticket) {
       const { entries, mark } = this.#unsynced.shift()!;

@@ -2,19 +2,19 @@ import { type Caller, coreError, type UserChange } from '@quorate/cluster/core';
 import { type Command, encodeBatch, encodeCommand, onBehalfOf, type SessionHeader } from '@quorate/cluster/core/codec';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { markedValue } from '../oracle/marks.ts';
+import { hashOf } from '../users/fake-passwords.ts';
 import { ROOT, userOf } from '../users/logins.ts';
-import { hashOf } from '../users/open-passwords.ts';
-import { bytes, HandMade, putAnswer } from './hand-made.fixture.ts';
 import { PermissionCheck } from './permission-check.ts';
 import { RevisionCheck } from './revision-check.ts';
+import { bytes, putAnswer, TestHistory } from './test-history.fixture.ts';
 
 const permission = { access: 'read-write', key: bytes('k'), rangeEnd: bytes('l') } as const;
-/** Of the client `c1` in a run with one user. */
+/** The credentials of client `c1` in a run with one user. */
 const { user, password } = userOf(1);
 const ALL = { from: 'k', to: 'l', revision: 0, weak: false };
 
-/** A log in which one user may read and write all keys that begin with `k`, as long as the cluster goes by names. */
-class WithUsers extends HandMade {
+/** A log with authentication enabled, in which one user may read and write the keys that start with `k`. */
+class WithUsers extends TestHistory {
   readonly check: PermissionCheck = new PermissionCheck(1, this.reference, this.violations, () => {});
   readonly revisions: RevisionCheck = new RevisionCheck(this.reference, this.operations, this.violations);
   readonly #root: Caller = { name: ROOT.user, generation: 2 };
@@ -31,7 +31,7 @@ class WithUsers extends HandMade {
     this.change({ action: 'enable' });
   }
 
-  /** The count of changes at which the user's password was set. */
+  /** The generation of the user's password. */
   generation = 4;
 
   change({ action, user: name = '', role = '', password: secret, permission: changed }: UserChange): void {
@@ -43,14 +43,14 @@ class WithUsers extends HandMade {
     this.reference.apply(encodeBatch([onBehalfOf(caller, encodeCommand(command, header))]));
   }
 
-  /** Commits a put of that mark for the user, and returns its call. */
-  putFor(name: string, key: string, mark: number): ReturnType<HandMade['begin']> {
+  /** Commits a put with this mark as the given user, and returns its call. */
+  putFor(name: string, key: string, mark: number): ReturnType<TestHistory['begin']> {
     const command = { kind: 'put', key: bytes(key), value: bytes(markedValue(mark)) } as const;
     this.commitFor({ name, generation: this.generation }, command);
     return this.begin(`put ${key}`, mark);
   }
 
-  answer(recorded: ReturnType<HandMade['begin']>): void {
+  answer(recorded: ReturnType<TestHistory['begin']>): void {
     const { revision } = this.reference;
     this.revisions.writeAnswered(recorded, putAnswer(revision), { position: 0, revision: 0 });
     this.check.writeAnswered(recorded);
@@ -63,31 +63,31 @@ beforeEach(() => {
 });
 
 describe('a write', () => {
-  test('that was permitted at its place in the log may be answered', () => {
+  test('may succeed if it was permitted at its log position', () => {
     log.answer(log.putFor(user, 'k1', 1));
     log.change({ action: 'revoke-role', user, role: 'r' });
     expect(log.found).toEqual([]);
   });
 
-  test('that was forbidden there must not be', () => {
+  test('must not succeed if it was forbidden at its log position', () => {
     log.change({ action: 'revoke-role', user, role: 'r' });
     log.answer(log.putFor(user, 'k1', 1));
     expect(log.found).toEqual(['permissions']);
   });
 
-  test('is void with a password that was changed before', () => {
+  test('must not succeed after the password was changed', () => {
     log.change({ action: 'change-password', user, password });
     log.answer(log.putFor(user, 'k1', 1));
     expect(log.found).toEqual(['permissions']);
   });
 
-  test('must be carried out for who has asked, and for nobody else', () => {
+  test('must be executed as the user who sent it', () => {
     log.generation = 2;
     log.answer(log.putFor(ROOT.user, 'k1', 1));
     expect(log.found).toEqual(['permissions']);
   });
 
-  test('may be refused when it was forbidden, and must not be when it was permitted', () => {
+  test('may be denied only if it was forbidden', () => {
     const denied = coreError('permission-denied');
     log.check.writeRefused(log.putFor(user, 'other', 1), denied);
     expect(log.found).toEqual([]);
@@ -100,34 +100,34 @@ describe('a read', () => {
   const read = (revision = log.reference.revision, floor = log.revisions.floor()): void =>
     log.check.readAnswered(log.begin('range k'), ALL, revision, floor);
 
-  test('may be answered when it was permitted at some moment of its revision', () => {
+  test('may succeed if it was permitted at some point during its revision', () => {
     log.change({ action: 'forbid', role: 'r', permission });
     read();
     log.putFor(user, 'k1', 1);
     expect(log.found).toEqual([]);
   });
 
-  test('must not be when the revision is younger than what forbids it', () => {
+  test('must not succeed at a revision after the permission was revoked', () => {
     log.change({ action: 'forbid', role: 'r', permission });
     log.commitFor({ name: ROOT.user, generation: 2 }, { kind: 'put', key: bytes('k1'), value: bytes('x') });
     read();
     expect(log.found).toEqual(['permissions']);
   });
 
-  test('must not be when who forbade it was told so before it was called', () => {
+  test('must not succeed if the revocation was acknowledged before the call', () => {
     log.change({ action: 'forbid', role: 'r', permission });
     log.revisions.acknowledged(log.reference.users.placeOf({ action: 'forbid', role: 'r' }, 0)!);
     read();
     expect(log.found).toEqual(['permissions']);
   });
 
-  test('must not be refused when it was permitted all the while', () => {
+  test('must not be denied if it was permitted throughout', () => {
     const floor = { position: log.reference.position, revision: 1 };
     log.check.readRefused(log.begin('range k'), ALL, floor, coreError('permission-denied'));
     expect(log.found).toEqual(['permissions']);
   });
 
-  test('of everything takes the right to everything', () => {
+  test('of all keys requires permission for all keys', () => {
     log.check.readAnswered(log.begin('range'), { ...ALL, to: '\0' }, 1, {
       position: log.reference.position,
       revision: 1,
@@ -140,7 +140,7 @@ describe('a watch', () => {
   const watched = { name: 'w', from: 'k', to: 'l', previous: false, without: undefined } as const;
   const event = { type: 'put', kv: { key: bytes('k1') } } as never;
 
-  test('may hear of what came before its user lost the right, and of nothing after', () => {
+  test('may receive events from before its user lost permission, but not from after', () => {
     log.putFor(user, 'k1', 1);
     log.check.heard('c1', watched, { revision: log.reference.revision, events: [event] });
     log.change({ action: 'delete-user', user });
@@ -151,7 +151,7 @@ describe('a watch', () => {
   });
 });
 
-test('a session is known to its user alone, and goes with him', () => {
+test('a session belongs to one user and is closed when that user is deleted', () => {
   log.commit({ kind: 'common-version', version: 4, members: [] });
   const [his, root] = [
     { name: user, generation: 4 },
@@ -170,7 +170,7 @@ test('a session is known to its user alone, and goes with him', () => {
   expect(put({ name: user, generation: 10 }, 3)).toBe(false);
 });
 
-test('while names do not count, everybody may do everything', () => {
+test('everything is permitted while authentication is disabled', () => {
   log.change({ action: 'delete-user', user });
   log.change({ action: 'disable' });
   log.put('other', 1);

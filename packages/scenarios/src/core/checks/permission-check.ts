@@ -1,12 +1,14 @@
 /**
- * No request succeeds that the permissions of its revision forbid, and none is refused that they allow. A write has its place in the log, where
- * the reference has judged it. A read has been made at some place where its revision was the present one, and behind all that was answered before it was called;
- * a watch's events were sent when the revision was there that came with them.
+ * Checks that requests succeed exactly when the permissions in force allow them.
+ *
+ * A write is checked by the reference model at its log position. A read may have executed at any position where its
+ * revision was current, after everything acknowledged before it was called. Watch events were sent no earlier than the
+ * revision that they carry.
  */
 import { CoreError, type WatchBatch } from '@quorate/cluster/client';
 import type { ReferenceStore } from '../oracle/reference-store.ts';
+import { hashOf } from '../users/fake-passwords.ts';
 import { type Login, loginOf } from '../users/logins.ts';
-import { hashOf } from '../users/open-passwords.ts';
 import { may, type Rights } from '../users/reference-users.ts';
 import type { Violations } from '../violations.ts';
 import { describeOperation, type Recorded } from '../workload/operation-log.ts';
@@ -19,7 +21,7 @@ export class PermissionCheck {
   readonly #violations: Violations;
   readonly #seen: (what: 'permitted' | 'refused') => void;
 
-  /** `seen` hears of what was served and refused while names counted. */
+  /** `seen` is called for requests that were permitted or denied while authentication was enabled. */
   constructor(
     users: number,
     reference: ReferenceStore,
@@ -41,14 +43,14 @@ export class PermissionCheck {
     if (by === undefined) return;
     this.#seen('permitted');
     const { user } = this.loginOf(recorded.client);
-    if (by !== user) this.#report(recorded, `was carried out for ${by}, not for ${user}`);
+    if (by !== user) this.#report(recorded, `was executed as ${by}, not as ${user}`);
   }
 
   writeRefused(recorded: Recorded, error: unknown): void {
     if (!isDenied(error)) return;
     this.#seen('refused');
     if (this.#reference.applied(recorded.mark)?.refusal !== 'permission-denied') {
-      this.#report(recorded, 'is refused, although it was permitted at its place in the log, or is not there');
+      this.#report(recorded, 'was denied, although it was permitted at its log position or is not in the log');
     }
   }
 
@@ -56,7 +58,7 @@ export class PermissionCheck {
     const { first, last } = this.#reference.placesOf(revision);
     const since = weak ? first : Math.max(first, floor.position);
     if (this.#reference.users.ever(since, last, this.#reading(recorded.client, from, to))) return;
-    this.#report(recorded, `is answered, although it was forbidden from command ${since} to ${last}`);
+    this.#report(recorded, `succeeded, although it was forbidden from command ${since} to ${last}`);
   }
 
   readRefused(recorded: Recorded, { from, to, weak }: ReadOptions, floor: Floor, error: unknown): void {
@@ -65,7 +67,7 @@ export class PermissionCheck {
     const { users, position } = this.#reference;
     const isPermitted = this.#reading(recorded.client, from, to);
     if (users.ever(weak ? 0 : floor.position, position, (rights) => !isPermitted(rights))) return;
-    this.#report(recorded, `is refused, although it was permitted from command ${floor.position} to ${position}`);
+    this.#report(recorded, `was denied, although it was permitted from command ${floor.position} to ${position}`);
   }
 
   heard(client: string, { name, from, to }: Watched, { events, revision }: WatchBatch): void {
@@ -73,15 +75,15 @@ export class PermissionCheck {
     const { users, position } = this.#reference;
     const { first } = this.#reference.placesOf(revision);
     if (users.ever(first, position, this.#reading(client, from, to))) return;
-    const what = `hears of revision ${revision}, although it was forbidden to read that from command ${first} to ${position}`;
+    const what = `received revision ${revision}, although reading it was forbidden from command ${first} to ${position}`;
     this.#violations.report('permissions', `${name} watches ${JSON.stringify([from, to])} and ${what}`);
   }
 
-  /** Of other requests: `may` says what it takes, besides the right password. */
+  /** Checks any other successful request. `allows` gives the rights that it needs besides a valid password. */
   answered(recorded: Recorded, floor: Floor, allows: (rights: Rights, user: string) => boolean): void {
     const { users, position } = this.#reference;
     if (users.ever(floor.position, position, this.#as(recorded.client, allows))) return;
-    this.#report(recorded, `is answered, although it was forbidden from command ${floor.position} to ${position}`);
+    this.#report(recorded, `succeeded, although it was forbidden from command ${floor.position} to ${position}`);
   }
 
   #reading(client: string, from: string, to: string | undefined): (rights: Rights) => boolean {

@@ -8,8 +8,8 @@ import {
   type RaftRestart,
 } from '@quorate/patterns/consensus/raft';
 import { describe, expect, test } from 'vitest';
-import { HandMade } from './hand-made.fixture.ts';
 import { RaftWitness } from './raft-witness.ts';
+import { TestHistory } from './test-history.fixture.ts';
 
 const TRIO: Configuration = { voters: [1, 2, 3].map(NodeId.of), outgoing: [], learners: [], learnersNext: [] };
 const MARK = { index: 0, term: 0, configuration: TRIO };
@@ -29,8 +29,8 @@ const entry = (index: number, term: number, data = term): Entry => ({
   data: Uint8Array.of(data),
 });
 
-/** Does what it is told, right or wrong. */
-class Puppet {
+/** A fake Raft kernel that emits whatever effects the test requests, valid or not. */
+class FakeKernel {
   readonly #kernel: RaftKernel;
   readonly #effects: RaftEffect[] = [];
   readonly #status: { readonly configuration: Configuration; term: number };
@@ -86,19 +86,19 @@ class Puppet {
 }
 
 interface Trio {
-  readonly history: HandMade;
+  readonly history: TestHistory;
   readonly witness: RaftWitness;
   readonly marks: string[];
-  readonly a: Puppet;
-  readonly b: Puppet;
-  readonly c: Puppet;
+  readonly a: FakeKernel;
+  readonly b: FakeKernel;
+  readonly c: FakeKernel;
 }
 
 function trio(): Trio {
-  const history = new HandMade();
+  const history = new TestHistory();
   const marks: string[] = [];
   const witness = new RaftWitness(history.violations, { committed: () => {}, mark: (name) => void marks.push(name) });
-  const [a, b, c] = [1, 2, 3].map((id) => new Puppet(witness, id)) as [Puppet, Puppet, Puppet];
+  const [a, b, c] = [1, 2, 3].map((id) => new FakeKernel(witness, id)) as [FakeKernel, FakeKernel, FakeKernel];
   return { history, witness, marks, a, b, c };
 }
 
@@ -111,7 +111,7 @@ describe('election safety', () => {
     expect(history.found).toEqual([]);
   });
 
-  test('is broken by two leaders of a term', () => {
+  test('is violated by two leaders in one term', () => {
     const { history, a, b } = trio();
     a.leads(1);
     b.leads(1);
@@ -128,14 +128,14 @@ describe('log matching', () => {
     expect(history.found).toEqual([]);
   });
 
-  test('is broken by another content', () => {
+  test('is violated by different data', () => {
     const { history, a, b } = trio();
     a.stores(entry(1, 1, 7));
     b.stores(entry(1, 1, 8));
     expect(history.found).toEqual(['log-matching']);
   });
 
-  test('is broken by bytes that changed on their way, also if they changed for all who had them', () => {
+  test('is violated by data modified in place, even if all copies changed', () => {
     const { history, a, b } = trio();
     const shared = Uint8Array.of(7);
     a.stores({ kind: 'data', index: 1, term: 1, data: shared });
@@ -144,7 +144,7 @@ describe('log matching', () => {
     expect(history.found).toEqual(['log-matching']);
   });
 
-  test('is broken by another entry before it', () => {
+  test('is violated by a different preceding entry', () => {
     const { history, a, b } = trio();
     a.stores(entry(1, 1), entry(2, 3));
     b.stores(entry(1, 2), entry(2, 3));
@@ -161,13 +161,13 @@ describe('leader completeness', () => {
     return nodes;
   }
 
-  test('holds when a later leader has what is committed', () => {
+  test('holds when a later leader has all committed entries', () => {
     const { history, b } = committed();
     b.leads(2);
     expect(history.found).toEqual([]);
   });
 
-  test('holds when it has it in a snapshot', () => {
+  test('holds when the entries are in a snapshot', () => {
     const { history, c } = committed();
     c.installs(1, 1);
     c.syncs();
@@ -175,7 +175,7 @@ describe('leader completeness', () => {
     expect(history.found).toEqual([]);
   });
 
-  test('is not asked of the leader of an earlier term than that in which it was committed', () => {
+  test('does not apply to a leader of a term before the commit', () => {
     const { history, a, b, c } = trio();
     for (const node of [a, b]) node.stores(entry(1, 1));
     a.leads(4);
@@ -186,13 +186,13 @@ describe('leader completeness', () => {
     expect(history.found).toEqual(['leader-completeness']);
   });
 
-  test('is broken by one that lacks it', () => {
+  test('is violated by a leader that lacks a committed entry', () => {
     const { history, c } = committed();
     c.leads(2);
     expect(history.found).toEqual(['leader-completeness']);
   });
 
-  test.each<[string, (nodes: Trio) => Puppet]>([
+  test.each<[string, (nodes: Trio) => FakeKernel]>([
     [
       'truncated it',
       ({ b }) => {
@@ -200,15 +200,15 @@ describe('leader completeness', () => {
         return b;
       },
     ],
-    ['lost it in a restart', ({ witness }) => new Puppet(witness, 2)],
+    ['lost it in a restart', ({ witness }) => new FakeKernel(witness, 2)],
     [
-      'was set back by a snapshot',
+      'was rolled back by a snapshot',
       ({ b }) => {
         b.installs(0, 0);
         return b;
       },
     ],
-  ])('is broken by one that had it when it led before, and %s', (_, lose) => {
+  ])('is violated by a re-elected leader that had the entry and %s', (_, lose) => {
     const nodes = committed();
     nodes.b.leads(2);
     expect(nodes.history.found).toEqual([]);
@@ -218,7 +218,7 @@ describe('leader completeness', () => {
 });
 
 describe('state-machine safety', () => {
-  test('holds when all commit the same in order', () => {
+  test('holds when all nodes commit the same entries in order', () => {
     const { history, witness, a, b } = trio();
     for (const node of [a, b]) node.stores(entry(1, 1), entry(2, 1));
     a.commits(entry(1, 1), entry(2, 1));
@@ -227,7 +227,7 @@ describe('state-machine safety', () => {
     expect(witness.commitIndex).toBe(2);
   });
 
-  test('is broken by another entry at a committed index', () => {
+  test('is violated by a different entry at a committed index', () => {
     const { history, a, b, c } = trio();
     for (const node of [a, b]) node.stores(entry(1, 1));
     a.commits(entry(1, 1));
@@ -236,7 +236,7 @@ describe('state-machine safety', () => {
     expect(history.found).toEqual(['state-machine-safety']);
   });
 
-  test('is broken by a gap', () => {
+  test('is violated by a gap', () => {
     const { history, a, b } = trio();
     for (const node of [a, b]) node.stores(entry(1, 1), entry(2, 1));
     a.commits(entry(2, 1));
@@ -244,8 +244,8 @@ describe('state-machine safety', () => {
   });
 });
 
-describe('what is committed', () => {
-  test('is on the disks of a majority', () => {
+describe('a committed entry', () => {
+  test('must be durable on a majority', () => {
     const { history, a, b } = trio();
     a.writes(entry(1, 1));
     b.writes(entry(1, 1));
@@ -254,7 +254,7 @@ describe('what is committed', () => {
     expect(history.found).toEqual(['durable-on-quorum', 'commit-is-safe']);
   });
 
-  test('may be on any majority, whoever leads', () => {
+  test('may be durable on a majority that excludes the leader', () => {
     const { history, a, b, c } = trio();
     a.writes(entry(1, 1));
     b.stores(entry(1, 1));
@@ -263,7 +263,7 @@ describe('what is committed', () => {
     expect(history.found).toEqual([]);
   });
 
-  test('is on the disks of both majorities while the members change', () => {
+  test('must be durable on both majorities during a membership change', () => {
     const { history, a, b } = trio();
     const joint = { voters: [1, 2].map(NodeId.of), outgoing: [1, 3, 4].map(NodeId.of), learners: [], learnersNext: [] };
     for (const node of [a, b]) node.stores(entry(1, 1));
@@ -272,7 +272,7 @@ describe('what is committed', () => {
     expect(history.found).toContain('durable-on-quorum');
   });
 
-  test('is not truncated', () => {
+  test('must not be truncated', () => {
     const { history, a, b } = trio();
     for (const node of [a, b]) node.stores(entry(1, 1), entry(2, 1));
     a.commits(entry(1, 1), entry(2, 1));
@@ -280,12 +280,12 @@ describe('what is committed', () => {
     expect(history.found).toEqual(['committed-stays']);
   });
 
-  test('may be truncated by one who still follows a leader of an earlier term, elected by votes that were long on their way', () => {
+  test('may be truncated by a follower of an earlier-term leader that delayed votes elected', () => {
     const { history, a, b, c } = trio();
     for (const node of [a, b, c]) node.stores(entry(1, 1), entry(2, 1));
     a.leads(3);
     a.commits(entry(1, 1), entry(2, 1));
-    // Of term 2, as far as it knows; what makes the two entries committed is on the disks of the others.
+    // b still believes that the term is 2. The two entries were committed using the other nodes' copies.
     b.follows(2);
     b.stores(entry(2, 2));
     expect(history.found).toEqual([]);
@@ -294,7 +294,7 @@ describe('what is committed', () => {
     expect(history.found).toEqual(['committed-stays']);
   });
 
-  test('may be written again as it is', () => {
+  test('may be rewritten unchanged', () => {
     const { history, a, b } = trio();
     for (const node of [a, b]) node.stores(entry(1, 1), entry(2, 1));
     a.commits(entry(1, 1));
@@ -302,9 +302,9 @@ describe('what is committed', () => {
     expect(history.found).toEqual([]);
   });
 
-  test('cannot be outvoted by a candidate that lacks it (section 5.4.2, figure 8)', () => {
+  test('must not be replaceable by a candidate that lacks it (section 5.4.2, figure 8)', () => {
     const { history, a, b, c } = trio();
-    // c has an entry of term 3; a counts copies of one of term 2, and could be overruled by c.
+    // c has an entry from term 3. a commits one from term 2 by counting replicas, although c could overwrite it.
     a.stores(entry(1, 1), entry(2, 2));
     b.stores(entry(1, 1), entry(2, 2));
     c.stores(entry(1, 1), entry(2, 3));
@@ -312,7 +312,7 @@ describe('what is committed', () => {
     expect(history.found).toEqual(['commit-is-safe']);
   });
 
-  test('is safe once an entry of the present term follows it on a majority', () => {
+  test('is safe once an entry of the current term follows it on a majority', () => {
     const { history, a, b, c } = trio();
     a.stores(entry(1, 1), entry(2, 2), entry(3, 4));
     b.stores(entry(1, 1), entry(2, 2), entry(3, 4));
@@ -321,7 +321,7 @@ describe('what is committed', () => {
     expect(history.found).toEqual([]);
   });
 
-  test('says who the members are', () => {
+  test('determines the configuration', () => {
     const { witness, a, b } = trio();
     const configuration = { ...TRIO, learners: [NodeId.of(4)] };
     const change: Entry = { kind: 'configuration', index: 1, term: 1, configuration };
@@ -332,21 +332,21 @@ describe('what is committed', () => {
   });
 });
 
-test('a restart takes away what was not synced', () => {
+test('a restart loses unsynced entries', () => {
   const { history, witness, a, c } = trio();
   a.stores(entry(1, 1));
   c.writes(entry(1, 1));
-  new Puppet(witness, 3);
+  new FakeKernel(witness, 3);
   a.commits(entry(1, 1));
   expect(history.found).toContain('durable-on-quorum');
 });
 
-describe('a node that may have forgotten something', () => {
+describe('a node that may have lost data', () => {
   const DAMAGED: RaftRestart = { ...FRESH, damaged: true };
 
-  test('is whole once its disk knows that it has caught up', () => {
+  test('counts as healthy once its repair is durable', () => {
     const { witness } = trio();
-    const node = new Puppet(witness, 3, DAMAGED);
+    const node = new FakeKernel(witness, 3, DAMAGED);
     node.stores(entry(1, 1));
     expect(witness.isWhole('n3')).toBe(false);
     node.does({ kind: 'repaired' });
@@ -357,12 +357,12 @@ describe('a node that may have forgotten something', () => {
     expect(witness.isWhole('n3')).toBe(true);
   });
 
-  test('is not whole when it was restarted before its disk knew', () => {
+  test('does not count as healthy if it restarts before its repair is durable', () => {
     const { witness } = trio();
-    new Puppet(witness, 3, DAMAGED).does({ kind: 'repaired' });
-    new Puppet(witness, 3, DAMAGED).stores(entry(1, 1));
+    new FakeKernel(witness, 3, DAMAGED).does({ kind: 'repaired' });
+    new FakeKernel(witness, 3, DAMAGED).stores(entry(1, 1));
     expect(witness.isWhole('n3')).toBe(false);
     expect([1, 2].map((id) => witness.isWhole(`n${id}`))).toEqual([true, true]);
-    expect(witness.livesOf('n3')).toBe(3);
+    expect(witness.startsOf('n3')).toBe(3);
   });
 });

@@ -1,7 +1,8 @@
 /**
- * Sees every input and every effect of every Raft node, and holds them against figure 3 of the Raft paper (Ongaro and Ousterhout, "In
- * Search of an Understandable Consensus Algorithm", 2014): election safety, log matching, leader completeness, state-machine
- * safety; and two consequences: what is committed is not truncated, and it is durable on a quorum.
+ * Observes every input and effect of every Raft node and checks the properties in figure 3 of the Raft paper (Ongaro
+ * and Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014): election safety, log matching, leader
+ * completeness and state machine safety. It also checks that committed entries are durable on a quorum and never
+ * truncated.
  */
 import type { CreateKernel, RaftKernel } from '@quorate/cluster/raft';
 import {
@@ -17,7 +18,7 @@ import type { Violations } from '../violations.ts';
 import { LogWitness } from './log-witness.ts';
 
 export interface WitnessListener {
-  /** For the first time anywhere. */
+  /** Called when an entry is first committed on any node. */
   committed(entry: Entry): void;
   mark(name: string): void;
 }
@@ -26,11 +27,14 @@ interface Seen {
   readonly name: string;
   readonly log: LogWitness;
   configuration: Configuration;
-  /** Its log has been seen to have every committed entry up to here. */
+  /** The node's log is known to contain all committed entries up to this index. */
   complete: number;
-  /** Kernels that were started there. */
-  lives: number;
-  /** `repaired`: its kernel is, but its disk may not know yet. A ticket: it does when that is durable. */
+  /** Number of times that the node has started. */
+  starts: number;
+  /**
+   * `repaired` means that the kernel has caught up but the disk may not record that yet. A number is the ticket of the
+   * write that records it; the node becomes `whole` when that write is durable.
+   */
   standing: 'damaged' | 'repaired' | 'whole' | number;
 }
 
@@ -38,14 +42,14 @@ export class RaftWitness {
   readonly #violations: Violations;
   readonly #listener: WitnessListener;
   readonly #nodes = new Map<NodeId, Seen>();
-  /** By term. */
+  /** The leader of each term. */
   readonly #leaders = new Map<number, string>();
-  /** Those committed first, in order: index 1 at 0. */
+  /** The committed entries in order. Log index 1 is at array index 0. */
   readonly #committed: Entry[] = [];
-  /** The terms in which they were, which may be later ones than their own. */
+  /** The term in which each entry was committed, which can be later than the entry's own term. */
   readonly #committedIn: number[] = [];
   #configuration: Configuration | undefined;
-  /** By index and term: what is there, and the term before it. */
+  /** Every entry ever written, keyed by index and term, with the term of its predecessor. */
   readonly #written = new Map<string, { readonly entry: Entry; readonly previousTerm: number | undefined }>();
 
   constructor(violations: Violations, listener: WitnessListener) {
@@ -57,7 +61,7 @@ export class RaftWitness {
     return this.#committed.length;
   }
 
-  /** The last one that was committed anywhere; undefined while it is the founders'. */
+  /** The latest committed configuration. Undefined while the initial one applies. */
   get configuration(): Configuration | undefined {
     return this.#configuration;
   }
@@ -66,25 +70,25 @@ export class RaftWitness {
     return this.#leaders.size;
   }
 
-  /** Has the node of that name ever had an entry on its disk? */
+  /** True if the named node has ever stored an entry durably. */
   hasBegun(name: string): boolean {
     return this.#logsOf(name).some((log) => log.durableEnd.index > 0);
   }
 
   /**
-   * Does that node take part, and will it after a restart? One that may have forgotten something does not before it has caught up; nor does a founder that has
-   * never been in touch, since nobody can tell the two from each other.
+   * True if the node participates fully, and would after a restart. A node that may have lost data does not until it
+   * has caught up. Nor does an initial member that has never had contact, because the two cases are indistinguishable.
    */
   isWhole(name: string): boolean {
     return this.#latest(name)?.standing === 'whole';
   }
 
-  /** How often a node of that name has read its disk. */
-  livesOf(name: string): number {
-    return this.#latest(name)?.lives ?? 0;
+  /** Returns how many times the named node has started and read its disk. */
+  startsOf(name: string): number {
+    return this.#latest(name)?.starts ?? 0;
   }
 
-  /** Does `other` hold durably whatever `name` does? */
+  /** True if the durable log of `other` is at least as up to date as that of `name`. */
   holdsAllOf(name: string, other: string): boolean {
     const [log] = this.#logsOf(name);
     const [otherLog] = this.#logsOf(other);
@@ -97,23 +101,23 @@ export class RaftWitness {
     return [...this.#nodes.values()].findLast((seen) => seen.name === name);
   }
 
-  /** The latest first: a machine may have been one member after the other. */
+  /** Returns a machine's logs, latest first. It may have hosted several members in succession. */
   #logsOf(name: string): readonly LogWitness[] {
     return [...this.#nodes.values()].flatMap((seen) => (seen.name === name ? [seen.log] : [])).reverse();
   }
 
-  /** Makes kernels of the node of that name, and watches them. */
+  /** Returns a factory of observed Raft kernels for the named node. */
   kernelsOf(name: string): CreateKernel {
     return (options, restart, now) => this.watch(name, options.id, restart, new Raft(options, restart, now));
   }
 
-  /** The same kernel, seen. */
+  /** Wraps a kernel so that its inputs and effects are checked. */
   watch(name: string, id: NodeId, restart: RaftRestart, kernel: RaftKernel): RaftKernel {
     const { configuration } = kernel.status;
-    const fresh: Seen = { name, log: new LogWitness(), configuration, complete: 0, lives: 0, standing: 'whole' };
+    const fresh: Seen = { name, log: new LogWitness(), configuration, complete: 0, starts: 0, standing: 'whole' };
     const seen = this.#nodes.get(id) ?? fresh;
     this.#nodes.set(id, seen);
-    seen.lives += 1;
+    seen.starts += 1;
     seen.standing = restart.damaged ? 'damaged' : 'whole';
     seen.configuration = configuration;
     seen.log.restarted(restart);
@@ -145,7 +149,7 @@ export class RaftWitness {
   #effect(effect: RaftEffect, seen: Seen, term: number): void {
     switch (effect.kind) {
       case 'persist':
-        // The disk hears of the repair before it hears of this.
+        // The repair is written to disk before this write, so it is durable once this ticket is.
         if (seen.standing === 'repaired') seen.standing = effect.ticket;
         this.#writes(effect.ticket, effect.entries, seen, term);
         return;
@@ -175,7 +179,7 @@ export class RaftWitness {
   #leads(term: number, seen: Seen): void {
     const known = this.#leaders.get(term);
     if (known !== undefined && known !== seen.name) {
-      this.#violations.report('election-safety', `${known} and ${seen.name} both lead in term ${term}`);
+      this.#violations.report('election-safety', `${known} and ${seen.name} are both leader in term ${term}`);
     }
     this.#leaders.set(term, seen.name);
     if (this.#leaders.size > 1) this.#listener.mark('leader changed');
@@ -185,11 +189,11 @@ export class RaftWitness {
         if (seen.complete === i) seen.complete = i + 1;
         continue;
       }
-      // Of later terms than that: a leader of an earlier one may be elected after it, by votes that were long on their way.
+      // The property covers only later terms. Delayed votes can still elect a leader of an earlier term.
       if (term <= this.#committedIn[i]!) continue;
       this.#violations.report(
         'leader-completeness',
-        `${seen.name} leads term ${term} without the committed entry ${show(entry)}`,
+        `${seen.name} is leader in term ${term} without the committed entry ${show(entry)}`,
       );
       return;
     }
@@ -207,7 +211,7 @@ export class RaftWitness {
       else if (!same(known.entry, entry) || differ(known.previousTerm, previousTerm)) {
         this.#violations.report(
           'log-matching',
-          `${seen.name} has another entry at ${show(entry)} than somebody else, or another one before it`,
+          `${seen.name} differs from another node at ${show(entry)} or at the preceding entry`,
         );
       }
     }
@@ -222,7 +226,7 @@ export class RaftWitness {
       if (committed === undefined) return;
       const stays = entries[index - first.index]?.term === committed.term;
       if (stays || seen.log.termAt(index) !== committed.term) continue;
-      // Committed by a leader of a later term, whom this node has not heard of yet: its copy was not counted.
+      // A leader of a later term, unknown to this node, committed the entry without counting this copy.
       if (term < this.#committedIn[index - 1]!) continue;
       this.#violations.report('committed-stays', `${seen.name} truncates the committed entry ${show(committed)}`);
       return;
@@ -257,11 +261,11 @@ export class RaftWitness {
     const holders = [...this.#nodes.values()].filter(({ log }) => log.holds(entry)).map(({ name }) => name);
     this.#violations.report(
       'durable-on-quorum',
-      `${seen.name} commits ${show(entry)}, which is on the disks of ${holders.join(', ') || 'nobody'} only`,
+      `${seen.name} commits ${show(entry)}, which is durable only on ${holders.join(', ') || 'no node'}`,
     );
   }
 
-  /** Nobody without the entry could win an election from now on: what section 5.4.2 and figure 8 are about. */
+  /** Checks that no node without the entry could still win an election (Raft, section 5.4.2 and figure 8). */
   #isSafe(entry: Entry, seen: Seen): void {
     const { voters, outgoing } = seen.configuration;
     for (const id of [...voters, ...outgoing]) {
@@ -280,7 +284,7 @@ export class RaftWitness {
   }
 }
 
-/** What lies before a snapshot is not known. */
+/** Compares two terms. Undefined (compacted into a snapshot) matches anything. */
 function differ(a: number | undefined, b: number | undefined): boolean {
   return a !== undefined && b !== undefined && a !== b;
 }
@@ -289,7 +293,7 @@ function isMajority(ids: readonly NodeId[], holds: (id: NodeId) => boolean): boo
   return ids.length === 0 || ids.filter(holds).length * 2 > ids.length;
 }
 
-/** With bytes of its own: what a node does to its buffers later must not change what is remembered of them. */
+/** Copies an entry's data, so that the record is unaffected if the node later modifies its buffer. */
 function kept(entry: Entry): Entry {
   return entry.kind === 'data' ? { ...entry, data: entry.data.slice() } : entry;
 }

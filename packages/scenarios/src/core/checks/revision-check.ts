@@ -1,8 +1,10 @@
 /**
- * Strict serializability by evidence: the log gives every write a place and every read a revision, so that no order has to be searched
- * for. An answer must be what the reference says at that place; what was answered before a call began must lie before it
- * (Herlihy and Wing, "Linearizability", TOPLAS 1990, section 3.3, with the log as the linearization). It is durability, too: an answered
- * write that is in no log is found here, and so is a refused one that was carried out after all.
+ * Checks strict serializability using the log as the linearization (Herlihy and Wing, "Linearizability", TOPLAS 1990,
+ * section 3.3). Every write has a log position and every read a revision, so no search is needed.
+ *
+ * Each response must match the reference model at that point, and must come after everything acknowledged before the
+ * call began. This also detects acknowledged writes that are missing from the log, and rejected writes that were
+ * applied.
  */
 import { CoreError } from '@quorate/cluster/client';
 import type { RangeResponse, WriteResponse } from '@quorate/cluster/core';
@@ -11,7 +13,7 @@ import type { ReferenceStore } from '../oracle/reference-store.ts';
 import type { Violations } from '../violations.ts';
 import { describeOperation, type OperationLog, type Recorded } from '../workload/operation-log.ts';
 
-/** What has been answered to anybody so far. */
+/** The highest log position and revision acknowledged to any client so far. */
 export interface Floor {
   readonly position: number;
   readonly revision: number;
@@ -20,9 +22,9 @@ export interface Floor {
 export interface ReadOptions {
   readonly from: string;
   readonly to: string | undefined;
-  /** 0 for the present. */
+  /** The revision to read at, or 0 for the latest. */
   readonly revision: number;
-  /** Serializable: may be old. */
+  /** True for a serializable read, which may be stale. */
   readonly weak: boolean;
 }
 
@@ -39,7 +41,7 @@ export class RevisionCheck {
     this.#violations = violations;
   }
 
-  /** To be taken when a call begins. */
+  /** Returns the current floor. Capture it when a call begins. */
   floor(): Floor {
     return { position: this.#position, revision: this.#revision };
   }
@@ -48,18 +50,18 @@ export class RevisionCheck {
     this.#operations.answered(recorded, showAnswer(response));
     const applied = this.#reference.applied(recorded.mark);
     if (applied?.refusal !== undefined) {
-      this.#report('permissions', recorded, `is answered, but had to be refused: ${applied.refusal}`);
+      this.#report('permissions', recorded, `succeeded, but should have been rejected: ${applied.refusal}`);
       return;
     }
     if (applied?.answer === undefined) {
-      this.#report('durability', recorded, 'is answered, but no log contains it');
+      this.#report('durability', recorded, 'was acknowledged, but is not in the log');
       return;
     }
     if (applied.answer !== recorded.answer) {
-      this.#report('revisions', recorded, `must be answered by: ${applied.answer}`);
+      this.#report('revisions', recorded, `should have returned: ${applied.answer}`);
     }
     if (applied.position <= floor.position || applied.revision < floor.revision) {
-      const what = `is command ${applied.position} at revision ${applied.revision}, but command ${floor.position} and revision ${floor.revision} were answered before it was called`;
+      const what = `is command ${applied.position} at revision ${applied.revision}, but command ${floor.position} and revision ${floor.revision} were acknowledged before it was called`;
       this.#report('real-time-order', recorded, what);
     }
     this.#raise(applied.position, applied.revision);
@@ -69,20 +71,20 @@ export class RevisionCheck {
     this.#operations.answered(recorded, `revision ${response.revision}: ${showRange(response)}`);
     const { history } = this.#reference;
     if (response.revision > history.revision) {
-      this.#report('revisions', recorded, `is from the future: only ${history.revision} is committed`);
+      this.#report('revisions', recorded, `returned an uncommitted revision: only ${history.revision} is committed`);
       return;
     }
     const at = options.revision === 0 ? response.revision : options.revision;
     const expected = showVersions(history.range(options.from, options.to, at));
     if (expected !== showRange(response)) {
-      this.#report('revisions', recorded, `must find at revision ${at}: ${expected}`);
+      this.#report('revisions', recorded, `should have returned, at revision ${at}: ${expected}`);
     }
     recorded.values = recorded.touches.map(
       ({ key }) => response.kvs.map(versionOf).find((kv) => kv.key === key)?.value,
     );
     if (options.weak) return;
     if (response.revision < floor.revision) {
-      const what = `is stale: revision ${floor.revision} was answered before it was called`;
+      const what = `is stale: revision ${floor.revision} was acknowledged before it was called`;
       this.#report('stale-read', recorded, what);
     }
     this.#raise(0, response.revision);
@@ -93,16 +95,16 @@ export class RevisionCheck {
     this.#operations.failed(recorded, error);
   }
 
-  /** At the end: what was refused as not applied is not in the log, save as a refusal. */
-  refusedStayOut(): void {
+  /** Checks, at the end of the run, that no write reported as not applied was applied. */
+  checkRejectedWrites(): void {
     for (const recorded of this.#operations.all) {
       if (recorded.outcome !== 'refused' || recorded.mark === 0) continue;
       if (this.#reference.applied(recorded.mark)?.answer === undefined) continue;
-      this.#report('honest-refusals', recorded, 'was carried out after all');
+      this.#report('honest-refusals', recorded, 'was reported as not applied, but was applied');
     }
   }
 
-  /** The command at that place, which no other check looks at, is answered. */
+  /** Raises the floor for an acknowledged command that no other check covers. */
   acknowledged(position: number): void {
     this.#raise(position, 0);
   }

@@ -1,6 +1,7 @@
 /**
- * What etcd promises of a watch (etcd, "API guarantees"): ordered, unique, reliable, atomic, resumable, bookmarkable. A batch must hold exactly
- * the changes of its keys between the batch before and its own revision, with what was there before when that was asked for.
+ * Checks etcd's watch guarantees (etcd, "API guarantees"): ordered, unique, reliable, atomic, resumable and
+ * bookmarkable. Each batch must contain exactly the changes to the watched keys since the previous batch, with previous
+ * values if requested.
  */
 import type { WatchBatch } from '@quorate/cluster/client';
 import type { WatchEvent } from '@quorate/cluster/core';
@@ -21,7 +22,7 @@ export class WatchCheck {
   readonly #reference: ReferenceStore;
   readonly #violations: Violations;
   readonly watched: Watched;
-  /** The first revision not seen. */
+  /** The next revision that the watcher must receive. */
   next: number;
 
   constructor(reference: ReferenceStore, violations: Violations, watched: Watched, next: number) {
@@ -33,7 +34,7 @@ export class WatchCheck {
 
   seen(batch: WatchBatch): void {
     if (batch.revision > this.#reference.revision) {
-      this.#report(`hears of revision ${batch.revision}, only ${this.#reference.revision} is committed`);
+      this.#report(`received revision ${batch.revision}, but only ${this.#reference.revision} is committed`);
     }
     const changes = this.#expected(batch.revision);
     const expected = changes.map((change, i) => showChange(change, this.#showsBefore(change, batch.events[i])));
@@ -41,26 +42,26 @@ export class WatchCheck {
     if (expected.join('\n') !== heard.join('\n')) {
       const range = `from revision ${this.next} to ${batch.revision}`;
       this.#report(
-        `hears ${range}: ${heard.join('; ') || 'nothing'}\n    must hear: ${expected.join('; ') || 'nothing'}`,
+        `received ${range}: ${heard.join('; ') || 'nothing'}\n    expected: ${expected.join('; ') || 'nothing'}`,
       );
     }
     this.next = Math.max(this.next, batch.revision + 1);
   }
 
-  /** What was there before may be compacted, and is then left out. */
+  /** Decides whether to compare the previous value. An event may omit it if it has been compacted. */
   #showsBefore(change: Change | undefined, event: WatchEvent | undefined): boolean {
     if (!this.watched.previous || change === undefined) return this.watched.previous;
     return event?.prevKv !== undefined || change.revision > this.#reference.compactRevision;
   }
 
-  /** The watcher is told that what it needs is gone. */
+  /** Checks a compaction error that the watcher received. */
   compacted(requested: number, available: number): void {
     if (available > requested && available <= this.#reference.compactRevision + 1) return;
-    const what = `is told that ${requested} is compacted and ${available} the first there is; compacted up to ${this.#reference.compactRevision}`;
+    const what = `was told that revision ${requested} is compacted and ${available} is the oldest available, but compaction is at ${this.#reference.compactRevision}`;
     this.#report(what);
   }
 
-  /** What it has still to hear. */
+  /** Number of changes that the watcher has yet to receive. */
   get outstanding(): number {
     return this.#expected(this.#reference.revision).length;
   }

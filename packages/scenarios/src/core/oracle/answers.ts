@@ -1,4 +1,4 @@
-/** Answers as text: what a client was told and what the reference says can then be compared, and shown, as they are. */
+/** Formats responses as text, so that actual and expected responses can be compared and displayed. */
 import type { KeyValue, RangeResponse, TxnOperationResponse, WriteResponse } from '@quorate/cluster/core';
 import type { Version } from './key-history.ts';
 import { nameOf } from './large-values.ts';
@@ -41,7 +41,7 @@ function showPart(response: TxnOperationResponse): string {
   }
 }
 
-/** What a client heard of a write. */
+/** Formats the response to a write. */
 export function showAnswer(response: WriteResponse): string {
   switch (response.kind) {
     case 'put':

@@ -1,7 +1,7 @@
 import { type DecodedCommand, decodeCommand } from '@quorate/cluster/core/codec';
 import { ByteReader } from '@quorate/patterns/base';
 
-/** The commands of one entry, which is a batch of them, in their order. */
+/** Visits the commands in one log entry, in order. */
 export function forEachCommand(data: Uint8Array, visit: (command: DecodedCommand) => void): void {
   const reader = new ByteReader(data);
   while (reader.remaining > 0) {

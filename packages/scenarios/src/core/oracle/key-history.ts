@@ -1,8 +1,8 @@
-/** Every version that every key ever had: the data model of etcd v3 in its plainest form, nothing is ever forgotten. */
+/** A minimal model of the etcd v3 key space that keeps every version of every key. */
 
 export interface Version {
   readonly key: string;
-  /** Of a large one: its name. */
+  /** The value, or its name if it is large (see `large-values.ts`). */
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -13,15 +13,15 @@ export interface Version {
 export interface Change {
   readonly revision: number;
   readonly key: string;
-  /** Undefined: the key was deleted. */
+  /** The new version, or undefined if the key was deleted. */
   readonly now: Version | undefined;
   readonly before: Version | undefined;
 }
 
 export class KeyHistory {
-  /** The last revision; 1 for an empty store. */
+  /** The latest revision. An empty store is at revision 1. */
   revision = 1;
-  /** In the order in which they were made. */
+  /** All changes, oldest first. */
   readonly changes: Change[] = [];
   readonly #versions = new Map<string, Change[]>();
 
@@ -35,13 +35,15 @@ export class KeyHistory {
     return undefined;
   }
 
-  /** Keys from `from` to before `to` (undefined: the one key; `\0`: to the end), as of `revision`. */
+  /**
+   * Returns the keys in [`from`, `to`) at `revision`. An undefined `to` selects one key, and `\0` means no upper bound.
+   */
   range(from: string, to: string | undefined, revision: number = Number.POSITIVE_INFINITY): Version[] {
     const keys = this.keys.filter((key) => isWithin(key, from, to));
     return keys.map((key) => this.at(key, revision)).filter((version) => version !== undefined);
   }
 
-  /** Writes at the coming revision, `this.revision + 1`; whoever has written raises `revision` when all is done. */
+  /** Writes at revision `this.revision + 1`. The caller increments `revision` when the whole command is done. */
   put(key: string, value: string, lease: number): Version {
     const before = this.at(key);
     const revision = this.revision + 1;
@@ -57,7 +59,7 @@ export class KeyHistory {
     if (before !== undefined) this.#add({ revision: this.revision + 1, key, now: undefined, before });
   }
 
-  /** All changes of keys in the range with a revision in [from, to], in order. */
+  /** Returns the changes to keys in [`low`, `high`) with revisions in [`from`, `to`], in order. */
   changesBetween(from: number, to: number, low: string, high: string | undefined): Change[] {
     const found: Change[] = [];
     for (let i = this.#firstAt(from); i < this.changes.length; i++) {

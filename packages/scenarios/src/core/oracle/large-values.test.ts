@@ -8,7 +8,7 @@ const content = (mark: number, sizeBytes: number): Uint8Array =>
 const mark = fc.integer({ min: 1, max: 5000 });
 const sizeBytes = fc.integer({ min: LARGE_VALUE_BYTES_MIN, max: 3000 });
 
-test('a large value is known by its name, and has the size that the name says', () => {
+test('a large value maps back to its name and has the size in its name', () => {
   fc.assert(
     fc.property(mark, sizeBytes, (of, size) => {
       expect(content(of, size)).toHaveLength(size);
@@ -17,19 +17,19 @@ test('a large value is known by its name, and has the size that the name says', 
   );
 });
 
-test('a small value stands for itself', () => {
+test('a small value is its own name', () => {
   expect(valueOf(markedValue(7))).toBe('v7');
   expect(nameOf(new TextEncoder().encode('v7'))).toBe('v7');
 });
 
-describe('a large value is not known any more', () => {
+describe('a large value is detected as corrupted', () => {
   const changes: readonly (readonly [what: string, change: (value: Uint8Array, place: number) => Uint8Array])[] = [
     [
       'with one byte changed',
       (value, place) => value.map((byte, i) => (i === place % value.length ? byte ^ 0x10 : byte)),
     ],
     ['cut short', (value, place) => value.subarray(0, Math.max(LARGE_VALUE_BYTES_MIN, place % value.length))],
-    ['with a byte more', (value) => Uint8Array.of(...value, 0)],
+    ['with an extra byte', (value) => Uint8Array.of(...value, 0)],
     [
       'with a piece of another value',
       (value, place) => {
@@ -40,13 +40,13 @@ describe('a large value is not known any more', () => {
       },
     ],
     [
-      'with a piece from elsewhere in it',
+      'with a piece from another offset',
       (value, place) => {
         const from = 40 + (place % (value.length - 60));
         return value.slice().copyWithin(from, from + 8, from + 16);
       },
     ],
-    ['written over with zeros', (value) => value.fill(0)],
+    ['when overwritten with zeros', (value) => value.fill(0)],
   ];
 
   test.each(changes)('%s', (_, change) => {
@@ -55,18 +55,18 @@ describe('a large value is not known any more', () => {
         fc.pre(size > LARGE_VALUE_BYTES_MIN);
         const name = nameOf(change(content(of, size), place));
         expect(name).not.toBe(largeValueName(of, size));
-        // Nor for anybody else's: nothing in the log is found by it.
+        // It must not be mistaken for another write's value either, so it has no mark.
         const put = { kind: 'put', key: Uint8Array.of(107), value: change(content(of, size), place) } as const;
         expect(markOf(put)).toBeUndefined();
       }),
     );
   });
 
-  test('and it is said from where on', () => {
+  test('and the offset of the corruption is reported', () => {
     const value = content(3, 200);
     value[150]! ^= 1;
-    expect(nameOf(value)).toBe('v3*200 of 200 bytes, wrong from 150 on');
-    expect(nameOf(content(3, 200).subarray(0, 170))).toBe('v3*200 of 170 bytes, wrong from 170 on');
+    expect(nameOf(value)).toBe('v3*200 with 200 bytes, corrupted from offset 150');
+    expect(nameOf(content(3, 200).subarray(0, 170))).toBe('v3*200 with 170 bytes, corrupted from offset 170');
   });
 });
 

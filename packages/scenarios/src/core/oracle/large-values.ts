@@ -1,16 +1,17 @@
 /**
- * Values of up to many KiB, which the oracle keeps, compares and shows by name. `v12*8192` stands for the 8192 bytes that only write 12 makes: the
- * name, then bytes that follow from the mark and from their place, so that a piece of another value, or of another place in this one, is noticed.
+ * Large test values, which the reference model stores, compares and displays by name. `v12*8192` names the 8,192-byte
+ * value of write 12. It consists of the name followed by bytes derived from the mark and the offset, so misplaced bytes
+ * from this or another value are detected.
  */
 import type { Bytes } from '@quorate/cluster/client';
 import { sameBytes } from '../same-bytes.ts';
 
-/** Shorter values are text and stand for themselves. */
+/** Shorter values are plain text and are their own name. */
 export const LARGE_VALUE_BYTES_MIN = 100;
 const LARGE_VALUE_BYTES_MAX: number = 1024 * 1024;
-/** Room for the name and the space behind it. */
+/** Maximum length of the name plus the space after it. */
 const NAME_BYTES_MAX = 40;
-/** Of those asked for last: each is looked at many times. */
+/** Number of generated values to cache. Each is used many times. */
 const KEPT_MAX = 64;
 const NAME = /^v(\d+)\*(\d+)$/;
 
@@ -18,28 +19,28 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const kept = new Map<string, Uint8Array>();
 
-/** `sizeBytes`: from `LARGE_VALUE_BYTES_MIN` to `LARGE_VALUE_BYTES_MAX`. */
+/** Returns the name of a large value. `sizeBytes` must be from `LARGE_VALUE_BYTES_MIN` to `LARGE_VALUE_BYTES_MAX`. */
 export function largeValueName(mark: number, sizeBytes: number): string {
   return `v${mark}*${sizeBytes}`;
 }
 
-/** What to write under that name, O(its size), not to be changed. Other text stands for itself. */
+/** Returns the bytes of a large value, which must not be modified. Any other text is returned as is. */
 export function valueOf(name: string): Bytes {
   return contentOf(name) ?? name;
 }
 
-/** The name of a value, O(its size): of a large one that is not what it should be, what is wrong with it. */
+/** Returns the name of a value. For a corrupted large value, it returns a description of the corruption. */
 export function nameOf(value: Uint8Array): string {
   if (value.length < LARGE_VALUE_BYTES_MIN) return decoder.decode(value);
   const name = decoder.decode(value.subarray(0, NAME_BYTES_MAX)).split(' ', 1)[0]!;
   const expected = contentOf(name);
-  if (expected === undefined) return `${value.length} bytes that no write makes`;
+  if (expected === undefined) return `${value.length} bytes that match no write`;
   if (sameBytes(value, expected)) return name;
   const wrong = value.findIndex((byte, i) => byte !== expected[i]);
-  return `${name} of ${value.length} bytes, wrong from ${wrong < 0 ? value.length : wrong} on`;
+  return `${name} with ${value.length} bytes, corrupted from offset ${wrong < 0 ? value.length : wrong}`;
 }
 
-/** Undefined when it is not the name of a large value. */
+/** Returns the bytes for a name, or undefined if it does not name a large value. */
 function contentOf(name: string): Uint8Array | undefined {
   const known = kept.get(name);
   if (known !== undefined) return known;
@@ -47,12 +48,12 @@ function contentOf(name: string): Uint8Array | undefined {
   const bytes = Number(sizeBytes);
   if (mark === undefined || bytes < LARGE_VALUE_BYTES_MIN || bytes > LARGE_VALUE_BYTES_MAX) return undefined;
   if (kept.size >= KEPT_MAX) kept.delete(kept.keys().next().value!);
-  const content = madeFor(name, Number(mark), bytes);
+  const content = generate(name, Number(mark), bytes);
   kept.set(name, content);
   return content;
 }
 
-function madeFor(name: string, mark: number, sizeBytes: number): Uint8Array {
+function generate(name: string, mark: number, sizeBytes: number): Uint8Array {
   const words = new Uint32Array(Math.ceil(sizeBytes / 4));
   for (let i = 0; i < words.length; i++) words[i] = mixed(mark, i);
   const content = new Uint8Array(words.buffer, 0, sizeBytes);
@@ -60,7 +61,7 @@ function madeFor(name: string, mark: number, sizeBytes: number): Uint8Array {
   return content;
 }
 
-/** 32 bits that look like chance. */
+/** Hashes a mark and an offset to 32 pseudo-random bits. */
 function mixed(mark: number, place: number): number {
   let x = Math.imul(mark, 0x9e37_79b1) + Math.imul(place, 0x85eb_ca6b);
   x = Math.imul(x ^ (x >>> 15), 0xc2b2_ae35);

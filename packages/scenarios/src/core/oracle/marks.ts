@@ -1,6 +1,6 @@
 /**
- * Every write of the workload carries a number of its own, so that it can be found in the log: a put in its value, a transaction in
- * one of its puts, a deletion in the end of its range, which lies behind the one key and before any other, an addition in what it adds.
+ * Every write of the workload carries a unique number, its "mark", by which it is found in the log. A put has it in its
+ * value, a transaction in one of its puts, a delete in its range end, and an add in its amount.
  */
 import type { Command } from '@quorate/cluster/core/codec';
 import { textOf } from './answers.ts';
@@ -10,7 +10,7 @@ export function markedValue(mark: number): string {
   return `v${mark}`;
 }
 
-/** Holds `key` and nothing else. */
+/** Returns a range that contains only `key`, with the mark encoded in its end. */
 export function markedRange(key: string, mark: number): { readonly from: string; readonly to: string } {
   return { from: key, to: `${key}\0${mark}` };
 }

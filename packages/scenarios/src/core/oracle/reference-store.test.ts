@@ -1,25 +1,25 @@
 import { describe, expect, test } from 'vitest';
-import { bytes, HandMade } from '../checks/hand-made.fixture.ts';
+import { bytes, TestHistory } from '../checks/test-history.fixture.ts';
 import { markedValue } from './marks.ts';
 
 const put = (key: string, mark: number) => ({ kind: 'put', key: bytes(key), value: bytes(markedValue(mark)) }) as const;
 
 describe('a command with a session', () => {
-  /** A session, whose id is the place of the command that opened it. */
-  function opened(): { history: HandMade; session: number } {
-    const history = new HandMade();
+  /** Opens a session. Its id is the log position of the opening command. */
+  function opened(): { history: TestHistory; session: number } {
+    const history = new TestHistory();
     history.commit({ kind: 'session-open' });
     return { history, session: history.reference.position };
   }
 
-  test('is carried out once, however often it comes', () => {
+  test('is applied once, however often it is retried', () => {
     const { history, session } = opened();
     for (let i = 0; i < 3; i++) history.commit(put('k', 1), { session, sequence: 1, acknowledgedBelow: 1 });
     expect(history.reference.revision).toBe(2);
     expect([history.twice, history.repetitions]).toEqual([[], 2]);
   });
 
-  test('is not carried out when its answer was acknowledged', () => {
+  test('is not applied after the client has acknowledged its response', () => {
     const { history, session } = opened();
     history.commit(put('k', 2), { session, sequence: 2, acknowledgedBelow: 2 });
     history.commit(put('k', 1), { session, sequence: 1, acknowledgedBelow: 1 });
@@ -27,22 +27,22 @@ describe('a command with a session', () => {
     expect(history.reference.history.at('k')?.value).toBe('v2');
   });
 
-  test('is not carried out when the session is not known', () => {
+  test('is not applied if the session is unknown', () => {
     const { history } = opened();
     history.commit(put('k', 1), { session: 99, sequence: 1, acknowledgedBelow: 1 });
     expect(history.reference.revision).toBe(1);
   });
 });
 
-test('a marked command that is carried out again is reported', () => {
-  const history = new HandMade();
+test('a marked command that is applied twice is reported', () => {
+  const history = new TestHistory();
   history.put('k', 1);
   history.put('k', 1);
   expect(history.twice).toEqual([1]);
 });
 
-test('a put with a lease that is not there is refused, and its mark may come again', () => {
-  const history = new HandMade();
+test('a put with an unknown lease is rejected, and its mark may be retried', () => {
+  const history = new TestHistory();
   history.put('k', 1, 77);
   expect(history.reference.applied(1)?.answer).toBeUndefined();
   history.put('k', 1);
@@ -50,21 +50,21 @@ test('a put with a lease that is not there is refused, and its mark may come aga
 });
 
 describe('a lease', () => {
-  function leased(): HandMade {
-    const history = new HandMade();
+  function leased(): TestHistory {
+    const history = new TestHistory();
     history.commit({ kind: 'lease-grant', id: 7, ttlSeconds: 3 });
     history.put('k', 1, 7);
     return history;
   }
 
-  test('takes its keys along when it is revoked', () => {
+  test('deletes its keys when it is revoked', () => {
     const history = leased();
     history.commit({ kind: 'lease-revoke', id: 7 });
     expect(history.reference.history.at('k')).toBeUndefined();
     expect(history.expired).toEqual([]);
   });
 
-  test('is ended for good only by the leader that keeps leases now', () => {
+  test('can be expired only by the leader of the current lease epoch', () => {
     const history = leased();
     history.commit({ kind: 'lease-epoch', term: 4 });
     history.commit({ kind: 'lease-revoke', id: 7, leaderTerm: 3 });
@@ -75,8 +75,8 @@ describe('a lease', () => {
   });
 });
 
-test('all changes of a transaction are one revision, and one without changes is none', () => {
-  const history = new HandMade();
+test('a transaction creates one revision, or none if it changes nothing', () => {
+  const history = new TestHistory();
   history.put('k', 1);
   const compare = [{ target: 'value', result: 'equal', key: bytes('k'), operand: bytes('v1') }] as const;
   history.commit({ kind: 'txn', compare, success: [put('a', 2), put('b', 2)], failure: [] });
@@ -91,8 +91,8 @@ test('all changes of a transaction are one revision, and one without changes is 
   expect(history.reference.revision).toBe(3);
 });
 
-test('numbers are added up, once the members are known to have that command in common', () => {
-  const history = new HandMade();
+test('add is applied only once all members support it', () => {
+  const history = new TestHistory();
   const add = (by: number) => history.commit({ kind: 'add', key: bytes('sum'), by });
   add(1);
   history.commit({ kind: 'member-put', member: { id: 3, name: 'n3', peerAddress: 'n3:1', clientUrls: [] } });

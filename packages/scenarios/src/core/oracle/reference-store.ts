@@ -1,6 +1,6 @@
 /**
- * A second, plain implementation of the core's state machine: it is fed every entry when it is first committed anywhere, and says what
- * the answer to each command must be, and what the state is at each revision. What clients hear is held against it.
+ * The reference model: an independent, simple implementation of the core's state machine. It applies each entry when it
+ * is first committed, and provides the expected response to each command and the expected state at each revision.
  */
 import type {
   AddRequest,
@@ -20,16 +20,16 @@ import { KeyHistory, type Version } from './key-history.ts';
 import { nameOf } from './large-values.ts';
 import { markOf } from './marks.ts';
 
-/** What became of a marked command. */
+/** The result of a marked command. */
 export interface Applied {
-  /** The place of the command among all commands of the log. */
+  /** The position of the command among all commands in the log. */
   readonly position: number;
   readonly revision: number;
-  /** As `showAnswer` has it; undefined when the command was refused. */
+  /** The expected response in the format of `showAnswer`, or undefined if the command was rejected. */
   readonly answer: string | undefined;
-  /** For whom, once requests need a name. */
+  /** The authenticated user, if authentication is enabled. */
   readonly by: string | undefined;
-  /** Why, where it is for the lack of a name or a permission. */
+  /** Set if the command was rejected by authentication or authorisation. */
   readonly refusal: Refusal | undefined;
 }
 
@@ -38,18 +38,18 @@ export interface ReferenceLease {
   readonly ttlSeconds: number;
 }
 
-/** What the checks want to hear of. */
+/** Events that the reference model reports to the checks. */
 export interface ReferenceListener {
-  /** A marked command was carried out although it had been before. */
+  /** A marked command was applied a second time. */
   twice(mark: number): void;
-  /** Because its time was over, as a leader found. */
+  /** A leader revoked a lease because its TTL had passed. */
   expired(lease: ReferenceLease): void;
-  /** A command came again, and was answered from the session table. */
+  /** A retried command was deduplicated by the session table. */
   repeated(): void;
 }
 
 interface Session {
-  /** The user who opened it, or the first who has used it since names count. */
+  /** The user who opened the session, or who first used it after authentication was enabled. */
   owner?: string;
   readonly seen: Set<number>;
   acknowledgedBelow: number;
@@ -62,16 +62,16 @@ export class ReferenceStore {
   readonly history: KeyHistory = new KeyHistory();
   readonly users: ReferenceUsers = new ReferenceUsers();
   compactRevision = -1;
-  /** Commands so far. */
+  /** Number of commands processed so far. */
   position = 0;
   readonly leases: Map<number, ReferenceLease> = new Map();
-  /** The protocol version that all members speak. */
+  /** The highest protocol version that all members support. */
   commonVersion = 1;
   readonly #members = new Set<number>();
   readonly #applied = new Map<number, Applied>();
   readonly #sessions = new Map<number, Session>();
   readonly #listener: ReferenceListener;
-  /** Of the command that made each revision, from the first on. */
+  /** For each revision, the position of the command that created it. */
   readonly #places: number[] = [0, 0];
   #leaseEpoch = 0;
 
@@ -83,17 +83,17 @@ export class ReferenceStore {
     return this.history.revision;
   }
 
-  /** What became of the command with that mark, if it is in the log. */
+  /** Returns the result of the command with this mark, if it is in the log. */
   applied(mark: number): Applied | undefined {
     return this.#applied.get(mark);
   }
 
-  /** The first and the last command after which that revision was the present one. */
+  /** Returns the range of log positions during which `revision` was current. */
   placesOf(revision: number): { readonly first: number; readonly last: number } {
     return { first: this.#places[revision]!, last: (this.#places[revision + 1] ?? this.position + 1) - 1 };
   }
 
-  /** One committed entry: a batch of commands. */
+  /** Applies one committed entry, which is a batch of commands. */
   apply(data: Uint8Array): void {
     forEachCommand(data, (command) => this.#command(command));
   }
@@ -162,7 +162,7 @@ export class ReferenceStore {
         return undefined;
       case 'users':
         if (this.commonVersion < 3 || !this.users.apply(command, this.position)) return undefined;
-        // Who is called so later is somebody else.
+        // Close the user's sessions, so that a later user with the same name cannot use them.
         if (command.action === 'delete-user') {
           for (const [id, { owner }] of this.#sessions) if (owner === command.user) this.#sessions.delete(id);
         }
@@ -178,7 +178,7 @@ export class ReferenceStore {
     }
   }
 
-  /** Nobody may use somebody else's session. One without an owner becomes the caller's. */
+  /** Checks that the caller may use the session. A session without an owner is assigned to the caller. */
   #isFor(caller: Caller | undefined, session: Session): boolean {
     if (!this.users.enabled || this.commonVersion < 4) return true;
     if (session.owner !== undefined) return session.owner === caller?.name;
@@ -186,7 +186,7 @@ export class ReferenceStore {
     return true;
   }
 
-  /** All changes of one command are one revision, if there are any. */
+  /** Runs a command. If it changes anything, all its changes share one new revision. */
   #write(carryOut: () => string | undefined): string | undefined {
     const before = this.history.changes.length;
     const answer = carryOut();
@@ -248,7 +248,7 @@ export class ReferenceStore {
     const found = this.history.at(textOf(compare.key));
     if (compare.target === 'value') {
       if (found === undefined) return false;
-      // By name: which of two large ones is the greater is not what their bytes say, and nobody asks.
+      // Large values are compared by name. That differs from byte order, but the workload only tests equality.
       const operand = nameOf(compare.operand);
       return accepts(compare, found.value === operand ? 0 : found.value < operand ? -1 : 1);
     }

@@ -1,4 +1,4 @@
-/** Who says which name. Those who look after the cluster are root; everybody else has a role or two, and now and then no rights at all. */
+/** Credentials of simulated clients. Administrative clients are root; the others have changing roles, at times none. */
 
 export interface Login {
   readonly user: string;
@@ -7,14 +7,14 @@ export interface Login {
 
 export const ROOT: Login = { user: 'root', password: 'of root' };
 
-/** From 1 on. */
+/** Returns the credentials of ordinary user `nth`, counting from 1. */
 export function userOf(nth: number): Login {
   return { user: `u${nth}`, password: `of u${nth}` };
 }
 
 const ORDINARY = /^(?:c|lessee|locker|watchers)(\d*)$/;
 
-/** Undefined in a run without users. */
+/** Returns the credentials of a client, or undefined in a run without users. */
 export function loginOf(client: string, users: number): Login | undefined {
   if (users === 0) return undefined;
   const nth = ORDINARY.exec(client)?.[1];

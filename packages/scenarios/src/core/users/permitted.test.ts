@@ -3,7 +3,7 @@ import { isPermitted, type Rule } from './permitted.ts';
 
 const rule = (from: string, to?: string, access: Rule['access'] = 'read-write'): Rule => ({ access, from, to });
 
-test('a range is permitted when the permissions leave no gap in it', () => {
+test('a range is permitted if the rules cover it without a gap', () => {
   const touching = [rule('a', 'c'), rule('e', 'g'), rule('c', 'e')];
   expect(isPermitted(touching, 'read', 'a', 'g')).toBe(true);
   expect(isPermitted(touching, 'read', 'b', 'h')).toBe(false);
@@ -12,19 +12,19 @@ test('a range is permitted when the permissions leave no gap in it', () => {
   expect(isPermitted(touching, 'read', 'g', undefined)).toBe(false);
 });
 
-test('a permission of one key is one of no other', () => {
+test('a single-key rule permits no other key', () => {
   expect(isPermitted([rule('a')], 'read', 'a', undefined)).toBe(true);
   expect(isPermitted([rule('a')], 'read', 'a', 'a\0')).toBe(true);
   expect(isPermitted([rule('a')], 'read', 'a', 'b')).toBe(false);
   expect(isPermitted([rule('a')], 'read', 'a\0', undefined)).toBe(false);
 });
 
-test('to the end of all keys only a permission without an end leads', () => {
+test('an unbounded range requires an unbounded rule', () => {
   expect(isPermitted([rule('a', 'c'), rule('b', '\0')], 'read', 'a', '\0')).toBe(true);
   expect(isPermitted([rule('a', 'zzz')], 'read', 'a', '\0')).toBe(false);
 });
 
-test('who may write may not read, unless that is permitted too', () => {
+test('write permission does not imply read permission', () => {
   const rules = [rule('a', 'c', 'write'), rule('b', 'd', 'read')];
   expect(isPermitted(rules, 'write', 'a', 'c')).toBe(true);
   expect(isPermitted(rules, 'read', 'a', 'c')).toBe(false);

@@ -1,6 +1,7 @@
 /**
- * A second, plain implementation of users, roles and permissions, from what etcd's documentation says of them. It is fed with the log, and says of each
- * command whether it had to be refused at its place there; and for what is in no log, what was permitted when.
+ * The reference model of users, roles and permissions, based on etcd's documentation. It follows the log and decides
+ * whether each command must be rejected at its position. It also keeps the history of permissions, to check requests
+ * that are not logged.
  */
 import type { Caller, UserChange } from '@quorate/cluster/core';
 import type { Command } from '@quorate/cluster/core/codec';
@@ -15,12 +16,12 @@ export type Refusal = 'user-empty' | 'invalid-token' | 'permission-denied';
 
 interface User {
   readonly hash: string;
-  /** The count of changes at which the password was set. */
+  /** The value of `Rights.changes` when the password was set. */
   readonly since: number;
   readonly roles: readonly string[];
 }
 
-/** Who may do what, between two changes of it. */
+/** An immutable snapshot of all users, roles and permissions. */
 export interface Rights {
   readonly enabled: boolean;
   readonly changes: number;
@@ -29,7 +30,7 @@ export interface Rights {
 }
 
 const ROOT = 'root';
-/** What members do of their own accord needs no name. */
+/** Internal commands of cluster members, which need no authentication. */
 const OF_MEMBERS: readonly Command['kind'][] = [
   'lease-epoch',
   'common-version',
@@ -45,7 +46,7 @@ export function isRoot({ users }: Rights, name: string): boolean {
   return users.get(name)?.roles.includes(ROOT) === true;
 }
 
-/** Every key of the range, by all roles of that user together. */
+/** Checks whether the user's combined roles permit `access` to every key in the range. */
 export function may(
   rights: Rights,
   name: string,
@@ -65,27 +66,27 @@ export function may(
 
 export class ReferenceUsers {
   #rights: Rights = { enabled: false, changes: 1, users: new Map(), roles: new Map() };
-  /** With the place in the log from which on they held. */
-  readonly #eras: { readonly from: number; readonly rights: Rights }[] = [{ from: 0, rights: this.#rights }];
+  /** Every past state of the permissions, with the log position at which it took effect. */
+  readonly #history: { readonly from: number; readonly rights: Rights }[] = [{ from: 0, rights: this.#rights }];
   readonly #commands: { readonly position: number; readonly text: string }[] = [];
 
-  /** Whether it was so at some place of the log from `first` to `last`. */
+  /** True if `holds` is true for the permissions at any log position from `first` to `last`. */
   ever(first: number, last: number, holds: (rights: Rights) => boolean): boolean {
-    for (let i = this.#eras.length - 1; i >= 0; i--) {
-      const { from, rights } = this.#eras[i]!;
+    for (let i = this.#history.length - 1; i >= 0; i--) {
+      const { from, rights } = this.#history[i]!;
       if (from <= last && holds(rights)) return true;
       if (from <= first) return false;
     }
     return false;
   }
 
-  /** The place of the first such command behind `after`, if it has one. */
+  /** Returns the position of the first matching command after position `after`, if any. */
   placeOf(change: UserChange, after: number): number | undefined {
     const text = textOfChange(change);
     return this.#commands.find((command) => command.position > after && command.text === text)?.position;
   }
 
-  /** Why the command must be refused now. `keysOf` names those that hang on a lease. */
+  /** Returns the reason to reject the command now, if any. `keysOf` lists the keys attached to a lease. */
   objectionTo(
     caller: Caller | undefined,
     command: Command,
@@ -103,18 +104,18 @@ export class ReferenceUsers {
     return this.#rights.enabled;
   }
 
-  /** He exists, with the password that the caller has said. */
+  /** True if the caller's user exists and its password has not changed since the caller logged in. */
   isPresent({ name, generation }: Caller): boolean {
     return this.#rights.users.get(name)?.since === generation;
   }
 
-  /** Carries a command out that was not objected to. Returns whether it has changed anything. */
+  /** Applies a permitted command. Returns true if it changed anything. */
   apply(command: UsersCommand, position: number): boolean {
     this.#commands.push({ position, text: textOfChange(command) });
     const rights = changed(this.#rights, command);
     if (rights === this.#rights) return false;
     this.#rights = rights;
-    this.#eras.push({ from: position, rights });
+    this.#history.push({ from: position, rights });
     return true;
   }
 }
@@ -123,7 +124,7 @@ function textOfChange({ action, user, role }: Pick<UserChange, 'action' | 'user'
   return `${action} ${user ?? ''} ${role ?? ''}`;
 }
 
-/** Etcd's rules for each kind of request, of one user who is not root. */
+/** etcd's permission rules for each kind of request, for one non-root user. */
 class CommandCheck {
   readonly #keysOf: (lease: number) => readonly string[];
   readonly #may: (access: 'read' | 'write', key: Uint8Array, rangeEnd?: Uint8Array | undefined) => boolean;
@@ -167,18 +168,18 @@ class CommandCheck {
     }
   }
 
-  /** Who wants to hear what was there before reads it. */
+  /** Requesting the previous value also requires read permission. */
   #mayChange({ key, rangeEnd, prevKv }: { key: Uint8Array; rangeEnd?: Uint8Array | undefined; prevKv?: boolean }) {
     return this.#may('write', key, rangeEnd) && (prevKv !== true || this.#may('read', key, rangeEnd));
   }
 
-  /** With a lease its keys go. */
+  /** Revoking a lease deletes its keys, so it requires write permission on all of them. */
   #mayEnd(lease: number): boolean {
     return this.#keysOf(lease).every(this.#mayWrite);
   }
 }
 
-/** The same object when the command changes nothing, be it that it is refused. */
+/** Applies a command to `rights`. Returns the same object if the command is rejected or changes nothing. */
 function changed(rights: Rights, command: UsersCommand): Rights {
   const { enabled, users, roles, changes } = rights;
   const { action, user: name, role, secret } = command;
@@ -188,7 +189,7 @@ function changed(rights: Rights, command: UsersCommand): Rights {
   const isVital = enabled && name === ROOT;
   switch (action) {
     case 'enable':
-      // The one change that is not counted.
+      // Enabling is the only change that does not increment `changes`.
       return enabled || !isRoot(rights, ROOT) ? rights : { ...rights, enabled: true };
     case 'disable':
       return enabled ? { ...next, enabled: false } : rights;
@@ -222,7 +223,7 @@ function withoutRole(rights: Rights, role: string): Rights {
   return { ...rights, users: new Map(users), roles: having(rights.roles, role, undefined) };
 }
 
-/** A role has one rule for each range. */
+/** Adds or removes a rule. A role has at most one rule per range. */
 function withRule(rights: Rights, next: Rights, { action, role, permission }: UsersCommand): Rights {
   const rules = rights.roles.get(role);
   if (rules === undefined || permission === undefined) return rights;

@@ -1,4 +1,4 @@
-/** Entries of the log in words. */
+/** Describes log entries for display. */
 import type { Command } from '@quorate/cluster/core/codec';
 import type { Entry } from '@quorate/patterns/consensus/raft';
 import { textOf } from '../oracle/answers.ts';
@@ -8,9 +8,9 @@ import { nameOf } from '../oracle/large-values.ts';
 export function textOfEntry(entry: Entry): string {
   switch (entry.kind) {
     case 'empty':
-      return 'a new leader begins';
+      return 'no-op entry of a new leader';
     case 'configuration':
-      return `members: ${entry.configuration.voters.length} vote`;
+      return `configuration: ${entry.configuration.voters.length} voters`;
     case 'data': {
       const commands: string[] = [];
       forEachCommand(entry.data, ({ command }) => commands.push(textOfCommand(command)));

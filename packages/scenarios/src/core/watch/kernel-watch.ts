@@ -1,24 +1,24 @@
-/** Sees every input and every effect of every node, and tells what there is to see of them. */
+/** Turns the inputs and effects of each Raft kernel into observations. */
 import type { RaftKernel } from '@quorate/cluster/raft';
 import type { Instant } from '@quorate/patterns/base';
 import type { NodeId, RaftEffect } from '@quorate/patterns/consensus/raft';
 import type { CoreObservation, SeenNode } from '../observation.ts';
 import { textOfEntry } from './entry-text.ts';
-import { PostOffice } from './post-office.ts';
+import { MessageTracker } from './message-tracker.ts';
 
 export class KernelWatch {
   readonly #nowMs: () => number;
   readonly #observe: (observation: CoreObservation) => void;
-  readonly #messages: PostOffice;
+  readonly #messages: MessageTracker;
   readonly #names = new Map<NodeId, string>();
 
   constructor(nowMs: () => number, observe: (observation: CoreObservation) => void) {
     this.#nowMs = nowMs;
     this.#observe = observe;
-    this.#messages = new PostOffice(observe);
+    this.#messages = new MessageTracker(observe);
   }
 
-  /** The same kernel, seen. */
+  /** Wraps a kernel so that its activity is observed. */
   watch(name: string, id: NodeId, kernel: RaftKernel): RaftKernel {
     this.#names.set(id, name);
     this.#messages.began(name);
@@ -44,7 +44,7 @@ export class KernelWatch {
     };
   }
 
-  /** The process of that node is no more. */
+  /** Records that the node's process has ended. */
   ended(name: string): void {
     this.#messages.ended(this.#nowMs(), name);
   }

@@ -1,4 +1,4 @@
-/** Puts together what there is to see of one run. */
+/** Merges all observations of one run into a single stream. */
 import type { CreateKernel } from '@quorate/cluster/raft';
 import type { Fault } from '@quorate/sim/nemesis';
 import type { WorldObservation } from '@quorate/sim/world';
@@ -18,7 +18,7 @@ export class RunWatch {
     this.#kernels = new KernelWatch(nowMs, observe);
   }
 
-  /** Makes kernels as `create` does, and watches them. */
+  /** Wraps the kernel factory `create` so that its kernels are observed. */
   kernelsOf(name: string, create: CreateKernel): CreateKernel {
     return (options, restart, now) => this.#kernels.watch(name, options.id, create(options, restart, now));
   }

@@ -1,12 +1,14 @@
-/** Gives the users their rights, and then takes and gives at random, one change after the other, while they work. In the end they have them all. */
+/**
+ * An actor that sets up users, randomly grants and revokes their permissions during the run, and finally restores them.
+ */
 import { type Client, CoreError, type UserChange } from '@quorate/cluster/client';
 import { ROOT, userOf } from '../users/logins.ts';
-import type { Stage } from './stage.ts';
+import type { ActorContext } from './actor-context.ts';
 
 type Range = readonly [from: string, to: string | undefined];
 
 const EVERYTHING: Range = ['\0', '\0'];
-/** From few places, so that permissions overlap, touch each other, and leave gaps. Undefined: the one key. */
+/** Ranges with few distinct bounds, so that permissions overlap, touch and leave gaps. Undefined means one key. */
 const RANGES: readonly Range[] = [
   ['k0', undefined],
   ['k1', undefined],
@@ -20,43 +22,43 @@ const RANGES: readonly Range[] = [
   EVERYTHING,
 ];
 const ROLES = ['r1', 'r2', 'r3'];
-/** Has every permission in the end. */
+/** This role has full access at the end of the run. */
 const [FIRST_ROLE] = ROLES as [string];
-/** What is the case already, or takes something that is not there. */
-const NO_MATTER = ['user-exists', 'role-exists', 'role-not-granted'];
+/** Error codes that mean that the desired state already holds. */
+const ALREADY_DONE = ['user-exists', 'role-exists', 'role-not-granted'];
 
 const encoder = new TextEncoder();
 
 export class Administrator {
-  readonly #stage: Stage;
+  readonly #context: ActorContext;
   readonly #client: Client;
 
-  constructor(stage: Stage, client: Client) {
-    this.#stage = stage;
+  constructor(context: ActorContext, client: Client) {
+    this.#context = context;
     this.#client = client;
   }
 
   async run(): Promise<void> {
-    const { parts, random } = this.#stage;
-    await this.#insistOn([
+    const { parts, random } = this.#context;
+    await this.#applyWithRetry([
       { action: 'add-user', ...ROOT },
       { action: 'grant-role', user: ROOT.user, role: 'root' },
     ]);
     await this.#giveAll();
-    // All of them have something less, and may lose it.
+    // Reduce the shared role from full access to a range, so that later changes matter.
     await this.#try(permit(FIRST_ROLE, 'read-write', 'k', 'm'));
     await this.#try(forbid(FIRST_ROLE, ...EVERYTHING));
-    while (!this.#stage.isOver()) {
+    while (!this.#context.isOver()) {
       for (const change of this.#drawn()) {
-        await this.#stage.sleep(random.exponential(parts.shape.meanOperationMs));
-        if (!this.#stage.isOver()) await this.#try(change);
+        await this.#context.sleep(random.exponential(parts.shape.meanOperationMs));
+        if (!this.#context.isOver()) await this.#try(change);
       }
     }
     await this.#giveAll();
   }
 
   get #users(): string[] {
-    return Array.from({ length: this.#stage.parts.shape.users }, (_, i) => userOf(i + 1).user);
+    return Array.from({ length: this.#context.parts.shape.users }, (_, i) => userOf(i + 1).user);
   }
 
   async #giveAll(): Promise<void> {
@@ -66,12 +68,17 @@ export class Administrator {
       { action: 'change-password', ...userOf(i + 1) },
       { action: 'grant-role', user, role: FIRST_ROLE },
     ]);
-    await this.#insistOn([...roles, permit(FIRST_ROLE, 'read-write', ...EVERYTHING), ...users, { action: 'enable' }]);
+    await this.#applyWithRetry([
+      ...roles,
+      permit(FIRST_ROLE, 'read-write', ...EVERYTHING),
+      ...users,
+      { action: 'enable' },
+    ]);
   }
 
-  /** What is taken is mostly given back, so that there is always something to take. */
+  /** Picks a random sequence of changes. Most restore what they revoke, so that there is always something to revoke. */
   #drawn(): readonly UserChange[] {
-    const { random } = this.#stage;
+    const { random } = this.#context;
     const role = random.pick(ROLES);
     const { user, password } = userOf(random.between(1, this.#users.length));
     const range = random.pick(RANGES);
@@ -95,27 +102,27 @@ export class Administrator {
     ]);
   }
 
-  /** One after the other, each until it is certain. */
-  async #insistOn(changes: readonly UserChange[]): Promise<void> {
-    for (const change of changes) while (!(await this.#try(change))) await this.#stage.sleep(50);
+  /** Applies the changes in order, retrying each until it is confirmed. */
+  async #applyWithRetry(changes: readonly UserChange[]): Promise<void> {
+    for (const change of changes) while (!(await this.#try(change))) await this.#context.sleep(50);
   }
 
   async #try(change: UserChange): Promise<boolean> {
-    const { reference, revisions, operations, world } = this.#stage.parts;
+    const { reference, revisions, operations, world } = this.#context.parts;
     const { action, user = '', role = '' } = change;
-    const recorded = operations.begin(this.#stage.name, 'change-users', `${action} ${user} ${role}`, 0);
+    const recorded = operations.begin(this.#context.name, 'change-users', `${action} ${user} ${role}`, 0);
     const before = reference.position;
     try {
       await this.#client.cluster.changeUsers(change, { timeoutMs: 3000 });
       operations.answered(recorded, 'done');
-      // From now on nobody may be served by what was before.
+      // From now on, no request may be served under the previous permissions.
       revisions.acknowledged(reference.users.placeOf(change, before) ?? before);
       world.mark(`users: ${action}`);
       return true;
     } catch (error) {
       if (!(error instanceof CoreError)) throw error;
       operations.failed(recorded, error);
-      return NO_MATTER.includes(error.code);
+      return ALREADY_DONE.includes(error.code);
     }
   }
 }

@@ -1,37 +1,37 @@
-/** Calls of the key space, one at a time: reads and writes of few keys, with values that no other write has. */
+/** An actor that makes one key-value call at a time, on a few keys and with a unique value per write. */
 import { absent, type Client, get, put, remove, type Transaction, value } from '@quorate/cluster/client';
 import type { WriteResponse } from '@quorate/cluster/core';
 import { versionOf } from '../oracle/answers.ts';
 import { nameOf, valueOf } from '../oracle/large-values.ts';
 import { markedRange, markedValue } from '../oracle/marks.ts';
 import { OPERATIONS, type OperationKind } from '../shape.ts';
+import type { ActorContext } from './actor-context.ts';
 import type { Touch } from './operation-log.ts';
-import type { Stage } from './stage.ts';
 
-/** A key that is put again and again: its version counts. */
+/** A key that is overwritten repeatedly. Its version serves as the counter. */
 export const COUNTER = 'counter';
-/** A number that marks are added to. */
+/** A key to which `add` operations add their marks. */
 export const SUM = 'sum';
 const ALL_KEYS = { from: 'k', to: 'l' };
 
 export class Caller {
-  readonly #stage: Stage;
+  readonly #context: ActorContext;
   readonly #client: Client;
   readonly #kinds: readonly OperationKind[];
-  /** What this caller has last seen under a key. */
+  /** The last value that this caller saw for each key. */
   readonly #known = new Map<string, string | undefined>();
 
-  constructor(stage: Stage, client: Client) {
-    const { weights } = stage.parts.shape;
-    this.#stage = stage;
+  constructor(context: ActorContext, client: Client) {
+    const { weights } = context.parts.shape;
+    this.#context = context;
     this.#client = client;
     this.#kinds = OPERATIONS.flatMap((kind) => new Array<OperationKind>(weights[kind]).fill(kind));
   }
 
   async run(): Promise<void> {
-    while (!this.#stage.isOver()) {
-      await this.#stage.pause();
-      if (!this.#stage.isOver()) await this.one(this.#stage.random.pick(this.#kinds));
+    while (!this.#context.isOver()) {
+      await this.#context.pause();
+      if (!this.#context.isOver()) await this.one(this.#context.random.pick(this.#kinds));
     }
   }
 
@@ -62,7 +62,7 @@ export class Caller {
 
   #put(): Promise<unknown> {
     const [key, mark] = this.#fresh();
-    const wanted = this.#stage.parts.values.next(mark);
+    const wanted = this.#context.parts.values.next(mark);
     const touches: Touch[] = [{ key, kind: 'write', value: wanted }];
     return this.write({ kind: 'put', text: `put ${key}=${wanted}`, mark, touches }, (timeoutMs) =>
       this.#client.put(key, valueOf(wanted), { timeoutMs }),
@@ -80,7 +80,7 @@ export class Caller {
   #compareAndSet(): Promise<unknown> {
     const [key, mark] = this.#fresh();
     const expected = this.#known.get(key);
-    const wanted = this.#stage.parts.values.next(mark);
+    const wanted = this.#context.parts.values.next(mark);
     const condition = expected === undefined ? absent(key) : value(key, '=', valueOf(expected));
     const touches: Touch[] = [{ key, kind: 'compare-and-set', value: wanted, expected }];
     const text = `set ${key}=${wanted} if it is ${expected ?? 'absent'}`;
@@ -95,7 +95,7 @@ export class Caller {
   }
 
   #severalKeys(): Promise<unknown> {
-    const { random, parts } = this.#stage;
+    const { random, parts } = this.#context;
     const mark = parts.operations.nextMark();
     const wanted = parts.values.next(mark);
     const keys = random.shuffled(Array.from({ length: parts.shape.keys }, (_, i) => `k${i}`)).slice(0, 2);
@@ -115,7 +115,7 @@ export class Caller {
   }
 
   #increment(): Promise<unknown> {
-    const mark = this.#stage.parts.operations.nextMark();
+    const mark = this.#context.parts.operations.nextMark();
     return this.#txn(
       { kind: 'increment', text: `increment ${COUNTER} (${mark})`, mark, touches: [] },
       {
@@ -124,24 +124,24 @@ export class Caller {
     );
   }
 
-  /** Adds its own mark: the sum then says whose additions are in it. */
+  /** Adds the operation's own mark, so that the sum reflects which additions were applied. */
   #add(): Promise<unknown> {
-    const mark = this.#stage.parts.operations.nextMark();
+    const mark = this.#context.parts.operations.nextMark();
     return this.write({ kind: 'add', text: `add ${mark} to ${SUM}`, mark, touches: [] }, (timeoutMs) =>
       this.#client.add(SUM, mark, { timeoutMs }),
     );
   }
 
   async #get(revision: number): Promise<void> {
-    const { random } = this.#stage;
-    const key = this.#stage.key();
+    const { random } = this.#context;
+    const key = this.#context.key();
     const weak = random.chance(0.25);
-    const timeoutMs = this.#stage.timeoutMs();
+    const timeoutMs = this.#context.timeoutMs();
     const kind = revision > 0 ? 'old-read' : weak ? 'weak-get' : 'get';
     const text = `${weak ? 'weakly ' : ''}get ${key}${revision > 0 ? ` as of ${revision}` : ''}`;
     const what = { kind, text, ...(weak || revision > 0 ? {} : { key }) };
     const options = { from: key, to: undefined, revision, weak };
-    const response = await this.#stage.read(what, options, () =>
+    const response = await this.#context.read(what, options, () =>
       this.#client.range(key, { revision, serializable: weak, timeoutMs }),
     );
     if (response === undefined || revision > 0) return;
@@ -150,30 +150,32 @@ export class Caller {
   }
 
   async #range(): Promise<void> {
-    const weak = this.#stage.random.chance(0.3);
-    const timeoutMs = this.#stage.timeoutMs();
+    const weak = this.#context.random.chance(0.3);
+    const timeoutMs = this.#context.timeoutMs();
     const kind = weak ? 'weak-range' : 'range';
     const options = { ...ALL_KEYS, revision: 0, weak };
-    const response = await this.#stage.read({ kind, text: `${weak ? 'weakly ' : ''}range of all keys` }, options, () =>
-      this.#client.range(ALL_KEYS, { serializable: weak, timeoutMs }),
+    const response = await this.#context.read(
+      { kind, text: `${weak ? 'serializable ' : ''}range of all keys` },
+      options,
+      () => this.#client.range(ALL_KEYS, { serializable: weak, timeoutMs }),
     );
     for (const { key, value: found } of response?.kvs.map(versionOf) ?? []) this.#known.set(key, found);
   }
 
-  /** Every key there is, by one read. */
+  /** Reads the whole key space with one request. */
   async everything(): Promise<void> {
     const options = { from: '\0', to: '\0', revision: 0, weak: false };
-    await this.#stage.read({ kind: 'final-range', text: 'range of everything' }, options, () =>
+    await this.#context.read({ kind: 'final-range', text: 'range of the whole key space' }, options, () =>
       this.#client.range({ prefix: '' }, { timeoutMs: 8000 }),
     );
   }
 
   async #compact(): Promise<void> {
-    const { parts, name } = this.#stage;
-    const revision = Math.max(1, parts.revisions.floor().revision - this.#stage.random.below(20));
+    const { parts, name } = this.#context;
+    const revision = Math.max(1, parts.revisions.floor().revision - this.#context.random.below(20));
     const recorded = parts.operations.begin(name, 'compact', `compact ${revision}`, 0);
     try {
-      const { revision: at } = await this.#client.compact(revision, { timeoutMs: this.#stage.timeoutMs() });
+      const { revision: at } = await this.#client.compact(revision, { timeoutMs: this.#context.timeoutMs() });
       parts.operations.answered(recorded, `revision ${at}`);
     } catch (error) {
       parts.revisions.failed(recorded, error);
@@ -181,28 +183,28 @@ export class Caller {
   }
 
   #oldRevision(): number {
-    const { revision } = this.#stage.parts.revisions.floor();
-    return Math.max(1, revision - this.#stage.random.below(30));
+    const { revision } = this.#context.parts.revisions.floor();
+    return Math.max(1, revision - this.#context.random.below(30));
   }
 
   #fresh(): [string, number] {
-    return [this.#stage.key(), this.#stage.parts.operations.nextMark()];
+    return [this.#context.key(), this.#context.parts.operations.nextMark()];
   }
 
   #txn(what: Parameters<Caller['write']>[0], transaction: Transaction): Promise<unknown> {
     return this.write(what, (timeoutMs) => this.#client.txn(transaction, { timeoutMs }));
   }
 
-  /** Carries a marked write out, recorded and checked. Undefined when it failed. */
+  /** Performs, records and checks a marked write. Returns undefined if it failed. */
   async write(
     what: { readonly kind: string; readonly text: string; readonly mark: number; readonly touches: readonly Touch[] },
     call: (timeoutMs: number) => Promise<WriteResponse>,
   ): Promise<WriteResponse | undefined> {
-    const { operations, revisions, permissions } = this.#stage.parts;
-    const recorded = operations.begin(this.#stage.name, what.kind, what.text, what.mark, what.touches);
+    const { operations, revisions, permissions } = this.#context.parts;
+    const recorded = operations.begin(this.#context.name, what.kind, what.text, what.mark, what.touches);
     const floor = revisions.floor();
     try {
-      const response = await call(this.#stage.timeoutMs());
+      const response = await call(this.#context.timeoutMs());
       revisions.writeAnswered(recorded, response, floor);
       permissions?.writeAnswered(recorded);
       return response;

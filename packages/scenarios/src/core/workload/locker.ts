@@ -1,22 +1,22 @@
-/** Takes locks and writes under them, with the token at one resource and with the guard at another. */
+/** An actor that acquires a lock and makes writes guarded by its fencing token. */
 import { type Client, CoreError, type Lock, put } from '@quorate/cluster/client';
 import type { LeaseCheck } from '../checks/lease-check.ts';
 import type { LockCheck } from '../checks/lock-check.ts';
 import { markedValue } from '../oracle/marks.ts';
+import type { ActorContext } from './actor-context.ts';
 import type { Caller } from './caller.ts';
-import type { Stage } from './stage.ts';
 
 export const LOCK = 'lock';
 
 export class Locker {
-  readonly #stage: Stage;
+  readonly #context: ActorContext;
   readonly #client: Client;
   readonly #caller: Caller;
   readonly #leases: LeaseCheck;
   readonly #check: LockCheck;
 
-  constructor(stage: Stage, client: Client, caller: Caller, leases: LeaseCheck, check: LockCheck) {
-    this.#stage = stage;
+  constructor(context: ActorContext, client: Client, caller: Caller, leases: LeaseCheck, check: LockCheck) {
+    this.#context = context;
     this.#client = client;
     this.#caller = caller;
     this.#leases = leases;
@@ -24,8 +24,8 @@ export class Locker {
   }
 
   async run(): Promise<void> {
-    const { random } = this.#stage;
-    while (!this.#stage.isOver()) {
+    const { random } = this.#context;
+    while (!this.#context.isOver()) {
       try {
         const options = { ttlSeconds: 2, signal: this.#giveUpAfter(random.between(500, 6000)) };
         const lock = random.chance(0.2)
@@ -35,21 +35,21 @@ export class Locker {
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
       }
-      await this.#stage.sleep(random.exponential(100));
+      await this.#context.sleep(random.exponential(100));
     }
   }
 
   #giveUpAfter(ms: number): AbortSignal {
     const controller = new AbortController();
-    void this.#stage.sleep(ms).then(() => controller.abort());
+    void this.#context.sleep(ms).then(() => controller.abort());
     return controller.signal;
   }
 
   async #hold(lock: Lock): Promise<void> {
-    const { random, parts } = this.#stage;
+    const { random, parts } = this.#context;
     this.#leases.granted(lock.lease);
-    this.#check.acquired(this.#stage.name, lock.token);
-    for (let left = random.between(1, 3); left > 0 && !this.#stage.isOver(); left--) {
+    this.#check.acquired(this.#context.name, lock.token);
+    for (let left = random.between(1, 3); left > 0 && !this.#context.isOver(); left--) {
       const mark = parts.operations.nextMark();
       this.#check.writes(mark, lock.token);
       const text = `put guarded=${markedValue(mark)} with token ${lock.token}`;
@@ -57,10 +57,10 @@ export class Locker {
       await this.#caller.write({ kind: 'guarded-put', text, mark, touches: [] }, (timeoutMs) =>
         this.#client.txn(guarded, { timeoutMs }),
       );
-      await this.#stage.sleep(random.exponential(300));
+      await this.#context.sleep(random.exponential(300));
     }
-    // Some forget: the lease ends when nobody keeps it alive.
+    // Sometimes abandon the lock, so that it is freed by lease expiry.
     if (random.chance(0.8)) await lock.release();
-    else lock.lease.abandon('the workload forgets its lock');
+    else lock.lease.abandon('the workload abandons its lock');
   }
 }

@@ -1,23 +1,23 @@
-/** Watches keys, from now or from the past, gives up and resumes, and falls behind compaction. */
+/** An actor that watches keys from the current or a past revision, cancels and resumes, and falls behind compaction. */
 import { type Client, CompactedError, CoreError, type Watcher } from '@quorate/cluster/client';
 import { WatchCheck, type Watched } from '../checks/watch-check.ts';
-import type { Stage } from './stage.ts';
+import type { ActorContext } from './actor-context.ts';
 
 export class Observer {
-  readonly #stage: Stage;
+  readonly #context: ActorContext;
   readonly #client: Client;
   readonly #name: string;
   #check: WatchCheck | undefined;
   #watcher: Watcher | undefined;
   #closed = false;
 
-  constructor(stage: Stage, client: Client, nth: number) {
-    this.#stage = stage;
+  constructor(context: ActorContext, client: Client, nth: number) {
+    this.#context = context;
     this.#client = client;
-    this.#name = `${stage.name}/w${nth}`;
+    this.#name = `${context.name}/w${nth}`;
   }
 
-  /** Changes that it has still to hear of. */
+  /** Number of changes that the watcher has yet to receive. */
   get outstanding(): number {
     return this.#check?.outstanding ?? 0;
   }
@@ -26,11 +26,11 @@ export class Observer {
     const { watched, next, outstanding } = this.#check!;
     const { from, to, without } = watched;
     const filter = without === undefined ? '' : ` without ${without}`;
-    return `${this.#name} watches ${JSON.stringify([from, to])}${filter} from revision ${next} and misses ${outstanding} changes`;
+    return `${this.#name} watches ${JSON.stringify([from, to])}${filter} from revision ${next} and is missing ${outstanding} changes`;
   }
 
   async run(): Promise<void> {
-    const { random } = this.#stage;
+    const { random } = this.#context;
     while (!this.#closed) {
       const watched: Watched = {
         name: this.#name,
@@ -42,23 +42,23 @@ export class Observer {
         previous: random.chance(0.5),
         without: random.pick([undefined, undefined, 'puts', 'deletes']),
       };
-      const { reference, revisions } = this.#stage.parts;
+      const { reference, revisions } = this.#context.parts;
       const past = random.chance(0.5) ? Math.max(1, revisions.floor().revision - random.below(100)) : 0;
-      this.#check = new WatchCheck(reference, this.#stage.parts.violations, watched, past);
+      this.#check = new WatchCheck(reference, this.#context.parts.violations, watched, past);
       await this.#follow(random.between(1, 4));
     }
   }
 
-  /** Watches the same keys so many times, each from where the last ended. */
+  /** Watches the same keys `times` times, each time resuming where the previous watch ended. */
   async #follow(times: number): Promise<void> {
     for (let left = times; left > 0 && !this.#closed; left--) {
-      if (left < times) this.#stage.parts.world.mark('watch resumed by its reader');
+      if (left < times) this.#context.parts.world.mark('watch resumed by its reader');
       try {
-        await this.#watchFor(this.#stage.random.exponential(1500));
+        await this.#watchFor(this.#context.random.exponential(1500));
       } catch (error) {
         if (error instanceof CompactedError) this.#compacted(error);
         else if (!(error instanceof CoreError)) throw error;
-        else await this.#stage.sleep(50);
+        else await this.#context.sleep(50);
       }
     }
   }
@@ -66,7 +66,7 @@ export class Observer {
   async #watchFor(ms: number): Promise<void> {
     const check = this.#check!;
     const { from, to, previous, without } = check.watched;
-    const { random } = this.#stage;
+    const { random } = this.#context;
     const keys = to === undefined ? from : { from: from === '\0' ? '' : from, ...(to === '\0' ? {} : { to }) };
     const watcher = this.#client.watch(keys, {
       ...(check.next > 0 ? { fromRevision: check.next } : {}),
@@ -82,15 +82,15 @@ export class Observer {
     });
     started.catch(() => {});
     const isSlow = random.chance(0.2);
-    // After the safety phase it goes on to the end, so that nothing it must hear can be missed.
-    const timer = this.#stage.sleep(ms).then(() => {
-      if (!this.#stage.isOver()) watcher.close();
+    // After the safety phase the watch stays open, so that the liveness check can wait for all its events.
+    const timer = this.#context.sleep(ms).then(() => {
+      if (!this.#context.isOver()) watcher.close();
     });
     for await (const batch of watcher) {
       if (check.next === 0) check.next = await watcher.started;
       check.seen(batch);
-      this.#stage.parts.permissions?.heard(this.#stage.name, check.watched, batch);
-      if (isSlow && !this.#stage.isOver()) await this.#stage.sleep(random.below(200));
+      this.#context.parts.permissions?.heard(this.#context.name, check.watched, batch);
+      if (isSlow && !this.#context.isOver()) await this.#context.sleep(random.below(200));
       if (random.chance(0.1)) watcher.requestProgress();
     }
     await timer;
@@ -98,7 +98,7 @@ export class Observer {
 
   #compacted({ requestedRevision, compactRevision }: CompactedError): void {
     const check = this.#check!;
-    this.#stage.parts.world.mark('watch resumed after compaction');
+    this.#context.parts.world.mark('watch resumed after compaction');
     check.compacted(requestedRevision, compactRevision);
     check.next = Math.max(check.next, compactRevision);
   }

@@ -1,4 +1,4 @@
-/** What clients asked and heard, in the order in which they did. */
+/** The history of client calls and their results, in call order. */
 import type { CoreError } from '@quorate/cluster/core';
 
 export type Outcome = 'pending' | 'answered' | 'refused' | 'unknown';
@@ -6,13 +6,13 @@ export type Outcome = 'pending' | 'answered' | 'refused' | 'unknown';
 export interface Recorded {
   readonly client: string;
   readonly kind: string;
-  /** For people. */
+  /** A human-readable description. */
   readonly text: string;
-  /** The number by which a write is found in the log; 0 for reads. */
+  /** The unique number by which a write is found in the log. 0 for reads. */
   readonly mark: number;
-  /** The keys of the workload's small domain that it touches, with what it does to them; empty when it is no business of the register check. */
+  /** The keys that the call reads or writes. Empty if the linearizability check should ignore the call. */
   readonly touches: readonly Touch[];
-  /** Numbers of one sequence for all calls and returns of the run. */
+  /** The position of the call in a single sequence of all calls and returns. `return` uses the same sequence. */
   readonly call: number;
   readonly callMs: number;
   return: number;
@@ -20,16 +20,16 @@ export interface Recorded {
   outcome: Outcome;
   answer: string | undefined;
   error: CoreError | undefined;
-  /** Of a read: what it found under each key of `touches`, by value. */
+  /** For a read, the value found for each key in `touches`. */
   values: readonly (string | undefined)[];
 }
 
 export interface Touch {
   readonly key: string;
   readonly kind: 'read' | 'write' | 'compare-and-set';
-  /** What is written; undefined: a deletion. */
+  /** The value written, or undefined for a delete. */
   readonly value: string | undefined;
-  /** What a compare-and-set expects. */
+  /** The value that a compare-and-set expects. */
   readonly expected?: string | undefined;
 }
 
@@ -40,13 +40,13 @@ export class OperationLog {
   #sequence = 0;
   #marks = 0;
 
-  /** `changed` hears of every call when it begins, and again when it ends. */
+  /** `changed` is called when a call begins and again when it ends. */
   constructor(nowMs: () => number, changed?: (recorded: Recorded) => void) {
     this.#nowMs = nowMs;
     this.#changed = changed;
   }
 
-  /** A number that no other write has. */
+  /** Returns a new unique mark for a write. */
   nextMark(): number {
     this.#marks += 1;
     return this.#marks;
@@ -91,7 +91,7 @@ export class OperationLog {
     this.#changed?.(recorded);
   }
 
-  /** How many ended how, by kind. */
+  /** The number of calls by kind and outcome. */
   get counts(): Map<string, Record<Outcome, number>> {
     const counts = new Map<string, Record<Outcome, number>>();
     for (const { kind, outcome } of this.all) {

@@ -1,29 +1,29 @@
-/** Hands the lead over, and replaces members while the cluster is in use. */
+/** An actor that transfers leadership and replaces members while the cluster is in use. */
 import { type Client, CoreError, type MemberStatus } from '@quorate/cluster/client';
-import type { Stage } from './stage.ts';
+import type { ActorContext } from './actor-context.ts';
 
 export class Operator {
-  readonly #stage: Stage;
+  readonly #context: ActorContext;
   readonly #client: Client;
-  /** Machines that must not be removed: those whose disks suffer, so that a majority of sound ones stays. */
+  /** Machines with faulty disks. They are never removed, so that the remaining members keep a healthy majority. */
   readonly #keep: readonly string[];
-  /** Asked to be removed; whether it was is not known yet. */
+  /** A member whose removal was requested but is not yet confirmed. */
   #leaving: Pick<MemberStatus, 'id' | 'name'> | undefined;
 
-  constructor(stage: Stage, client: Client, keep: readonly string[]) {
-    this.#stage = stage;
+  constructor(context: ActorContext, client: Client, keep: readonly string[]) {
+    this.#context = context;
     this.#client = client;
     this.#keep = keep;
   }
 
   async run(): Promise<void> {
-    const { random, parts } = this.#stage;
+    const { random, parts } = this.#context;
     const { transfersLead, changesMembers } = parts.shape;
-    while (!this.#stage.isOver() && (transfersLead || changesMembers)) {
-      await this.#stage.sleep(random.exponential(parts.shape.meanOperationMs));
-      if (this.#stage.isOver()) break;
+    while (!this.#context.isOver() && (transfersLead || changesMembers)) {
+      await this.#context.sleep(random.exponential(parts.shape.meanOperationMs));
+      if (this.#context.isOver()) break;
       try {
-        if (this.#leaving !== undefined) await this.#lookAfter(this.#leaving);
+        if (this.#leaving !== undefined) await this.#completeRemoval(this.#leaving);
         else if (transfersLead && (!changesMembers || random.chance(0.6))) await this.#transfer();
         else await this.#replace();
       } catch (error) {
@@ -35,12 +35,14 @@ export class Operator {
   }
 
   /**
-   * Only what is no member any more is taken down, also when its removal had no answer. One that still is, is removed again, and nobody else before
-   * it: the first removal may yet happen, and two would leave too few. That is read off the committed log, not off anybody's answer: what an
-   * uncommitted configuration says can be undone, and an operator who destroyed a member's disk by it would have broken the cluster himself.
+   * Completes a pending removal, and wipes the machine only once it is no longer a member.
+   *
+   * No other member is removed in the meantime: the first removal may still take effect, and two would leave too few
+   * voters. Membership is read from the committed log rather than from a response, because an uncommitted configuration
+   * can be rolled back and wiping a disk based on it would break the cluster.
    */
-  async #lookAfter({ id, name }: Pick<MemberStatus, 'id' | 'name'>): Promise<void> {
-    const { cluster } = this.#stage.parts;
+  async #completeRemoval({ id, name }: Pick<MemberStatus, 'id' | 'name'>): Promise<void> {
+    const { cluster } = this.#context.parts;
     if (cluster.isMember(id)) await this.#client.cluster.removeMember(id, { timeoutMs: 4000 });
     if (cluster.isMember(id)) return;
     this.#leaving = undefined;
@@ -49,9 +51,9 @@ export class Operator {
 
   async #finish(): Promise<void> {
     while (this.#leaving !== undefined) {
-      await this.#stage.sleep(500);
+      await this.#context.sleep(500);
       try {
-        await this.#lookAfter(this.#leaving);
+        await this.#completeRemoval(this.#leaving);
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
       }
@@ -62,16 +64,16 @@ export class Operator {
     const members = await this.#client.cluster.members({ timeoutMs: 2000 });
     const voters = members.filter(({ isLearner }) => !isLearner);
     if (voters.length === 0) return;
-    await this.#client.cluster.moveLeader(this.#stage.random.pick(voters).id, { timeoutMs: 2000 });
-    this.#stage.parts.world.mark('lead handed over');
+    await this.#client.cluster.moveLeader(this.#context.random.pick(voters).id, { timeoutMs: 2000 });
+    this.#context.parts.world.mark('lead handed over');
   }
 
   /**
-   * One more machine joins; once it votes, another one leaves. Once that is committed: with a voter less than there were, those whose disks suffer
-   * could be half of them, and then nobody could be elected.
+   * Adds a machine, or removes a member once the new voter is committed. Removing earlier could leave half of the
+   * voters with faulty disks, and then no leader could be elected.
    */
   async #replace(): Promise<void> {
-    const { cluster, shape, world } = this.#stage.parts;
+    const { cluster, shape, world } = this.#context.parts;
     const members = await this.#client.cluster.members({ timeoutMs: 2000 });
     const out = cluster.machines.find((name) => cluster.belongs(name) === 'out');
     if (out !== undefined) {
@@ -83,9 +85,9 @@ export class Operator {
     if (voters.length <= shape.nodes) return;
     const removable = members.filter(({ id, name }) => voters.includes(id) && !this.#keep.includes(name));
     if (removable.length === 0) return;
-    this.#leaving = this.#stage.random.pick(removable);
+    this.#leaving = this.#context.random.pick(removable);
     await this.#client.cluster.removeMember(this.#leaving.id, { timeoutMs: 4000 });
     world.mark('member removed');
-    await this.#lookAfter(this.#leaving);
+    await this.#completeRemoval(this.#leaving);
   }
 }

@@ -1,4 +1,4 @@
-/** What writes write: a name of their own each, and now and then so many bytes that the cluster treats them otherwise than small ones. */
+/** Generates a unique value for each write. Some are large enough to take the cluster's code paths for large values. */
 import type { SeededStream } from '@quorate/sim/random';
 import { largeValueName } from '../oracle/large-values.ts';
 import { markedValue } from '../oracle/marks.ts';
@@ -6,8 +6,9 @@ import type { Shape } from '../shape.ts';
 
 const KIB = 1024;
 /**
- * From and to, drawn alike: about the least value that stays in its entry's buffer, and some that do; about the least buffer that values
- * stay in; and so large that a few of them make a snapshot of several chunks, and a frame of several.
+ * Size ranges, picked with equal probability: around the size at which a value stays in its entry's buffer instead of
+ * being copied, above that size, around the smallest buffer that is shared, and large enough for multi-chunk snapshots
+ * and frames.
  */
 const SIZES_BYTES: readonly (readonly [number, number])[] = [
   [100, 160],
@@ -22,7 +23,7 @@ export class Values {
   readonly #made: () => void;
   #bytesLeft: number;
 
-  /** `made` hears of each large one. */
+  /** `made` is called for each large value. */
   constructor(random: SeededStream, shape: Pick<Shape, 'largeValueShare' | 'largeValueBytesMax'>, made: () => void) {
     this.#random = random;
     this.#share = shape.largeValueShare;
@@ -30,7 +31,7 @@ export class Values {
     this.#made = made;
   }
 
-  /** The name of the value for the write of that mark: `valueOf` it is to be written. */
+  /** Returns the name of the value for the write with this mark. Pass it to `valueOf` to get the bytes. */
   next(mark: number): string {
     if (!this.#random.chance(this.#share)) return markedValue(mark);
     const sizeBytes = this.#random.between(...this.#random.pick(SIZES_BYTES));

@@ -1,4 +1,4 @@
-/** All actors of a run, in a few processes of their own, and the checks that they report to. */
+/** Runs the actors of a run in their own client processes, and owns the checks that they report to. */
 import type { Client } from '@quorate/cluster/client';
 import type { Env } from '@quorate/env';
 import type { World } from '@quorate/sim/world';
@@ -11,15 +11,15 @@ import type { CoreCluster } from '../core-cluster.ts';
 import { ReferenceStore } from '../oracle/reference-store.ts';
 import type { Shape } from '../shape.ts';
 import type { Violations } from '../violations.ts';
+import { ActorContext, type SharedParts } from './actor-context.ts';
 import { Administrator } from './administrator.ts';
 import { Caller, COUNTER, SUM } from './caller.ts';
-import { Lessee } from './lessee.ts';
+import { LeaseHolder } from './lease-holder.ts';
 import { LOCK, Locker } from './locker.ts';
 import { Observer } from './observer.ts';
 import { describeOperation, OperationLog, type Recorded } from './operation-log.ts';
 import { Operator } from './operator.ts';
-import { Stage, type StageParts } from './stage.ts';
-import { Trespasser } from './trespasser.ts';
+import { UnprivilegedCaller } from './unprivileged-caller.ts';
 import { Values } from './values.ts';
 
 export interface WorkloadParts {
@@ -27,9 +27,9 @@ export interface WorkloadParts {
   readonly shape: Shape;
   readonly cluster: CoreCluster;
   readonly violations: Violations;
-  /** Machines whose disks suffer. */
+  /** Machines whose disks may be damaged. */
   readonly damageable: readonly string[];
-  /** Hears of every call when it begins, and again when it ends. */
+  /** Called when a call begins and again when it ends. */
   readonly onCall?: ((recorded: Recorded) => void) | undefined;
 }
 
@@ -37,7 +37,7 @@ export class Workload {
   readonly reference: ReferenceStore;
   readonly operations: OperationLog;
   readonly #parts: WorkloadParts;
-  readonly #stageParts: StageParts;
+  readonly #sharedParts: SharedParts;
   readonly #leases: LeaseCheck;
   readonly #locks: LockCheck;
   readonly #counter: CounterCheck;
@@ -51,7 +51,7 @@ export class Workload {
     this.#parts = parts;
     this.#leases = new LeaseCheck(violations);
     this.reference = new ReferenceStore({
-      twice: (mark) => violations.report('exactly-once', `write ${mark} was carried out twice`),
+      twice: (mark) => violations.report('exactly-once', `write ${mark} was applied twice`),
       expired: (lease) => {
         world.mark('lease expired');
         this.#leases.expired(lease);
@@ -64,7 +64,7 @@ export class Workload {
     const revisions = new RevisionCheck(this.reference, this.operations, violations);
     const values = new Values(world.stream('values'), parts.shape, () => world.mark('large value written'));
     const permissions = this.#permissionCheck();
-    this.#stageParts = {
+    this.#sharedParts = {
       ...parts,
       operations: this.operations,
       values,
@@ -80,7 +80,7 @@ export class Workload {
     return new PermissionCheck(shape.users, this.reference, violations, (what) => world.mark(`${what} by name`));
   }
 
-  /** Actors that have not come to their end. */
+  /** Number of actors that are still running. */
   get busy(): number {
     return this.#busy;
   }
@@ -88,42 +88,42 @@ export class Workload {
   start(): void {
     const { shape } = this.#parts;
     if (shape.users > 0) {
-      this.#process('administrator', (stage, client) => this.#act(new Administrator(stage, client).run()));
+      this.#process('administrator', (context, client) => this.#act(new Administrator(context, client).run()));
     }
     for (let i = 1; i <= shape.clients; i++) {
-      this.#process(`c${i}`, (stage, client) => {
-        for (let caller = 0; caller < shape.callers; caller++) this.#act(new Caller(stage, client).run());
-        if (shape.users > 0) this.#act(new Trespasser(stage, client, new Caller(stage, client)).run());
+      this.#process(`c${i}`, (context, client) => {
+        for (let caller = 0; caller < shape.callers; caller++) this.#act(new Caller(context, client).run());
+        if (shape.users > 0) this.#act(new UnprivilegedCaller(context, client, new Caller(context, client)).run());
       });
     }
-    if (shape.watchers > 0) this.#process('watchers', (stage, client) => this.#watch(stage, client));
+    if (shape.watchers > 0) this.#process('watchers', (context, client) => this.#watch(context, client));
     for (let i = 1; i <= shape.lessees; i++) {
-      this.#process(`lessee${i}`, (stage, client) => {
-        this.#act(new Lessee(stage, client, new Caller(stage, client), this.#leases).run());
+      this.#process(`lessee${i}`, (context, client) => {
+        this.#act(new LeaseHolder(context, client, new Caller(context, client), this.#leases).run());
       });
     }
     for (let i = 1; i <= shape.lockers; i++) {
-      this.#process(`locker${i}`, (stage, client) => {
-        this.#act(new Locker(stage, client, new Caller(stage, client), this.#leases, this.#locks).run());
+      this.#process(`locker${i}`, (context, client) => {
+        this.#act(new Locker(context, client, new Caller(context, client), this.#leases, this.#locks).run());
       });
     }
     if (shape.changesMembers || shape.transfersLead) {
-      this.#process('operator', (stage, client) => {
-        this.#act(new Operator(stage, client, this.#parts.damageable).run());
+      this.#process('operator', (context, client) => {
+        this.#act(new Operator(context, client, this.#parts.damageable).run());
       });
     }
   }
 
-  /** The safety phase is over: nothing new is begun. */
+  /** Ends the safety phase. Actors start no new work. */
   end(): void {
     this.#isOver = true;
   }
 
-  #process(name: string, begin: (stage: Stage, client: Client) => void): void {
+  #process(name: string, begin: (context: ActorContext, client: Client) => void): void {
     this.#parts.world.node(name).start(async (env: Env) => {
-      const stage = new Stage(this.#stageParts, env, name, () => this.#isOver);
-      const client = await stage.connect();
-      if (client !== undefined) begin(stage, client);
+      const context = new ActorContext(this.#sharedParts, env, name, () => this.#isOver);
+      const client = await context.connect();
+      if (client !== undefined) begin(context, client);
     });
   }
 
@@ -134,23 +134,23 @@ export class Workload {
     });
   }
 
-  #watch(stage: Stage, client: Client): void {
+  #watch(context: ActorContext, client: Client): void {
     for (let i = 1; i <= this.#parts.shape.watchers; i++) {
-      const observer = new Observer(stage, client, i);
+      const observer = new Observer(context, client, i);
       this.#observers.push(observer);
       void observer.run();
     }
   }
 
-  /** A new client reads everything, linearizably. Begins at the first call; true once it is done. */
+  /** Reads all data linearizably from a new client. The first call starts the read. Returns true once it is done. */
   readEverything(): boolean {
     if (this.#read === 'not begun') {
       this.#read = 'begun';
       this.#parts.world.node('reader').start(async (env: Env) => {
-        const stage = new Stage(this.#stageParts, env, 'reader', () => false);
-        const client = await stage.connect();
+        const context = new ActorContext(this.#sharedParts, env, 'reader', () => false);
+        const client = await context.connect();
         if (client === undefined) return;
-        const caller = new Caller(stage, client);
+        const caller = new Caller(context, client);
         await caller.one('put');
         await caller.everything();
         this.#counter.judge(await client.get(COUNTER));
@@ -161,7 +161,7 @@ export class Workload {
     return this.#read === 'done';
   }
 
-  /** What watchers have still to hear; undefined when nothing. */
+  /** Describes the events that watchers have yet to receive, or returns undefined if there are none. */
   outstanding(): string | undefined {
     const waiting = this.#observers.filter((observer) => observer.outstanding > 0);
     if (waiting.length === 0) return undefined;
@@ -170,16 +170,16 @@ export class Workload {
 
   lingering(): string | undefined {
     const ids = this.#leases.lingering(this.reference);
-    return ids.length === 0 ? undefined : `leases ${ids.join(', ')} are still there`;
+    return ids.length === 0 ? undefined : `leases ${ids.join(', ')} still exist`;
   }
 
   closeObservers(): void {
     for (const observer of this.#observers) observer.close();
   }
 
-  /** What only the whole run can tell. */
+  /** Runs the checks that need the complete history. */
   judge(): void {
-    this.#stageParts.revisions.refusedStayOut();
+    this.#sharedParts.revisions.checkRejectedWrites();
     this.#locks.judge();
   }
 

@@ -1,6 +1,6 @@
 import type { DataNode } from '@quorate/cluster/store';
 
-/** Whether every partition is where it is to be and nowhere else, and all who keep it have the same. */
+/** Whether every partition is on exactly its owners, with identical contents. */
 export function isAgreed(nodes: readonly DataNode[], replicas: number): boolean {
   const { partitions } = nodes[0]!.ring;
   if (partitions.length === 0) return false;

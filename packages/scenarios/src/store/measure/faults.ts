@@ -1,13 +1,13 @@
-/** What goes wrong for as long as reads and writes are measured. */
+/** The faults that are active during a measurement. */
 import type { World } from '@quorate/sim/world';
 import type { MeasuredFault, MeasureOptions } from './setting.ts';
 
-/** How much longer messages take from and to a slow process. */
+/** The latency factor for messages to and from a slow process. */
 export const SLOWED = 10;
 const DIES_EVERY_MS = 10_000;
 const AWAY_MS = 5000;
 
-/** How many processes are on the smaller side of a cut. */
+/** Returns the number of processes on the minority side of a network partition. */
 function fewer(nodes: number): number {
   return Math.max(1, Math.floor((nodes - 1) / 2));
 }
@@ -15,18 +15,18 @@ function fewer(nodes: number): number {
 export function describeFault(fault: MeasuredFault, nodes: number): string {
   switch (fault) {
     case 'none':
-      return 'nothing goes wrong';
+      return 'no faults';
     case 'slow':
-      return `messages from and to one of ${nodes} processes take ${SLOWED} times as long`;
+      return `messages to and from one of ${nodes} processes take ${SLOWED} times as long`;
     case 'partition':
-      return `${fewer(nodes)} of ${nodes} processes ${fewer(nodes) === 1 ? 'is' : 'are'} cut off from the others`;
+      return `${fewer(nodes)} of ${nodes} processes ${fewer(nodes) === 1 ? 'is' : 'are'} partitioned from the others`;
     case 'kill':
-      return `every ${DIES_EVERY_MS / 1000} s one of ${nodes} processes dies, with its memory, and starts again ${AWAY_MS / 1000} s later`;
+      return `every ${DIES_EVERY_MS / 1000} s one of ${nodes} processes is killed, loses its data, and restarts ${AWAY_MS / 1000} s later`;
   }
 }
 
-/** Begins it. `world.net.heal()` ends it, and whoever starts those that are away then. */
-export function strike(
+/** Starts the fault. To end it, call `world.net.heal()` and start the processes that are down. */
+export function inject(
   world: World,
   names: readonly string[],
   { fault, delay, seconds }: MeasureOptions,
@@ -43,7 +43,7 @@ export function strike(
   }
   if (fault !== 'kill') return;
   const endMs = world.nowMs + seconds * 1000;
-  // The last one is away until the end.
+  // Schedule backwards, so that the last process killed stays down until the end.
   let nth = 0;
   for (let atMs = Math.max(world.nowMs, endMs - AWAY_MS); atMs >= world.nowMs; atMs -= DIES_EVERY_MS) {
     const name = names[nth++ % names.length]!;

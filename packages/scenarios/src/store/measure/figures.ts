@@ -1,6 +1,6 @@
-/** What was seen in one run, in numbers. */
+/** The statistics of one measurement run. */
 
-/** Reads begin so long after the write was acknowledged. */
+/** Delays between the acknowledgement of a write and the start of its read. */
 export const AFTER_MS = [0, 1, 10, 100, 1000] as const;
 
 export interface Latencies {
@@ -8,20 +8,20 @@ export interface Latencies {
   readonly p99: number;
 }
 
-/** Reads, or writes, of processes that lived until they ended. */
+/** Statistics for reads or writes. Calls whose process was killed are excluded. */
 export interface CallFigures {
   readonly count: number;
-  /** The share that succeeded. */
+  /** The fraction of calls that succeeded. */
   readonly availability: number;
-  /** In milliseconds, of those that succeeded. Undefined when none did. */
+  /** Latencies of successful calls in milliseconds. Undefined if none succeeded. */
   readonly latencies: Latencies | undefined;
 }
 
-/** Reads that began `afterMs` after the write was acknowledged, and got an answer. */
+/** Statistics for successful reads that began `afterMs` after the write was acknowledged. */
 export interface StaleFigures {
   readonly afterMs: number;
   readonly reads: number;
-  /** Those that did not see the write. */
+  /** Number of reads that did not see the write. */
   readonly stale: number;
 }
 
@@ -53,7 +53,7 @@ export class Seen {
   readonly #reads: number[] = AFTER_MS.map(() => 0);
   readonly #stale: number[] = AFTER_MS.map(() => 0);
 
-  /** `at`: the place in `AFTER_MS`. */
+  /** Records a read. `at` is an index into `AFTER_MS`. */
   read(at: number, isStale: boolean): void {
     this.#reads[at]! += 1;
     if (isStale) this.#stale[at]! += 1;

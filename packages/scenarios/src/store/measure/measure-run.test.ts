@@ -16,23 +16,23 @@ const measured = async (options: MeasureOptions): Promise<Measured> => (await ne
 
 const staleOf = ({ staleness }: Measured): number => staleness.reduce((sum, { stale }) => sum + stale, 0);
 
-test('as many reads are stale as theory predicts, within the error of the sample', async () => {
+test('the fraction of stale reads matches the prediction within sampling error', async () => {
   const options = optionsOf('3/1/1', 'slow', 30);
   const { staleness } = await measured(options);
   const { routed, published } = predictStaleness(options)!;
   for (const { afterMs, reads, stale } of staleness) {
     const expected = 1 - routed.freshAfter(afterMs);
-    // Three standard deviations, and one read.
+    // Three standard deviations plus one read.
     const error = 3 * Math.sqrt(reads * expected * (1 - expected)) + 1;
     expect(reads).toBe(300);
     expect(Math.abs(stale - reads * expected), `${afterMs} ms after the write`).toBeLessThan(error);
   }
   expect(staleness[0]!.stale).toBeGreaterThan(90);
-  // Callers that keep a copy read it, stale or not: the published model knows only others.
+  // Callers that are replicas read their own, possibly stale, copy. The published model has no such callers.
   expect(routed.freshAfter(0)).toBeLessThan(published.freshAfter(0));
 });
 
-test('during a cut, quorums that overlap give up calls, and never see less than what was acknowledged; sloppy ones do the reverse', async () => {
+test('during a partition, overlapping quorums fail calls but are never stale, and sloppy quorums do the reverse', async () => {
   const strict = await measured(optionsOf('3/2/2', 'partition', 10));
   const sloppy = await measured(optionsOf('3/2/2/sloppy', 'partition', 10));
   expect(strict.reads.count).toBeGreaterThan(100);
@@ -43,14 +43,14 @@ test('during a cut, quorums that overlap give up calls, and never see less than 
   for (const { convergedMs } of [strict, sloppy]) expect(convergedMs).toBeGreaterThan(0);
 });
 
-test('a seed gives the same figures each time, also when processes die', async () => {
+test('a seed gives the same figures every time, even with killed processes', async () => {
   const options = optionsOf('3/1/3', 'kill', 2);
   const once = await measured(options);
   expect(once.writes.availability).toBeLessThan(1);
   expect(await measured(options)).toEqual(once);
 });
 
-test('a run ends between two seconds when it is not to go on', async () => {
+test('a run stops at the next simulated second when goOn returns false', async () => {
   const asked: number[] = [];
   const run = new MeasureRun(optionsOf('2/1/1', 'none', 60));
   expect(await run.run((second) => asked.push(second) < 2)).toBeUndefined();

@@ -1,12 +1,13 @@
 /**
- * One setting of a store with `replicas`, measured in a simulated cluster, from one seed. Again and again somebody writes a key that nobody has written before, and somebody reads it some time after
- * the write was acknowledged. What the read does not see then has not arrived, or was lost.
+ * Measures one quorum setting of a partitioned store in a simulated cluster, for one seed. Random processes repeatedly
+ * write a new key and read it some time after the acknowledgement. A read that misses it is stale: the write has not
+ * arrived, or was lost.
  */
 import { DataNode, type RegisterStore } from '@quorate/cluster/store';
 import type { SeededStream } from '@quorate/sim/random';
 import { World } from '@quorate/sim/world';
 import { isAgreed } from './agreement.ts';
-import { strike } from './faults.ts';
+import { inject } from './faults.ts';
 import { AFTER_MS, type CallFigures, Calls, Seen, type StaleFigures } from './figures.ts';
 import type { MeasureOptions } from './setting.ts';
 
@@ -14,19 +15,19 @@ export interface Measured {
   readonly reads: CallFigures;
   readonly writes: CallFigures;
   readonly staleness: readonly StaleFigures[];
-  /** From the end of the fault, and the last write, until all who keep a key have the same. Undefined: they had not within ten minutes. */
+  /** Time from healing and the last write until all replicas agree. Undefined if that took over ten minutes. */
   readonly convergedMs: number | undefined;
 }
 
 const PORT = 7600;
 const PLACED_MS = 60_000;
-/** Processes that have just begun wait for others where they would else give up. */
+/** Warm-up time. Newly started processes wait for peers in cases where they would later fail fast. */
 const GATHERED_MS = 10_000;
 const CONVERGED_MS = 600_000;
 const WRITES_PER_SECOND = 50;
-/** What was begun has ended by then, if those who began it live. */
+/** Time within which every call completes, unless its process is killed. */
 const ENDED_MS = 5000;
-/** As the time that has gone by is told. */
+/** The relative precision of the measured convergence time. */
 const PRECISION = 0.05;
 
 export class MeasureRun {
@@ -42,13 +43,16 @@ export class MeasureRun {
 
   constructor(options: MeasureOptions) {
     this.#options = options;
-    // Messages are noticed when they arrive: the prediction knows no turns of an event loop.
+    // Use a tiny turn, so that messages are handled on arrival. The prediction does not model event loop delay.
     this.#world = new World({ seed: options.seed, turnMs: 0.001, net: { quality: { latency: options.delay } } });
     this.#random = this.#world.stream('measure');
     this.#names = Array.from({ length: options.nodes }, (_, i) => `n${i + 1}`);
   }
 
-  /** `goOn` is asked before each second of simulated time, with how many have been measured. Undefined when it says no. */
+  /**
+   * Runs the measurement. `goOn` is called before each simulated second with the seconds so far. If it returns false,
+   * the run stops and returns undefined.
+   */
   async run(goOn: (seconds: number) => Promise<boolean> | boolean = () => true): Promise<Measured | undefined> {
     const { seconds, seed } = this.#options;
     const world = this.#world;
@@ -57,9 +61,9 @@ export class MeasureRun {
       this.#start(name);
     }
     if ((await this.#untilAgreed(PLACED_MS)) === undefined)
-      throw new Error(`seed ${seed}: who keeps what was not settled within ${PLACED_MS} ms`);
+      throw new Error(`seed ${seed}: partitions were not assigned within ${PLACED_MS} ms`);
     await world.run({ forMs: GATHERED_MS });
-    strike(world, this.#names, this.#options, (name) => this.#start(name));
+    inject(world, this.#names, this.#options, (name) => this.#start(name));
     for (let nth = 0; nth < seconds * WRITES_PER_SECOND; nth++) {
       if (nth % WRITES_PER_SECOND === 0 && !(await goOn(nth / WRITES_PER_SECOND))) return undefined;
       await world.run({ forMs: 1000 / WRITES_PER_SECOND });
@@ -71,7 +75,7 @@ export class MeasureRun {
     return { reads, writes, staleness: this.#seen.figures, convergedMs: await this.#heal() };
   }
 
-  /** How long it takes until all is as it was, and everywhere the same. */
+  /** Heals the fault and returns the time until all replicas agree. */
   async #heal(): Promise<number | undefined> {
     const world = this.#world;
     await world.settle(this.#write('the last'));
@@ -96,14 +100,14 @@ export class MeasureRun {
     return node.store<'register', number>('measured', { replicas, answers, copies, sloppy });
   }
 
-  /** One write, and a read of it some time later. */
+  /** Writes one key and reads it after a delay. */
   async #try(nth: number): Promise<void> {
     this.#open += 1;
     const key = `key ${nth}`;
     const isWritten = await this.#write(key);
     const at = nth % AFTER_MS.length;
     await this.#pause(AFTER_MS[at]!);
-    // Also where the write has failed: else only keys that can be reached would be read.
+    // Read even if the write failed. Otherwise only reachable keys would be read, which would bias availability.
     const found = await this.#timed(this.#reads, async (store) => (await store.get(key)) !== undefined);
     if (isWritten && found !== undefined) this.#seen.read(at, !found);
     this.#open -= 1;
@@ -121,7 +125,7 @@ export class MeasureRun {
     return new Promise((resolve) => void this.#world.at(this.#world.nowMs + forMs, 'read', resolve));
   }
 
-  /** By somebody who is there. Undefined when it fails. */
+  /** Runs and times a call on a random live process. Returns undefined if the store is unavailable. */
   async #timed(calls: Calls, act: (store: RegisterStore<number>) => Promise<boolean>): Promise<boolean | undefined> {
     const world = this.#world;
     const [name, node] = this.#random.pick([...this.#running]);

@@ -1,10 +1,11 @@
 /**
- * What theory says of a setting: the WARS model of Bailis et al. (VLDB 2012), with the delays of the simulated network. Once as published: whoever reads or writes keeps no copy, and asks all who
- * do. And once with the ways that this store takes:
+ * Predicts staleness with the WARS model of Bailis et al. (VLDB 2012), using the delays of the simulated network. The
+ * `published` variant follows the paper: the caller is not a replica and contacts all replicas. The `routed` variant
+ * follows this store's routing:
  *
- *   - Many callers keep a copy themselves, which answers at once.
- *   - A read asks no more than it must hear: the caller's own copy, then the others in the order in which they own the key.
- *   - Others than owners have the first owner make their change, and a change of a register begins with a read by who makes it.
+ * - Many callers are replicas themselves, and the local replica responds immediately.
+ * - A read contacts only R replicas: the local one first, then the others in ownership order.
+ * - A non-owner forwards its write to the first owner, and a register write begins with a read.
  */
 import { type Staleness, type StalenessDelays, simulateStaleness } from '@quorate/patterns/quorum';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
@@ -18,7 +19,7 @@ export interface Predictions {
   readonly routed: Staleness;
 }
 
-/** Undefined where the model has no say: it knows no copies that are away. */
+/** Returns both predictions, or undefined for faults with unreachable replicas, which the model does not cover. */
 export function predictStaleness(options: MeasureOptions): Predictions | undefined {
   const { replicas, answers, copies, seed, fault } = options;
   if (fault !== 'none' && fault !== 'slow') return undefined;
@@ -35,7 +36,7 @@ export function predictStaleness(options: MeasureOptions): Predictions | undefin
   return { published: simulate((routes) => routes.published()), routed: simulate((routes) => routes.ofStore()) };
 }
 
-/** Delays between processes 0 to `nodes` − 1, drawn by lot. */
+/** Samples random message delays between processes 0 to `nodes` − 1. */
 class Routes {
   readonly #options: MeasureOptions;
   readonly #random: SeededStream;
@@ -47,7 +48,7 @@ class Routes {
     this.#processes = Array.from({ length: options.nodes }, (_, process) => process);
   }
 
-  /** Each from one process to another, whichever they are. */
+  /** Delays as in the paper: each is between two random distinct processes. */
   published(): StalenessDelays {
     const one = (): number => {
       const { length } = this.#processes;
@@ -73,7 +74,7 @@ class Routes {
     };
   }
 
-  /** Until all have answered that a read hears. */
+  /** Returns the time until all replicas that a read contacts have responded. */
   #readMs(reader: number, owners: readonly number[]): number {
     const heard = nearest(reader, owners).slice(0, this.#options.answers);
     return Math.max(...heard.map((owner) => this.#ms(reader, owner) + this.#ms(owner, reader)));

@@ -11,8 +11,8 @@ test.each([
   ['3/1/4', /W, .* from 1 to N \(3\), got 4/],
   ['3/0/1', /R, .* got 0/],
   ['0/1/1', /N, .* at least 1/],
-  ['3/2', /write N\/R\/W/],
-  ['3/2/2/strict', /write N\/R\/W/],
-])('%s is refused, with what is wrong', (text, why) => {
+  ['3/2', /use N\/R\/W/],
+  ['3/2/2/strict', /use N\/R\/W/],
+])('%s is rejected with the reason', (text, why) => {
   expect(() => parseQuorumSetting(text)).toThrow(why);
 });

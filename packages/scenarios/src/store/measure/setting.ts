@@ -1,14 +1,14 @@
-/** What is measured: how many processes must answer or acknowledge, and what goes wrong meanwhile. */
+/** The quorum settings and faults to measure. */
 import type { Delay } from '@quorate/sim/random';
 
 export interface QuorumSetting {
-  /** N: how many processes keep each key. */
+  /** N: the number of replicas of each key. */
   readonly replicas: number;
-  /** R: how many of them a read hears. */
+  /** R: the number of replicas that must respond to a read. */
   readonly answers: number;
-  /** W: how many of them must have a write before it is acknowledged. */
+  /** W: the number of replicas that must acknowledge a write. */
   readonly copies: number;
-  /** Whether others take the place of those that cannot be reached. */
+  /** Whether other processes stand in for unreachable replicas (sloppy quorum). */
   readonly sloppy: boolean;
 }
 
@@ -17,25 +17,27 @@ export type MeasuredFault = (typeof MEASURED_FAULTS)[number];
 
 export interface MeasureOptions extends QuorumSetting {
   readonly seed: string;
-  /** How many processes there are. */
+  /** Number of processes. */
   readonly nodes: number;
   readonly fault: MeasuredFault;
-  /** Simulated time in which reads and writes are measured. */
+  /** Length of the measurement in simulated seconds. */
   readonly seconds: number;
-  /** Of one message from one process to another. */
+  /** The one-way message delay. */
   readonly delay: Delay;
 }
 
-/** `3/2/2`: N, R and W; `3/2/2/sloppy`: and others stand in. Throws `RangeError`. */
+/** Parses `N/R/W` or `N/R/W/sloppy`, such as `3/2/2`. Throws `RangeError` if it is invalid. */
 export function parseQuorumSetting(text: string): QuorumSetting {
   const found = /^(\d{1,4})\/(\d{1,4})\/(\d{1,4})(\/sloppy)?$/.exec(text.trim());
   if (found === null)
-    throw new RangeError(`"${text}" is no setting: write N/R/W, like 3/2/2, or 3/2/2/sloppy, separated by commas`);
+    throw new RangeError(
+      `"${text}" is not a valid setting: use N/R/W, such as 3/2/2 or 3/2/2/sloppy, separated by commas`,
+    );
   const [replicas, answers, copies] = found.slice(1, 4).map(Number) as [number, number, number];
-  if (replicas < 1) throw new RangeError(`"${text}": N, how many processes keep a key, must be at least 1`);
+  if (replicas < 1) throw new RangeError(`"${text}": N, the number of replicas, must be at least 1`);
   for (const [name, what, count] of [
-    ['R', 'processes that answer a read', answers],
-    ['W', 'processes that must have a write', copies],
+    ['R', 'read quorum', answers],
+    ['W', 'write quorum', copies],
   ] as const)
     if (count < 1 || count > replicas)
       throw new RangeError(`"${text}": ${name}, the ${what}, must be from 1 to N (${replicas}), got ${count}`);

@@ -1,12 +1,12 @@
 /**
- * EDN (edn-format.org) as Clojure prints it: nil, numbers, strings, characters, keywords, symbols, vectors, lists, sets and maps. What is tagged is read as what it
- * is stored as, and what is discarded (`#_`) is no value.
+ * Parses EDN (edn-format.org) as printed by Clojure: nil, numbers, strings, characters, keywords, symbols, vectors,
+ * lists, sets and maps. Tags are ignored, and discarded values (`#_`) are skipped.
  */
 export type Edn = null | number | string | Keyword | Symbolic | readonly Edn[] | EdnMap;
 export type EdnMap = ReadonlyMap<string, Edn>;
 
 export class Keyword {
-  /** Without the colon. */
+  /** The name without its leading colon. */
   readonly name: string;
   constructor(name: string) {
     this.name = name;
@@ -31,7 +31,7 @@ const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', b
 const CLOSING: Readonly<Record<string, string>> = { '[': ']', '(': ')', '{': '}' };
 const DEPTH_MAX = 32;
 
-/** Reads the values of a text one by one. Throws `SyntaxError` with what was expected and the column of its line, from 1. */
+/** Reads EDN values from a text one at a time. Throws `SyntaxError` with the 1-based column and the expected input. */
 export class EdnReader {
   readonly #text: string;
   #at = 0;
@@ -40,7 +40,7 @@ export class EdnReader {
     this.#text = text;
   }
 
-  /** Where the next value begins, or the end. */
+  /** Skips whitespace and returns the offset of the next value, or of the end of the text. */
   get position(): number {
     BLANK.lastIndex = this.#at;
     BLANK.exec(this.#text);
@@ -52,7 +52,7 @@ export class EdnReader {
     return this.position === this.#text.length;
   }
 
-  /** Passes over `mark` if it comes next. */
+  /** Consumes `mark` if it is the next character, and returns whether it was. */
   passes(mark: string): boolean {
     if (this.#text[this.position] !== mark) return false;
     this.#at += 1;
@@ -74,7 +74,7 @@ export class EdnReader {
 
   #dispatched(sign: string, depth: number): Edn {
     if (sign === '#{') return this.#until('}', depth);
-    // `#_ x`: x is no value. Else `#jepsen.history.Op{…}`: the tag says how the map is stored, not what it means.
+    // `#_ x` discards x. For a tag such as `#jepsen.history.Op{…}`, only the tagged value matters.
     if (sign === '#_') this.value(depth + 1);
     return this.value(depth + 1);
   }
@@ -103,7 +103,7 @@ export class EdnReader {
   #next(): Readonly<Record<string, string | undefined>> {
     TOKEN.lastIndex = this.position;
     const match = TOKEN.exec(this.#text);
-    if (match === null) throw this.#wrong(this.atEnd() ? 'more: the line ends early' : 'a value');
+    if (match === null) throw this.#wrong(this.atEnd() ? 'more input, but the line ends' : 'a value');
     this.#at = TOKEN.lastIndex;
     return match.groups as Record<string, string | undefined>;
   }
@@ -138,7 +138,7 @@ const CHARACTERS: Readonly<Record<string, string>> = {
 const character = (name: string): string =>
   /^u[0-9a-fA-F]{4}$/.test(name) ? String.fromCharCode(Number.parseInt(name.slice(1), 16)) : (CHARACTERS[name] ?? name);
 
-/** A whole number that a `number` cannot hold stays text: rounded, two of them could become one. */
+/** Parses a bare word. An unsafe integer stays a string, because rounding could make two different values equal. */
 const word = (text: string): Edn => {
   if (text === 'nil') return null;
   if (text.startsWith(':') && text.length > 1) return new Keyword(text.slice(1));

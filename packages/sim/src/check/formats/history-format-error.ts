@@ -1,7 +1,7 @@
-/** A history that cannot be read. The message has no file name: the caller knows it. */
+/** A history could not be parsed. The message omits the file name, which the caller can add. */
 export class HistoryFormatError extends Error {
   override readonly name = 'HistoryFormatError';
-  /** From 1; 0 when it is the whole file. */
+  /** The 1-based line number, or 0 if the error concerns the whole file. */
   readonly line: number;
   constructor(line: number, message: string) {
     super(message);

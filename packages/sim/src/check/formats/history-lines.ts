@@ -4,20 +4,20 @@ import { isJsonHistory, jsonMaps } from './json-maps.ts';
 import { messageOf } from './log-line.ts';
 
 const TYPES = ['invoke', 'ok', 'fail', 'info'] as const;
-/** What a generator asks of its worker alone: nothing that happened. */
-const ASIDES: ReadonlySet<string> = new Set(['sleep', 'log']);
-/** Operations of one line are told apart by so much. */
+/** Entry types that are instructions from Jepsen's generator to a worker, not operations. */
+const GENERATOR_TYPES: ReadonlySet<string> = new Set(['sleep', 'log']);
+/** The position increment between operations on the same line. */
 const SAME_LINE = 2 ** -20;
 
-/** One line of an operation log: a process began something (`invoke`), or learned how it ended. */
+/** One entry of an operation log: a process invoked an operation or learned its result. */
 export interface HistoryLine {
-  /** From 1. */
+  /** The 1-based line number. */
   readonly line: number;
-  /** The same, with a fraction when the line holds several. */
+  /** The line number plus a fraction that orders several entries on one line. */
   readonly at?: number;
-  /** A number for a client; a name for others, such as `nemesis`. */
+  /** A number for a client, or a name such as `nemesis` for any other process. */
   readonly process: number | string;
-  /** `fail`: it did not happen. `info`: it may have happened. */
+  /** `fail` means that the operation did not happen, and `info` that it may have. */
   readonly type: (typeof TYPES)[number];
   readonly f: string;
   readonly key: Edn | undefined;
@@ -25,11 +25,11 @@ export interface HistoryLine {
 }
 
 /**
- * Reads an operation log in any form that Jepsen and Knossos write:
- * - EDN maps (`history.edn`), each on its own or all in one vector: `{:process 0, :type :invoke, :f :put, :key "0", :value "x"}`;
- * - the same as JSON: `{"process": 0, "type": "invoke", "f": "put", "key": "0", "value": "x"}`;
- * - lines of `history.txt`: `0  :invoke  :cas  [1 2]`;
- * - these within a log (`jepsen.log`, the console), whose other lines are passed over.
+ * Parses an operation log in any format that Jepsen or Knossos writes:
+ * - EDN maps (`history.edn`), separate or in one vector: `{:process 0, :type :invoke, :f :put, :key "0", :value "x"}`
+ * - The same as JSON: `{"process": 0, "type": "invoke", "f": "put", "key": "0", "value": "x"}`
+ * - Lines of `history.txt`: `0  :invoke  :cas  [1 2]`
+ * - Such lines within a log (`jepsen.log` or console output). Other log lines are skipped.
  *
  * Throws `HistoryFormatError`.
  */
@@ -76,7 +76,7 @@ function mapAt(reader: EdnReader, text: string, position: number, line: number):
   try {
     value = reader.value();
   } catch (error) {
-    // A map that is cut short swallows those after it: its own line tells better where it was.
+    // A truncated map swallows the following ones. Parse its own line alone to report a better position.
     const end = text.indexOf('\n', position);
     const indent = position - (text.lastIndexOf('\n', position) + 1);
     if (end >= 0 && /^\s*[{#]/.test(text.slice(end, end + 100)))
@@ -100,7 +100,7 @@ function fromMap(map: EdnMap, line: number, at: number): HistoryLine | undefined
 
 function fromLog(text: string): readonly HistoryLine[] {
   const lines: HistoryLine[] = [];
-  /** A message, and the error that an operation ended with, may go on in lines that look like anything. */
+  /** True while continuation lines are allowed: log messages and operation errors can span several lines. */
   let isOpen = false;
   for (const [index, raw] of text.split('\n').entries()) {
     const content = raw.trim();
@@ -119,7 +119,7 @@ function fromLog(text: string): readonly HistoryLine[] {
   return lines;
 }
 
-/** `<process> :type :f value`, and after it, as plain text, the error if there was one. */
+/** Parses `<process> :type :f value`, optionally followed by an error in plain text. */
 function fromMessage(
   text: string,
   line: number,
@@ -137,7 +137,7 @@ function fromMessage(
   try {
     value = next();
   } catch (error) {
-    // Others than clients may print what nobody can read again.
+    // Non-client processes may print values that are not valid EDN.
     if (typeof process === 'number') throw error;
     return { line: checked(line, line, { process, type, f, key: undefined, value: undefined }), hasError: true };
   }
@@ -169,7 +169,7 @@ function checked(
   if (typeof named !== 'number' && typeof named !== 'string') {
     throw new HistoryFormatError(line, 'expected a process number');
   }
-  if (type instanceof Keyword && ASIDES.has(type.name)) return undefined;
+  if (type instanceof Keyword && GENERATOR_TYPES.has(type.name)) return undefined;
   const known = TYPES.find((candidate) => type instanceof Keyword && type.name === candidate);
   if (known === undefined)
     throw new HistoryFormatError(line, 'expected one of :invoke, :ok, :fail, :info after the process');
@@ -178,7 +178,7 @@ function checked(
   return { line, at, process: named, type: known, f: shown(f), key, value };
 }
 
-/** A nemesis may call what it does by anything. */
+/** Formats an operation name. A nemesis may use any value as the name. */
 function shown(f: Edn | undefined): string {
   if (f instanceof Keyword || f instanceof Symbolic) return f.name;
   return Array.isArray(f) ? f.map(shown).join(' ') : f === null || f === undefined ? 'nil' : String(f);

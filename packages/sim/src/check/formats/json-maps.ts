@@ -1,15 +1,18 @@
-/** Operations as JSON objects, each on its own or all in one array: the fields of `history.edn`, with texts for keywords. */
+/**
+ * Parses operations as JSON objects, separate or in one array. They have the fields of `history.edn`, with strings for
+ * keywords.
+ */
 import { type Edn, type EdnMap, Keyword, Symbolic } from './edn.ts';
 import { HistoryFormatError } from './history-format-error.ts';
 
-/** A log in JSON has objects too, of messages. */
+/** Detects a JSON history. A JSON log also consists of objects, but those have a `logger_name`. */
 export const isJsonHistory = (text: string): boolean =>
   /^\s*(?:\[\s*\{\s*"|\{(?!.*"logger_name")(?=\s*").*"process"\s*:)/.test(text);
 
-/** A text that its line does not close ends there: parsing its object says so. */
+/** Tokens for finding object boundaries. An unclosed string ends at its line, and `JSON.parse` then reports it. */
 const MARKS = /"(?:[^"\\\n]|\\.)*"?|[^\s,[\]]|\n/g;
 
-/** With the line on which each begins. Throws `HistoryFormatError`. */
+/** Yields each object with the line on which it starts. Throws `HistoryFormatError`. */
 export function* jsonMaps(text: string): Generator<{ readonly line: number; readonly map: EdnMap }> {
   let [line, depth] = [1, 0];
   let begin = { line, index: 0 };
@@ -20,7 +23,7 @@ export function* jsonMaps(text: string): Generator<{ readonly line: number; read
     else if (mark === '}' && --depth === 0)
       yield { line: begin.line, map: mapOf(text.slice(begin.index, index + 1), begin.line) };
   }
-  if (depth > 0) throw new HistoryFormatError(begin.line, 'expected more: the object does not end');
+  if (depth > 0) throw new HistoryFormatError(begin.line, 'expected more input: the object is not closed');
 }
 
 function mapOf(text: string, line: number): EdnMap {

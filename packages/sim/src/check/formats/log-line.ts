@@ -1,8 +1,8 @@
-/** The loggers by which Jepsen tells operations: until 2026, and since. */
+/** The loggers that Jepsen uses for operations: `jepsen.util` until 2026, `jepsen.print` since. */
 const LOGGERS: ReadonlySet<string> = new Set(['jepsen.util', 'jepsen.print']);
 const OPERATION = /^(?:\d+|:?[\w.-]+)\s+:\S/;
 
-/** What Jepsen's log patterns put before a message, in the order in which they were in use. */
+/** The log line formats that Jepsen has used, oldest first. */
 const PATTERNS: readonly RegExp[] = [
   // INFO  jepsen.util - message
   /^(?:\S+ \S+ )?(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\s+(?<logger>\S+)\s+-\s+(?<text>.*)$/,
@@ -17,7 +17,7 @@ export interface Message {
   readonly isOperation: boolean;
 }
 
-/** The message of a line of a log, or of `history.txt`, which has nothing before it. Undefined when the line is neither. */
+/** Extracts the message from a log line or a `history.txt` line. Returns undefined for any other line. */
 export function messageOf(line: string): Message | undefined {
   if (/^(?:\d+|:[\w.-]+)\s+:(?:invoke|ok|fail|info)\s/.test(line)) return { text: line, isOperation: true };
   const { logger, text = '' } = fieldsOf(line) ?? {};
@@ -34,7 +34,7 @@ function fieldsOf(line: string): { readonly logger?: string; readonly text?: str
   return undefined;
 }
 
-/** With `:logging-json? true`. */
+/** Parses a line written with `:logging-json? true`. */
 function fromJson(line: string): { readonly logger: string; readonly text: string } | undefined {
   try {
     const { logger_name: logger, message: text } = JSON.parse(line) as Record<string, unknown>;

@@ -9,7 +9,7 @@ const kv = (text: string) => readHistory(text, kvVocabulary);
 const log = (...lines: string[]) => lines.map((line) => `INFO  jepsen.util - ${line}`).join('\n');
 
 describe('a register log', () => {
-  test('pairs calls with answers by process and keeps line numbers as times', () => {
+  test('pairs calls with responses by process and uses line numbers as times', () => {
     const { operations } = register(
       log('0\t:invoke\t:write\t4', '1\t:invoke\t:read\tnil', '0\t:ok\t:write\t4', '1\t:ok\t:read\t4'),
     );
@@ -26,7 +26,7 @@ describe('a register log', () => {
     expect(register(log('0 :invoke :cas [1 2]', end)).operations).toMatchObject([expected]);
   });
   test.each(['[1 2]', '[1 2] [:no-client "Connection refused"]', '[1 2] :not-found'])(
-    'a cas that failed says nothing of the register: %s',
+    'a failed cas implies nothing about the register: %s',
     (value) => {
       const lines = ['0 :invoke :write 1', '0 :ok :write 1', '1 :invoke :cas [1 2]', `1 :fail :cas ${value}`];
       expect(register(log(...lines)).operations).toMatchObject([{ input: { kind: 'write' } }]);
@@ -36,16 +36,16 @@ describe('a register log', () => {
     const { operations } = register(log('0 :invoke :read nil', '0 :fail :read :timed-out', '0 :invoke :read nil'));
     expect(operations.map((operation) => operation.output)).toEqual([undefined, undefined]);
   });
-  test('a write that failed for certain is left out', () => {
+  test('a write that definitely failed is omitted', () => {
     const { operations } = register(
       log('0 :invoke :write 1', '0 :fail :write 1', '0 :invoke :read nil', '0 :ok :read nil'),
     );
     expect(operations).toMatchObject([{ input: { kind: 'read' }, output: { value: undefined } }]);
   });
-  test('an operation without any answer stays open', () => {
+  test('an operation without a response stays pending', () => {
     expect(register(log('0 :invoke :write 1')).operations).toMatchObject([{ output: undefined, return: Infinity }]);
   });
-  test('other loggers and blank lines are passed over, other processes become annotations', () => {
+  test('other loggers and blank lines are skipped, and other processes become annotations', () => {
     const text = `\nINFO  jepsen.core - Worker 0 starting\n${log(':nemesis :info :start "cut"', '0 :invoke :read nil')}\r\n`;
     expect(register(text)).toMatchObject({
       operations: [{ call: 4 }],
@@ -88,7 +88,7 @@ describe('the same operations are read from each form that Jepsen writes:', () =
     'history.edn with records': maps.map((map) => `#jepsen.history.Op${map}`).join('\n'),
     'a vector': `; with a remark\n[${maps.join('\n ')}]\n`,
     'a vector on one line': `[${maps.join(' ')}]`,
-    'a list, printed prettily': `(${maps.join(',\n').replaceAll(', :', ',\n  :')})`,
+    'a pretty-printed list': `(${maps.join(',\n').replaceAll(', :', ',\n  :')})`,
   };
 
   test.each(Object.entries(forms))('%s', (_name, text) => {
@@ -102,7 +102,7 @@ describe('the same operations are read from each form that Jepsen writes:', () =
   });
 });
 
-describe('what stands between the operations of a log does not matter:', () => {
+describe('content between the operations of a log is ignored:', () => {
   const line = (logger: string, message: string) => `2024-05-01 15:28:17,423{GMT}\tINFO\t[main] ${logger}: ${message}`;
   test('other messages of the same logger, maps and traces over several lines, and errors as plain text', () => {
     const text = [
@@ -124,7 +124,7 @@ describe('what stands between the operations of a log does not matter:', () => {
       { call: 11, return: 12 },
     ]);
   });
-  test('what a nemesis did, in sets, objects and text that nobody can read', () => {
+  test('nemesis operations with sets, objects and unparsable text', () => {
     const text = log(
       ':nemesis :info :start-partition [:isolated {"n1" #{"n2" "n3" "n4"}}]',
       ':nemesis :info [:reset :clock] #object[jepsen.Foo 0x1f "jepsen.Foo@1f"]',
@@ -143,7 +143,7 @@ describe('what stands between the operations of a log does not matter:', () => {
       'read (info)',
     ]);
   });
-  test('what is discarded, remarks, characters, and what a generator asked of its worker alone', () => {
+  test('discarded values, comments, characters, and generator instructions', () => {
     const text =
       '{:process 0, :type :sleep, :f nil, :value 1}\n' +
       '{:process 0, :type :invoke, #_ :no #_no :f :write, :value \\a, :tags #{\\newline \\{}} ; a remark\n' +
@@ -152,12 +152,12 @@ describe('what stands between the operations of a log does not matter:', () => {
   });
 });
 
-test('a history of which nothing took place is one, and has no operations', () => {
+test('a history in which nothing was applied is valid and empty', () => {
   expect(register(log(':nemesis :info :start nil', '0 :invoke :write 1', '0 :fail :write 1')).operations).toEqual([]);
   expect(register('{:process :nemesis, :type :info, :f :start, :value nil}').operations).toEqual([]);
 });
 
-test('values that are different stay so: large whole numbers, control characters, words', () => {
+test('distinct values stay distinct: large integers, control characters, symbols', () => {
   const values = [
     '9007199254740993',
     '9007199254740992',
@@ -188,7 +188,7 @@ test('values that are different stay so: large whole numbers, control characters
   ]);
 });
 
-test('with keys, each register is judged by itself', () => {
+test('with keys, each register is checked separately', () => {
   const text = log(
     ...['0 :invoke :write [7 1]', '0 :ok :write [7 1]', '0 :invoke :read [8 nil]', '0 :ok :read [8 nil]'],
     ...['0 :invoke :cas [7 [1 2]]', '0 :ok :cas [7 [1 2]]', '0 :invoke :read [7 nil]', '0 :ok :read [7 1]'],
@@ -222,28 +222,33 @@ describe('a key-value log', () => {
   });
 });
 
-describe('a history that cannot be read is refused with the line and what was expected:', () => {
+describe('an invalid history is rejected with the line and the expected input:', () => {
   test.each<[name: string, text: string, line: number, message: string]>([
-    ['nothing', '', 0, 'no operations in it'],
+    ['nothing', '', 0, 'the file contains no operations'],
     ['another format', `${log('0 :invoke :read nil')}\nhello`, 2, 'expected "{:process …}" or "INFO  jepsen.util -'],
     [
       'a second call',
       log('0 :invoke :read nil', '0 :invoke :read nil'),
       2,
-      'process 0 still waits for its call of line 1',
+      'process 0 still has a pending call from line 1',
     ],
-    ['no call', log('0 :ok :read nil'), 1, 'process 0 gets an answer without a call'],
-    ['another answer', log('0 :invoke :read nil', '0 :ok :write 1'), 2, ':write answers the :read of line 1'],
-    ['an unknown operation', log('0 :invoke :push 1'), 1, ":push is none of the register's"],
-    ['an unknown type', log('0 :begin :read nil'), 1, 'expected one of :invoke, :ok, :fail, :info'],
-    ['a cas of one', log('0 :invoke :cas [1]'), 1, ':cas needs [from to]'],
-    ['a read of a map', log('0 :invoke :read nil', '0 :ok :read {:a 1}'), 2, ':read needs a number, a string or nil'],
-    ['a cut line', '{:process 0, :type :invoke, :f :re', 1, 'column 35: expected more: the line ends early'],
+    ['no call', log('0 :ok :read nil'), 1, 'process 0 has a response without a call'],
     [
-      'a cut line among others',
+      'another answer',
+      log('0 :invoke :read nil', '0 :ok :write 1'),
+      2,
+      ':write does not match the :read invoked on line 1',
+    ],
+    ['an unknown operation', log('0 :invoke :push 1'), 1, ':push is not a register operation'],
+    ['an unknown type', log('0 :begin :read nil'), 1, 'expected one of :invoke, :ok, :fail, :info'],
+    ['a cas with one value', log('0 :invoke :cas [1]'), 1, ':cas needs [from to]'],
+    ['a read of a map', log('0 :invoke :read nil', '0 :ok :read {:a 1}'), 2, ':read needs a number, a string or nil'],
+    ['a cut line', '{:process 0, :type :invoke, :f :re', 1, 'column 35: expected more input, but the line ends'],
+    [
+      'a truncated line among others',
       '{:process 0, :type :invoke, :f :read}\n  {:process 0, :type :o\n{:process 1, :type :invoke, :f :read}',
       2,
-      'column 24: expected more: the line ends early',
+      'column 24: expected more input, but the line ends',
     ],
     ['a vector that is not closed', '[{:process 0, :type :invoke, :f :read}\n', 2, 'expected more'],
     ['a cut string', '{:process 0, :value "abc', 1, 'expected a value'],
@@ -273,7 +278,7 @@ describe('operations as JSON objects', () => {
   test.each([
     ['one a line', lines],
     ['an array on one line', JSON.stringify(objects)],
-    ['an array over many', JSON.stringify(objects, undefined, 2)],
+    ['an array over many lines', JSON.stringify(objects, undefined, 2)],
   ])('%s', (_, text) => {
     const { operations, annotations } = register(text);
     expect(operations.map(({ input, output }) => [input, output])).toEqual([
@@ -284,7 +289,7 @@ describe('operations as JSON objects', () => {
     expect(annotations).toMatchObject([{ lane: 'nemesis', text: 'kill (info)' }]);
   });
 
-  test('what cannot be read is named by its line', () => {
+  test('a parse error names its line', () => {
     expect(() => register(lines.slice(0, -1))).toThrow(expect.objectContaining({ line: 5 }));
     expect(() => register(lines.replace('null', 'nil'))).toThrow(expect.objectContaining({ line: 4 }));
     expect(() => register(`${lines}\nend`)).toThrow(expect.objectContaining({ line: 6 }));

@@ -2,33 +2,33 @@ import type { Operation } from '../operation.ts';
 import { HistoryFormatError } from './history-format-error.ts';
 import { type HistoryLine, readHistoryLines } from './history-lines.ts';
 
-/** Something to show beside the operations: a fault, a line of a server's log. */
+/** An event to draw next to the operations, such as a fault or a server log line. */
 export interface Annotation {
-  /** Annotations of one lane share a row. */
+  /** Annotations with the same lane share a row. */
   readonly lane: string;
   readonly text: string;
-  /** On the scale of `Operation.call`. */
+  /** The start time, on the same scale as `Operation.call`. */
   readonly from: number;
-  /** Absent: a moment. Infinity: to the end. */
+  /** The end time. Omit it for an instant, or use Infinity for an event that never ends. */
   readonly to?: number;
 }
 
 export interface History<Input, Output> {
   /** `call` and `return` are line numbers, with a fraction where a line holds several operations. */
   readonly operations: readonly Operation<Input, Output>[];
-  /** What other processes than clients did. */
+  /** The activity of non-client processes. */
   readonly annotations: readonly Annotation[];
 }
 
-/** How an operation ended, from its client's side. */
+/** The outcome of an operation as seen by its client. */
 export type Ending<Output> =
   | { readonly kind: 'answered'; readonly output: Output }
-  /** It did not happen: left out of the history. */
+  /** The operation did not happen and is omitted from the history. */
   | { readonly kind: 'not-applied' }
-  /** It may have happened, now or later. */
+  /** The operation may have happened, or may still happen. */
   | { readonly kind: 'unknown' };
 
-/** What the lines of one kind of history mean. Both throw `HistoryFormatError`. */
+/** Interprets the log entries of one kind of history. Both methods throw `HistoryFormatError`. */
 export interface Vocabulary<Input, Output> {
   input(invocation: HistoryLine): Input;
   ending(input: Input, completion: HistoryLine): Ending<Output>;
@@ -39,7 +39,10 @@ interface Open<Input> {
   readonly input: Input;
 }
 
-/** Pairs the calls and answers of an operation log. An operation without an answer stays open for ever. Throws `HistoryFormatError`. */
+/**
+ * Parses an operation log and pairs calls with responses. An operation without a response stays pending forever. Throws
+ * `HistoryFormatError`.
+ */
 export function readHistory<Input, Output>(
   text: string,
   vocabulary: Vocabulary<Input, Output>,
@@ -68,7 +71,7 @@ export function readHistory<Input, Output>(
     } else if (line.type === 'invoke') {
       const busy = open.get(process);
       if (busy !== undefined)
-        throw wrong(line, `process ${process} still waits for its call of line ${busy.invocation.line}`);
+        throw wrong(line, `process ${process} still has a pending call from line ${busy.invocation.line}`);
       open.set(process, { invocation: line, input: vocabulary.input(line) });
     } else {
       const call = open.get(process);
@@ -76,9 +79,12 @@ export function readHistory<Input, Output>(
         annotations.push({ lane: `process ${process}`, text: `${line.f} (info)`, from: placeOf(line) });
         continue;
       }
-      if (call === undefined) throw wrong(line, `process ${process} gets an answer without a call`);
+      if (call === undefined) throw wrong(line, `process ${process} has a response without a call`);
       if (call.invocation.f !== line.f)
-        throw wrong(line, `:${line.f} answers the :${call.invocation.f} of line ${call.invocation.line}`);
+        throw wrong(
+          line,
+          `:${line.f} does not match the :${call.invocation.f} invoked on line ${call.invocation.line}`,
+        );
       open.delete(process);
       const ending = vocabulary.ending(call.input, line);
       if (ending.kind === 'answered') add(call, { output: ending.output, return: placeOf(line) });
@@ -86,7 +92,7 @@ export function readHistory<Input, Output>(
     }
   }
   for (const call of open.values()) add(call, {});
-  if (lines.length === 0) throw new HistoryFormatError(0, 'no operations in it');
+  if (lines.length === 0) throw new HistoryFormatError(0, 'the file contains no operations');
   return { operations: operations.sort((a, b) => a.call - b.call), annotations };
 }
 

@@ -6,8 +6,11 @@ import type { HistoryLine } from './history-lines.ts';
 import type { Ending, Vocabulary } from './read-history.ts';
 
 /**
- * `:read nil`, `:write 3`, `:cas [1 2]`. Where there are several registers, as with `jepsen.independent`, each value is in a pair with its key: `:read [8 nil]`,
- * `:write [8 3]`, `:cas [8 [1 2]]`. A `:fail` says that the operation did not take place, and nothing of the register: it may be that no client could connect.
+ * Register operations: `:read nil`, `:write 3` and `:cas [1 2]`. With several registers (`jepsen.independent`), each
+ * value is paired with its key: `:read [8 nil]`, `:write [8 3]`, `:cas [8 [1 2]]`.
+ *
+ * `:fail` only means that the operation did not happen. It implies nothing about the register's value, because the
+ * client may have failed to connect.
  */
 export const registerVocabulary: Vocabulary<RegisterInput, RegisterOutput> = {
   input(line) {
@@ -22,7 +25,7 @@ export const registerVocabulary: Vocabulary<RegisterInput, RegisterOutput> = {
         return { kind: 'cas', from: registerValue(line, value[0]), to: registerValue(line, value[1]), ...key };
       }
       default:
-        throw wrong(line, `:${line.f} is none of the register's :read, :write, :cas`);
+        throw wrong(line, `:${line.f} is not a register operation: expected :read, :write or :cas`);
     }
   },
   ending(input, line): Ending<RegisterOutput> {
@@ -34,7 +37,9 @@ export const registerVocabulary: Vocabulary<RegisterInput, RegisterOutput> = {
   },
 };
 
-/** The key of a pair with one, and what is beside it. A register holds no vectors, so a pair is one unless it is what a `:cas` compares and sets. */
+/**
+ * Splits a `[key value]` pair. Registers never hold vectors, so any pair is keyed, except the `[from to]` of a `:cas`.
+ */
 function keyed(line: HistoryLine): { readonly key?: { readonly key: string }; readonly value: Edn | undefined } {
   const { f, value } = line;
   if (!isVector(value) || value.length !== 2 || (f === 'cas' && !isVector(value[1]))) return { value };
@@ -49,11 +54,12 @@ function registerValue(line: HistoryLine, value: Edn | undefined): RegisterValue
   throw wrong(line, `:${line.f} needs a number, a string or nil`);
 }
 
-/** `:get`, `:put` and `:append` of strings, with a `:key`. */
+/** Key-value operations on strings: `:get`, `:put` and `:append`, each with a `:key`. */
 export const kvVocabulary: Vocabulary<KvInput, KvOutput> = {
   input(line) {
     const { f } = line;
-    if (f !== 'get' && f !== 'put' && f !== 'append') throw wrong(line, `:${f} is none of :get, :put, :append`);
+    if (f !== 'get' && f !== 'put' && f !== 'append')
+      throw wrong(line, `:${f} is not a key-value operation: expected :get, :put or :append`);
     const key = text(line, 'key');
     return f === 'get' ? { kind: f, key } : { kind: f, key, value: text(line, 'value') };
   },
@@ -73,7 +79,9 @@ function text(line: HistoryLine, name: 'key' | 'value'): string {
   throw wrong(line, `:${line.f} needs a string as :${name}`);
 }
 
-/** A failure is certain, but one that is called a time-out is not: nobody who waits in vain knows what happened. */
+/**
+ * Classifies an unsuccessful operation. `:fail` is definite unless its value names a timeout, whose outcome is unknown.
+ */
 function withoutAnswer(line: HistoryLine): Ending<never> {
   const timedOut = line.value instanceof Keyword && /time/.test(line.value.name);
   return { kind: line.type === 'fail' && !timedOut ? 'not-applied' : 'unknown' };

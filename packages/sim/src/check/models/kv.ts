@@ -7,13 +7,13 @@ export type KvInput =
   | { readonly kind: 'append'; readonly key: string; readonly value: string };
 export type KvOutput = { readonly kind: 'value'; readonly value: string } | { readonly kind: 'done' };
 
-/** Past this a value is shown by its end. */
+/** Only this many trailing characters of a value are displayed. */
 const SHOWN_CHARACTERS = 60;
 
 const show = (value: string): string =>
   JSON.stringify(value.length > SHOWN_CHARACTERS ? `…${value.slice(-SHOWN_CHARACTERS)}` : value);
 
-/** Strings under keys, with get, put and append; a key that was never written holds the empty string. Parts are the keys. */
+/** A string key-value store with get, put and append, partitioned by key. A missing key reads as the empty string. */
 export const kvModel: Model<KvInput, KvOutput, string> = {
   name: 'kv',
   initial: '',

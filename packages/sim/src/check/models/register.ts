@@ -1,14 +1,14 @@
 import { ILLEGAL, type Model } from '../model.ts';
 import { partitionByKey } from '../partition.ts';
 
-/** A value is whatever the history prints for it; undefined: the register holds nothing. */
+/** A register value as printed in the history. Undefined means that the register is empty. */
 export type RegisterValue = number | string | undefined;
 export type RegisterInput = (
   | { readonly kind: 'read' }
   | { readonly kind: 'write'; readonly value: RegisterValue }
   | { readonly kind: 'cas'; readonly from: RegisterValue; readonly to: RegisterValue }
 ) & {
-  /** Which register, when there are several. */
+  /** Identifies the register if there are several. */
   readonly key?: string;
 };
 export type RegisterOutput =
@@ -19,7 +19,7 @@ export type RegisterOutput =
 
 const show = (value: RegisterValue): string => (value === undefined ? 'nothing' : String(value));
 
-/** Registers with read, write and compare-and-set, empty at the start: the model of Jepsen's etcd tests. Parts are the keys. */
+/** Initially empty registers with read, write and compare-and-set, as in Jepsen's etcd tests. Partitioned by key. */
 export const registerModel: Model<RegisterInput, RegisterOutput, RegisterValue> = {
   name: 'register',
   initial: undefined,

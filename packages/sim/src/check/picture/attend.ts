@@ -1,11 +1,11 @@
-/** A `Document` or a `ShadowRoot`, in words that programs without a browser's types know too. */
+/** A `Document` or `ShadowRoot`, typed so that programs without DOM types compile. */
 export interface PictureRoot {
   getElementById(id: string): unknown;
 }
 
 /**
- * Lets people point at the operations of a picture that stands there. What it returns leads them to the first error. `renderHistory` writes this function into its
- * page: it uses nothing from outside of itself.
+ * Makes a rendered history interactive, and returns a function that scrolls to the first error. `renderHistory` inlines
+ * this function's source in its page, so it must not refer to anything outside itself.
  */
 export function attendHistory(place: PictureRoot): () => void {
   const root = place as Document;
@@ -23,7 +23,7 @@ export function attendHistory(place: PictureRoot): () => void {
     error?.scrollIntoView({ block: 'center', inline: 'center' });
     error?.focus({ preventScroll: true });
   };
-  // The text of a title would cover what is pointed at.
+  // Remove the native tooltips, which would cover the box under the pointer.
   for (const title of root.querySelectorAll('.box > title')) title.remove();
   root.addEventListener('mouseover', (event) => show(boxOf(event) ?? pinned));
   root.addEventListener('focusin', (event) => show(boxOf(event) ?? pinned));

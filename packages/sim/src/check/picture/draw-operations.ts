@@ -4,19 +4,19 @@ import { layOut } from './layout.ts';
 import { drawPart } from './svg.ts';
 
 export interface Sketch {
-  /** What was asked, and what was answered, in words. */
+  /** The operations, with request and response as display text. */
   readonly operations: readonly Operation<string, string>[];
-  /** The place of the one that is wrong. */
+  /** The index of the operation to highlight as wrong. */
   readonly marked?: number | undefined;
-  /** Shown above the clients: faults, for instance. */
+  /** Events shown above the clients, such as faults. */
   readonly annotations?: readonly Annotation[];
-  /** How `call` and `return` read. Default: the number. */
+  /** Formats `call` and `return` times. Default: the plain number. */
   readonly describeTime?: (time: number) => string;
 }
 
 /**
- * Operations as their clients saw them, without a verdict: what happened around a moment of a run. HTML that wants `HISTORY_STYLE`. Each box has the place of its
- * operation as `data-operation`.
+ * Draws an unchecked history as HTML, for example the calls around one moment of a run. The page must include
+ * `HISTORY_STYLE`. Each box has its operation's index in `data-operation`.
  */
 export function drawOperations({ operations, marked, annotations = [], describeTime = String }: Sketch): string {
   const all = operations.map((_, index) => index);
@@ -27,7 +27,7 @@ export function drawOperations({ operations, marked, annotations = [], describeT
   };
   const details = (index: number): string => {
     const { client, call, return: end } = operations[index]!;
-    const ended = end === Number.POSITIVE_INFINITY ? 'never answered' : `answered at ${describeTime(end)}`;
+    const ended = end === Number.POSITIVE_INFINITY ? 'no response' : `returned at ${describeTime(end)}`;
     return `${label(index)}\nclient ${client}, called at ${describeTime(call)}, ${ended}`;
   };
   const drawing = { layout: layOut(operations, part), annotations, refused: marked, label, details };

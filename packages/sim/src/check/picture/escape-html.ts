@@ -6,6 +6,6 @@ const ENTITIES: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** Text made safe for HTML and SVG, in content and in quoted attributes. Characters that XML forbids are shown as a box. */
+/** Escapes text for HTML and SVG content and quoted attributes. Characters that XML forbids become a box symbol. */
 export const escapeHtml = (text: string): string =>
   text.replace(/[&<>"']/g, (character) => ENTITIES[character] as string).replace(/[\p{Cc}\p{Cs}]/gu, '\u25a1');

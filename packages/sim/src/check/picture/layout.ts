@@ -1,17 +1,17 @@
 import type { Operation } from '../operation.ts';
 import type { PartResult } from '../part-run.ts';
 
-/** Operations drawn of one part; of a longer one, those around the error. */
+/** Maximum operations drawn per part. For a longer part, those around the error are drawn. */
 const DRAWN_MAX = 1000;
 
 export interface Box {
   readonly operation: number;
   readonly row: number;
-  /** Columns. A box without an answer goes to the end of the picture. */
+  /** The start and end columns. A pending operation extends to the right edge. */
   readonly from: number;
   readonly to: number;
   readonly isAnswered: boolean;
-  /** Its place in the longest order, from 0. */
+  /** The operation's zero-based position in the longest valid order. */
   readonly place: number | undefined;
 }
 
@@ -24,11 +24,11 @@ export interface Layout {
   readonly rows: readonly string[];
   readonly columns: number;
   readonly boxes: readonly Box[];
-  /** Through the boxes in the longest order. */
+  /** The line through the boxes in the longest valid order. */
   readonly line: readonly Point[];
-  /** Operations of the part that are left out before and after those drawn. */
+  /** Number of operations omitted before and after those drawn. */
   readonly omitted: { readonly before: number; readonly after: number };
-  /** Where an instant of the history lies, in columns. */
+  /** Converts a time in the history to a column. */
   columnOf(time: number): number;
 }
 
@@ -39,8 +39,8 @@ interface Event {
 }
 
 /**
- * Places a part's operations: a row per client, and a column per call or return, so that the picture is true in order and not in
- * duration. Columns follow the checker's rule for ties: calls come before returns.
+ * Lays out a part with one row per client and one column per call or return, so the picture shows order rather than
+ * duration. As in the checker, calls come before returns on ties.
  */
 export function layOut(history: readonly Operation<unknown, unknown>[], part: PartResult): Layout {
   const at = (index: number): Operation<unknown, unknown> => history[index] as Operation<unknown, unknown>;
@@ -83,8 +83,8 @@ const byNumberThenName = (a: number | string, b: number | string): number =>
   typeof a === 'number' && typeof b === 'number' ? a - b : String(a).localeCompare(String(b), 'en');
 
 /**
- * A point in each box of the order, from left to right. An operation takes effect no earlier than its own call and the calls of
- * those before it; the points that fall between the same two columns share the space.
+ * Returns a linearization point in each box of the order, from left to right. An operation takes effect no earlier than
+ * its own call and the calls of its predecessors. Points between the same two columns are spaced evenly.
  */
 function lineThrough(boxes: readonly Box[]): readonly Point[] {
   const ordered = boxes

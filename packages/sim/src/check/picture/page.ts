@@ -2,7 +2,7 @@ import { attendHistory } from './attend.ts';
 import { escapeHtml } from './escape-html.ts';
 import { HISTORY_STYLE } from './style.ts';
 
-/** One self-contained page; `body` is HTML. */
+/** Wraps the HTML `body` in a self-contained page. */
 export const page = (title: string, body: string): string => `<!doctype html>
 <html lang="en">
 <head>

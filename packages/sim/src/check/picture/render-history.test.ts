@@ -38,26 +38,26 @@ const matches = (text: string, pattern: RegExp): number => [...text.matchAll(pat
 describe('the picture of an illegal history', () => {
   const html = render(bad);
 
-  test('draws every operation once and marks one as refused', () => {
+  test('draws every operation once and marks one as rejected', () => {
     expect(matches(html, /<g class="box /g)).toBe(4);
     expect(matches(html, /<g class="box refused"/g)).toBe(1);
     expect(matches(html, /<g class="box placed/g)).toBe(3);
     expect(matches(html, /<circle /g)).toBe(3);
   });
-  test('tells the refused operation and the state that refused it', () => {
+  test('describes the rejected operation and the state at that point', () => {
     expect(html).toContain('id="first-error"');
-    expect(html).toContain('read → 1&#10;client 3, called at line 7, answered at line 8&#10;refused: the state is 2');
-    expect(html).toContain('<li><code>read → 1</code>: refused</li>');
+    expect(html).toContain('read → 1&#10;client 3, called at line 7, returned at line 8&#10;rejected: the state is 2');
+    expect(html).toContain('<li><code>read → 1</code>: rejected</li>');
     expect(html).toContain(
-      'write 2 → ?&#10;client 1, called at line 4, never answered&#10;number 2 in the order: 1 becomes 2',
+      'write 2 → ?&#10;client 1, called at line 4, no response&#10;number 2 in the order: 1 becomes 2',
     );
   });
-  test('has a row per client and a lane for what else happened', () => {
+  test('has a row per client and a lane for annotations', () => {
     for (const name of ['nemesis', 'client 0', 'client 1', 'client 2', 'client 3'])
       expect(html).toContain(`>${name}</text>`);
     expect(html).toContain('<title>cut (info)</title>');
   });
-  test('needs nothing else: no address is loaded', () => {
+  test('loads no external resources', () => {
     expect(html).not.toMatch(/(?:src|href)="(?!#)|@import|url\(|https?:/);
     expect(html.startsWith('<!doctype html>')).toBe(true);
     expect(html).toContain('a &lt;history&gt;');
@@ -65,7 +65,7 @@ describe('the picture of an illegal history', () => {
   test('is the same every time', () => expect(render(bad)).toBe(html));
 });
 
-test('values cannot break out of the page', () => {
+test('values are escaped', () => {
   const history = kvHistory({ seed: 1, clients: 1, operations: 1, keys: 1 }).map((operation) => ({
     ...operation,
     client: '</script><b>',
@@ -77,13 +77,13 @@ test('values cannot break out of the page', () => {
   expect(html).not.toContain('\u0000');
 });
 
-test('a good history has nothing refused, and all its points on the line', () => {
+test('a linearizable history has no rejected operation, and the line passes through all of them', () => {
   const html = render({ operations: bad.operations.slice(0, 3), annotations: [] });
   expect(html).not.toContain('id="first-error"');
   expect(matches(html, /<circle /g)).toBe(3);
 });
 
-test('of many parts the illegal one comes first, and those not drawn are named', () => {
+test('with many parts, the illegal one comes first and omitted ones are listed', () => {
   const history = withOneFalseRead(kvHistory({ seed: 3, clients: 4, operations: 300, keys: 30 }), 40);
   const result = checkHistory(history, kvModel);
   const html = renderHistory({ title: 'x', history, model: kvModel, result });
@@ -93,7 +93,7 @@ test('of many parts the illegal one comes first, and those not drawn are named',
   expect(html).toContain('Not drawn: ');
 });
 
-test('of a long part the operations around the error are drawn', () => {
+test('for a long part, the operations around the error are drawn', () => {
   const history = withOneFalseRead(kvHistory({ seed: 4, clients: 3, operations: 6000, keys: 1 }), 1000);
   const result = checkHistory(history, kvModel);
   const html = renderHistory({ title: 'x', history, model: kvModel, result });

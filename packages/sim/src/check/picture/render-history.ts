@@ -9,10 +9,10 @@ import { page } from './page.ts';
 import { type Replay, replay } from './replay.ts';
 import { drawPart } from './svg.ts';
 
-/** Parts drawn; the others are named. */
+/** Maximum number of parts drawn. The rest are only listed. */
 const PARTS_MAX = 8;
-/** Steps before the error that are told in words. */
-const TOLD_MAX = 12;
+/** Number of steps before the error that the explanation lists. */
+const EXPLAINED_MAX = 12;
 const URGENCY: Readonly<Record<Verdict, number>> = { illegal: 0, unknown: 1, linearizable: 2 };
 
 export interface Picture<Input, Output, State> {
@@ -20,15 +20,15 @@ export interface Picture<Input, Output, State> {
   readonly history: readonly Operation<Input, Output>[];
   readonly model: Model<Input, Output, State>;
   readonly result: CheckResult;
-  /** Shown above the clients: faults, for instance. */
+  /** Events shown above the clients, such as faults. */
   readonly annotations?: readonly Annotation[];
-  /** How `call` and `return` read. Default: the number. */
+  /** Formats `call` and `return` times. Default: the plain number. */
   readonly describeTime?: (time: number) => string;
 }
 
 /**
- * A checked history as one HTML page that needs nothing else. Illegal parts come first; each shows its operations as boxes in a row
- * per client, the longest order found as a line through them, and in red the operation that the model refused next.
+ * Renders a checked history as a self-contained HTML page, illegal parts first. Each part shows its operations as boxes
+ * with one row per client, the longest valid order as a line, and the operation that the model rejected in red.
  */
 export function renderHistory<Input, Output, State>(picture: Picture<Input, Output, State>): string {
   const { title, history, model, result } = picture;
@@ -38,7 +38,10 @@ export function renderHistory<Input, Output, State>(picture: Picture<Input, Outp
   return page(title, `${header}\n${drawHistory(picture)}`);
 }
 
-/** What `renderHistory` shows below its title, as HTML for a page of one's own: it wants `HISTORY_STYLE`, and `attendHistory` once it is there. */
+/**
+ * Renders the body of `renderHistory` for embedding. Include `HISTORY_STYLE`, and call `attendHistory` after inserting
+ * it.
+ */
 export function drawHistory<Input, Output, State>(picture: Omit<Picture<Input, Output, State>, 'title'>): string {
   const parts = [...picture.result.parts].sort((a, b) => URGENCY[a.verdict] - URGENCY[b.verdict]);
   const others = parts.slice(PARTS_MAX);
@@ -50,7 +53,7 @@ export function drawHistory<Input, Output, State>(picture: Omit<Picture<Input, O
 }
 
 const DETAILS =
-  '<div id="details" role="status">Point at an operation to see it, click to keep it here, press e for the first error.</div>';
+  '<div id="details" role="status">Hover over an operation for details, click to pin it, or press e for the first error.</div>';
 
 function section<Input, Output, State>(
   picture: Omit<Picture<Input, Output, State>, 'title'>,
@@ -59,20 +62,20 @@ function section<Input, Output, State>(
   const { history, model, annotations = [], describeTime = String } = picture;
   const layout = layOut(history, part);
   const refused = part.verdict === 'illegal' ? part.refused : undefined;
-  const told = replay(history, model, part);
+  const replayed = replay(history, model, part);
   const label = (index: number): string => {
     const { input, output } = history[index] as Operation<Input, Output>;
     return model.describeOperation(input, output);
   };
-  const byOperation = new Map(told.steps.map((step, place) => [step.operation, { ...step, place }]));
+  const byOperation = new Map(replayed.steps.map((step, place) => [step.operation, { ...step, place }]));
   const details = (index: number): string => {
     const { client, call, return: end } = history[index] as Operation<Input, Output>;
     const step = byOperation.get(index);
-    const answered = end === Infinity ? 'never answered' : `answered at ${describeTime(end)}`;
+    const answered = end === Infinity ? 'no response' : `returned at ${describeTime(end)}`;
     const place =
       step === undefined
         ? index === refused
-          ? `refused: the state is ${told.last}`
+          ? `rejected: the state is ${replayed.last}`
           : 'not in the order'
         : `number ${step.place + 1} in the order: ${step.before} becomes ${step.after}`;
     return `${label(index)}\nclient ${client}, called at ${describeTime(call)}, ${answered}\n${place}`;
@@ -82,27 +85,27 @@ function section<Input, Output, State>(
     `<section><h2>${escapeHtml(part.name)}: <span class="${part.verdict}">${part.verdict}</span></h2>`,
     omission(layout),
     `<div class="scroll">${drawPart(drawing)}</div>`,
-    part.refused === undefined ? '' : explanation(part, told, label),
+    part.refused === undefined ? '' : explanation(part, replayed, label),
     '</section>',
   ].join('\n');
 }
 
-/** The error in words: the end of the order, and what could have come next. */
-function explanation(part: PartResult, told: Replay, label: (index: number) => string): string {
-  const shown = told.steps.slice(-TOLD_MAX);
-  const first = told.steps.length - shown.length;
+/** Explains the error in text: the end of the longest valid order, and the operations that could have come next. */
+function explanation(part: PartResult, replayed: Replay, label: (index: number) => string): string {
+  const shown = replayed.steps.slice(-EXPLAINED_MAX);
+  const first = replayed.steps.length - shown.length;
   const steps = shown.map(
     (step) =>
       `<li><code>${escapeHtml(label(step.operation))}</code>, then the state is <code>${escapeHtml(step.after)}</code></li>`,
   );
-  const next = told.alternatives.map(
+  const next = replayed.alternatives.map(
     ({ operation, isAccepted }) =>
-      `<li><code>${escapeHtml(label(operation))}</code>: ${isAccepted ? 'possible, but leads no further' : 'refused'}</li>`,
+      `<li><code>${escapeHtml(label(operation))}</code>: ${isAccepted ? 'valid, but a dead end' : 'rejected'}</li>`,
   );
-  const so = part.verdict === 'illegal' ? 'No order explains all answers.' : 'The search was not finished.';
+  const so = part.verdict === 'illegal' ? 'No order explains all responses.' : 'The search did not finish.';
   return (
-    `<p>${so} The longest one found has ${told.steps.length} of ${part.operations.length} operations and ends so:</p>` +
-    `<ol start="${first + 1}">${steps.join('')}</ol><p>Next, one of these would have to come, in the state <code>${escapeHtml(told.last)}</code>:</p>` +
+    `<p>${so} The longest valid order has ${replayed.steps.length} of ${part.operations.length} operations and ends with:</p>` +
+    `<ol start="${first + 1}">${steps.join('')}</ol><p>One of these must come next, in the state <code>${escapeHtml(replayed.last)}</code>:</p>` +
     `<ul>${next.join('')}</ul>`
   );
 }

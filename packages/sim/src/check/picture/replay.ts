@@ -2,14 +2,14 @@ import { ILLEGAL, type Model } from '../model.ts';
 import type { Operation } from '../operation.ts';
 import type { PartResult } from '../part-run.ts';
 
-/** One operation of the longest order found, with the states around it, for people. */
+/** One operation of the longest valid order, with descriptions of the states before and after it. */
 export interface ReplayStep {
   readonly operation: number;
   readonly before: string;
   readonly after: string;
 }
 
-/** What was left to choose from where the longest order ends. */
+/** An operation that could have followed the longest valid order. */
 export interface Alternative {
   readonly operation: number;
   readonly isAccepted: boolean;
@@ -19,11 +19,11 @@ export interface Replay {
   readonly steps: readonly ReplayStep[];
   /** The state at the end of the order. */
   readonly last: string;
-  /** Empty for a part that is linearizable. The refused operation is the first. */
+  /** Empty for a linearizable part. Otherwise the rejected operation comes first. */
   readonly alternatives: readonly Alternative[];
 }
 
-/** Runs the model along a part's longest order, and tries at its end everything that could have come next. */
+/** Runs the model along a part's longest valid order, then tries every operation that could have come next. */
 export function replay<Input, Output, State>(
   history: readonly Operation<Input, Output>[],
   model: Model<Input, Output, State>,
@@ -48,7 +48,7 @@ export function replay<Input, Output, State>(
   return { steps, last: model.describeState(state), alternatives };
 }
 
-/** The operations not in the order that were called before the refused one returned. */
+/** Returns the rejected operation, and the others outside the order that were called before it returned. */
 function candidates(history: readonly Operation<unknown, unknown>[], part: PartResult): readonly number[] {
   if (part.refused === undefined) return [];
   const { refused } = part;

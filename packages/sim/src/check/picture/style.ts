@@ -1,4 +1,4 @@
-/** How pictures of histories look, in a page or in a shadow root of one: whoever has colours of their own gives them to its host. */
+/** The CSS for history pictures, for a page or a shadow root. To change colours, override the variables on the host. */
 export const HISTORY_STYLE: string = `
 :root, :host { color-scheme: light dark; --ink: #1c2330; --paper: #fff; --faint: #d6dae2; --placed: #d5e5fb; --placed-line: #3b74c4;
   --left: #eceef2; --left-line: #8a93a3; --refused: #ffd9d6; --refused-line: #c21807; --note: #f4c05a; }

@@ -8,19 +8,21 @@ const BOX_HEIGHT = 30;
 const NAMES = 104;
 const LEFT = 8;
 const TOP = 8;
-/** Of the font used in boxes, on average. */
+/** The average character width of the font in the boxes. */
 const CHARACTER = 6.6;
 
 export interface Drawing {
   readonly layout: Layout;
   readonly annotations: readonly Annotation[];
   readonly refused: number | undefined;
-  /** What a box says, and what it tells when pointed at. */
+  /** The text inside a box. `details` is the text shown on hover. */
   label(operation: number): string;
   details(operation: number): string;
 }
 
-/** The picture of one part: the names of its rows, which stay in sight, and the rows. Every box carries its details, so that it reads without a script as well. */
+/**
+ * Draws one part: a sticky column of row names, and the rows. Each box embeds its details, so no script is required.
+ */
 export function drawPart(drawing: Drawing): string {
   const { layout, annotations } = drawing;
   const lanes = [...new Set(annotations.map((annotation) => annotation.lane))];
@@ -48,7 +50,7 @@ const size = (width: number, height: number): string =>
 const x = (column: number): number => Math.round(LEFT + (column + 0.5) * COLUMN);
 const y = (row: number): number => TOP + row * ROW + (ROW - BOX_HEIGHT) / 2;
 const middle = (row: number): number => y(row) + BOX_HEIGHT / 2;
-/** The order runs below the boxes' text. */
+/** The y coordinate of the order line, below the text in the boxes. */
 const track = (row: number): number => y(row) + BOX_HEIGHT - 6;
 const fitted = (text: string, width: number): string => {
   const room = Math.floor((width - 8) / CHARACTER);

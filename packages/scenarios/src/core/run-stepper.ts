@@ -1,0 +1,89 @@
+/**
+ * Lets a run that is written as one async function be executed in steps. The run advances to the allowed time and then
+ * waits. Where it pauses has no effect on the result.
+ */
+import type { RunOptions, World } from '@quorate/sim/world';
+import type { Intervention, Interventions } from './intervention.ts';
+
+export class RunStepper {
+  readonly #world: World;
+  readonly #interventions: Interventions;
+  /** Pending interventions, ordered by time. */
+  readonly #ahead: Intervention[];
+  #allowedMs = 0;
+  #resume: (() => void) | undefined;
+  #hasStopped: (() => void) | undefined;
+
+  constructor(world: World, interventions: Interventions, list: readonly Intervention[]) {
+    this.#world = world;
+    this.#interventions = interventions;
+    this.#ahead = list.toSorted((a, b) => a.atMs - b.atMs);
+  }
+
+  get nowMs(): number {
+    return this.#world.nowMs;
+  }
+
+  get allowedMs(): number {
+    return this.#allowedMs;
+  }
+
+  // Methods for the code that steps the run.
+
+  /** Lets the run advance to `untilMs`. Resolves when it pauses there, and never if it ends earlier. */
+  allow(untilMs: number): Promise<void> {
+    this.#allowedMs = untilMs;
+    const stopped = new Promise<void>((resolve) => {
+      this.#hasStopped = resolve;
+    });
+    const resume = this.#resume;
+    this.#resume = undefined;
+    resume?.();
+    return stopped;
+  }
+
+  /** Schedules an intervention, after any others at the same time. */
+  add(intervention: Intervention): void {
+    const place = this.#ahead.findIndex(({ atMs }) => atMs > intervention.atMs);
+    this.#ahead.splice(place === -1 ? this.#ahead.length : place, 0, intervention);
+  }
+
+  // Methods for the run itself.
+
+  /** Like `world.run`, but pauses at the allowed time and applies interventions. */
+  async run({ until, forMs }: Required<Pick<RunOptions, 'forMs'>> & Pick<RunOptions, 'until'>): Promise<void> {
+    const world = this.#world;
+    const endMs = world.nowMs + forMs;
+    for (;;) {
+      const next = this.#ahead[0];
+      const stopMs = Math.min(endMs, this.#allowedMs, next?.atMs ?? endMs);
+      if (stopMs > world.nowMs) {
+        const { reason } = await world.run({ ...(until && { until }), forMs: stopMs - world.nowMs });
+        if (reason === 'until') return;
+      }
+      if (stopMs >= endMs) return;
+      if (stopMs >= this.#allowedMs) await this.#pause();
+      else await this.#intervene(next!);
+    }
+  }
+
+  /** Discards all pending interventions. */
+  clearInterventions(): void {
+    this.#ahead.length = 0;
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+      this.#hasStopped?.();
+    });
+  }
+
+  async #intervene(next: Intervention): Promise<void> {
+    const world = this.#world;
+    // This only advances the clock. A run with an `until` condition leaves it at the last event.
+    if (next.atMs > world.nowMs) await world.run({ forMs: next.atMs - world.nowMs });
+    this.#ahead.shift();
+    this.#interventions.carryOut(next);
+  }
+}

@@ -1,0 +1,62 @@
+/** Checks pub/sub: messages arrive at most once, in order per publisher, and without loss if there are no faults. */
+import type { DataNode } from '@quorate/cluster/store';
+import type { SeededStream } from '@quorate/sim/random';
+import type { Violations } from '../core/violations.ts';
+import { ignoreUnavailable } from './participant.ts';
+
+interface Message {
+  /** Identifies one run of the publishing process. */
+  readonly from: string;
+  readonly number: number;
+  readonly filling: string;
+}
+
+/** In a large cluster, a message of this size is forwarded along the broadcast tree. */
+const LARGE = 'x'.repeat(1100);
+
+/** Publishes and checks messages for one run of a process. */
+export class PubSubCheck {
+  readonly #who: string;
+  readonly #node: DataNode;
+  readonly #random: SeededStream;
+  readonly #violations: Violations;
+  readonly #lastReceived: Map<string, number> = new Map();
+  #published = 0;
+
+  /** `who` must be unique for each run of a process. */
+  constructor(who: string, node: DataNode, random: SeededStream, violations: Violations) {
+    this.#who = who;
+    this.#node = node;
+    this.#random = random;
+    this.#violations = violations;
+    this.#listen().catch(ignoreUnavailable);
+  }
+
+  /** Publishes a few messages concurrently, so that reordering is possible. */
+  publishSome(): void {
+    for (let left = 1 + this.#random.below(3); left > 0; left--) {
+      this.#published += 1;
+      const message = { from: this.#who, number: this.#published, filling: this.#random.chance(0.5) ? LARGE : '' };
+      this.#node.channel<Message>('news').publish(message).catch(ignoreUnavailable);
+    }
+  }
+
+  expectLastOf(other: PubSubCheck): void {
+    const heard = this.#lastReceived.get(other.#who) ?? 0;
+    if (heard === other.#published) return;
+    const what = `${this.#who} last received message ${heard} from ${other.#who} instead of ${other.#published}, although there were no faults`;
+    this.#violations.report('channel', what);
+  }
+
+  async #listen(): Promise<void> {
+    for await (const { from, number } of this.#node.channel<Message>('news')) {
+      const before = this.#lastReceived.get(from) ?? 0;
+      if (number <= before)
+        this.#violations.report(
+          'channel',
+          `${this.#who} received message ${number} from ${from} after message ${before}`,
+        );
+      this.#lastReceived.set(from, number);
+    }
+  }
+}
