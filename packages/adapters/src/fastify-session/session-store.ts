@@ -30,6 +30,7 @@ interface Found {
   readonly kept: WithCookie | undefined;
 }
 
+/** A `@fastify/session` store that all processes of the application share. */
 export class SessionStore extends Sessions {
   readonly #values: ExpiringValues;
 

@@ -55,6 +55,7 @@ interface KeyedSocket {
   destroy(): unknown;
 }
 
+/** Pre-shared keys that encrypt and authenticate datagrams and connections. Create with `SharedKeys.open`. */
 export class SharedKeys implements Disposable {
   /** Only a holder of the key can seal a packet, so a packet that opens is authentic. */
   readonly isSecret = true;

@@ -19,12 +19,14 @@ export type LaidOut = Partial<Pick<SeedOptions, 'nodes' | 'seconds' | 'families'
 type Check = (value: unknown, path: string) => void;
 type Checks = Readonly<Record<string, Check>>;
 
+/** The name of the top-level object in error messages. */
+const ROOT_PATH = 'the file';
 const NODES_MAX = 9;
 const SECONDS_MAX = 3600;
 
 /** Validates the parsed JSON of a scenario file. Throws a `RangeError` that names the invalid field. */
 export function readScenario(found: unknown): LaidOut {
-  expectFields(found, 'the file', {
+  expectFields(found, ROOT_PATH, {
     nodes: wholeUpTo(NODES_MAX),
     seconds: wholeUpTo(SECONDS_MAX),
     families: expectFamilies,
@@ -108,7 +110,7 @@ function expectFields(value: unknown, path: string, checks: Checks): void {
     if (!Object.hasOwn(checks, name)) {
       throw new RangeError(`${path} has the unknown field ${name}; valid fields: ${Object.keys(checks).join(', ')}`);
     }
-    checks[name]!(field, path === 'the file' ? name : `${path}.${name}`);
+    checks[name]!(field, path === ROOT_PATH ? name : `${path}.${name}`);
   }
 }
 

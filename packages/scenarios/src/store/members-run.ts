@@ -41,6 +41,7 @@ const SLOW_MS = 300_000;
 const STILL_MS = { least: 1_000, most: 16_000 } as const;
 const POLL_MS = 100;
 
+/** Measures SWIM failure detection in a simulated group. Call `run` to execute it. */
 export class MembersRun {
   readonly #options: MembersRunOptions;
   readonly #random: SeededStream;

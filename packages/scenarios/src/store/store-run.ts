@@ -66,6 +66,7 @@ const WRITTEN_MS = 1000;
 /** Time after which an unreachable process is replaced as an owner. */
 const REPLACE_MS = 15_000;
 
+/** Simulates the replicated stores under faults for one seed. Call `run` to execute it. */
 export class StoreRun {
   readonly #options: StoreSeedOptions;
   readonly #random: SeededStream;

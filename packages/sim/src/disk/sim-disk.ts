@@ -28,6 +28,7 @@ export interface SimDiskOptions {
   readonly latency?: Partial<DiskLatency>;
 }
 
+/** A simulated `Disk` with fault injection and a power failure model. */
 export class SimDisk implements Disk {
   readonly faults: DiskFaults;
   readonly locks: Locks = new Locks();

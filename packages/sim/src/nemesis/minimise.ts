@@ -8,6 +8,7 @@ export interface MinimiseOptions {
   readonly budget?: number;
 }
 
+/** Returns a small subset of `items` for which `fails` still resolves to true. */
 export async function minimise<T>(
   items: readonly T[],
   fails: (items: readonly T[]) => Promise<boolean>,

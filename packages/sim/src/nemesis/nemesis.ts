@@ -38,6 +38,7 @@ type Undo = () => void;
 const PUT_BACK_ATTEMPTS = 40;
 const PUT_BACK_AGAIN_MS = 50;
 
+/** Injects a list of faults into a world, until `heal` is called. */
 export class Nemesis {
   /** How many faults of each kind have begun. */
   readonly injected: Map<FaultKind, number> = new Map();

@@ -65,6 +65,7 @@ export interface ProfileOptions {
   readonly all?: boolean;
 }
 
+/** Derives a run's fault families, rates and baseline conditions from its seed. */
 export function drawProfile(options: ProfileOptions): Profile {
   const random = new SeededStream(parseSeed(options.seed), 'profile');
   const asked = options.families ?? FAULT_FAMILIES;

@@ -29,6 +29,7 @@ interface Degradation {
   readonly directions: Directions;
 }
 
+/** The simulated network of a world, available as `world.net`. */
 export class SimNetwork {
   readonly engine: Engine;
   readonly limits: NetLimits;

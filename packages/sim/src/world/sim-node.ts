@@ -26,6 +26,7 @@ export interface NodeHost {
   processFailed(node: SimNode, error: unknown): void;
 }
 
+/** A simulated machine. Obtain one with `world.node(name)`. */
 export class SimNode {
   readonly id: number;
   readonly name: string;

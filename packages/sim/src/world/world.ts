@@ -64,6 +64,7 @@ export interface ProcessFailure {
 /** Maximum number of entries in `failures`. */
 const FAILURES_MAX = 1000;
 
+/** A deterministic simulation of machines, network, disks and clocks, driven by one seed. */
 export class World implements NodeHost {
   readonly engine: Engine;
   readonly net: SimNetwork;

@@ -6,6 +6,7 @@
  * the search would explode. An inconclusive search is reported as a violation.
  */
 import { checkHistory, ILLEGAL, type Model, type Operation, partitionByKey } from '@quorate/sim/check';
+import { parseAnswer } from '../oracle/answers.ts';
 import type { ReferenceStore } from '../oracle/reference-store.ts';
 import type { Violations } from '../violations.ts';
 import { describeOperation, type Recorded, type Touch } from '../workload/operation-log.ts';
@@ -99,14 +100,13 @@ function operationsOf(recorded: Recorded, reference: ReferenceStore): Operation<
   const isAnswered = outcome === 'answered';
   if (!isAnswered && (mark === 0 || applied?.answer === undefined)) return [];
   const answer = isAnswered ? recorded.answer : applied?.answer;
-  const revision = /^revision (\d+): /.exec(answer ?? '')?.[1];
-  const succeeded = answer?.includes(': false') !== true;
+  const { revision, succeeded } = parseAnswer(answer ?? '');
   return touches.map((touch, i) => ({
     client,
     input: { ...touch, recorded },
     output: {
       value: recorded.values[i],
-      revision: touch.kind === 'read' ? undefined : Number(revision),
+      revision: touch.kind === 'read' ? undefined : revision,
       before: 0,
       succeeded,
     },

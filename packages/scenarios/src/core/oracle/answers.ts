@@ -56,3 +56,11 @@ export function showAnswer(response: WriteResponse): string {
       return `revision ${response.revision}: ${response.kind}`;
   }
 }
+
+/**
+ * Reads a response in the format of `showAnswer`. `revision` is NaN if the text has none, and `succeeded` is false only
+ * for a transaction whose comparison failed.
+ */
+export function parseAnswer(answer: string): { readonly revision: number; readonly succeeded: boolean } {
+  return { revision: Number(/^revision (\d+): /.exec(answer)?.[1]), succeeded: !answer.includes(': false') };
+}

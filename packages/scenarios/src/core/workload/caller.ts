@@ -138,7 +138,7 @@ export class Caller {
     const weak = random.chance(0.25);
     const timeoutMs = this.#context.timeoutMs();
     const kind = revision > 0 ? 'old-read' : weak ? 'weak-get' : 'get';
-    const text = `${weak ? 'weakly ' : ''}get ${key}${revision > 0 ? ` as of ${revision}` : ''}`;
+    const text = `${weak ? 'serializable ' : ''}get ${key}${revision > 0 ? ` as of ${revision}` : ''}`;
     const what = { kind, text, ...(weak || revision > 0 ? {} : { key }) };
     const options = { from: key, to: undefined, revision, weak };
     const response = await this.#context.read(what, options, () =>

@@ -30,6 +30,7 @@ const ENDED_MS = 5000;
 /** The relative precision of the measured convergence time. */
 const PRECISION = 0.05;
 
+/** Measures latency, availability and staleness for one quorum setting. Call `run` to execute it. */
 export class MeasureRun {
   readonly #options: MeasureOptions;
   readonly #world: World;
