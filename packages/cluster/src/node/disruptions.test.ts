@@ -40,7 +40,7 @@ describe('a client', () => {
 
   scenario('reports the cause when no server responds', async (app) => {
     const nobody = app.connect({ endpoints: ['a:9'], timeoutMs: 1000 });
-    await expect(nobody).rejects.toThrow(/no answer within 1000 ms \(a:9: .*nobody listens/);
+    await expect(nobody).rejects.toThrow(/no answer within 1000 ms \(a:9: .*connection refused/);
   });
 
   scenario('moves its watch off a partitioned member', async (app, cluster) => {

@@ -22,7 +22,7 @@ const UNTRUSTED_CA_CODES: ReadonlySet<string> = new Set([
 
 /** Returns a name for messages: the common name, or else the subject alternative names. */
 export function subjectOf(certificate: X509Certificate): string {
-  return commonNameOf(certificate) ?? certificate.subjectAltName ?? 'nobody';
+  return commonNameOf(certificate) ?? certificate.subjectAltName ?? 'an unnamed subject';
 }
 
 /** Returns the unescaped common name. If there are several, it returns the last and most specific one, as etcd does. */

@@ -47,6 +47,6 @@ function serverCertificateError(
       ? matchesName(certificate, host)
       : names.some((name) => matchesName(certificate, name, true));
   if (isRight) return undefined;
-  const whose = certificate.subjectAltName ?? certificate.subject?.replaceAll('\n', ', ') ?? 'nobody';
+  const whose = certificate.subjectAltName ?? certificate.subject?.replaceAll('\n', ', ') ?? 'an unnamed subject';
   return `${description} is for ${whose}, and not for ${names?.join(' or ') || host}: connect using one of its names, or add one to tls.names`;
 }

@@ -8,23 +8,27 @@ import type { Violations } from '../core/violations.ts';
 export class PlacementCheck {
   readonly #violations: Violations;
   /** The first placement seen for each partition and epoch. */
-  readonly #first: Map<string, { readonly who: string; readonly said: string }> = new Map();
+  readonly #first: Map<string, { readonly observer: string; readonly placement: string }> = new Map();
 
   constructor(violations: Violations) {
     this.#violations = violations;
   }
 
-  watch(who: string, { ring }: DataNode): void {
-    for (const kept of ring.partitions) this.#saw(who, kept);
-    ring.onChange((kept) => this.#saw(who, kept));
+  watch(observer: string, { ring }: DataNode): void {
+    for (const kept of ring.partitions) this.#saw(observer, kept);
+    ring.onChange((kept) => this.#saw(observer, kept));
   }
 
-  #saw(who: string, { partition, epoch, owners, next, isCommitted }: PartitionAssignment): void {
-    const [which, said] = [`partition ${partition} in epoch ${epoch}`, `${owners} → ${next}`];
-    const first = this.#first.get(which) ?? { who, said };
+  #saw(observer: string, { partition, epoch, owners, next, isCommitted }: PartitionAssignment): void {
+    const [which, placement] = [`partition ${partition} in epoch ${epoch}`, `${owners} → ${next}`];
+    const first = this.#first.get(which) ?? { observer, placement };
     this.#first.set(which, first);
-    if (first.said !== said)
-      this.#violations.report('placement', `${which} is ${said} for ${who}, and ${first.said} for ${first.who}`);
-    if (!isCommitted) this.#violations.report('commitment', `${who} uses ${which}, which the core has not committed`);
+    if (first.placement !== placement)
+      this.#violations.report(
+        'placement',
+        `${which} is ${placement} for ${observer}, and ${first.placement} for ${first.observer}`,
+      );
+    if (!isCommitted)
+      this.#violations.report('commitment', `${observer} uses ${which}, which the core has not committed`);
   }
 }

@@ -16,16 +16,16 @@ const LARGE = 'x'.repeat(1100);
 
 /** Publishes and checks messages for one run of a process. */
 export class PubSubCheck {
-  readonly #who: string;
+  readonly #processId: string;
   readonly #node: DataNode;
   readonly #random: SeededStream;
   readonly #violations: Violations;
   readonly #lastReceived: Map<string, number> = new Map();
   #published = 0;
 
-  /** `who` must be unique for each run of a process. */
-  constructor(who: string, node: DataNode, random: SeededStream, violations: Violations) {
-    this.#who = who;
+  /** `processId` must be unique for each run of a process. */
+  constructor(processId: string, node: DataNode, random: SeededStream, violations: Violations) {
+    this.#processId = processId;
     this.#node = node;
     this.#random = random;
     this.#violations = violations;
@@ -36,15 +36,19 @@ export class PubSubCheck {
   publishSome(): void {
     for (let left = 1 + this.#random.below(3); left > 0; left--) {
       this.#published += 1;
-      const message = { from: this.#who, number: this.#published, filling: this.#random.chance(0.5) ? LARGE : '' };
+      const message = {
+        from: this.#processId,
+        number: this.#published,
+        filling: this.#random.chance(0.5) ? LARGE : '',
+      };
       this.#node.channel<Message>('news').publish(message).catch(ignoreUnavailable);
     }
   }
 
   expectLastOf(other: PubSubCheck): void {
-    const heard = this.#lastReceived.get(other.#who) ?? 0;
+    const heard = this.#lastReceived.get(other.#processId) ?? 0;
     if (heard === other.#published) return;
-    const what = `${this.#who} last received message ${heard} from ${other.#who} instead of ${other.#published}, although there were no faults`;
+    const what = `${this.#processId} last received message ${heard} from ${other.#processId} instead of ${other.#published}, although there were no faults`;
     this.#violations.report('channel', what);
   }
 
@@ -54,7 +58,7 @@ export class PubSubCheck {
       if (number <= before)
         this.#violations.report(
           'channel',
-          `${this.#who} received message ${number} from ${from} after message ${before}`,
+          `${this.#processId} received message ${number} from ${from} after message ${before}`,
         );
       this.#lastReceived.set(from, number);
     }

@@ -8,7 +8,7 @@ interface Seen {
 }
 
 interface SessionOptions {
-  readonly who: string;
+  readonly reader: string;
   readonly writeHistory: WriteHistory;
   readonly violations: Violations;
   /** After this many data losses, earlier reads no longer constrain later ones. */
@@ -58,6 +58,6 @@ export class Session {
   }
 
   #report(what: string): void {
-    this.#options.violations.report('session', `${this.#options.who} ${what}`);
+    this.#options.violations.report('session', `${this.#options.reader} ${what}`);
   }
 }

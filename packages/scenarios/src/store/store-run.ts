@@ -157,7 +157,7 @@ export class StoreRun {
   /** Starts the workload of a process. */
   #live(name: string, node: DataNode, env: Env): void {
     const [model, writeHistory, violations] = [this.#model, this.#writeHistory, this.#violations];
-    const session = new Session({ who: name, writeHistory, violations, outlivesLosses: model.sessionLosses });
+    const session = new Session({ reader: name, writeHistory, violations, outlivesLosses: model.sessionLosses });
     const shared = { model, writeHistory, judge: this.#judge, random: this.#random };
     const participant = new Participant({ ...shared, name, node, session });
     this.#participants.set(name, participant);

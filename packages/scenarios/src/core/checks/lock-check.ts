@@ -19,13 +19,13 @@ export class LockCheck {
     this.#violations = violations;
   }
 
-  acquired(who: string, token: number): void {
+  acquired(client: string, token: number): void {
     const line = this.#reference.history.range(this.#prefix, `${this.#prefix.slice(0, -1)}0`);
     const ahead = line.find(({ createRevision }) => createRevision < token);
     if (ahead === undefined) return;
     this.#violations.report(
       'lock',
-      `${who} acquired the lock with token ${token}, but ${ahead.key} is ahead of it in the queue`,
+      `${client} acquired the lock with token ${token}, but ${ahead.key} is ahead of it in the queue`,
     );
   }
 
