@@ -1,6 +1,6 @@
 export type { Cache } from './cache/cache.ts';
-export type { CacheLoader, CacheOptions } from './cache/options.ts';
-export { Coordinator } from './coordinator.ts';
+export type { CacheGetOptions, CacheLoader, CacheOptions } from './cache/options.ts';
+export { type CloseOptions, Coordinator } from './coordinator.ts';
 export type {
   Ended,
   EndOptions,
@@ -56,7 +56,7 @@ export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption
 export type { Access, ReadWriteLock, ReadWriteLockOptions } from './lock/read-write-lock.ts';
 export type { OnceOptions } from './once/once.ts';
 export type { OperationCall, OperationDetails, OperationKind } from './operations/operation.ts';
-export type { DeadLetter, Deliver, Delivery, Message, Outbox, RelayOptions, TxOf } from './outbox/outbox.ts';
+export type { DeadLetter, DeadLetterOptions, Deliver, Delivery, Message, Outbox, RelayOptions, TxOf } from './outbox/outbox.ts';
 export type { OutboxStatus } from './outbox/outbox-store.ts';
 export type {
   AcquireRequest,
@@ -79,7 +79,7 @@ export type {
 export type { Instance, Instances, InstancesOptions } from './registry/instances.ts';
 export type { RegisterOptions, Registration } from './registry/registration.ts';
 export type { Settings, SettingsOptions } from './registry/settings.ts';
-export type { SagaOptions, Sagas, StepVerdict, StuckSaga } from './saga/sagas.ts';
+export type { RecoverOptions, SagaOptions, SagaRunOptions, Sagas, StepVerdict, StuckSaga } from './saga/sagas.ts';
 export type { Step, StepCall, StepTools, StepUndo } from './saga/steps.ts';
 export type { SagaResult } from './saga/worker.ts';
 export type {
@@ -99,6 +99,7 @@ export type {
   SharedTypes,
   Sharing,
   WatchableStore,
+  SharedTexts,
 } from './sharing.ts';
 export type { TypedCoordinator } from './typed-coordinator.ts';
 export type { EngineEnv } from './world.ts';

@@ -298,7 +298,7 @@ describe('sagas', () => {
     ['compensate of step a must be a function, not true', [{ name: 'a', run() {}, compensate: true }]],
     ['attemptsMax of step a must be a number > 0, not 0', [{ name: 'a', run() {}, attemptsMax: 0 }]],
     ["kind of step a must be 'pivot' or 'retriable', not 'last'", [{ name: 'a', run() {}, kind: 'last' }]],
-    ['a step has a name of its own', [1, 2].map(() => ({ name: 'a', run() {} }))],
+    ['step names must be unique', [1, 2].map(() => ({ name: 'a', run() {} }))],
   ])('steps are refused at once: %s', (message, steps) => {
     const refused = { code: 'invalid-argument', message: expect.stringContaining(message) };
     const caught = (call: () => unknown): unknown => {
@@ -420,7 +420,7 @@ describe('sagas', () => {
     expect(() => shared.sagas('a/b', [])).toThrow('name must not contain "/"');
     expect(() => shared.sagas('a', [], { version: 0 })).toThrow('version must be a number > 0');
     const twice = [1, 2].map(() => ({ name: 'x', run: () => 1 }));
-    expect(() => shared.sagas('a', twice)).toThrow('a step has a name of its own');
+    expect(() => shared.sagas('a', twice)).toThrow('step names must be unique');
     const unnamed = shared.sagas('a', []);
     for (const call of [unnamed.run(undefined as never, 1), unnamed.retry(undefined as never)])
       await expect(call).rejects.toThrow('id must be a string, not undefined');
