@@ -10,8 +10,6 @@ const STREAM_BIT = 0x8000_0000;
 
 /**
  * A subscription that receives messages until it is closed, and resumes on another connection if its own closes.
- *
- * @internal
  */
 export interface Stream {
   readonly operation: Operation;

@@ -69,7 +69,7 @@ interface Reader {
  * }
  */
 export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposable, Stream {
-  /** The protocol operation that starts a watch. @internal */
+  /** The protocol operation that starts a watch. Used by the client, not by applications. */
   readonly operation: typeof Operation.watch = Operation.watch;
   /**
    * Resolves with the first revision that the watch covers, once a server has accepted it. Rejects if it fails before
@@ -146,7 +146,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     return this.#seenRevision;
   }
 
-  /** Encodes the request that starts or resumes the watch. @internal */
+  /** Encodes the request that starts or resumes the watch. Called by the client, not by applications. */
   request(writer: ByteWriter): void {
     this.#paused = false;
     // The server resends a partly received revision from its start.
@@ -161,7 +161,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     writeWatchRequest(writer, request);
   }
 
-  /** Handles a message from the server. @internal */
+  /** Handles a message from the server. Called by the client, not by applications. */
   item(status: number, reader: ByteReader): void {
     if (this.#done) return;
     if (status === Status.watch) return this.#message(readWatchMessage(reader));
@@ -260,7 +260,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     return this;
   }
 
-  /** Handles the abort of `signal`. @internal */
+  /** Handles the abort of `signal`. Called by the client, not by applications. */
   handleEvent(): void {
     this.#fail(abortError('watch', this.#options.signal, 'not-applied'));
   }
@@ -295,7 +295,10 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     this.#channel.close();
   }
 
-  /** Ends the watch with an error when the client closes or no server accepts the watch. @internal */
+  /**
+   * Ends the watch with an error when the client closes or no server accepts the watch. Called by the client, not by
+   * applications.
+   */
   stop(error: CoreError): void {
     this.#fail(error);
   }

@@ -133,7 +133,7 @@ export class Hedge implements Policy, Disposable {
   }
 
   /** Internal: whether the error is retryable. */
-  canRetry(error: unknown): boolean {
+  worthMore(error: unknown): boolean {
     return this.#isRetryable(error);
   }
 
@@ -245,7 +245,7 @@ class HedgedCall extends DueItem implements CancelListener {
     this.#running.splice(this.#running.indexOf(attempt), 1);
     let canRetry: boolean;
     try {
-      canRetry = this.#policy.canRetry(error);
+      canRetry = this.#policy.worthMore(error);
     } catch (problem) {
       return this.#fail(problem);
     }
