@@ -20,8 +20,8 @@ const FROM_SOURCE = {
 /** Node.js loads the build output natively, which is several times faster than Vitest's module runner. */
 const NATIVE_DIST = { server: { deps: { external: [/\/(packages\/[^/]+|tests)\/dist\//] } } };
 
-/** Unit tests are CPU-bound. Integration tests mostly wait, so they get more workers than there are cores. */
-const WORKERS: Record<Tier, number> = { unit: 2, integration: 4, long: 3 };
+/** Unit and long tests are CPU-bound. Integration tests mostly wait, so they get more workers than there are cores. */
+const WORKERS: Record<Tier, number> = { unit: 2, integration: 3, long: 2 };
 
 function testFilesIn(folder: string): string[] {
   return readdirSync(join(import.meta.dirname, folder), { withFileTypes: true }).flatMap((entry) => {
@@ -33,7 +33,7 @@ function testFilesIn(folder: string): string[] {
 
 /**
  * The npm scripts build first and pass their tiers as the mode, such as `--mode unit` or `--mode unit+integration`. A
- * plain `npx vitest run FILE` finds a file of any tier, and reads the packages' sources instead of the build output.
+ * plain `npx vitest run FILE` finds a file of any tier. Tests inside a package then read its sources.
  */
 export default defineConfig(({ mode }) => {
   const tiers = TIERS.filter((tier) => mode.split('+').includes(tier));
@@ -44,10 +44,13 @@ export default defineConfig(({ mode }) => {
   const files = ['packages', 'tests', 'tools']
     .flatMap(testFilesIn)
     .filter((path) => !isBuilt || tiers.some((tier) => runsIn(tier, path)));
+  const maxWorkers = Number(process.env['QUORATE_TEST_WORKERS'] ?? WORKERS[slowest]);
   const project = (name: string, paths: RegExp, isolate: boolean): ProjectOptions => ({
     name,
     include: files.filter((path) => paths.test(path)),
     isolate,
+    // Projects ignore the `--maxWorkers` flag, and do not see the root's mode.
+    maxWorkers,
     testTimeout,
     hookTimeout: 120_000,
     env: { QUORATE_TEST_TIER: slowest },
@@ -59,8 +62,7 @@ export default defineConfig(({ mode }) => {
       pool: 'forks',
       // Simulations allocate many short-lived objects, so a larger young generation saves collections.
       execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
-      // Projects ignore the `--maxWorkers` flag.
-      maxWorkers: Number(process.env['QUORATE_TEST_WORKERS'] ?? WORKERS[slowest]),
+      maxWorkers,
       sequence: { sequencer: SlowFirst },
       reporters: ['default', './tools/test/totals-reporter.ts'],
       projects: [

@@ -6,7 +6,7 @@
 # a separate process, so one failure does not hide another.
 
 APT_PACKAGES=(curl chromium etcd-server etcd-client postgresql pgbouncer redis-server zookeeper mariadb-server-core
-  mariadb-client-core kcat patroni python3-etcd3)
+  mariadb-client-core kcat patroni python3-etcd3 iproute2)
 # Debian has no Consul, MySQL or Valkey, only one PostgreSQL version, and a librdkafka whose mock broker is Kafka 2.
 CONDA_PACKAGES=(consul librdkafka mysql-server=9 postgresql=18 valkey-server)
 # Compatibility checks and regression cases, which are kept beside the repository.
@@ -37,6 +37,20 @@ offline() { env -u NODE_EXTRA_CA_CERTS "$@"; }
 run_tests() {
   node --version
   "$@" --reporter=default --reporter=./tools/test/totals-reporter.ts --reporter=json --outputFile="$WORK/$STEP.json"
+}
+
+# isolated COMMAND...: the shared checks listen on fixed ports in the ephemeral range, which any outgoing connection
+# can take first. Where permitted, this runs them in a network namespace whose ephemeral ports are elsewhere.
+isolated() {
+  local setup='ip link set lo up && echo 45000 60999 >/proc/sys/net/ipv4/ip_local_port_range'
+  if unshare --net sh -c "$setup" 2>/dev/null; then unshare --net sh -c "$setup"' && exec "$@"' sh "$@"; else "$@"; fi
+}
+
+# run_promises CHECK...: installs the package into a project first, because the checks then need no network.
+run_promises() {
+  export PROJECT="$WORK/project"
+  "$SHARED/promises/_install" "$PROJECT"
+  isolated env -u NODE_EXTRA_CA_CERTS "$SHARED/promises/run" "$@"
 }
 
 # --- Installation ---

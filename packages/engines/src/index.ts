@@ -56,7 +56,16 @@ export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption
 export type { Access, ReadWriteLock, ReadWriteLockOptions } from './lock/read-write-lock.ts';
 export type { OnceOptions } from './once/once.ts';
 export type { OperationCall, OperationDetails, OperationKind } from './operations/operation.ts';
-export type { DeadLetter, DeadLetterOptions, Deliver, Delivery, Message, Outbox, RelayOptions, TxOf } from './outbox/outbox.ts';
+export type {
+  DeadLetter,
+  DeadLetterOptions,
+  Deliver,
+  Delivery,
+  Message,
+  Outbox,
+  RelayOptions,
+  TxOf,
+} from './outbox/outbox.ts';
 export type { OutboxStatus } from './outbox/outbox-store.ts';
 export type {
   AcquireRequest,
@@ -96,10 +105,10 @@ export type {
   SharedSession,
   SharedSet,
   SharedStore,
+  SharedTexts,
   SharedTypes,
   Sharing,
   WatchableStore,
-  SharedTexts,
 } from './sharing.ts';
 export type { TypedCoordinator } from './typed-coordinator.ts';
 export type { EngineEnv } from './world.ts';
