@@ -73,7 +73,7 @@ test.each(Object.entries(CALLS))('%s refuses what is no option, and proposes wha
       (error) => error,
     );
   };
-  const [, known] = /known are (.+)$/.exec((await refusalOf('somethingQuiteDifferent')).message)!;
+  const [, known] = /valid names are (.+)$/.exec((await refusalOf('somethingQuiteDifferent')).message)!;
   for (const right of known!.split(', ')) {
     const message = expect.stringContaining(`${name}: unknown "${right}s" (did you mean "${right}"?)`);
     expect(await refusalOf(`${right}s`)).toMatchObject({ code: 'invalid-argument', message });

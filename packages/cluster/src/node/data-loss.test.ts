@@ -104,7 +104,9 @@ scenario(
       fatal = reason;
     });
     await app.until(() => fatal !== undefined);
-    expect(fatal?.message).toMatch(/it lost data; is this an older copy of its directory\? start the node again/);
+    expect(fatal?.message).toMatch(
+      /has lost acknowledged data; is this an older copy of its directory\? start the node again/,
+    );
     machine.restart();
     await app.sleep(1000);
     expect(cluster.running.get(name)!.status.raft).toMatchObject({ damaged: false, leader: expect.any(Number) });

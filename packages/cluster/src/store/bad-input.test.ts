@@ -11,7 +11,7 @@ test.each([{}, { replicas: 1 }])('with %j errors name what was given, and say wh
     const [number, text] = [5 as never, '5' as never];
     const refusals: [() => Promise<unknown>, string][] = [
       [() => texts.set('k', number), 'the new text must be a string, not 5'],
-      [() => texts.insert('k', 0, number), 'what is inserted must be a string, not 5'],
+      [() => texts.insert('k', 0, number), 'the inserted text must be a string, not 5'],
       [() => texts.insert('k', 0.5, 'a'), 'an index in a text must be a non-negative integer, not 0.5'],
       [() => texts.remove('k', 0, Number.POSITIVE_INFINITY), 'not Infinity: to reach the end, pass the length'],
       [() => texts.merge('k', text), 'of a sharedText, not "5"'],

@@ -73,7 +73,7 @@ export function errorOfRejection(actor: string, rejection: Rejection): ActorErro
     case 'stash-full':
       return new ActorError('refused', `the stash of ${actor} is full`, UNKNOWN);
     case 'refused':
-      return new ActorError('refused', `the mailbox of ${actor} is full: slow down`, NOT_APPLIED);
+      return new ActorError('refused', `the mailbox of ${actor} is full: slow down and retry later`, NOT_APPLIED);
     case 'dropped':
       return new ActorError('dropped', `the mailbox of ${actor} is full`, NOT_APPLIED);
     case 'expired':

@@ -47,7 +47,7 @@ export class FenceTable<K> {
     if (highest !== undefined && isBefore(fence, highest)) return false;
     assert(
       highest !== undefined || this.#highest.size < this.#keysMax,
-      `there must be at most ${this.#keysMax} fences`,
+      `the fence table is full: it holds at most ${this.#keysMax} keys (keysMax)`,
     );
     this.#highest.set(key, fence);
     return true;

@@ -20,7 +20,7 @@ import { TurnScheduler } from './turns.ts';
 import { type Probe, type WaitForEffect, WaitForGraph, type WaitForInput } from './wait-for-graph.ts';
 
 export interface LocalActorsOptions extends TurnSchedulerOptions {
-  /** Default timeout of an ask. Default 30,000. */
+  /** The timeout of an ask that does not set its own. Default 30,000. */
   readonly timeoutMs?: number;
   /** How long an ask waits before deadlock detection starts. Default 1,000. */
   readonly probeAfterMs?: number;
@@ -125,7 +125,7 @@ export class LocalActors<M, R> implements Disposable {
    * each restart. If `actorsMax` is reached, the actor is not created.
    */
   spawn(actor: string, create: () => Handler<M, R>, options: ActorOptions = {}): void {
-    assert(!this.#actors.has(actor), `actor ${actor} exists`);
+    assert(!this.#actors.has(actor), `actor ${actor} exists already`);
     const intensity = new RestartIntensity(this.#options.intensity);
     this.#actors.set(actor, { create, intensity, handler: create() });
     this.#turn({ kind: 'spawn', actor, options });

@@ -76,7 +76,7 @@ export class Mailbox<M, S = never> {
     stashRefused: 0,
     systemRefused: 0,
   };
-  /** Bit p: lane p is not empty. */
+  /** A bitmap in which bit p is set if the queue (lane) for priority p is not empty. */
   #filled = 0;
   #inLanes = 0;
   #isPressing = false;

@@ -7,9 +7,9 @@ import { expectTime } from '../base/numbers.ts';
 import { Deque } from './deque.ts';
 
 export interface RestartIntensityOptions {
-  /** 0 permits none. Default 1. */
+  /** Maximum number of restarts within `withinMs`. 0 permits none. Default 1. */
   readonly restartsMax?: number;
-  /** Default 5,000. */
+  /** The period over which restarts are counted. Default 5,000. */
   readonly withinMs?: number;
 }
 

@@ -47,7 +47,7 @@ class Nursery {
     this.supervisor.step(input, Instant.of(this.now), out);
     for (const effect of out) this.#carry(effect);
     const deadline = this.supervisor.deadline ?? Number.POSITIVE_INFINITY;
-    assert(deadline > this.now, `what is due at ${deadline} must have been done at ${this.now}`);
+    assert(deadline > this.now, `work due at ${deadline} must have been done by ${this.now}`);
   }
 
   #carry(effect: SupervisorEffect): void {
@@ -78,7 +78,7 @@ class Nursery {
 
   #stop({ child, generation }: { child: string; generation: number }): void {
     const run = this.alive.get(child);
-    assert(run?.generation === generation, `only a run that lives is stopped: ${child}`);
+    assert(run?.generation === generation, `only a running instance of ${child} may be stopped`);
     if (this.#isOneByOne)
       for (const { id } of this.#specs.slice(this.#at(child) + 1))
         assert(!this.alive.has(id), `${child} was stopped before ${id} had ended`);

@@ -126,7 +126,7 @@ describe('strategies', () => {
   test('one-for-one restarts only the failed child', () => {
     expect(new Bench('one-for-one', 'abc').up().exited('b')).toBe('start b');
   });
-  test('one for all: the others are stopped from the last to the first, then all are started in order', () => {
+  test('one-for-all stops the other children in reverse order, then starts all children in order', () => {
     const bench = new Bench('one-for-all', 'abc').up();
     expect([bench.exited('b'), bench.exited('c', 'shutdown'), bench.exited('a', 'shutdown')]).toEqual([
       'stop c',
@@ -135,7 +135,7 @@ describe('strategies', () => {
     ]);
     expect([bench.started('a'), bench.started('b'), bench.started('c')]).toEqual(['start b', 'start c', '']);
   });
-  test('rest for one: those after it are stopped and started with it, those before it go on', () => {
+  test('rest-for-one restarts the failed child and later ones, while earlier ones keep running', () => {
     const bench = new Bench('rest-for-one', 'abcd').up();
     expect([bench.exited('b'), bench.exited('d'), bench.exited('c')]).toEqual(['stop d', 'stop c', 'start b']);
     expect([bench.started('b'), bench.started('c'), bench.started('d')]).toEqual(['start c', 'start d', '']);
@@ -181,7 +181,7 @@ describe('restart types', () => {
     (['normal', 'shutdown', 'error'] as const).map((how) =>
       new Bench('one-for-one', [{ id: 'a', restart }]).up().exited('a', how),
     );
-  test('permanent: always; transient: after an error; temporary: never', () => {
+  test('a permanent child is always restarted, a transient one after an error, and a temporary one never', () => {
     expect([ends('permanent'), ends('transient'), ends('temporary')]).toEqual([
       ['start a', 'start a', 'start a'],
       ['ended a', 'ended a', 'start a'],
@@ -223,7 +223,7 @@ describe('restart intensity', () => {
       'down too-many-restarts a',
     ]);
   });
-  test('a restart of exactly that long ago counts, an older one does not', () => {
+  test('a restart exactly withinMs ago still counts, but an older one does not', () => {
     const at = (ms: number): boolean => {
       const intensity = new RestartIntensity({ restartsMax: 1, withinMs: 100 });
       intensity.add(Instant.of(0));
@@ -231,7 +231,7 @@ describe('restart intensity', () => {
     };
     expect([at(100), at(100.5)]).toEqual([false, true]);
   });
-  test('restarts of all children count together, and a restart of many counts once', () => {
+  test('restarts of all children count together, and restarting several for one failure counts once', () => {
     const bench = new Bench('one-for-all', 'ab', { intensity: { restartsMax: 1, withinMs: 100 } }).up();
     expect([bench.exited('a'), bench.exited('b'), bench.started('a'), bench.started('b')]).toEqual([
       'stop b',
@@ -335,7 +335,7 @@ describe('back-off', () => {
     bench.exited('b');
     expect([bench.supervisor.deadline, bench.tick(100)]).toEqual([100, 'start b']);
   });
-  test('one for one: others are restarted meanwhile; rest for one: those after it wait, without a deadline of their own', () => {
+  test('during a backoff, one-for-one restarts other children, and rest-for-one makes later children wait without a timer', () => {
     const one = new Bench('one-for-one', 'ab', options).up();
     one.exited('a');
     one.now = 50;
@@ -383,7 +383,7 @@ describe('dynamic children', () => {
     expect([bench.exited('b'), bench.startFailed('b')]).toEqual(['start b', 'start b']);
   });
   test('rejects invalid use', () => {
-    expect(() => new Bench('one-for-one', 'aa')).toThrow(/ids are unique/);
+    expect(() => new Bench('one-for-one', 'aa')).toThrow(/child ids must be unique/);
     expect(() => new Bench('one-for-one', 'ab', { childrenMax: 1 })).toThrow(/at most 1/);
     expect(() => new Bench('one-for-one', 'a').up().step({ kind: 'start' })).toThrow(/already been started/);
   });

@@ -218,7 +218,10 @@ export class Supervisor {
   }
 
   #insert(spec: ChildSpec, isNew: boolean): void {
-    assert(!this.#children.some(({ id }) => id === spec.id), `child ${spec.id} exists: ids are unique`);
+    assert(
+      !this.#children.some(({ id }) => id === spec.id),
+      `child ${spec.id} exists already; child ids must be unique`,
+    );
     const { id, restart = 'permanent', stop = DEFAULT_STOP } = spec;
     if (stop.kind === 'ask')
       assert(stop.timeoutMs >= 0, `timeoutMs of child ${id} must be >= 0, not ${stop.timeoutMs}`);

@@ -25,7 +25,7 @@ export interface TurnSchedulerOptions {
   readonly interleavedMax?: number;
   /** Maximum length of a call chain. Default 32. */
   readonly depthMax?: number;
-  /** Default 1,000,000. */
+  /** Maximum number of actors. Default 1,000,000. */
   readonly actorsMax?: number;
 }
 

@@ -45,7 +45,7 @@ interface Actor<M, S> {
 interface Turn<M, S> {
   readonly turn: number;
   readonly actor: Actor<M, S>;
-  /** None for a system message. */
+  /** The message being handled, or undefined for a system message. */
   readonly tell: Tell<M> | undefined;
 }
 

@@ -191,7 +191,7 @@ describe('a reader of a part of its input', () => {
     expect(() => part().skip(4)).toThrow(BytesError);
     expect(() => part().binary()).not.toThrow();
     expect(() => new ByteReader(input, 3, 4).binary()).toThrow('truncated: 3 bytes expected, 0 left at byte 4');
-    const why = { name: 'BytesError', offset: 1, message: '3 bytes too many at byte 1' };
+    const why = { name: 'BytesError', offset: 1, message: 'the input has 3 bytes too many at byte 1' };
     expect(() => part().expectEnd()).toThrow(expect.objectContaining(why));
   });
 

@@ -374,7 +374,7 @@ export class ByteReader {
 
   /** Throws `BytesError` if any input remains. */
   expectEnd(): void {
-    if (this.#at !== this.#end) this.#fail(`${this.remaining} bytes too many`);
+    if (this.#at !== this.#end) this.#fail(`the input has ${this.remaining} bytes too many`);
   }
 
   #varint(low: number, scaleStart: number): number {

@@ -26,7 +26,7 @@ export function randomFraction(random: RandomNumber): number {
 
 /** A uniform integer in [0, bound). `bound` is a positive integer below 2^32. */
 export function randomBelow(random: RandomNumber, bound: number): number {
-  assert(bound >= 1, 'there must be something to choose from');
+  assert(bound >= 1, 'cannot choose at random from an empty range: bound must be at least 1');
   return Math.floor(randomFraction(random) * bound);
 }
 

@@ -18,7 +18,9 @@ test('a string is its own key, and a number becomes its decimal form', () => {
 
 test('other values are rejected with the argument’s name', () => {
   for (const key of [undefined, null, true, Number.NaN, Number.POSITIVE_INFINITY, Symbol('s')])
-    expect(() => of(key, 'an actor')).toThrow(new TypeError(`an actor must be text or a number, not ${String(key)}`));
+    expect(() => of(key, 'an actor')).toThrow(
+      new TypeError(`an actor must be a string or a number, not ${String(key)}`),
+    );
   for (const key of [{}, [], new Uint8Array(2)])
-    expect(() => of(key)).toThrow('a key must be text or a number, not an object');
+    expect(() => of(key)).toThrow('a key must be a string or a number, not an object');
 });

@@ -12,7 +12,7 @@ export function textKey(key: string, what: string = 'a key'): string {
 
 function textOfOther(key: unknown, what: string): string {
   if (typeof key === 'bigint' || Number.isFinite(key)) return String(key);
-  throw new TypeError(`${what} must be text or a number, not ${describe(key)}`);
+  throw new TypeError(`${what} must be a string or a number, not ${describe(key)}`);
 }
 
 function describe(key: unknown): string {

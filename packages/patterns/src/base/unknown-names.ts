@@ -10,7 +10,7 @@ export function objectionToNames(
   const strangers = given.filter((name) => !known.includes(name));
   if (strangers.length === 0) return undefined;
   const named = strangers.map((name) => `"${name}"${where(name)}${hintFor(name, known)}`);
-  return `unknown ${named.join(', ')}: known are ${known.join(', ')}`;
+  return `unknown ${named.join(', ')}; valid names are ${known.join(', ')}`;
 }
 
 /** Returns a "did you mean" suffix for an error message, or an empty string if no known name is similar. */

@@ -3,9 +3,9 @@
  * This requires a table of all hands. A new hand is the first in the customer's ranking that satisfies the limit, so
  * with few customers it equals the hand from `ShuffleShards`. Follows Route 53 Infima's stateful searching sharder.
  *
- * Two hands share more than m workers exactly if they share a subset of m + 1, so it suffices to record the (m +
- * 1)-subsets in use. Adding a worker to a partial hand checks C(its size, m) subsets. At most `handsAtMost` hands
- * exist. Near that bound the search gets slow, and it stops after `stepsMax`.
+ * With m = `overlapMax`, two hands share more than m workers exactly if they share a subset of m + 1 workers, so it
+ * suffices to record the subsets of that size in use. Adding a worker to a partial hand checks C(its size, m) subsets.
+ * At most `handsAtMost` hands exist. Near that bound the search gets slow, and it stops after `stepsMax`.
  */
 import { textKey } from '../base/index.ts';
 import { type ShardWorker, ShuffleShards, type ShuffleShardsOptions } from './shuffle-shards.ts';
@@ -51,7 +51,8 @@ export class AssignedShards {
       throw new RangeError(`overlapMax must be a whole number from 0 to ${size - 1}, got ${overlapMax}`);
     if (workers.length ** (overlapMax + 1) > Number.MAX_SAFE_INTEGER)
       throw new RangeError(`${workers.length} workers are too many for an overlap of ${overlapMax}`);
-    if (!(handsMax >= 1 && stepsMax >= 1)) throw new RangeError('handsMax and stepsMax must be at least 1');
+    if (!(handsMax >= 1 && stepsMax >= 1))
+      throw new RangeError(`handsMax and stepsMax must be at least 1, got ${handsMax} and ${stepsMax}`);
     this.#overlapMax = overlapMax;
     this.#handsMax = handsMax;
     this.#stepsMax = stepsMax;

@@ -1,7 +1,10 @@
 import type { Unit } from './cell-table.ts';
 import type { CellCommand, CellConfirmation } from './migration-types.ts';
 
-/** A cell's state for one unit. `move` is the move that produced it, or 0 for an initial assignment. */
+/**
+ * A cell's state for one unit (a bucket of keys, or a single pinned key). `move` is the number of the move that
+ * produced this state, or 0 for an initial assignment.
+ */
 export type UnitRecord =
   | { readonly kind: 'owned'; readonly move: number; readonly since: number }
   /** No new requests are admitted. For a key, `wasPinned` tells whether it had its own record before the move. */
@@ -52,7 +55,7 @@ export type Admission =
 
 export type GateInput =
   | CellCommand
-  /** The requested `copy` or `catch-up` is complete and durable. */
+  /** The requested `copy` (`received`) or `catch-up` (`caught-up`) is complete and durable. */
   | { readonly kind: 'received'; readonly unit: Unit; readonly move: number }
   | { readonly kind: 'caught-up'; readonly unit: Unit; readonly move: number }
   /** The requested `copy` or `catch-up` failed. It will be requested again. */

@@ -107,7 +107,8 @@ export class CellGate {
 
   step(input: GateInput, out: GateEffect[]): void {
     const number = bucketOfUnit(input.unit, this.#count);
-    if (!(number < this.#count)) throw new RangeError(`there is no bucket ${input.unit}: there are ${this.#count}`);
+    if (!(number < this.#count))
+      throw new RangeError(`there is no bucket ${input.unit}: the table has ${this.#count} buckets`);
     const bucket = this.#buckets.get(number) ?? { over: 0, own: undefined, keys: new Map(), copy: undefined };
     this.#buckets.set(number, bucket);
     if (input.kind === 'finished') {

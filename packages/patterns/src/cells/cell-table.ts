@@ -9,7 +9,7 @@
 import { textKey } from '../base/index.ts';
 import { PARTITIONS_MAX, partitionOf } from '../partitioning/fixed-partitions.ts';
 
-/** A bucket by number, or a pinned key: `#17`, `=acme`. */
+/** The name of a unit: `#` and a bucket number (`#17`), or `=` and a pinned key (`=acme`). */
 export type Unit = string;
 
 export interface Home {
@@ -53,10 +53,10 @@ export class CellTable {
    */
   static restore({ epoch, buckets, pins }: CellTableData): CellTable {
     if (buckets.length < 1 || buckets.length > PARTITIONS_MAX)
-      throw new RangeError(`a table has 1 to ${PARTITIONS_MAX} buckets, got ${buckets.length}`);
+      throw new RangeError(`a table must have 1 to ${PARTITIONS_MAX} buckets, got ${buckets.length}`);
     // An invalid epoch would make tables incomparable.
     if (!Number.isSafeInteger(epoch)) throw new RangeError(`epoch must be a whole number, not ${epoch}`);
-    if (pins.length > PINS_MAX) throw new RangeError(`a table has at most ${PINS_MAX} pins, got ${pins.length}`);
+    if (pins.length > PINS_MAX) throw new RangeError(`a table can have at most ${PINS_MAX} pins, got ${pins.length}`);
     return new CellTable(epoch, buckets, new Map(pins));
   }
 
@@ -113,7 +113,7 @@ export class CellTable {
     const key = keyOf(unit);
     if (key !== undefined) {
       if (this.#pins.size >= PINS_MAX && !this.#pins.has(key))
-        throw new RangeError(`a table has at most ${PINS_MAX} pins`);
+        throw new RangeError(`cannot pin another key: a table can have at most ${PINS_MAX} pins`);
       return new CellTable(epoch, this.#buckets, new Map(this.#pins).set(key, home));
     }
     this.homeOfUnit(unit);

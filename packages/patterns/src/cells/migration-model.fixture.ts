@@ -67,7 +67,7 @@ interface Limits {
   readonly bug: Bug;
 }
 
-/** `s` has the bucket at first. */
+/** The cell names. Cell `s` initially owns the bucket. */
 const CELLS: readonly string[] = ['s', 't', 'u'];
 /** Both keys hash to the only bucket. */
 const KEYS: readonly string[] = ['j', 'k'];

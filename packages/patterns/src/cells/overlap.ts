@@ -27,7 +27,7 @@ export interface Deck {
 export function checkDeck({ zones, perZone }: Deck): void {
   if (zones.length === 0 || !Number.isInteger(perZone) || perZone < 1)
     throw new RangeError(
-      `a hand has at least one worker of at least one zone, got ${perZone} of ${zones.length} zones`,
+      `a shard must take at least one worker from each of at least one zone, got ${perZone} workers from each of ${zones.length} zones`,
     );
   for (const workers of zones)
     if (!Number.isInteger(workers) || workers < perZone)

@@ -13,7 +13,7 @@ import { hashKey, mix32 } from '../partitioning/key-hash.ts';
 import { checkDeck, type Deck } from './overlap.ts';
 
 export interface ShardWorker {
-  /** Unique. */
+  /** The worker's id, which must be unique. */
   readonly id: string;
   /** The failure domain. Workers without one share a default zone. */
   readonly zone?: string;

@@ -26,20 +26,20 @@ const choose = (n: number, k: number, from = 0): number[][] =>
       );
 
 describe('overlap between hands', () => {
-  test('eight workers, two in a hand: 28 hands, and 3.6 % of the others share both (AWS)', () => {
+  test('with 8 workers and 2 per customer, there are 28 shards and 3.6 % of other customers share both workers (AWS)', () => {
     expect([handCount(one(8, 2)), overlapCounts(one(8, 2))]).toEqual([28n, [15n, 12n, 1n]]);
     expect((overlapShares(one(8, 2))[2]! * 100).toFixed(1)).toBe('3.6');
   });
-  test('a hundred workers, five in a hand: 0.0000013 % share all five (AWS)', () => {
+  test('with 100 workers and 5 per customer, 0.0000013 % of other customers share all five (AWS)', () => {
     expect((overlapShares(one(100, 5))[5]! * 100).toPrecision(2)).toBe('0.0000013');
   });
-  test('52 cards and two jokers, four in a hand: over 300,000 hands, and less than 1/4, 1/40, 1/1000 share one, two, three (AWS)', () => {
+  test('with 54 workers and 4 per customer, there are over 300,000 shards, and under 1/4, 1/40 and 1/1000 share one, two and three workers (AWS)', () => {
     const [, once, twice, thrice] = overlapShares(one(54, 4)) as [number, number, number, number];
     expect(handCount(one(54, 4))).toBe(316_251n);
     expect([once < 1 / 4, twice < 1 / 40, thrice < 1 / 1_000]).toEqual([true, true, true]);
     expect([once > 1 / 5, twice > 1 / 50, thrice > 1 / 2_000]).toEqual([true, true, true]);
   });
-  test('2048 name servers, four in a hand: 730 billion hands (AWS, Route 53)', () => {
+  test('with 2,048 name servers and 4 per customer, there are 730 billion shards (AWS, Route 53)', () => {
     expect(Number(handCount(one(2_048, 4))) / 1e9).toBeCloseTo(730.9, 0);
   });
   test('matches brute-force enumeration, with and without zones', () => {
@@ -219,7 +219,7 @@ describe('AssignedShards', () => {
       8, 20, 7, 2,
     ]);
   });
-  test('a hand that was released can be dealt again', () => {
+  test('a released shard can be assigned again', () => {
     const assigned = new AssignedShards(workers(4), { perZone: 2, overlapMax: 0 });
     expect(['a', 'b', 'c'].map((customer) => assigned.assign(customer).kind)).toEqual([
       'assigned',

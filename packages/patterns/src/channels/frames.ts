@@ -27,7 +27,7 @@ export class FrameWriter {
     return this.#length;
   }
 
-  /** O(payload). `id` in [0, 2^32). */
+  /** Appends a frame. `id` must be in [0, 2^32). O(payload). */
   add(id: number, payload: Uint8Array): void {
     const end = this.#length + FRAME_HEADER_BYTES + payload.length;
     if (end > this.#bytes.length) this.#grow(end);
@@ -121,7 +121,9 @@ export class FrameReader {
   /** Validates a length field and returns the size of the whole frame. */
   #lengthOf(length: number): number {
     if (length < 4 || length - 4 > this.#payloadMax) {
-      throw new FrameError(`a frame of ${length} bytes, expected 4 to ${this.#payloadMax + 4}: close the connection`);
+      throw new FrameError(
+        `received a frame of ${length} bytes, expected 4 to ${this.#payloadMax + 4}: close the connection`,
+      );
     }
     return length + 4;
   }

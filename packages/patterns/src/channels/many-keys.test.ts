@@ -32,8 +32,8 @@ test('nothing is written if a value is invalid or the keys are a single string',
   const written: string[] = [];
   const write = async (key: string): Promise<unknown> => written.push(key);
   const entries = Object.entries({ ann: 1, ben: Number.NaN });
-  await expect(setMany(entries, write)).rejects.toThrow('the value of "ben" must be what JSON can hold, not NaN');
-  await expect(deleteMany('ann', write)).rejects.toThrow('keys must be a list, such as ["ann"], not one text');
+  await expect(setMany(entries, write)).rejects.toThrow('the value of "ben" must be representable as JSON, not NaN');
+  await expect(deleteMany('ann', write)).rejects.toThrow('keys must be a list, such as ["ann"], not a single string');
   await expect(setMany(['ab'] as never, write)).rejects.toThrow('each entry must be [key, value], not "ab"');
   expect(written).toEqual([]);
 });

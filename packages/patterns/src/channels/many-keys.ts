@@ -89,7 +89,7 @@ async function writeMany(
 
 function listOf(keys: Iterable<string>): string[] {
   if (typeof keys === 'string')
-    throw new TypeError(`keys must be a list, such as [${JSON.stringify(keys)}], not one text`);
+    throw new TypeError(`keys must be a list, such as [${JSON.stringify(keys)}], not a single string`);
   return Array.from(keys, (key) => wellFormedKey(key, 'a key'));
 }
 

@@ -106,7 +106,7 @@ describe('a request waiting list', () => {
     const list = new RequestWaitingList<number, string, number>({ waitingMax: 1 });
     expect(list.add(1, QuorumOf.majority('abc'), 100, t(0))).toBe(true);
     expect(list.add(2, QuorumOf.majority('abc'), 100, t(0))).toBe(false);
-    expect(() => list.add(1, QuorumOf.majority('abc'), 100, t(0))).toThrow('waits already');
+    expect(() => list.add(1, QuorumOf.majority('abc'), 100, t(0))).toThrow('is already waiting');
     expect([list.cancel(1), list.cancel(1), list.size, list.deadline]).toEqual([true, false, 0, undefined]);
   });
 

@@ -67,7 +67,7 @@ export class RequestWaitingList<K, N, V> {
    * shared.
    */
   add(id: K, condition: WaitCondition<N>, timeoutMs: number, now: Instant): boolean {
-    assert(!this.#waiting.has(id), `request ${String(id)} waits already; ids are used once`);
+    assert(!this.#waiting.has(id), `request ${String(id)} is already waiting; request ids must be unique`);
     assert(timeoutMs > 0, `timeoutMs must be > 0, not ${timeoutMs}`);
     expectTime(now);
     if (this.#waiting.size >= this.#waitingMax) return false;

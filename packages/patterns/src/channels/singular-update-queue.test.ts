@@ -157,7 +157,9 @@ describe('a singular update queue', () => {
 
   test('rejects the whole batch if the number of results is wrong', async () => {
     const queue = new SingularUpdateQueue<number, number>(() => []);
-    await expect(queue.submit(1)).rejects.toThrow('1 updates need as many results, not 0');
+    await expect(queue.submit(1)).rejects.toThrow(
+      'a batch of 1 updates must return one result per update, but returned 0',
+    );
   });
 
   test('close rejects queued updates, lets the current batch finish, and wakes producers', async () => {

@@ -151,7 +151,10 @@ export class SingularUpdateQueue<U, R> {
       this.#wake();
       try {
         const results = await this.#apply(batch.map(({ update }) => update));
-        assert(results.length === batch.length, `${batch.length} updates need as many results, not ${results.length}`);
+        assert(
+          results.length === batch.length,
+          `a batch of ${batch.length} updates must return one result per update, but returned ${results.length}`,
+        );
         for (let i = 0; i < batch.length; i++) batch[i]!.resolve(results[i]!);
       } catch (error) {
         for (const { reject } of batch) reject(error);

@@ -44,7 +44,7 @@ export class AllOf<N> implements WaitCondition<N> {
   readonly #met: boolean[];
 
   constructor(conditions: readonly WaitCondition<N>[]) {
-    assert(conditions.length > 0, 'there must be a condition to wait for');
+    assert(conditions.length > 0, 'AllOf needs at least one condition');
     this.#conditions = conditions;
     this.#met = conditions.map(() => false);
   }

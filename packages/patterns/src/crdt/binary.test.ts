@@ -27,12 +27,12 @@ test('rejects non-canonical encodings', () => {
   const context = [1, 0, 1, 97, 1, 0, 0]; // a: 1
   expect(read(orSet, ...context, 2, 1, 120, 2, 1)).not.toThrow();
   expect(read(orSet, ...context, 2, 1, 120, 2, 2)).toThrow(/in its context/);
-  expect(read(orSet, ...context, 2, 1, 120, 3, 1)).toThrow(/1 must be the number of a name/);
+  expect(read(orSet, ...context, 2, 1, 120, 3, 1)).toThrow(/name index 1 does not refer to a name/);
   expect(read(orSet, ...context, 2, 1, 120, 0)).toThrow(/must not be empty/);
   expect(read(orSet, ...context, 2, 1, 120, 1, 2, 0, 1, 0, 1)).toThrow(/ascending/);
   expect(read(orSet, ...context, 2, 1, 120, 1, 1, 0, 1)).toThrow(/more than one/);
   expect(read(orSet, ...context, 2, 1, 120, 1, 0)).toThrow(/more than one/);
-  expect(read(orSet, ...context, 5, 1, 120, 0, 1, 120, 0)).toThrow(/must come once/);
+  expect(read(orSet, ...context, 5, 1, 120, 0, 1, 120, 0)).toThrow(/must appear only once/);
   expect(read(orSet, ...context, 8, 1, 120, 2, 1)).toThrow(/4 items claimed/);
   expect(read(orSet, 1, 1, 1, 97, 1, 0, 0, 0)).toThrow(/1 exceeds the bound of 0/);
   expect(read(enableWinsFlag, ...context, 1, 2, 0, 1, 0)).toThrow(/2 items claimed/);

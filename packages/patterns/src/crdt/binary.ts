@@ -47,7 +47,7 @@ export function decodeCrdt<S>(crdt: Crdt<S>, bytes: Uint8Array): S {
   const version = reader.u8();
   assert(
     version === CRDT_FORMAT_VERSION,
-    `a state of format ${version} cannot be read: expected ${CRDT_FORMAT_VERSION}`,
+    `cannot read a CRDT state of format ${version}: expected format ${CRDT_FORMAT_VERSION}`,
   );
   const code = reader.u8();
   assert(code === crdt.code, `a state of type ${code} is not a ${crdt.name} (type ${crdt.code})`);

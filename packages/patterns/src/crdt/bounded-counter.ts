@@ -119,7 +119,10 @@ function read(reader: ByteReader): BoundedCounter {
   // An entry takes at least 5 bytes: two names (one may be empty), a count and a counter.
   for (let left = reader.count(5); left > 0; left--) {
     const from = reader.text();
-    assert(previous === undefined || previous < from, 'the givers of a bounded counter must be in ascending order');
+    assert(
+      previous === undefined || previous < from,
+      "the senders of a bounded counter's transfers must be in ascending order",
+    );
     const to = VectorClock.read(reader);
     assert(to.size > 0 && to.get(from) === 0, 'each sender must have transferred rights to a different actor');
     given.set(from, to);

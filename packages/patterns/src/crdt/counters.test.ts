@@ -18,7 +18,9 @@ test('G-Counter: a delta contains only one actor', () => {
 test('G-Counter: accepts only positive integer increments', () => {
   const three = gCounter.increment(gCounter.empty, 'a', 3);
   for (const by of [0, -1, 0.5, Number.NaN, 2 ** 53])
-    expect(() => gCounter.increment(three, 'a', by)).toThrow('a counter grows by a safe integer above 0');
+    expect(() => gCounter.increment(three, 'a', by)).toThrow(
+      'the increment of a counter must be a safe integer above 0',
+    );
 });
 
 test('PN-Counter: merging an old increment does not undo a decrement', () => {
@@ -99,8 +101,8 @@ test('bounded counter: rejects empty, reflexive and unsorted transfers, and deco
   expect(boundedCounter.rights(read(1, ...fromNobodyToA), 'a')).toBe(1);
   expect(read(2, ...fromNobodyToA, ...fromAToB).given.size).toBe(2);
   expect(() => read(1, ...fromNobodyToA.slice(0, 4))).toThrow(/1 items claimed, 4 bytes left/);
-  expect(() => read(2, ...fromAToB, ...fromNobodyToA)).toThrow(/givers .* ascending/);
-  expect(() => read(2, ...fromAToB, ...fromAToB)).toThrow(/givers .* ascending/);
+  expect(() => read(2, ...fromAToB, ...fromNobodyToA)).toThrow(/senders .* ascending/);
+  expect(() => read(2, ...fromAToB, ...fromAToB)).toThrow(/senders .* ascending/);
   expect(() => read(1, 1, 97, 1, 1, 97, 1)).toThrow(/to a different actor/);
   expect(() => read(1, 1, 97, 0, 0, 0, 0)).toThrow(/to a different actor/);
 });

@@ -73,7 +73,7 @@ export const bytesCodec: Codec<Uint8Array> = {
   write: (value, writer) => writer.bytes(value),
   read: (reader) => reader.bytes().slice(),
   keep: (value) => {
-    assert(ArrayBuffer.isView(value), 'a value must be bytes');
+    assert(ArrayBuffer.isView(value), 'a value must be bytes (a Uint8Array)');
     return new Uint8Array(value);
   },
 };

@@ -71,7 +71,7 @@ export function dotMapStore<V>(values: DotStore<V>): DotStore<DotMap<V>> {
       for (let left = reader.atLeast(Math.floor(head / 2), 2); left > 0; left--) {
         const key = reader.text();
         const value = values.read(reader);
-        assert(part || !values.isEmpty(value), `key ${key} of a whole map must not be empty`);
+        assert(part || !values.isEmpty(value), `key ${key} of a full map must not be empty`);
         read.add(key, value);
       }
       return { entries: read.build(), part };

@@ -28,7 +28,7 @@ export const gCounter: GCounterType = {
   write: (state, writer) => state.write(writer),
   read: (reader) => VectorClock.read(reader),
   increment: (state, actor, by = 1) => {
-    assert(Number.isSafeInteger(by) && by > 0, 'a counter grows by a safe integer above 0');
+    assert(Number.isSafeInteger(by) && by > 0, 'the increment of a counter must be a safe integer above 0');
     return VectorClock.empty.advance(actor, state.get(actor) + by);
   },
   value: (state) => total(state),

@@ -119,7 +119,7 @@ export function build<V>(leaves: readonly Leaf<V>[], from: number, to: number, s
 
 function bucketOf<V>(leaves: readonly Leaf<V>[]): Bucket<V> {
   for (let at = 1; at < leaves.length; at++)
-    assert(leaves[at - 1]!.key !== leaves[at]!.key, `key ${leaves[at]!.key} must come once`);
+    assert(leaves[at - 1]!.key !== leaves[at]!.key, `key ${leaves[at]!.key} must appear only once`);
   return { kind: 'bucket', hash: leaves[0]!.hash, leaves };
 }
 

@@ -30,14 +30,14 @@ test('stores a deeply frozen copy', () => {
 });
 
 test.each([
-  ['undefined', undefined, 'a value must be what JSON can hold, not undefined'],
-  ['no number', Number.NaN, 'a value must be what JSON can hold, not NaN'],
-  ['a large integer', 1n, 'a value must be what JSON can hold, not 1n'],
-  ['a map, within', { a: [0, new Map()] }, 'a value.a[1] must be what JSON can hold, not a Map'],
+  ['undefined', undefined, 'a value must be representable as JSON, not undefined'],
+  ['no number', Number.NaN, 'a value must be representable as JSON, not NaN'],
+  ['a large integer', 1n, 'a value must be representable as JSON, not 1n'],
+  ['a map, within', { a: [0, new Map()] }, 'a value.a[1] must be representable as JSON, not a Map'],
   [
     'an object of no class',
     [Object.create({ constructor: undefined })],
-    'a value[0] must be what JSON can hold, not a ',
+    'a value[0] must be representable as JSON, not a ',
   ],
 ])('rejects %s and names its path', (_what, value, message) => {
   expect(() => jsonCodec.keep!(value as Json)).toThrow(message);
@@ -58,7 +58,7 @@ test('parses and freezes values nested deeper than the call stack allows', () =>
   let value: unknown = parseFrozen(`${'{"a":'.repeat(50_000)}null${'}'.repeat(50_000)}`);
   for (; value !== null && Object.isFrozen(value); depth++) value = (value as { a: unknown }).a;
   expect(depth).toBe(50_000);
-  expect(() => parseFrozen('[1e999]')).toThrow('a value must be what JSON can hold, not Infinity');
+  expect(() => parseFrozen('[1e999]')).toThrow('a value must be representable as JSON, not Infinity');
 });
 
 test.each([
@@ -67,5 +67,5 @@ test.each([
 ])('rejects a value well before it is too deep to encode: %s', (open, close) => {
   const nested = (depth: number): string => `${open.repeat(depth)}1${close.repeat(depth)}`;
   expect(JSON.stringify(jsonCodec.keep!(JSON.parse(nested(1500))))).toBe(nested(1500));
-  expect(() => jsonCodec.keep!(JSON.parse(nested(1501)))).toThrow('more than 1500 deep');
+  expect(() => jsonCodec.keep!(JSON.parse(nested(1501)))).toThrow('more than 1500 levels deep');
 });

@@ -20,7 +20,8 @@ export function frozenJson(value: unknown, where: string): Json {
 function copied(value: unknown, where: string, depth: number): Json {
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
     return value as Json;
-  if (depth === DEPTH_MAX) throw new RangeError(`a value must not contain itself, nor be more than ${DEPTH_MAX} deep`);
+  if (depth === DEPTH_MAX)
+    throw new RangeError(`a value must not contain itself or be nested more than ${DEPTH_MAX} levels deep`);
   // JSON encodes an array hole as null.
   if (Array.isArray(value))
     return Object.freeze(
@@ -34,7 +35,7 @@ function copied(value: unknown, where: string, depth: number): Json {
   }
   const text = typeof value === 'bigint' ? `${value}n` : value;
   const found = typeof value === 'object' ? `a ${value.constructor?.name}` : String(text);
-  throw new TypeError(`${where} must be what JSON can hold, not ${found}`);
+  throw new TypeError(`${where} must be representable as JSON, not ${found}`);
 }
 
 /** Encodes any JSON value as JSON text. */

@@ -87,7 +87,7 @@ describe.each(TYPES)('%s', (_name, type, changes) => {
       expect(type.equals(state, change('7'))).toBe(true);
       expect(type.equals(decodeCrdt(type, encodeCrdt(type, state)), state)).toBe(true);
       for (const none of [null, Number.NaN, {}])
-        expect(() => change(untyped(none))).toThrow(/must be text or a number/);
+        expect(() => change(untyped(none))).toThrow(/must be a string or a number/);
     }
   });
 });
@@ -129,7 +129,7 @@ test('a register rejects a value that its custom codec cannot encode', () => {
   };
   const register = mvRegister(names);
   expect(() => register.set(register.empty, { name: HALF }, 'a')).toThrow(
-    /what a state holds must be well-formed text/,
+    /a string in a CRDT state must be well-formed text/,
   );
   expect(() => lwwRegister(names).set({ name: HALF }, stampOf('a'))).toThrow(/well-formed/);
   expect(register.value(register.set(register.empty, { name: 'x' }, 'a'))).toEqual([{ name: 'x' }]);

@@ -194,7 +194,7 @@ test('distinguishes keys with the same hash', () => {
   expect([...map.entries()].length).toBe(4);
   expect(PersistentMap.of([...map.entries()].reverse()).keys()).toEqual(map.keys());
   expect(PersistentMap.of([...map.entries()].reverse()).get(keys[3]!)).toBe(4);
-  expect(() => PersistentMap.of([...map.entries(), ['a', 1], ['a', 2]])).toThrow(/key a must come once/);
+  expect(() => PersistentMap.of([...map.entries(), ['a', 1], ['a', 2]])).toThrow(/key a must appear only once/);
   const without = keys.reduce((m, key) => m.delete(key), map);
   expect(without).toBe(PersistentMap.empty());
   expect(map.delete(keys[0]!).get(keys[2]!)).toBe(3);

@@ -41,7 +41,7 @@ test('rejects the index of a name that was not written', () => {
   for (const name of names) writer.name(name);
   expect(() => writer.numberOf('ann')).toThrow(/ann must be written before/);
   const reader = new StateReader(Uint8Array.from([0, 1, 97, 0, 2]));
-  expect(() => reader.nameOf(0)).toThrow(/0 must be the number of a name that came before/);
+  expect(() => reader.nameOf(0)).toThrow(/name index 0 does not refer to a name that was read earlier/);
   expect([reader.name(), reader.name()]).toEqual(['a', 'a']);
   expect(() => reader.name()).toThrow(/2 exceeds the bound of 1/);
 });

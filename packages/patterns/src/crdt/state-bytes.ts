@@ -18,7 +18,7 @@ export class StateWriter extends ByteWriter {
   #timeMs = 0;
 
   override text(text: string): void {
-    expectWellFormed(text, 'what a state holds');
+    expectWellFormed(text, 'a string in a CRDT state');
     super.text(text);
   }
 
@@ -85,7 +85,7 @@ export class StateReader extends ByteReader {
   /** Returns the name at an index. Throws if that name has not been read yet. */
   nameOf(number: number): string {
     const name = this.#names[number];
-    assert(name !== undefined, `${number} must be the number of a name that came before`);
+    assert(name !== undefined, `name index ${number} does not refer to a name that was read earlier`);
     return name;
   }
 }

@@ -31,14 +31,16 @@ test('rejects invalid arguments', () => {
     'not Infinity: to reach the end, pass the length',
   );
   expect(() => replaced('milk', 0, 0, 5 as never)).toThrow(
-    'what is inserted must be a string, not 5: convert it first',
+    'the inserted text must be a string, not 5: convert it first',
   );
   expect(() => changedPart('milk', 5 as never)).toThrow('the new text must be a string, not 5');
   expect(() => changedPart('milk', ['a'] as never)).toThrow('the new text must be a string, not an array');
   expect(() => text.insert(of('milk'), 0.5, 'a', 'b')).toThrow(
     'index 0.5 must be within the text: a whole number from 0 to 4',
   );
-  expect(() => text.insert(of('milk'), 0, 5 as never, 'b')).toThrow('must be text, and not empty, but is 5');
+  expect(() => text.insert(of('milk'), 0, 5 as never, 'b')).toThrow(
+    'must be a non-empty string without lone surrogates, not 5',
+  );
   expect(() => text.delete(of('milk'), 0, 0.5)).toThrow('not negative, but is 0.5');
   expect(() => replaced('milk', 0, 0, '\ud83d')).toThrow(/half of a surrogate pair/);
 });

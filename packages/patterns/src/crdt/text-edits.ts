@@ -41,8 +41,8 @@ export function changedPart(before: string, after: string): ChangedPart {
 export function replaceInText(state: TextState, { index, count, inserted }: ChangedPart, actor: string): TextState {
   expectWhole(index, 'an index in a text');
   expectWhole(count, 'a number of characters');
-  expectText(inserted, 'what is inserted');
-  expectWellFormed(inserted, 'what is inserted');
+  expectText(inserted, 'the inserted text');
+  expectWellFormed(inserted, 'the inserted text');
   const value = text.value(state);
   const from = whole(value, index);
   const gone = text.delete(state, from, whole(value, index + count) - from);

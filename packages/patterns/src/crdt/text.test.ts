@@ -116,8 +116,8 @@ test('rejects indexes out of range or inside a surrogate pair, and invalid text'
   expect(() => text.delete(state, 0, -1)).toThrow(/not negative/);
   expect(() => text.delete(state, 0, 0.5)).toThrow(/safe integer/);
   expect(() => text.delete(state, 2, 1)).toThrow(/surrogate/);
-  expect(() => text.insert(state, 0, '', 'a')).toThrow(/not empty/);
-  expect(() => text.insert(state, 0, '\ud800', 'a')).toThrow(/must be text/);
+  expect(() => text.insert(state, 0, '', 'a')).toThrow(/non-empty/);
+  expect(() => text.insert(state, 0, '\ud800', 'a')).toThrow(/must be a non-empty string/);
   expect(shown(erased(state, 1, 2))).toBe('ab');
   // The first and last surrogate pairs at the start of a text, and the last code point that needs no pair.
   for (const pair of ['\u{10000}', '\u{10ffff}'])

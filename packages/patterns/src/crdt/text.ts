@@ -112,7 +112,9 @@ function without(blocks: TextBlocks, collected: DotContext): TextBlocks {
 
 function insert(state: TextState, index: number, inserted: string, actor: string): TextState {
   if (typeof inserted !== 'string' || inserted === '' || /\p{Surrogate}/u.test(inserted))
-    throw new InvariantError(`what is inserted must be text, and not empty, but is ${shownValue(inserted)}`);
+    throw new InvariantError(
+      `the inserted text must be a non-empty string without lone surrogates, not ${shownValue(inserted)}`,
+    );
   const at = boundary(state, index);
   const name = wellFormedKey(actor, 'an actor');
   const block = placeFor(state, placeOf(state.spans.at(index - 1)), placeOf(at), name, inserted);

@@ -75,11 +75,11 @@ export class GossipHeartbeat {
 
   constructor(options: GossipHeartbeatOptions, now: Instant) {
     const { intervalMs, failMs, epoch, fanout = 1, maxMembers = 1 } = options;
-    assert(intervalMs > 0, 'intervalMs must be above 0');
-    assert(failMs > intervalMs && Number.isFinite(failMs), 'failMs must be above intervalMs and finite');
-    assert(Number.isSafeInteger(epoch), 'epoch must be a safe integer');
-    assert(Number.isInteger(fanout) && fanout >= 1, 'fanout must be an integer of 1 or more');
-    assert(maxMembers >= 1, 'maxMembers must be 1 or more');
+    assert(intervalMs > 0, `intervalMs must be above 0, not ${intervalMs}`);
+    assert(failMs > intervalMs && Number.isFinite(failMs), `failMs must be above intervalMs and finite, not ${failMs}`);
+    assert(Number.isSafeInteger(epoch), `epoch must be a safe integer, not ${epoch}`);
+    assert(Number.isInteger(fanout) && fanout >= 1, `fanout must be an integer of 1 or more, not ${fanout}`);
+    assert(maxMembers >= 1, `maxMembers must be 1 or more, not ${maxMembers}`);
     expectTime(now);
     this.#options = options;
     this.#epoch = epoch;

@@ -55,7 +55,10 @@ export class HeartbeatExchange {
   #sendAt: Instant;
 
   constructor(options: HeartbeatOptions, linksOf: (members: readonly string[]) => HeartbeatLinks, now: Instant) {
-    assert(options.intervalMs > 0 && Number.isFinite(options.intervalMs), 'intervalMs must be above 0 and finite');
+    assert(
+      options.intervalMs > 0 && Number.isFinite(options.intervalMs),
+      `intervalMs must be above 0 and finite, not ${options.intervalMs}`,
+    );
     expectTime(now);
     this.#options = options;
     this.#linksOf = linksOf;

@@ -15,7 +15,10 @@ export class IntervalHistory {
   #squares = 0;
 
   constructor(maxSamples: number) {
-    assert(Number.isInteger(maxSamples) && maxSamples >= 1, 'maxSamples must be an integer of 1 or more');
+    assert(
+      Number.isInteger(maxSamples) && maxSamples >= 1,
+      `maxSamples must be an integer of 1 or more, not ${maxSamples}`,
+    );
     this.#samples = new Float64Array(maxSamples);
   }
 

@@ -26,11 +26,14 @@ export class LocalHealth {
   constructor(options: LocalHealthOptions = {}) {
     this.#maxScore = options.maxScore ?? 7;
     this.#stallMs = options.stallMs ?? 500;
-    assert(Number.isInteger(this.#maxScore) && this.#maxScore >= 0, 'maxScore must be an integer of 0 or more');
-    assert(this.#stallMs > 0, 'stallMs must be above 0');
+    assert(
+      Number.isInteger(this.#maxScore) && this.#maxScore >= 0,
+      `maxScore must be an integer of 0 or more, not ${this.#maxScore}`,
+    );
+    assert(this.#stallMs > 0, `stallMs must be above 0, not ${this.#stallMs}`);
   }
 
-  /** 0 when healthy. */
+  /** The current score: 0 when healthy, and higher when this node appears to be slow. */
   get score(): number {
     return this.#score;
   }

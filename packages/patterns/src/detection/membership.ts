@@ -63,7 +63,10 @@ export class MembershipTable {
    * @param maxMembers Maximum table size, including tombstones. Beyond it, `observe` returns `full` for new members.
    */
   constructor(maxMembers: number = 100_000) {
-    assert(Number.isInteger(maxMembers) && maxMembers >= 1, 'maxMembers must be an integer of 1 or more');
+    assert(
+      Number.isInteger(maxMembers) && maxMembers >= 1,
+      `maxMembers must be an integer of 1 or more, not ${maxMembers}`,
+    );
     this.#maxMembers = maxMembers;
   }
 

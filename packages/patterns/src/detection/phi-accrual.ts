@@ -64,11 +64,23 @@ export class PhiAccrualDetector implements FailureDetector {
     this.#pauseMs = options.acceptablePauseMs ?? 0;
     this.#firstIntervalMs = options.firstIntervalMs ?? 1000;
     this.#curve = options.curve ?? 'logistic';
-    assert(this.#threshold > 0 && this.#threshold < 1e6, 'threshold must be above 0 and below 1,000,000');
+    assert(
+      this.#threshold > 0 && this.#threshold < 1e6,
+      `threshold must be above 0 and below 1,000,000, not ${this.#threshold}`,
+    );
     const isMs = Number.isFinite;
-    assert(this.#minDeviationMs > 0 && isMs(this.#minDeviationMs), 'minDeviationMs must be above 0 and finite');
-    assert(this.#pauseMs >= 0 && isMs(this.#pauseMs), 'acceptablePauseMs must be finite and not negative');
-    assert(this.#firstIntervalMs > 0 && isMs(this.#firstIntervalMs), 'firstIntervalMs must be above 0 and finite');
+    assert(
+      this.#minDeviationMs > 0 && isMs(this.#minDeviationMs),
+      `minDeviationMs must be above 0 and finite, not ${this.#minDeviationMs}`,
+    );
+    assert(
+      this.#pauseMs >= 0 && isMs(this.#pauseMs),
+      `acceptablePauseMs must be finite and not negative, got ${this.#pauseMs}`,
+    );
+    assert(
+      this.#firstIntervalMs > 0 && isMs(this.#firstIntervalMs),
+      `firstIntervalMs must be above 0 and finite, not ${this.#firstIntervalMs}`,
+    );
     this.#history = new IntervalHistory(options.maxSamples ?? 1000);
     this.#limit = this.#curve === 'exponential' ? 0 : deviationsAtPhi(this.#curve, this.#threshold);
   }

@@ -56,10 +56,13 @@ export class ProbeRelay {
   readonly #pending = new Map<number, Pending>();
 
   constructor(options: ProbeRelayOptions) {
-    assert(options.nackAfterMs > 0 && Number.isFinite(options.nackAfterMs), 'nackAfterMs must be above 0 and finite');
+    assert(
+      options.nackAfterMs > 0 && Number.isFinite(options.nackAfterMs),
+      `nackAfterMs must be above 0 and finite, not ${options.nackAfterMs}`,
+    );
     this.#nackAfterMs = options.nackAfterMs;
     this.#maxPending = options.maxPending ?? 1024;
-    assert(this.#maxPending >= 0, 'maxPending must not be negative');
+    assert(this.#maxPending >= 0, `maxPending must not be negative, got ${this.#maxPending}`);
   }
 
   get deadline(): Instant | undefined {

@@ -79,10 +79,13 @@ export class Probe {
   #round: Round = { phase: 'idle' };
 
   constructor(options: ProbeOptions) {
-    assert(options.directTimeoutMs > 0, 'directTimeoutMs must be above 0');
-    assert(options.periodMs > options.directTimeoutMs, 'periodMs must be above directTimeoutMs');
+    assert(options.directTimeoutMs > 0, `directTimeoutMs must be above 0, not ${options.directTimeoutMs}`);
+    assert(
+      options.periodMs > options.directTimeoutMs,
+      `periodMs must be above directTimeoutMs (${options.directTimeoutMs}), not ${options.periodMs}`,
+    );
     assert(Number.isFinite(options.periodMs), 'periodMs must be finite');
-    assert(options.stallMs === undefined || options.stallMs > 0, 'stallMs must be above 0');
+    assert(options.stallMs === undefined || options.stallMs > 0, `stallMs must be above 0, not ${options.stallMs}`);
     this.#directMs = options.directTimeoutMs;
     this.#indirectMs = options.periodMs - options.directTimeoutMs;
     this.#stallMs = options.stallMs ?? options.directTimeoutMs;

@@ -16,7 +16,10 @@ export interface RingHeartbeatOptions extends HeartbeatOptions {
 export class RingHeartbeat extends HeartbeatExchange {
   constructor(options: RingHeartbeatOptions, now: Instant) {
     const { self, successors = 2 } = options;
-    assert(Number.isInteger(successors) && successors >= 1, 'successors must be an integer of 1 or more');
+    assert(
+      Number.isInteger(successors) && successors >= 1,
+      `successors must be an integer of 1 or more, not ${successors}`,
+    );
     super(options, (members) => ringLinks(self, members, successors), now);
   }
 }

@@ -63,7 +63,7 @@ export class Suspicion {
     assert(limits.minMs > 0 && limits.maxMs >= limits.minMs, 'a suspicion needs 0 < minMs <= maxMs');
     assert(
       Number.isFinite(limits.maxMs) && limits.confirmations >= 0,
-      'maxMs must be finite, confirmations not negative',
+      'maxMs must be finite, and confirmations must not be negative',
     );
     expectTime(now);
     this.#limits = limits;

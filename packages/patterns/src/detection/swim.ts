@@ -57,12 +57,15 @@ export class Swim {
   constructor(options: SwimOptions, now: Instant) {
     const periodMs = options.periodMs ?? 1000;
     const directTimeoutMs = options.directTimeoutMs ?? 500;
-    assert(Number.isSafeInteger(options.epoch) && options.epoch >= 1, 'epoch must be a safe integer of 1 or more');
+    assert(
+      Number.isSafeInteger(options.epoch) && options.epoch >= 1,
+      `epoch must be a safe integer of 1 or more, not ${options.epoch}`,
+    );
     expectTime(now);
     for (const name of ['syncMs', 'gossipMs', 'tombstoneMs', 'retransmitMultiplier', 'maxUpdates'] as const)
-      assert((options[name] ?? 1) > 0, `${name} must be above 0`);
+      assert((options[name] ?? 1) > 0, `${name} must be above 0, not ${options[name]}`);
     for (const name of ['relays', 'farewells'] as const)
-      assert((options[name] ?? 0) >= 0, `${name} must not be negative`);
+      assert((options[name] ?? 0) >= 0, `${name} must not be negative, got ${options[name]}`);
     this.#options = options;
     this.#periodMs = periodMs;
     this.#directTimeoutMs = directTimeoutMs;
@@ -85,7 +88,7 @@ export class Swim {
     return this.#table;
   }
 
-  /** 0 when healthy; see `LocalHealth`. */
+  /** The local health score, which is 0 when healthy. See `LocalHealth`. */
   get healthScore(): number {
     return this.#health.score;
   }

@@ -17,7 +17,7 @@ export class TimeoutDetector implements FailureDetector {
   #heardAt: Instant | undefined;
 
   constructor(timeoutMs: number) {
-    assert(timeoutMs > 0 && Number.isFinite(timeoutMs), 'timeoutMs must be a finite number above 0');
+    assert(timeoutMs > 0 && Number.isFinite(timeoutMs), `timeoutMs must be a finite number above 0, not ${timeoutMs}`);
     this.#timeoutMs = timeoutMs;
   }
 

@@ -39,7 +39,7 @@ describe('two choices', () => {
     for (const seed of [1, 2]) expect(fullestOf(30_000, 1, seed)).toBeGreaterThanOrEqual(7);
   });
 
-  test('are hardly beaten by four', () => {
+  test('are almost as good as four choices', () => {
     expect(fullestOf(30_000, 2, 1) - fullestOf(30_000, 4, 1)).toBeLessThanOrEqual(2);
   });
 
@@ -87,7 +87,7 @@ describe('least request with weights', () => {
     expect(turns.join('')).toBe('aabbbbcccccccc');
   });
 
-  test('weighs w / (outstanding + 1) ^ bias', () => {
+  test('uses the effective weight w / (outstanding + 1) ^ bias', () => {
     const turnsOf = (bias: number): string => {
       const endpoints = new Endpoints();
       const a = endpoints.add({ id: 'a', weight: 4 }, at(0));

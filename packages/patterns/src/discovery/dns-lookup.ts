@@ -20,7 +20,7 @@ interface Lookup {
    */
   readonly name: string;
   readonly type: string;
-  /** Seconds. */
+  /** The TTL of the returned records, in seconds. */
   readonly ttl: number;
 }
 

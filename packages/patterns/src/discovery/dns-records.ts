@@ -7,7 +7,7 @@ interface RecordOf<Type extends string, Data> {
   readonly type: Type;
   readonly class: 'IN';
   readonly name: string;
-  /** Seconds. */
+  /** How long the record may be cached, in seconds. */
   readonly ttl: number;
   readonly data: Data;
 }

@@ -45,7 +45,7 @@ const REFRESH_SECONDS = 3600;
 const RETRY_SECONDS = 600;
 const EXPIRE_SECONDS = 86_400;
 const DAY_MS = 86_400_000;
-/** RFC 2181, section 8. */
+/** The largest valid TTL (RFC 2181, section 8). */
 const TTL_SECONDS_MAX = 2 ** 31 - 1;
 
 /** Returns `ns1` for `ns1`, `ns1.quorate` or `ns1.quorate.` */
@@ -54,7 +54,7 @@ function labelOf(name: string, zone: string): string {
   const label = plain.endsWith(`.${zone}`) ? plain.slice(0, -zone.length - 1) : plain;
   assert(
     /^[^.]{1,63}$/.test(label),
-    `a name server must have a name of one label below ${zone}, as ns1, not "${name}"`,
+    `a name server's name must be one label below ${zone}, such as ns1, not "${name}"`,
   );
   return label;
 }

@@ -53,7 +53,7 @@ export class EarliestDeadline {
 
   remove(item: number): void {
     const place = this.#places[item]!;
-    assert(place >= 0, 'only what is scheduled can be removed');
+    assert(place >= 0, 'cannot remove an item that is not scheduled');
     this.#places[item] = -1;
     this.#size -= 1;
     if (place === this.#size) return;

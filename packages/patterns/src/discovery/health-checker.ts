@@ -57,7 +57,7 @@ export type HealthCheckerInput =
       readonly status: CheckStatus;
       readonly output: string;
     }
-  /** For a `ttl` check. */
+  /** The status that an instance reports for its own `ttl` check. */
   | { readonly kind: 'report'; readonly key: string; readonly status: CheckStatus; readonly output: string }
   | { readonly kind: 'tick' };
 
@@ -73,7 +73,7 @@ export type HealthCheckerEffect =
   | { readonly kind: 'refused'; readonly key: string; readonly why: 'full' };
 
 export interface HealthCheckerOptions {
-  /** Default 10,000. */
+  /** Maximum number of checks. Default 10,000. */
   readonly checksMax?: number;
 }
 

@@ -72,18 +72,19 @@ export function registrationFault(registration: Registration): string | undefine
   const { service, id, addresses, ports, tags = [], meta = {}, checks = [], weight = 1, priority = 0 } = registration;
   if (!LABEL.test(service)) return `service must be a DNS label in lower case, not ${JSON.stringify(service)}`;
   if (!LABEL.test(id)) return `id must be a DNS label in lower case, not ${JSON.stringify(id)}`;
-  if (addresses.length === 0 || addresses.length > ADDRESSES_MAX) return `addresses must be 1 to ${ADDRESSES_MAX}`;
+  if (addresses.length === 0 || addresses.length > ADDRESSES_MAX)
+    return `addresses must have 1 to ${ADDRESSES_MAX} entries, not ${addresses.length}`;
   const wrong = addresses.find((address) => parseIpAddress(address) === undefined);
   if (wrong !== undefined) return `addresses must be IP addresses, not ${JSON.stringify(wrong)}`;
-  if (ports.length > PORTS_MAX) return `ports must be at most ${PORTS_MAX}`;
+  if (ports.length > PORTS_MAX) return `ports must have at most ${PORTS_MAX} entries, not ${ports.length}`;
   if (!ports.every(({ port }) => isWithin(port, 1))) return `a port must be 1 to ${NUMBER_MAX}`;
   if (!isWithin(weight, 1)) return `weight must be 1 to ${NUMBER_MAX}, not ${weight}`;
   if (!isWithin(priority, 0)) return `priority must be 0 to ${NUMBER_MAX}, not ${priority}`;
   if (!(registration.ttlMs > 0)) return `ttlMs must be > 0, not ${registration.ttlMs}`;
   if (tags.length > TAGS_MAX || tags.some((tag) => tag.length === 0 || tag.length > TAG_LENGTH_MAX))
-    return `tags must be at most ${TAGS_MAX}, of 1 to ${TAG_LENGTH_MAX} characters`;
+    return `tags must have at most ${TAGS_MAX} entries, each of 1 to ${TAG_LENGTH_MAX} characters`;
   if (checks.length > CHECKS_MAX || new Set(checks).size < checks.length)
-    return `checks must be at most ${CHECKS_MAX} different names`;
+    return `checks must have at most ${CHECKS_MAX} names, without duplicates`;
   return metaFault(meta);
 }
 
@@ -94,7 +95,7 @@ function metaFault(meta: Readonly<Record<string, string>>): string | undefined {
     ([key, value]) => key.length > 0 && key.length <= META_KEY_LENGTH_MAX && value.length <= META_VALUE_LENGTH_MAX,
   );
   if (!fits)
-    return `a key of meta has 1 to ${META_KEY_LENGTH_MAX} characters, its value up to ${META_VALUE_LENGTH_MAX}`;
+    return `each key of meta must have 1 to ${META_KEY_LENGTH_MAX} characters, and each value at most ${META_VALUE_LENGTH_MAX}`;
   return undefined;
 }
 

@@ -20,7 +20,7 @@ export interface LeastRequestOptions {
   readonly endpoints: Endpoints;
   /** Restricts picks, for example to one zone. Default: all candidates. */
   readonly candidates?: Candidates;
-  /** Default 2. */
+  /** Number of endpoints to sample when all weights are equal. Default 2. */
   readonly choices?: number;
   /** How strongly outstanding requests reduce the weight when weights differ. At least 0; default 1. */
   readonly bias?: number;

@@ -16,14 +16,17 @@ import { assert, type Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 
 export interface LoadBandOptions {
-  /** Default 1. */
+  /** The smallest subset size. Default 1. */
   readonly sizeMin?: number;
   readonly sizeMax: number;
-  /** Default 0.5. */
+  /** The subset shrinks at or below this many outstanding requests per backend. Default 0.5. */
   readonly low?: number;
-  /** At least twice `low`, so that growing from one backend to two stays within the band. Default 2. */
+  /**
+   * The subset grows at or above this many outstanding requests per backend. Must be at least twice `low`, so that
+   * growing from one backend to two stays within the band. Default 2.
+   */
   readonly high?: number;
-  /** Default 5,000. */
+  /** The period over which the number of outstanding requests is smoothed. Default 5,000. */
   readonly smoothMs?: number;
 }
 
@@ -42,8 +45,8 @@ export class LoadBand {
   constructor(options: LoadBandOptions, now: Instant) {
     expectTime(now);
     const { sizeMin = 1, sizeMax, low = 0.5, high = 2, smoothMs = 5_000 } = options;
-    assert(sizeMin >= 1 && sizeMax >= sizeMin, `sizes must be 1 to sizeMax, not ${sizeMin} to ${sizeMax}`);
-    assert(low >= 0 && high >= 2 * low, `high must be at least twice low, not ${high}`);
+    assert(sizeMin >= 1 && sizeMax >= sizeMin, `sizeMin must be from 1 to sizeMax (${sizeMax}), not ${sizeMin}`);
+    assert(low >= 0 && high >= 2 * low, `high must be at least twice low (${low}), not ${high}`);
     assert(smoothMs > 0, `smoothMs must be > 0, not ${smoothMs}`);
     this.#sizeMin = sizeMin;
     this.#sizeMax = sizeMax;

@@ -1,4 +1,4 @@
-/** The figures of the success rate are those of Envoy's own tests. */
+/** Tests of outlier detection. The success-rate figures are taken from Envoy's own tests. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';

@@ -50,9 +50,9 @@ export interface OutlierOptions {
   readonly successRateRequestsMin?: number;
   /** Ejects endpoints that fail at least this percentage of requests. Default 85. */
   readonly failurePercentage?: number;
-  /** Default 5. */
+  /** Minimum number of endpoints with enough requests for failure-percentage analysis. Default 5. */
   readonly failurePercentageHostsMin?: number;
-  /** Default 50. */
+  /** Minimum requests per interval for an endpoint to be included in failure-percentage analysis. Default 50. */
   readonly failurePercentageRequestsMin?: number;
   /**
    * Probability, in percent, that each cause leads to an ejection. Default 100, but 0 for gateway failures and failure

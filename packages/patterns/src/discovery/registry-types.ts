@@ -7,7 +7,7 @@ export interface ServiceRegistryOptions extends ServiceCatalogOptions {
   readonly removeCriticalMs?: number;
   /** Maximum lease expiries per second. Further ones are delayed, to avoid flooding watchers. Default 750. */
   readonly expiriesPerSecondMax?: number;
-  /** Default 100,000. */
+  /** Maximum number of watchers. Default 100,000. */
   readonly watchersMax?: number;
   /**
    * Validates a registration and returns an error message. Default: `registrationFault`, which enforces what DNS can

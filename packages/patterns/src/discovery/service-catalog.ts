@@ -22,9 +22,9 @@ export interface InstanceChange {
 }
 
 export interface ServiceCatalogOptions {
-  /** Default 10,000. */
+  /** Maximum number of instances. Default 10,000. */
   readonly instancesMax?: number;
-  /** Default 10,000. */
+  /** Number of recent changes retained so that watchers can resume. Default 10,000. */
   readonly changesMax?: number;
 }
 
@@ -55,7 +55,7 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
   readonly #instancesMax: number;
   readonly #changesMax: number;
   readonly #services = new Map<string, Service>();
-  /** By reverse name. */
+  /** The instances at each address, keyed by the address's reverse DNS name. */
   readonly #byAddress = new Map<string, Set<Instance>>();
   #size = 0;
   #revision = 0;
@@ -139,7 +139,10 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
   /** Applies a change from another catalog. Revisions must increase, but may have gaps. */
   apply(change: InstanceChange): void {
     const { revision, service, id, instance } = change;
-    assert(revision > this.#revision, `changes come in order: after ${this.#revision} came ${revision}`);
+    assert(
+      revision > this.#revision,
+      `changes must be applied in order, but revision ${revision} came after ${this.#revision}`,
+    );
     const before = this.get(service, id);
     if (before === undefined && instance !== undefined && this.isFull)
       throw new RangeError(`a catalog holds at most ${this.#instancesMax} instances`);

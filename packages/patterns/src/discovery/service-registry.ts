@@ -2,11 +2,12 @@
  * A service registry. Instances register under a lease and report health checks. An instance whose lease expires is
  * first marked as lost, and removed only later. It builds on `LeaseTable` and `StateWatch` from `leases`.
  *
- *     register --> passing <--reports--> warning            critical too long
- *                    ^  ^                             lost -----------------> removed
- *              undrain  +-- lease renewed ------+      ^  (or critical)
- *                    v                          |      |
- *                 draining                   critical <+-- lease expired, or a check failed
+ * An instance has the worst status that applies:
+ *
+ *     passing    the lease is valid and all checks pass
+ *     warning    a check reports a warning
+ *     draining   the instance accepts no new requests
+ *     critical   a check fails or the lease has expired (lost); the instance is removed after `removeCriticalMs`
  *
  * If the registry's own network fails, all leases expire together. Because lost instances are retained, panic mode can
  * still return them, like Eureka's self-preservation.
@@ -278,7 +279,7 @@ export class ServiceRegistry {
 
   #instanceOf(entry: Entry): Instance {
     const instance = this.catalog.get(entry.service, entry.id);
-    assert(instance !== undefined, 'every entry has an instance in the catalog');
+    assert(instance !== undefined, 'every registry entry must have an instance in the catalog');
     return instance;
   }
 }

@@ -36,7 +36,7 @@ describe('slow start', () => {
     expect(new SlowStart({ windowMs: 500 }).factor(0)).toBe(1);
   });
 
-  test('with an aggression of 2 follows the root, with 0.5 the square', () => {
+  test('follows the square root with an aggression of 2, and the square with 0.5', () => {
     expect(new SlowStart({ windowMs: 100_000, aggression: 2 }).factor(25_000)).toBe(0.5);
     expect(new SlowStart({ windowMs: 100_000, aggression: 0.5 }).factor(50_000)).toBe(0.25);
   });

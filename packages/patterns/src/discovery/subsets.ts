@@ -92,10 +92,11 @@ function shuffled(backends: readonly string[], seed: number): string[] {
 }
 
 function checkSize(size: number): void {
-  if (!(Number.isInteger(size) && size > 0)) throw new RangeError(`a subset has a size of at least 1, got ${size}`);
+  if (!(Number.isInteger(size) && size > 0))
+    throw new RangeError(`the size of a subset must be an integer of at least 1, got ${size}`);
 }
 
 function checkNumber(client: number, below: number): void {
   if (!(Number.isInteger(client) && client >= 0 && client < below))
-    throw new RangeError(`a client has a number from 0 to below ${below}, got ${client}`);
+    throw new RangeError(`client must be an integer that is at least 0 and below ${below}, got ${client}`);
 }

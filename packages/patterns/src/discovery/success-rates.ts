@@ -31,7 +31,7 @@ export class SuccessRates {
     return this.#requests[slot]!;
   }
 
-  /** In percent. */
+  /** Returns the slot's success rate, in percent. */
   rateOf(slot: number): number {
     return (100 * this.#successes[slot]!) / this.#requests[slot]!;
   }

@@ -58,11 +58,14 @@ export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffe
   #known: AdvisoryLeadership | undefined;
 
   constructor(options: BullyOptions) {
-    assert(options.answerMs > 0, 'answerMs must be above 0');
-    assert(options.coordinatorMs > options.answerMs, 'coordinatorMs must be above answerMs');
+    assert(options.answerMs > 0, `answerMs must be above 0, not ${options.answerMs}`);
+    assert(
+      options.coordinatorMs > options.answerMs,
+      `coordinatorMs must be above answerMs (${options.answerMs}), not ${options.coordinatorMs}`,
+    );
     assert(Number.isFinite(options.coordinatorMs), 'coordinatorMs must be finite');
     this.#repeatMs = options.repeatMs ?? 20 * options.coordinatorMs;
-    assert(this.#repeatMs > 0, 'repeatMs must be above 0');
+    assert(this.#repeatMs > 0, `repeatMs must be above 0, not ${this.#repeatMs}`);
     this.#options = options;
     this.#higher = options.members.filter((member) => member > options.self);
   }

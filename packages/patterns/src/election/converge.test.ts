@@ -163,7 +163,7 @@ test.each(seeds)('emergent leader: all live members agree on one leader; seed %d
 });
 
 describe('elections in a store', () => {
-  test.each(seeds)('lease: never two at a time, and one in the end; seed %d', (seed) => {
+  test.each(seeds)('lease: there are never two leaders at a time, and eventually there is one; seed %d', (seed) => {
     type Message = LeaseElectionEffect | LeaseElectionInput;
     const random = seeded(seed);
     const trouble = new Faults(random);
@@ -218,88 +218,91 @@ describe('elections in a store', () => {
     expect(nodes.get(held()[0]!)!.known?.token).toBe(lease.token);
   });
 
-  test.each(seeds)('external leader: never two at a time, and one in the end; seed %d', (seed) => {
-    type Message =
-      | { readonly kind: 'ask'; readonly session: string; readonly isCandidate: boolean; readonly sentAt: Instant }
-      | {
-          readonly kind: 'answer';
-          readonly session: string;
-          readonly isOver: boolean;
-          readonly sentAt: Instant;
-          readonly leader: { member: string; token: number } | undefined;
-          readonly token: number | undefined;
-        };
-    const random = seeded(seed);
-    const trouble = new Faults(random);
-    const world = new World<Message>(trouble.network);
-    const sessionMs = 10_000;
-    /** The candidates by session, in order of arrival. */
-    const candidates = new Map<string, { member: string; token: number; until: number }>();
-    const over = new Set<string>();
-    let revision = 0;
-    world.add('service', {
-      deadline: undefined,
-      step: (from, asked, now) => {
-        if (from === undefined || asked?.kind !== 'ask') return [];
-        const { session, sentAt } = asked;
-        for (const [id, { until }] of candidates) if (now >= until && candidates.delete(id)) over.add(id);
-        const isOver = over.has(session);
-        const entry = candidates.get(session);
-        if (entry !== undefined) entry.until = now + sessionMs;
-        else if (!isOver && asked.isCandidate) {
-          revision += 1;
-          candidates.set(session, { member: from, token: revision, until: now + sessionMs });
-        }
-        const [leader] = candidates.values();
-        return [
-          {
-            to: from,
-            message: { kind: 'answer', session, isOver, sentAt, leader, token: candidates.get(session)?.token },
-          },
-        ];
-      },
-    });
-    const nodes = new Map<string, ExternalLeader>();
-    const held = (): string[] => names.filter((name) => nodes.get(name)?.held(at(world.now)) !== undefined);
-    let sessions = 0;
-    const start = (self: string): void => {
-      const node = new ExternalLeader({ self, sessionMs, marginMs: 1000 });
-      nodes.set(self, node);
-      let session = '';
-      let askAt = world.now;
-      const first = sessions + 1;
-      const step = (input: ExternalLeaderInput): void => {
-        const out: ExternalLeaderEffect[] = [];
-        node.step(input, at(world.now), out);
-        for (const { kind } of out) if (kind === 'campaign') session = `${self} ${++sessions}`;
-        assert(held().length < 2, 'at most one leads');
-      };
-      step({ kind: 'stand' });
-      world.add(self, {
-        get deadline() {
-          return at(Math.min(askAt, node.deadline ?? askAt));
-        },
-        step: (_from, answer, now) => {
-          if (answer?.kind === 'answer') {
-            const { sentAt, leader, isOver, token } = answer;
-            // Drop a response that belongs to an earlier run of the process.
-            if (Number(answer.session.split(' ')[1]) < first) return [];
-            if (isOver && answer.session === session) step({ kind: 'session-expired' });
-            else if (!isOver) step({ kind: 'kept-alive', sentAt });
-            if (token !== undefined && answer.session === session) step({ kind: 'entered', token });
-            step({ kind: 'observed', leader, sentAt });
-          } else step({ kind: 'tick' });
-          if (now < askAt) return [];
-          askAt = now + 1000;
-          return [{ to: 'service', message: { kind: 'ask', session, isCandidate: true, sentAt: now } }];
+  test.each(seeds)(
+    'external leader: there are never two leaders at a time, and eventually there is one; seed %d',
+    (seed) => {
+      type Message =
+        | { readonly kind: 'ask'; readonly session: string; readonly isCandidate: boolean; readonly sentAt: Instant }
+        | {
+            readonly kind: 'answer';
+            readonly session: string;
+            readonly isOver: boolean;
+            readonly sentAt: Instant;
+            readonly leader: { member: string; token: number } | undefined;
+            readonly token: number | undefined;
+          };
+      const random = seeded(seed);
+      const trouble = new Faults(random);
+      const world = new World<Message>(trouble.network);
+      const sessionMs = 10_000;
+      /** The candidates by session, in order of arrival. */
+      const candidates = new Map<string, { member: string; token: number; until: number }>();
+      const over = new Set<string>();
+      let revision = 0;
+      world.add('service', {
+        deadline: undefined,
+        step: (from, asked, now) => {
+          if (from === undefined || asked?.kind !== 'ask') return [];
+          const { session, sentAt } = asked;
+          for (const [id, { until }] of candidates) if (now >= until && candidates.delete(id)) over.add(id);
+          const isOver = over.has(session);
+          const entry = candidates.get(session);
+          if (entry !== undefined) entry.until = now + sessionMs;
+          else if (!isOver && asked.isCandidate) {
+            revision += 1;
+            candidates.set(session, { member: from, token: revision, until: now + sessionMs });
+          }
+          const [leader] = candidates.values();
+          return [
+            {
+              to: from,
+              message: { kind: 'answer', session, isOver, sentAt, leader, token: candidates.get(session)?.token },
+            },
+          ];
         },
       });
-      world.revive(self);
-    };
-    for (const name of names) start(name);
-    trouble.play(world as World<unknown>, names, 20 * MINUTE, start);
-    world.run(world.now + 2 * MINUTE);
-    expect(held()).toHaveLength(1);
-    for (const { known } of nodes.values()) expect(known?.leader).toBe(held()[0]);
-  });
+      const nodes = new Map<string, ExternalLeader>();
+      const held = (): string[] => names.filter((name) => nodes.get(name)?.held(at(world.now)) !== undefined);
+      let sessions = 0;
+      const start = (self: string): void => {
+        const node = new ExternalLeader({ self, sessionMs, marginMs: 1000 });
+        nodes.set(self, node);
+        let session = '';
+        let askAt = world.now;
+        const first = sessions + 1;
+        const step = (input: ExternalLeaderInput): void => {
+          const out: ExternalLeaderEffect[] = [];
+          node.step(input, at(world.now), out);
+          for (const { kind } of out) if (kind === 'campaign') session = `${self} ${++sessions}`;
+          assert(held().length < 2, 'at most one leads');
+        };
+        step({ kind: 'stand' });
+        world.add(self, {
+          get deadline() {
+            return at(Math.min(askAt, node.deadline ?? askAt));
+          },
+          step: (_from, answer, now) => {
+            if (answer?.kind === 'answer') {
+              const { sentAt, leader, isOver, token } = answer;
+              // Drop a response that belongs to an earlier run of the process.
+              if (Number(answer.session.split(' ')[1]) < first) return [];
+              if (isOver && answer.session === session) step({ kind: 'session-expired' });
+              else if (!isOver) step({ kind: 'kept-alive', sentAt });
+              if (token !== undefined && answer.session === session) step({ kind: 'entered', token });
+              step({ kind: 'observed', leader, sentAt });
+            } else step({ kind: 'tick' });
+            if (now < askAt) return [];
+            askAt = now + 1000;
+            return [{ to: 'service', message: { kind: 'ask', session, isCandidate: true, sentAt: now } }];
+          },
+        });
+        world.revive(self);
+      };
+      for (const name of names) start(name);
+      trouble.play(world as World<unknown>, names, 20 * MINUTE, start);
+      world.run(world.now + 2 * MINUTE);
+      expect(held()).toHaveLength(1);
+      for (const { known } of nodes.values()) expect(known?.leader).toBe(held()[0]);
+    },
+  );
 });

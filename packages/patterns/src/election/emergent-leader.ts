@@ -83,7 +83,10 @@ export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderIn
 
   constructor(options: EmergentLeaderOptions) {
     const founders = options.founders ?? [];
-    assert(options.retryMs > 0 && Number.isFinite(options.retryMs), 'retryMs must be above 0 and finite');
+    assert(
+      options.retryMs > 0 && Number.isFinite(options.retryMs),
+      `retryMs must be above 0 and finite, not ${options.retryMs}`,
+    );
     // A duplicate would be counted twice towards a majority.
     assert(new Set(founders).size === founders.length, `founders must be distinct, not ${founders.join(', ')}`);
     this.#self = options.self;
@@ -378,7 +381,10 @@ function expectNumbers(message: EmergentMessage): void {
       'generation and version must be safe integers',
     );
   if (message.kind === 'claim')
-    assert(isSafe(message.viewGeneration) && isSafe(message.viewVersion), 'the view of a claim must be safe integers');
+    assert(
+      isSafe(message.viewGeneration) && isSafe(message.viewVersion),
+      'viewGeneration and viewVersion of a claim must be safe integers',
+    );
 }
 
 function addBounded(names: Set<string>, name: string): void {

@@ -75,7 +75,7 @@ export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderIn
   constructor(options: ExternalLeaderOptions) {
     assert(
       options.marginMs > 0 && options.marginMs < options.sessionMs,
-      'marginMs must be above 0 and below sessionMs',
+      `marginMs must be above 0 and below sessionMs (${options.sessionMs}), not ${options.marginMs}`,
     );
     assert(Number.isFinite(options.sessionMs), 'sessionMs must be finite');
     this.#options = options;

@@ -96,9 +96,18 @@ export class LeaseElection implements Election<SafeLeadership, LeaseElectionInpu
   #leaderSeenBy = 0;
 
   constructor(options: LeaseElectionOptions) {
-    assert(options.marginMs > 0 && options.marginMs < options.ttlMs, 'marginMs must be above 0 and below ttlMs');
-    assert(options.renewMs > 0 && options.renewMs * 3 <= options.ttlMs, 'renewMs must be at most a third of ttlMs');
-    assert(options.retryMs > 0 && Number.isFinite(options.retryMs), 'retryMs must be above 0 and finite');
+    assert(
+      options.marginMs > 0 && options.marginMs < options.ttlMs,
+      `marginMs must be above 0 and below ttlMs (${options.ttlMs}), not ${options.marginMs}`,
+    );
+    assert(
+      options.renewMs > 0 && options.renewMs * 3 <= options.ttlMs,
+      `renewMs must be at most a third of ttlMs (${options.ttlMs}) and above 0, not ${options.renewMs}`,
+    );
+    assert(
+      options.retryMs > 0 && Number.isFinite(options.retryMs),
+      `retryMs must be above 0 and finite, not ${options.retryMs}`,
+    );
     assert(Number.isFinite(options.ttlMs), 'ttlMs must be finite');
     this.#options = options;
   }

@@ -57,10 +57,13 @@ export class RingElection implements Election<AdvisoryLeadership, RingElectionIn
   #known: AdvisoryLeadership | undefined;
 
   constructor(options: RingElectionOptions) {
-    assert(options.ring.includes(options.self), 'the ring must contain this member');
-    assert(options.electionMs > 0 && Number.isFinite(options.electionMs), 'electionMs must be above 0 and finite');
+    assert(options.ring.includes(options.self), `the ring must contain this member (${options.self})`);
+    assert(
+      options.electionMs > 0 && Number.isFinite(options.electionMs),
+      `electionMs must be above 0 and finite, not ${options.electionMs}`,
+    );
     this.#repeatMs = options.repeatMs ?? 10 * options.electionMs;
-    assert(this.#repeatMs > 0, 'repeatMs must be above 0');
+    assert(this.#repeatMs > 0, `repeatMs must be above 0, not ${this.#repeatMs}`);
     this.#options = options;
   }
 

@@ -16,17 +16,20 @@ function roundsUntil(nodes: readonly PushSum[], truth: number, error: number): n
 }
 
 describe('push-sum, Kempe et al. 2003', () => {
-  test.each([10, 100, 1000, 10_000])('mean, sum and count of %d members within 1 %% in O(log N) rounds', (size) => {
-    const values = Array.from({ length: size }, (_, at) => at + 1);
-    const root = (at: number) => (at === 0 ? 'root' : 'other');
-    const mean = values.map((value) => new PushSum(pushSumStart.mean(value)));
-    const sum = values.map((value, at) => new PushSum(pushSumStart.sum(value, root(at))));
-    const count = values.map((_, at) => new PushSum(pushSumStart.count(root(at))));
-    const bound = 3 * Math.log2(size) + 2 * Math.log2(100) + 5;
-    expect(roundsUntil(mean, (size + 1) / 2, 0.01)).toBeLessThan(bound);
-    expect(roundsUntil(sum, (size * (size + 1)) / 2, 0.01)).toBeLessThan(bound);
-    expect(roundsUntil(count, size, 0.01)).toBeLessThan(bound);
-  });
+  test.each([10, 100, 1000, 10_000])(
+    'estimates the mean, sum and count of %d members to within one percent in O(log N) rounds',
+    (size) => {
+      const values = Array.from({ length: size }, (_, at) => at + 1);
+      const root = (at: number) => (at === 0 ? 'root' : 'other');
+      const mean = values.map((value) => new PushSum(pushSumStart.mean(value)));
+      const sum = values.map((value, at) => new PushSum(pushSumStart.sum(value, root(at))));
+      const count = values.map((_, at) => new PushSum(pushSumStart.count(root(at))));
+      const bound = 3 * Math.log2(size) + 2 * Math.log2(100) + 5;
+      expect(roundsUntil(mean, (size + 1) / 2, 0.01)).toBeLessThan(bound);
+      expect(roundsUntil(sum, (size * (size + 1)) / 2, 0.01)).toBeLessThan(bound);
+      expect(roundsUntil(count, size, 0.01)).toBeLessThan(bound);
+    },
+  );
   test('conserves mass across members and shares in flight', () => {
     fc.assert(
       fc.property(

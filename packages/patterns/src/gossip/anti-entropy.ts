@@ -61,9 +61,12 @@ export class AntiEntropy<Value> {
 
   constructor(options: AntiEntropyOptions, now: Instant) {
     this.#options = { mode: 'push-pull', maxEntries: 1000, ...options };
-    assert(options.intervalMs > 0 && Number.isFinite(options.intervalMs), 'intervalMs must be above 0 and finite');
+    assert(
+      options.intervalMs > 0 && Number.isFinite(options.intervalMs),
+      `intervalMs must be above 0 and finite, not ${options.intervalMs}`,
+    );
     expectTime(now);
-    assert(this.#options.maxEntries >= 1, 'maxEntries must be 1 or more');
+    assert(this.#options.maxEntries >= 1, `maxEntries must be 1 or more, not ${this.#options.maxEntries}`);
     this.#members = options.members;
     this.#nextAt = Instant.add(now, options.intervalMs);
   }

@@ -92,7 +92,7 @@ describe('rumour mongering, by the tables of Demers et al. 1987 for 1,000 sites'
 
 describe('convergence in O(log N) rounds', () => {
   const sizes = [10, 100, 1000, 10_000] as const;
-  test.each(sizes)('a rumour by push-pull reaches all of %d members but one in 1,000', (size) => {
+  test.each(sizes)('a rumour spread by push-pull among %d members misses at most one in 1,000', (size) => {
     const { residue, rounds } = spread(size, 3, { mode: 'push-pull', k: 3 });
     expect(residue).toBeLessThanOrEqual(0.001);
     expect(rounds).toBeLessThanOrEqual(1.2 * Math.log2(size) + 4);

@@ -7,7 +7,8 @@ export interface GossipPeers {
 }
 
 /**
- * Sampling is used only with over four times as many members as needed, so each try fails with probability at most 1/4.
+ * The limit on random draws per peer. Drawing is used only if there are over four times as many members as peers
+ * needed, so each draw fails with probability at most 1/4.
  */
 const TRIES_PER_PEER = 32;
 

@@ -122,7 +122,7 @@ describe('Leitão et al. 2007', () => {
     const peers = [...overlay.nodes.values()].flatMap((node) => [...node.eagerPeers]);
     expect(peers).not.toContain('n9');
   });
-  test('every tenth message lost: all bodies still arrive, once', () => {
+  test('delivers every payload exactly once when every tenth message is lost', () => {
     const random = seeded(5);
     const overlay = new Overlay(80, random, () => random() < 0.1);
     for (let id = 0; id < 5; id++) overlay.broadcast('n0', `m${id}`);

@@ -70,9 +70,15 @@ export class Plumtree<Body> {
 
   constructor(options: PlumtreeOptions) {
     const { graftAfterMs, regraftAfterMs, maxBodies = 1 } = options;
-    assert(graftAfterMs > 0 && Number.isFinite(graftAfterMs), 'graftAfterMs must be above 0 and finite');
-    assert(regraftAfterMs > 0 && Number.isFinite(regraftAfterMs), 'regraftAfterMs must be above 0 and finite');
-    assert(maxBodies >= 1, 'maxBodies must be 1 or more');
+    assert(
+      graftAfterMs > 0 && Number.isFinite(graftAfterMs),
+      `graftAfterMs must be above 0 and finite, not ${graftAfterMs}`,
+    );
+    assert(
+      regraftAfterMs > 0 && Number.isFinite(regraftAfterMs),
+      `regraftAfterMs must be above 0 and finite, not ${regraftAfterMs}`,
+    );
+    assert(maxBodies >= 1, `maxBodies must be 1 or more, not ${maxBodies}`);
     this.#options = options;
   }
 

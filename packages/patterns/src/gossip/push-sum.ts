@@ -90,7 +90,10 @@ export class PushSum {
   }
 
   restart(start: PushSumStart, epoch: number): void {
-    assert(epoch > this.#epoch && Number.isSafeInteger(epoch), 'a restart needs a higher epoch, a safe integer');
+    assert(
+      epoch > this.#epoch && Number.isSafeInteger(epoch),
+      `a restart needs a higher epoch than ${this.#epoch} that is a safe integer, got ${epoch}`,
+    );
     assert(Number.isFinite(start.sum), 'sum must be finite');
     assert(start.weight >= 0 && Number.isFinite(start.weight), 'weight must be finite and not negative');
     this.#epoch = epoch;

@@ -81,12 +81,12 @@ export class RumourMonger<Body> {
   constructor(options: RumourOptions, now: Instant) {
     const defaults = { mode: 'push', stop: 'counter', k: 3, feedback: true, fanout: 1, maxRumours: 10_000 } as const;
     this.#options = { ...defaults, ...options };
-    assert(this.#options.k >= 1, 'k must be 1 or more');
+    assert(this.#options.k >= 1, `k must be 1 or more, not ${this.#options.k}`);
     const { intervalMs, fanout } = this.#options;
-    assert(intervalMs > 0 && Number.isFinite(intervalMs), 'intervalMs must be above 0 and finite');
-    assert(Number.isInteger(fanout) && fanout >= 1, 'fanout must be an integer of 1 or more');
+    assert(intervalMs > 0 && Number.isFinite(intervalMs), `intervalMs must be above 0 and finite, not ${intervalMs}`);
+    assert(Number.isInteger(fanout) && fanout >= 1, `fanout must be an integer of 1 or more, not ${fanout}`);
     expectTime(now);
-    assert(this.#options.maxRumours >= 1, 'maxRumours must be 1 or more');
+    assert(this.#options.maxRumours >= 1, `maxRumours must be 1 or more, not ${this.#options.maxRumours}`);
     this.#members = options.members;
     this.#nextAt = Instant.add(now, this.#options.intervalMs);
   }

@@ -149,7 +149,7 @@ describe('UUID version 7, by RFC 9562', () => {
     expect(uuidToBytes('017F22E2-79B0-7CC3-98C4-DC0C0C07398')).toBeUndefined();
     expect(() => uuidFromBytes(new Uint8Array(17))).toThrow('16 bytes, not 17');
     expect(() => uuidV7Of(2 ** 48, new Uint8Array(10))).toThrow('48');
-    expect(() => uuidV7Of(1, new Uint8Array(9))).toThrow('ten bytes were expected, not 9');
+    expect(() => uuidV7Of(1, new Uint8Array(9))).toThrow('tail must have ten bytes, not 9');
   });
   test('bytes and text are the same 128 bits', () => {
     fc.assert(

@@ -14,7 +14,7 @@ export class SnowflakeId {
   readonly high: number;
   readonly low: number;
 
-  /** Two unsigned 32-bit integers. */
+  /** Creates an id from its high and low halves, each an unsigned 32-bit integer. */
   constructor(high: number, low: number) {
     this.high = high;
     this.low = low;
@@ -30,7 +30,7 @@ export class SnowflakeId {
     return high < WORD ? new SnowflakeId(high, low % WORD) : undefined;
   }
 
-  /** Decimal. */
+  /** Returns the id as a decimal string. */
   toString(): string {
     const quotient = Math.floor(this.high / MILLION);
     const rest = (this.high % MILLION) * WORD + this.low;

@@ -145,7 +145,9 @@ describe('layouts', () => {
     expect(make({}, 4)).toThrow('worker must be an integer from 0 to 3, not 4');
     expect(make({ timeBits: 0 })).toThrow('timeBits must be a positive integer, not 0');
     expect(make({ workerBits: 20, sequenceBits: 13 })).toThrow('at most 32 bits, not 33');
-    expect(make({ timeBits: 42, workerBits: 11, sequenceBits: 12 })).toThrow('an id 64, not 42 and 65');
+    expect(make({ timeBits: 42, workerBits: 11, sequenceBits: 12 })).toThrow(
+      'the whole id at most 64 bits, not 42 and 65',
+    );
     expect(make({ unitMs: 0.5 })).toThrow('unitMs must be at least 1, not 0.5');
     expect(() => new Snowflake({ worker: 0, clock: { kind: 'wait', maxMs: -1 } })).toThrow(
       'maxMs must not be negative',

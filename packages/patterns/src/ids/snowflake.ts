@@ -223,10 +223,10 @@ function expectLayout(layout: SnowflakeLayout): void {
   for (const [name, bits] of Object.entries({ timeBits, workerBits, sequenceBits }))
     if (!Number.isInteger(bits) || bits < 1) throw new RangeError(`${name} must be a positive integer, not ${bits}`);
   if (workerBits + sequenceBits > 32)
-    throw new RangeError(`worker and sequence take at most 32 bits, not ${workerBits + sequenceBits}`);
+    throw new RangeError(`workerBits + sequenceBits must be at most 32 bits, not ${workerBits + sequenceBits}`);
   if (timeBits > 45 || timeBits + workerBits + sequenceBits > 64)
     throw new RangeError(
-      `time takes at most 45 bits and an id 64, not ${timeBits} and ${timeBits + workerBits + sequenceBits}`,
+      `timeBits must be at most 45 and the whole id at most 64 bits, not ${timeBits} and ${timeBits + workerBits + sequenceBits}`,
     );
   if (!(unitMs >= 1)) throw new RangeError(`unitMs must be at least 1, not ${unitMs}`);
 }

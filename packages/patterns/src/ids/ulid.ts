@@ -11,13 +11,13 @@ import { type RandomFill, RandomPool } from './random-pool.ts';
 
 /** Crockford's base 32. */
 const ALPHABET = '0123456789ABCDEFGHJKMNPQRSTVWXYZ';
-/** Two characters for ten bits. */
+/** The two-character encoding of every 10-bit value. */
 const PAIRS: readonly string[] = Array.from({ length: 1024 }, (_, i) => ALPHABET[i >> 5]! + ALPHABET[i & 31]!);
 const VALUES: Int8Array = Int8Array.from({ length: 128 }, (_, code) =>
   ALPHABET.indexOf(String.fromCharCode(code).toUpperCase()),
 );
 const LENGTH = 26;
-/** Characters for the time. */
+/** The number of characters that encode the time. */
 const TIME_LENGTH = 10;
 const BYTES = 16;
 /** The random part is kept as four integers of 20 bits: four characters each. */

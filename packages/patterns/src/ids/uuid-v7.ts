@@ -92,7 +92,7 @@ export class UuidV7Generator {
 export function uuidV7Of(timestampMs: number, tail: Uint8Array): string {
   if (!(Number.isInteger(timestampMs) && timestampMs >= 0 && timestampMs < 2 ** 48))
     throw new RangeError(`timestampMs must be an integer from 0 to 2^48 − 1 ms, not ${timestampMs}`);
-  if (tail.length !== 10) throw new RangeError(`ten bytes were expected, not ${tail.length}`);
+  if (tail.length !== 10) throw new RangeError(`tail must have ten bytes, not ${tail.length}`);
   const bytes = new Uint8Array(BYTES);
   let rest = timestampMs;
   for (let i = 5; i >= 0; i--) {

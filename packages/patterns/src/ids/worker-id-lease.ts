@@ -190,7 +190,10 @@ export class WorkerIdLease {
     if ('wall' in input) expectTime(input.wall, 'wall');
     switch (input.kind) {
       case 'start':
-        assert(this.#phase.kind === 'idle', 'a worker id lease starts once, and again only after it has stopped');
+        assert(
+          this.#phase.kind === 'idle',
+          'the worker id lease has already been started; stop it before starting it again',
+        );
         return this.#claim(this.#first, 0, now, input.wall, out);
       case 'tick':
         return this.#tick(now, input.wall, out);

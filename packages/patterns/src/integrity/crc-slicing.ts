@@ -1,8 +1,7 @@
 /**
- * Reflected 32-bit CRCs, eight table look-ups per eight bytes: Kounavis and Berry, "Novel Table Lookup-Based Algorithms
- * for
- * High-Performance CRC Generation", 2008 ("slicing by 8"). About 1.9 GB/s on one core where a byte-wise table gives
- * 0.55.
+ * Computes reflected 32-bit CRCs with eight table lookups per eight bytes ("slicing by 8"). Kounavis and Berry, "Novel
+ * Table Lookup-Based Algorithms for High-Performance CRC Generation", 2008. It reaches about 1.9 GB/s on one core,
+ * compared with 0.55 GB/s for a byte-wise table.
  */
 
 /** Row k holds the remainder of each byte followed by k zero bytes. `polynomial` has its bits reversed. */
@@ -21,9 +20,8 @@ export function slicingTable(polynomial: number, rows: number): Int32Array {
 }
 
 /**
- * The CRC of `bytes[from, to)` continuing from `crc`, with all ones as initial value and final XOR. O(to − from). The
- * table has at least eight
- * rows.
+ * Returns the CRC of `bytes[from, to)`, continuing from `crc`, with all ones as the initial value and final XOR.
+ * `table` must have at least eight rows. O(to − from).
  */
 export function slicedCrc(table: Int32Array, crc: number, bytes: Uint8Array, from: number, to: number): number {
   let c = ~crc;

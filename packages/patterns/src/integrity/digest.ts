@@ -77,7 +77,9 @@ export function platformDigest<Guards extends Threat>(
 ): Digest<Guards> {
   const probe = Uint8Array.from({ length: 131 }, (_, i) => i);
   if (!sameBytes(like.of(probe), of(probe)))
-    throw new RangeError(`the platform's digest must be ${like.name}, but gives another result`);
+    throw new RangeError(
+      `the platform's digest must be ${like.name}, but it returns a different result for a test input`,
+    );
   return digest(like.name, like.guardsAgainst, like.sizeBytes, of);
 }
 

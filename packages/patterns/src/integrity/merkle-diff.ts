@@ -84,7 +84,7 @@ export class MerkleDiff {
     const perParent = childrenAt(this.#level);
     const expected = this.#differing.length * perParent * MERKLE_HASH_BYTES;
     if (answer.length !== expected)
-      throw new RangeError(`an answer of ${expected} bytes was expected, not ${answer.length}`);
+      throw new RangeError(`the response must have ${expected} bytes, not ${answer.length}`);
     const hashes = new DataView(answer.buffer, answer.byteOffset, answer.length);
     const differing: number[] = [];
     const bucketsEach = FANOUT ** (this.#tree.levels - this.#level);
@@ -120,7 +120,8 @@ export function answerMerkle(tree: MerkleTree, question: Uint8Array): Uint8Array
   let parent = -1;
   for (let i = 0; i < count; i++) {
     parent += reader.uint() + 1;
-    if (parent >= parents) throw new RangeError(`level ${level} has ${parents} parents; there is no number ${parent}`);
+    if (parent >= parents)
+      throw new RangeError(`level ${level} has ${parents} parents, so parent ${parent} does not exist`);
     tree.writeHashes(level, parent * perParent, perParent, answer, i * perParent * MERKLE_HASH_BYTES);
   }
   reader.expectEnd();

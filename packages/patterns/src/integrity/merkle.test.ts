@@ -149,9 +149,9 @@ test('rejects malformed requests, responses of the wrong length and short digest
   const tree = treeOf(1, [[1, 1]]);
   expect(() => answerMerkle(tree, Uint8Array.of(2, 0))).toThrow('2 exceeds the bound of 1');
   expect(() => answerMerkle(tree, Uint8Array.of(1, 2, 0, 0))).toThrow('level 1 has 1 parents, but 2 were asked for');
-  expect(() => answerMerkle(tree, Uint8Array.of(1, 1, 1))).toThrow('there is no number 1');
+  expect(() => answerMerkle(tree, Uint8Array.of(1, 1, 1))).toThrow('parent 1 does not exist');
   expect(() => answerMerkle(tree, Uint8Array.of(0, 1, 0, 9))).toThrow('too many');
-  expect(() => new MerkleDiff(tree).accept(new Uint8Array(15))).toThrow('16 bytes was expected, not 15');
+  expect(() => new MerkleDiff(tree).accept(new Uint8Array(15))).toThrow('must have 16 bytes, not 15');
   expect(() => new MerkleTree({ levels: 7, digest: SHA256 })).toThrow('from 1 to 6, not 7');
   expect(() => new MerkleTree({ levels: 1, digest: CRC32C as never })).toThrow('crc32c has 4');
   expect(() => tree.add(16, item(1, 1))).toThrow('bucket must be from 0 to 15, not 16');

@@ -133,8 +133,8 @@ describe('rejects', () => {
     expect(() => source.add(item(1, 4))).toThrow('an item must have 8 bytes, not 4');
     const decoder = new RatelessDecoder({ itemBytes: 8, key });
     decoder.receive(source.produce(1));
-    expect(() => source.add(item(200))).toThrow('the set is fixed');
-    expect(() => decoder.add(item(200))).toThrow('the set is fixed');
+    expect(() => source.add(item(200))).toThrow('cannot add items after symbols');
+    expect(() => decoder.add(item(200))).toThrow('cannot add items after symbols');
     expect(() => new RatelessEncoder({ itemBytes: 0, key })).toThrow('from 1 to 4,096, not 0');
   });
 });

@@ -48,7 +48,7 @@ export class RatelessEncoder {
 
   /** Adds an item, which must not already be in the set. Throws once symbols have been produced. */
   add(item: Uint8Array): void {
-    if (this.#produced > 0) throw new Error('the set is fixed once symbols of it were produced; start another encoder');
+    if (this.#produced > 0) throw new Error('cannot add items after symbols have been produced; start another encoder');
     this.#cells.add(item, 1);
   }
 
@@ -104,7 +104,7 @@ export class RatelessDecoder {
 
   /** Adds a local item, which must not already be in the set. Throws once symbols have been received. */
   add(item: Uint8Array): void {
-    if (this.#received > 0) throw new Error('the set is fixed once symbols were received; start another decoder');
+    if (this.#received > 0) throw new Error('cannot add items after symbols have been received; start another decoder');
     this.#cells.add(item, -1);
   }
 

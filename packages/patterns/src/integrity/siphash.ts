@@ -7,7 +7,7 @@
  */
 import type { Hash64 } from './hash64.ts';
 
-/** v0 to v3 as (low, high). */
+/** The state words v0 to v3, each stored as a (low, high) pair of 32-bit halves. */
 const state: Int32Array = new Int32Array(8);
 
 /** A 128-bit secret key, as four little-endian 32-bit words. */
@@ -28,7 +28,7 @@ export function sipHash(
   from: number = 0,
   to: number = bytes.length,
 ): void {
-  // "somepseudorandomlygeneratedbytes"
+  // The specification's initial constants, which spell "somepseudorandomlygeneratedbytes" in ASCII.
   state[0] = key[0] ^ 0x70736575;
   state[1] = key[1] ^ 0x736f6d65;
   state[2] = key[2] ^ 0x6e646f6d;

@@ -50,7 +50,7 @@ describe('a lock', () => {
     expect(step(table, acquire(7, 1))).toEqual(['1 granted']);
     expect(step(table, acquire('7', 2))).toEqual(['2 queued']);
     expect(step(table, { kind: 'ended', owner: '1' })).toEqual(['2 granted']);
-    expect(() => step(table, acquire(undefined, 3))).toThrow('a key must be text or a number, not undefined');
+    expect(() => step(table, acquire(undefined, 3))).toThrow('a key must be a string or a number, not undefined');
   });
   test('cannot be loaded with a last token below one that is held', () => {
     const table = new LockTable();

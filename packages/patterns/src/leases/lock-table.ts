@@ -75,7 +75,7 @@ interface Lock {
   readonly key: string;
   mode: LockMode;
   token: FencingToken;
-  /** Never empty. */
+  /** The owners that hold the lock. Never empty. */
   readonly holders: Set<string>;
   /** In order of arrival. */
   readonly waiters: Map<string, LockMode>;

@@ -41,6 +41,6 @@ describe('a revision log', () => {
   });
 
   test('cannot drop what was not appended', () => {
-    expect(() => filled(3).dropBefore(4)).toThrow(/only what was appended/);
+    expect(() => filled(3).dropBefore(4)).toThrow(/beyond the end of the log/);
   });
 });

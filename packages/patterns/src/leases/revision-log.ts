@@ -84,7 +84,7 @@ export class RevisionLog<T extends { readonly revision: number }> {
 
   /** Drops the items before `place`. */
   dropBefore(place: number): void {
-    assert(place <= this.#end, 'only what was appended can be dropped');
+    assert(place <= this.#end, 'cannot drop items beyond the end of the log');
     if (place <= this.#first) return;
     this.#droppedSum = this.weightBefore(place);
     const from = this.#first;

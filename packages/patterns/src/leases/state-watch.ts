@@ -65,8 +65,9 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   #size = 0;
   /** The number of watchers that have not received `created` yet. */
   #waiting = 0;
-  /** The log index, and (below) the revision, up to which synced watchers have been notified. */
+  /** The log index up to which synced watchers have been notified. */
   #place: number;
+  /** The revision that corresponds to `#place`. */
   #told: number;
   /** The round-robin position among the watchers that are catching up. */
   #turn = 0;

@@ -41,7 +41,7 @@ describe('a timing wheel (Varghese and Lauck 1987, scheme 7)', () => {
     const wheel = new TimingWheel<Named>(at(0));
     const timer = new Named('it');
     wheel.start(timer, at(100));
-    expect(() => wheel.start(timer, at(200))).toThrow(/started once/);
+    expect(() => wheel.start(timer, at(200))).toThrow(/already running/);
     expect([wheel.stop(timer), wheel.stop(timer), wheel.isWaiting(timer), wheel.deadline]).toEqual([
       true,
       false,

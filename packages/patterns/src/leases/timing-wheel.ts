@@ -26,7 +26,7 @@ const NOWHERE = -1;
 /** A timer. Subclass it to attach data. Only the wheel may change its fields. */
 export class WheelTimer {
   dueAt = 0;
-  /** Level × 64 + slot; or `NOWHERE`, or `DUE`. */
+  /** Where the timer is: level × 64 + slot, `NOWHERE` if it is not running, or `DUE` if it is waiting to be taken. */
   place: number = NOWHERE;
   before: WheelTimer | undefined = undefined;
   after: WheelTimer | undefined = undefined;
@@ -63,7 +63,7 @@ export class TimingWheel<T extends WheelTimer> {
 
   /** Starts a timer that is not running. O(1). */
   start(timer: T, dueAt: Instant): void {
-    assert(timer.place === NOWHERE, 'a timer can be started once, and again only after it was stopped or taken');
+    assert(timer.place === NOWHERE, 'the timer is already running; stop it before starting it again');
     assert(!Number.isNaN(dueAt), 'dueAt must be a number');
     timer.dueAt = dueAt;
     this.#size += 1;

@@ -78,7 +78,7 @@ export class BatchWriter {
   endNote(): ByteWriter {
     const noteBytes = this.#head.length - this.#noteAt;
     // The limit ensures that no header sector is all zeros, so that recovery can recognise a lost one.
-    assert(noteBytes <= NOTE_BYTES_MAX, `a note is at most ${NOTE_BYTES_MAX} bytes`);
+    assert(noteBytes <= NOTE_BYTES_MAX, `a record's note (its metadata) must be at most ${NOTE_BYTES_MAX} bytes`);
     this.#head.patchU32(this.#descriptorAt + DESCRIPTOR.noteBytes, noteBytes);
     this.#bodyBytes = 0;
     this.#bodyCrc = this.#salt;
@@ -111,7 +111,7 @@ export class BatchWriter {
 
   /** Finishes a seal: an empty batch which proves that all earlier ones were durable. See `recovery.ts`. */
   finishSeal(at: BatchPosition): BatchBytes {
-    assert(this.#records === 0, 'a seal has no records');
+    assert(this.#records === 0, 'a seal batch must have no records');
     return this.#seal(at, FLAG_SEAL);
   }
 

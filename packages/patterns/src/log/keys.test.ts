@@ -18,7 +18,7 @@ test('keys that UTF-8 would alter, and values that are not bytes, are rejected',
   const append = (key: unknown, bytes: unknown) => () =>
     log.append({ key: key as string, value: bytes as Uint8Array, timestamp: at(1) }, at(1));
   expect(append('\ud83d', value)).toThrow('a key must be well-formed text');
-  expect(append(undefined, value)).toThrow('a key must be text or a number, not undefined');
+  expect(append(undefined, value)).toThrow('a key must be a string or a number, not undefined');
   expect(append('k', 'text')).toThrow('a value must be bytes, or undefined');
   expect(log.endOffset).toBe(0);
 });

@@ -27,8 +27,9 @@ export const HEAD = {
   fixedCrc: 4,
   headBytes: 8,
   sectors: 12,
-  /** The batch's own position: its sector within the segment, and (below) the segment number. */
+  /** The batch's own position within its segment, in sectors. */
   sector: 16,
+  /** The number of the segment that the batch belongs to. */
   segment: 20,
   sequenceLow: 24,
   sequenceHigh: 28,

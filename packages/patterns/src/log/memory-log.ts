@@ -89,7 +89,7 @@ export class MemoryLog {
 
   /** Raises the high-water mark. Only the records below it are committed, and can be read or removed. */
   advance(highWaterMark: number): void {
-    assert(highWaterMark <= this.endOffset, 'only what was appended can be committed');
+    assert(highWaterMark <= this.endOffset, 'the high-water mark must not be beyond the end of the log');
     this.#highWaterMark = Math.max(this.#highWaterMark, highWaterMark);
   }
 

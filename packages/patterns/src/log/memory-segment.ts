@@ -164,7 +164,7 @@ function readFrame(bytes: Uint8Array, position: number, end: number): { record: 
   const horizon = (flags & FLAG_HORIZON) === 0 ? undefined : WallTime.of(r.int());
   const key = r.text();
   const rest = r.rest().slice();
-  assert((flags & FLAG_VALUE) !== 0 || rest.length === 0, 'a tombstone has no value');
+  assert((flags & FLAG_VALUE) !== 0 || rest.length === 0, 'a tombstone record must have no value');
   const value = (flags & FLAG_VALUE) === 0 ? undefined : rest;
   return { record: { offset, timestamp, key, value, horizon }, sizeBytes: FRAME_HEAD_BYTES + bodyBytes };
 }

@@ -201,7 +201,7 @@ describe('misplaced data', () => {
     bytes.set(other.slice(512, 1024), 512);
     const found = scan(bytes);
     expect(found.damages).toMatchObject([
-      { offset: 1024, why: 'the batch there does not follow on batch 10', stream: undefined },
+      { offset: 1024, why: 'the batch at this offset does not follow batch 10', stream: undefined },
     ]);
   });
 });

@@ -56,8 +56,9 @@ export interface RecoveryVisitor {
 }
 
 export interface ScanOptions extends SegmentIdentity {
-  /** The expected sequence number of the first batch, and (below) the CRC that it must chain from. */
+  /** The expected sequence number of the first batch. */
   readonly sequence: number;
+  /** The header CRC of the preceding batch, which the first batch must carry. */
   readonly previousCrc: number;
   /** Whether this is the last segment, the only one that may end in a torn batch. */
   readonly last: boolean;
@@ -76,8 +77,9 @@ export interface ScanResult {
   readonly validBytes: number;
   /** Whether there are leftover bytes after `validBytes`, which must be zeroed before the next write. */
   readonly torn: boolean;
-  /** The sequence number of the next batch, and (below) the CRC that it chains from. */
+  /** The sequence number of the next batch. */
   readonly sequence: number;
+  /** The header CRC of the last valid batch, which the next batch must carry. */
   readonly previousCrc: number;
   /** The number of headers that were recovered from their second copy. */
   readonly healed: number;
@@ -144,7 +146,8 @@ class Scan {
       const unproven = this.#options.last && this.#later(head.offset + head.sizeBytes) === undefined;
       if (unproven && lacksSectors(this.#bytes, head)) return 'torn';
     }
-    if (!this.#follows(head)) this.#lost(head.offset, `the batch there does not follow on batch ${this.#sequence - 1}`);
+    if (!this.#follows(head))
+      this.#lost(head.offset, `the batch at this offset does not follow batch ${this.#sequence - 1}`);
     for (const record of head.records) {
       const { kind, stream, note, bodyFrom, bodyTo } = record;
       const found = { kind, stream, note, body: this.#bytes.subarray(bodyFrom, bodyTo) };

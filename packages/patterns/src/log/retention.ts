@@ -14,8 +14,9 @@ export interface SegmentSummary {
   /** The offset after the last record. */
   readonly endOffset: number;
   readonly sizeBytes: number;
-  /** The timestamp of the first record, and (below) the highest timestamp. Undefined if the segment is empty. */
+  /** The timestamp of the first record. Undefined if the segment is empty. */
   readonly firstTimestamp: WallTime | undefined;
+  /** The highest timestamp of any record. Undefined if the segment is empty. */
   readonly maxTimestamp: WallTime | undefined;
   /** The earliest delete horizon among the segment's tombstones, if any has one. */
   readonly horizon?: WallTime | undefined;

@@ -14,8 +14,9 @@ import { SparseIndex } from './sparse-index.ts';
 
 /** The metadata of one batch of records, for indexing. */
 export interface IndexedBatch {
-  /** The offsets of the batch's first and (below) last record. */
+  /** The offset of the batch's first record. */
   readonly firstOffset: number;
+  /** The offset of the batch's last record. */
   readonly lastOffset: number;
   /** The highest timestamp in the batch. */
   readonly timestamp: WallTime;

@@ -125,7 +125,7 @@ export class AssignmentFlow {
   /** Sends one more unit along a cheapest path from `source` to `#end`. */
   #augment(source: number): void {
     const length = this.#search(source);
-    assert(length >= 0, 'a placement within the quotas always exists');
+    assert(length >= 0, 'no placement within the quotas was found, although one must exist');
     for (let to = this.#end; to !== source; to = this.#cameFrom[to]!) this.#flip(this.#cameFrom[to]!, to);
     // Update the potentials, so that no residual arc has a negative reduced cost.
     for (const vertex of this.#touched) {

@@ -1,4 +1,4 @@
-/** Mirrokni, Thorup, Zadimoghaddam, "Consistent Hashing with Bounded Loads", SODA 2018. */
+/** Tests the guarantees of Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads", SODA 2018. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BoundedLoads, HashRing } from './index.ts';

@@ -71,7 +71,7 @@ export class BoundedLoads {
   /** Releases one unit of a node's load. Throws `RangeError` if it has none. */
   release(id: string): void {
     const load = this.loadOf(id);
-    if (load === 0) throw new RangeError(`release of ${JSON.stringify(id)}, which has no load`);
+    if (load === 0) throw new RangeError(`cannot release ${JSON.stringify(id)}, which has no load`);
     if (load === 1) this.#loads.delete(id);
     else this.#loads.set(id, load - 1);
     this.#total -= 1;
@@ -98,6 +98,6 @@ export class BoundedLoads {
 
   #nextWithRoom(hash: number): string {
     for (const id of this.#ring.walk(hash)) if (this.#hasRoom(id)) return id;
-    throw new InvariantError('the capacities of all nodes exceed what is placed, so one of them has room');
+    throw new InvariantError('no node has spare capacity, although the total capacity must exceed the load');
   }
 }

@@ -28,7 +28,7 @@ export function partitionOf(key: string, count: number): number {
 
 function expectCount(count: number): void {
   if (!Number.isInteger(count) || count < 1 || count > PARTITIONS_MAX)
-    throw new RangeError(`a table has 1 to ${PARTITIONS_MAX} partitions, got ${count}`);
+    throw new RangeError(`a table must have 1 to ${PARTITIONS_MAX} partitions, got ${count}`);
 }
 
 /** A versioned assignment of one partition. */

@@ -150,7 +150,7 @@ function pointsOf(
   const counts = nodes.map((node) => Math.max(1, Math.round(weightOf(node) * pointsPerWeight)));
   const total = counts.reduce((sum, count) => sum + count, 0);
   if (total > RING_POINTS_MAX)
-    throw new RangeError(`a ring has at most ${RING_POINTS_MAX} points, got ${total}: use smaller weights`);
+    throw new RangeError(`a ring can have at most ${RING_POINTS_MAX} points, got ${total}: use smaller weights`);
   // Pack each point (32 bits) and its owner (16 bits) into one number, so that a typed array can sort them.
   const packed = new Float64Array(total);
   let at = 0;

@@ -1,7 +1,7 @@
 /**
- * Vectors: google/guava, HashingTest.testConsistentHash_linearCongruentialGeneratorCompatibility; the table that
- * dgryski/go-jump and its ports
- * to other languages share; ClickHouse, 00580_consistent_hashing_functions.
+ * Checks `jump` against the test vectors of three other implementations: Guava
+ * (HashingTest.testConsistentHash_linearCongruentialGeneratorCompatibility), dgryski/go-jump (the table that its ports
+ * share), and ClickHouse (00580_consistent_hashing_functions).
  */
 import { describe, expect, test } from 'vitest';
 import { jump, jumpKey } from './index.ts';

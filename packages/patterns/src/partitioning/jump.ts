@@ -9,15 +9,14 @@
 import { multiplyHigh } from '../integrity/hash64.ts';
 import { hashKey } from './key-hash.ts';
 
-// 2862933555777941757, as halves.
+// The multiplier of the paper's generator, 2862933555777941757, as two 32-bit halves.
 const FACTOR_HIGH = 0x27bb2ee6;
 const FACTOR_LOW = 0x87b0b0fd;
 const SECOND_SEED = 0x9e3779b9;
 
 /**
- * The bucket, from 0 to `buckets` − 1, of a 64-bit key given as two 32-bit halves. `buckets` is an integer from 1 to
- * 2^31 − 1, else
- * `RangeError`. Expected O(log buckets); allocates nothing.
+ * Returns the bucket, from 0 to `buckets` − 1, of a 64-bit key given as two 32-bit halves. Throws `RangeError` unless
+ * `buckets` is an integer from 1 to 2^31 − 1. Expected O(log buckets); allocates nothing.
  */
 export function jump(keyHigh: number, keyLow: number, buckets: number): number {
   if (!Number.isInteger(buckets) || buckets < 1 || buckets > 0x7fff_ffff)

@@ -33,6 +33,6 @@ describe('the partition of a key in Kafka', () => {
   });
 
   test('rejects a topic without partitions', () => {
-    expect(() => kafkaPartitionOf('a', 0)).toThrow('a topic has 1 partition or more, got 0');
+    expect(() => kafkaPartitionOf('a', 0)).toThrow('a topic must have 1 partition or more, got 0');
   });
 });

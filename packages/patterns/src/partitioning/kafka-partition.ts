@@ -42,6 +42,7 @@ export function kafkaHash(key: string | Uint8Array): number {
  * integer.
  */
 export function kafkaPartitionOf(key: string | Uint8Array, count: number): number {
-  if (!Number.isSafeInteger(count) || count < 1) throw new RangeError(`a topic has 1 partition or more, got ${count}`);
+  if (!Number.isSafeInteger(count) || count < 1)
+    throw new RangeError(`a topic must have 1 partition or more, got ${count}`);
   return kafkaHash(key) % count;
 }

@@ -1,7 +1,9 @@
 /**
- * Vectors: libmemcached 1.1, test/fixtures/ketama.hpp and test/tests/memcached/ketama.cpp: 99 keys, their hashes,
- * points and servers, in two modes.
- * spymemcached 2.12, KetamaNodeLocatorTest and KetamaNodeKeyFormatterTest.
+ * Checks that `Ketama` maps keys to the same servers as two memcached clients, using those clients' own test vectors.
+ *
+ * The files in testdata/ come from libmemcached 1.1 (test/fixtures/ketama.hpp and test/tests/memcached/ketama.cpp).
+ * Each covers one mode, and lists the expected hash and server of 99 keys. The expected values for the `spymemcached`
+ * mode come from spymemcached 2.12 (KetamaNodeLocatorTest and KetamaNodeKeyFormatterTest).
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -35,7 +37,7 @@ describe('ketama', () => {
     ['weighted', 'ketama-libmemcached.txt'],
     ['libmemcached-spy', 'ketama-spymemcached.txt'],
   ] as const) {
-    test(`in the mode ${mode} places every key where libmemcached places it`, () => {
+    test(`maps every key to the same server as libmemcached in ${mode} mode`, () => {
       const ketama = Ketama.of(servers, mode);
       const vectors = vectorsIn(file);
       expect(vectors).toHaveLength(99);
@@ -47,14 +49,14 @@ describe('ketama', () => {
       }
     });
 
-    test(`in the mode ${mode} a hash after the last point wraps around to the first`, () => {
+    test(`wraps a hash after the last point around to the first point in ${mode} mode`, () => {
       const ketama = Ketama.of(servers, mode);
       expect(Ketama.hashOf('VDEAAAAA')).toBe(0xfffcd1b5);
       expect(ketama.serverOf('VDEAAAAA')).toBe(ketama.continuum()[0]!.server);
     });
   }
 
-  test('in the mode spymemcached places every key where spymemcached places it', () => {
+  test('maps every key to the same server as the spymemcached client in spymemcached mode', () => {
     const local = (count: number): Ketama =>
       Ketama.of(
         Array.from({ length: count }, (_, i): KetamaServer => ({ host: '127.0.0.1', port: 10_000 + i })),
@@ -75,7 +77,7 @@ describe('ketama', () => {
     expect(placed(local(4), ['V5XS8C8N', '8KR2DKR2', 'L9KH6X4X'])).toEqual([3, 3, 3]);
   });
 
-  test('in the mode spymemcached servers without weights have 160 points each, however many there are', () => {
+  test('gives each unweighted server 160 points in spymemcached mode, however many servers there are', () => {
     const servers = Array.from({ length: 25 }, (_, i): KetamaServer => ({ host: `h${i}` }));
     expect(Ketama.of(servers, 'spymemcached').continuum()).toHaveLength(25 * 160);
     const weighted = servers.map((server) => ({ ...server, weight: 1 }));

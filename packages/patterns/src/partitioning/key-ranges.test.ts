@@ -18,7 +18,7 @@ describe('key ranges', () => {
     const ranges = KeyRanges.whole(['a', 'b']).split('m');
     expect(shape(ranges.merge(2))).toEqual(['4:-']);
     expect(() => ranges.merge(3)).toThrow(/is the last one/);
-    expect(() => ranges.merge(1)).toThrow(/no range 1 \(any more\)/);
+    expect(() => ranges.merge(1)).toThrow(/no range 1; it may have been split or merged/);
     expect(() => ranges.move(3, ['a', 'c']).merge(2)).toThrow(/held by the same nodes/);
     expect(() => ranges.move(3, ['a']).merge(2)).toThrow(/held by the same nodes/);
     expect(shape(ranges.move(3, ['b', 'a']).merge(2))).toEqual(['4:-']);

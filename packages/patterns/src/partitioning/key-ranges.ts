@@ -128,7 +128,7 @@ export class KeyRanges {
 
   #with(index: number, count: number, ranges: readonly KeyRange[], nextId: number): KeyRanges {
     if (this.ranges.length - count + ranges.length > KEY_RANGES_MAX)
-      throw new RangeError(`there are ${KEY_RANGES_MAX} ranges already: join some first`);
+      throw new RangeError(`the limit of ${KEY_RANGES_MAX} ranges is reached: merge some ranges first`);
     return new KeyRanges(this.epoch + 1, this.ranges.toSpliced(index, count, ...ranges), nextId);
   }
 
@@ -147,7 +147,8 @@ export class KeyRanges {
 
   #indexOfId(id: number): number {
     const index = this.ranges.findIndex((range) => range.id === id);
-    if (index < 0) throw new RangeError(`there is no range ${id} (any more): look its keys up again`);
+    if (index < 0)
+      throw new RangeError(`there is no range ${id}; it may have been split or merged, so look up its keys again`);
     return index;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Vectors: Envoy, test/extensions/load_balancing_policies/maglev (Basic, BasicWithHostName, Weighted,
- * LocalityWeighted…).
+ * Checks that `Maglev` builds the same tables as Envoy. The expected tables come from Envoy's tests in
+ * test/extensions/load_balancing_policies/maglev (Basic, BasicWithHostName, Weighted and the LocalityWeighted cases).
  */
 import { describe, expect, test } from 'vitest';
 import { type Hash64, xxHash64 } from '../integrity/index.ts';

@@ -33,7 +33,7 @@ export const NODES_MAX = 65_535;
  */
 export function sortedNodes(nodes: readonly PlacementNode[]): readonly PlacementNode[] {
   if (nodes.length === 0 || nodes.length > NODES_MAX)
-    throw new RangeError(`a placement has 1 to ${NODES_MAX} nodes, got ${nodes.length}`);
+    throw new RangeError(`a placement must have 1 to ${NODES_MAX} nodes, got ${nodes.length}`);
   const named = nodes.map((node) => ({ name: textKey(node.id, 'the id of a node'), node }));
   named.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
   const sorted = named.map(({ node }) => node);

@@ -46,7 +46,7 @@ for (const [name, placeOf] of Object.entries(PLACES)) {
     for (const id of [0, 7, 4711, 52, 2 ** 40, 3n]) expect(placeOf(untyped(id))).toBe(placeOf(String(id)));
     expect(new Set(Array.from({ length: 100 }, (_, id) => placeOf(untyped(id)))).size).toBeGreaterThan(1);
     for (const none of [undefined, null, Number.NaN, {}])
-      expect(() => placeOf(untyped(none))).toThrow(/must be text or a number/);
+      expect(() => placeOf(untyped(none))).toThrow(/must be a string or a number/);
   });
 }
 
@@ -57,7 +57,7 @@ test('a directory treats a number and its string form as the same key', () => {
   expect(directory.add('7', 'b').kind).toBe('conflict');
   expect(directory.remove(untyped(7), 1).kind).toBe('done');
   expect([directory.size, directory.servedBy('a')]).toEqual([0, []]);
-  expect(() => directory.lookup(untyped(undefined))).toThrow(/must be text or a number/);
+  expect(() => directory.lookup(untyped(undefined))).toThrow(/must be a string or a number/);
 });
 
 test('hot-key detection treats a number and its string form as the same key', () => {
@@ -87,7 +87,7 @@ test('nodes with numeric ids own keys and keep their ids as given', () => {
     expect(owners.map(String)).toEqual(owners.map((_, i) => names.ownerOf(`k${i}`)));
   }
   expect(() => HashRing.of([{ id: untyped(1) }, { id: '1' }])).toThrow(/differ/);
-  expect(() => HashRing.of([{ id: untyped(undefined) }])).toThrow('the id of a node must be text or a number');
+  expect(() => HashRing.of([{ id: untyped(undefined) }])).toThrow('the id of a node must be a string or a number');
 });
 
 test('a range split at a number starts at its string form', () => {

@@ -74,7 +74,7 @@ export function planPlacement(request: PlacementRequest): PlacementPlan {
     );
   if (current.length < 1 || current.length > PARTITIONS_MAX || current.length * nodes.length > PLACEMENT_CELLS_MAX)
     throw new RangeError(
-      `there must be 1 to ${PARTITIONS_MAX} partitions, at most ${PLACEMENT_CELLS_MAX} times nodes, got ${current.length} of ${nodes.length} nodes`,
+      `there must be 1 to ${PARTITIONS_MAX} partitions, and partitions × nodes must be at most ${PLACEMENT_CELLS_MAX}, got ${current.length} partitions and ${nodes.length} nodes`,
     );
   const places = new Map(nodes.map(({ id }, place) => [id, place]));
   const held = current.map((ids) => [...new Set(ids)].flatMap((id) => places.get(id) ?? []));

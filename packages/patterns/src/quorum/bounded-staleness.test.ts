@@ -1,4 +1,7 @@
-/** Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012. */
+/**
+ * Checks the results against Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB
+ * 2012.
+ */
 import { describe, expect, test } from 'vitest';
 import { seeded } from '../testing/random.fixture.ts';
 import { kFreshness, missProbability, monotonicReads, Staleness, simulateStaleness, tFreshness } from './index.ts';
@@ -136,7 +139,8 @@ describe('the simulation', () => {
       };
     };
     const found = simulateStaleness({ copies: 3, read: 1, write: 1, delays, rounds: 3 });
-    // Acknowledged after 1 by copy 0; the others have it after 10 and 20, and are asked 2 after the read begins.
+    // Replica 0 acknowledges the write after 1 ms. The others receive it after 10 and 20 ms, and receive the read 2 ms
+    // after it starts.
     expect([1 / 3, 2 / 3, 1].map((part) => found.visibilityMs(part))).toEqual([0, 7, 17]);
     expect([found.readLatencyMs(1), found.writeLatencyMs(1)]).toEqual([3, 1]);
   });

@@ -19,7 +19,9 @@ export class GridQuorum<Member> implements QuorumSystem<Member> {
    */
   constructor(members: readonly Member[], columnCount: number = Math.floor(Math.sqrt(members.length))) {
     if (!Number.isInteger(columnCount) || columnCount < 1 || columnCount > members.length)
-      throw new RangeError(`a grid has from 1 to as many columns as members (${members.length}), got ${columnCount}`);
+      throw new RangeError(
+        `the number of columns must be from 1 to the number of members (${members.length}), got ${columnCount}`,
+      );
     expectDistinct(members);
     this.members = [...members];
     this.columns = Array.from({ length: columnCount }, (_, column) =>

@@ -23,7 +23,8 @@ const among =
 
 describe('weighted voting', () => {
   test('reproduces Gifford’s three examples of suites', () => {
-    // SOSP 1979, section 3.2: votes of the representatives, read and write quorum.
+    // The examples of SOSP 1979, section 3.2, each give the votes of the replicas, the read quorum and the write
+    // quorum.
     const suite = (votes: readonly number[], read: number, write: number): WeightedQuorum<number> =>
       new WeightedQuorum({ votes: new Map(votes.map((own, i) => [i, own])), read, write });
     const first = suite([1, 0, 0], 1, 1);
@@ -36,7 +37,7 @@ describe('weighted voting', () => {
     ]).toEqual([true, false, true]);
     const third = suite([1, 1, 1], 1, 3);
     expect([failuresTolerated(third, 'read'), failuresTolerated(third, 'write')]).toEqual([2, 0]);
-    // With representatives that are down one time in a hundred, as in the paper's table: the blocking probabilities.
+    // Check the paper's blocking probabilities, which assume that each replica is down 1 % of the time.
     const blocked = (of: WeightedQuorum<number>): string[] =>
       (['read', 'write'] as const).map((kind) => (1 - availability(of, kind, 0.99)).toPrecision(2));
     expect(blocked(first)).toEqual(['0.010', '0.010']);
@@ -160,7 +161,7 @@ describe('a grid', () => {
       { numRuns: 500, seed: 42 },
     );
     for (const columns of [4, 0, 1.5])
-      expect(() => new GridQuorum(numbered(3), columns)).toThrow(/a grid has from 1 to as many columns/);
+      expect(() => new GridQuorum(numbered(3), columns)).toThrow(/columns must be from 1 to the number of members/);
   });
 
   test('picks the shortest full column for a write, and goes through the columns in their order', () => {

@@ -16,8 +16,9 @@ export interface ReadWriteFacts {
   readonly readsSeeWrites: boolean;
   /** 2 W > N: any two acknowledged writes share a replica, which can detect a conflict between them. */
   readonly writesSeeWrites: boolean;
-  /** How many replicas can be down while reads (and, below, writes) still succeed. */
+  /** How many replicas can be down while reads still succeed. */
   readonly readsTolerate: number;
+  /** How many replicas can be down while writes still succeed. */
   readonly writesTolerate: number;
   /** How many replicas can be lost permanently without losing an acknowledged write. */
   readonly lossesTolerated: number;

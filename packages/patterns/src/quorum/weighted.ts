@@ -35,7 +35,9 @@ export class WeightedQuorum<Member> implements QuorumSystem<Member> {
     }
     for (const threshold of [read, write])
       if (!Number.isInteger(threshold) || threshold < 1 || threshold > this.totalVotes)
-        throw new RangeError(`a quorum needs from 1 to ${this.totalVotes} votes (all there are), got ${threshold}`);
+        throw new RangeError(
+          `a quorum needs from 1 to ${this.totalVotes} votes (the total of all members), got ${threshold}`,
+        );
     if (read + write <= this.totalVotes)
       throw new RangeError(
         `read + write must exceed all ${this.totalVotes} votes, got ${read} + ${write}: reads would miss writes`,

@@ -104,7 +104,7 @@ export class FollowerReads<P> {
     const { staleMaxMs = 0, waitMaxMs } = read;
     assert(staleMaxMs >= 0, `staleMaxMs must be >= 0, not ${staleMaxMs}`);
     assert(waitMaxMs >= 0, `waitMaxMs must be >= 0, not ${waitMaxMs}`);
-    assert(!this.#waiting.has(read.id), `read ${read.id} is already waiting; ids are used once`);
+    assert(!this.#waiting.has(read.id), `read ${read.id} is already waiting; read ids must be unique`);
     const blocker = this.#blocker(read, now);
     if (blocker === undefined || blocker === 'lost' || read.waitMaxMs <= 0) return this.#end(read, blocker, out);
     if (this.#waiting.size >= this.#waitingMax) return void out.push({ kind: 'refuse', id: read.id, why: 'full' });

@@ -44,7 +44,7 @@ export class GenerationHistory {
   static of(starts: Iterable<GenerationStart>): GenerationHistory {
     let history = GenerationHistory.empty;
     for (const { generation, start } of starts) {
-      assert(history.latest !== generation, `generation ${generation} must start once`);
+      assert(history.latest !== generation, `generation ${generation} must appear only once in a history`);
       history = history.appended(generation, start);
     }
     return history;

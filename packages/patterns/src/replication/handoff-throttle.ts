@@ -57,9 +57,12 @@ export class HandoffThrottle {
     this.#rate = options.startBytesPerSecond ?? MIB;
     assert(
       this.#min > 0 && this.#min <= this.#rate && this.#rate <= this.#max,
-      'min, start and max must ascend from above 0',
+      'the rates must satisfy 0 < minBytesPerSecond <= startBytesPerSecond <= maxBytesPerSecond',
     );
-    assert(this.#step > 0 && this.#slowMs > 0 && this.#windowMs > 0, 'step, slowMs and windowMs must be above 0');
+    assert(
+      this.#step > 0 && this.#slowMs > 0 && this.#windowMs > 0,
+      'stepBytesPerSecond, slowMs and windowMs must be above 0',
+    );
   }
 
   get bytesPerSecond(): number {

@@ -345,7 +345,7 @@ describe('the throttle', () => {
     for (const [second, tookMs] of [10, 10, 10, 10, 60, 60, 60, 60, 10, 10, 10, 10, 10].entries())
       window(second, tookMs);
     expect(rates).toEqual([1000, 2000, 4000, 5000, 2500, 1250, 625, 312.5, 312.5, 625, 1250, 2500, 2600]);
-    expect(() => new HandoffThrottle({ startBytesPerSecond: 1 })).toThrow(/ascend/);
+    expect(() => new HandoffThrottle({ startBytesPerSecond: 1 })).toThrow(/minBytesPerSecond <= startBytesPerSecond/);
     expect(() => new HandoffThrottle({ slowMs: 0 })).toThrow(/above 0/);
   });
   test('waits longer after large hints, and does not accumulate idle time', () => {

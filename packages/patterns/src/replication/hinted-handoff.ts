@@ -154,7 +154,7 @@ export class HintedHandoff {
     const { id, target: name, sizeBytes, ageMs = 0 } = input;
     assert(sizeBytes >= 0, `sizeBytes must be >= 0, not ${sizeBytes}`);
     assert(ageMs >= 0, `ageMs must be >= 0, not ${ageMs}`);
-    assert(!this.#hints.has(id), `hint ${id} is already stored; ids are used once`);
+    assert(!this.#hints.has(id), `hint ${id} is already stored; hint ids must be unique`);
     const why = this.#refusal(name, sizeBytes, ageMs, now);
     if (why !== undefined) {
       out.push({ kind: 'refused', id, target: name, why });

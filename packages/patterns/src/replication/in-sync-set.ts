@@ -14,8 +14,9 @@ import type { InSync, LogEffect } from './log-types.ts';
 
 export interface InSyncCandidate {
   readonly replica: string;
-  /** When the replica last had the leader's whole log, and (below) whether it has all acknowledged records. */
+  /** When the replica last had the leader's whole log. */
   readonly caughtUpAt: Instant;
+  /** Whether the replica has all acknowledged records. */
   readonly hasAcknowledged: boolean;
 }
 

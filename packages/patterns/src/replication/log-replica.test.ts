@@ -422,7 +422,7 @@ describe('a follower’s freshness', () => {
 });
 
 describe('the guarantees of a mode', () => {
-  test('in numbers', () => {
+  test('are reported as numbers by replicationFacts', () => {
     expect(replicationFacts(ASYNC, 3)).toMatchObject({
       copies: 1,
       lossesTolerated: 0,
@@ -445,7 +445,7 @@ describe('the guarantees of a mode', () => {
     expect(() => replicationFacts(semi(3), 3)).toThrow(RangeError);
     expect(() => replicationFacts(ASYNC, 0)).toThrow(RangeError);
   });
-  test('in words', () => {
+  test('are explained in sentences by describeReplication', () => {
     expect(describeReplication(ASYNC, 3)[1]).toMatch(
       /loses every acknowledged record that the new leader had not fetched/,
     );

@@ -4,12 +4,10 @@
  * with KIP-101, 279, 392 and 497; Oki and Liskov, "Viewstamped Replication", PODC 1988, for the state that a failover
  * needs.
  *
- *                    lead                          a higher generation is seen
- *     fenced ---------------------> leader ----------------------------+
- *       ^  |  follow                                                   |
- *       |  +-----------------------> follower                          |
- *       |   <----- a higher generation is seen -----+                  |
- *       +--------------------------------------------------------------+
+ *     fenced ---lead----> leader -----+
+ *       ^  +----follow--> follower ---+
+ *       |                             |
+ *       +-----------------------------+  a higher generation is seen
  *
  * The leader of each generation is chosen externally, by `Failover` on behalf of the controller that issues generations
  * (a lease holder or a consensus store). This kernel guarantees that:

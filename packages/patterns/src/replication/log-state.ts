@@ -100,7 +100,7 @@ export class LogState {
   }
 
   dropped(start: number): void {
-    assert(start <= this.lowWaterMark, 'only what is below the low-water mark may be dropped');
+    assert(start <= this.lowWaterMark, 'only records below the low-water mark may be dropped');
     if (start <= this.start) return;
     this.start = start;
     this.history = this.history.trimmed(start);

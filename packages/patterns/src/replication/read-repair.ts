@@ -93,7 +93,9 @@ export class ReadRepair<Node, S> {
     const { nodes, read, ask = read, timeoutMs } = options;
     if (new Set(nodes).size !== nodes.length) throw new RangeError('nodes must be distinct');
     if (!(read >= 1 && read <= ask && ask <= nodes.length))
-      throw new RangeError(`read and ask must be from 1 to ${nodes.length} nodes, and read not above ask`);
+      throw new RangeError(
+        `read and ask must satisfy 1 <= read <= ask <= ${nodes.length} (the number of nodes), got ${read} and ${ask}`,
+      );
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be positive, not ${timeoutMs}`);
     if (!((options.hedgeMs ?? 0) >= 0)) throw new RangeError(`hedgeMs must not be negative, but is ${options.hedgeMs}`);
     this.#options = options;
@@ -134,7 +136,7 @@ export class ReadRepair<Node, S> {
   }
 
   #start(now: Instant, out: ReadRepairEffect<Node, S>[]): void {
-    assert(this.#phase.kind === 'idle', 'a read starts once');
+    assert(this.#phase.kind === 'idle', 'a read can be started only once');
     this.#phase = { kind: 'reading' };
     this.#since = now;
     const { nodes, read, ask = read, digestOf } = this.#options;

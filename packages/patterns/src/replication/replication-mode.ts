@@ -76,7 +76,7 @@ export function describeReplication(mode: ReplicationMode, replicas: number): st
       return [
         `A record is acknowledged when ${facts.copies} of ${replicas} replicas have it on disk: normally the leader and ${count(mode.followers, 'follower', 'followers')}.`,
         survives,
-        `A failover loses nothing that was acknowledged when ${facts.answers} of ${replicas} replicas answer; with fewer it waits, or may lose.`,
+        `A failover loses nothing that was acknowledged when ${facts.answers} of ${replicas} replicas answer; with fewer, it waits or may lose records.`,
         `Records are acknowledged with ${count(facts.writesTolerate, 'replica', 'replicas')} down, as fast as the ${ordinal(mode.followers)} follower.`,
       ];
     case 'synchronous':
@@ -84,7 +84,7 @@ export function describeReplication(mode: ReplicationMode, replicas: number): st
         'A record is acknowledged when every replica of the in-sync set has it on disk.',
         survives,
         'A failover loses nothing that was acknowledged when any one replica of the in-sync set answers; none outside the set may lead.',
-        `Records are acknowledged as fast as the slowest replica in the set; one that fails is waited for until it is taken out, down to ${count(facts.copies, 'replica', 'replicas')}.`,
+        `Records are acknowledged as fast as the slowest replica in the set; a failed replica delays writes until it is removed from the set, which never shrinks below ${count(facts.copies, 'replica', 'replicas')}.`,
       ];
   }
 }

@@ -15,7 +15,7 @@ export class SyncPoints {
 
   /** Adds a sync point for the `count` currently stored hints, whose serial numbers are at most `serial`. */
   add(id: number, serial: number, count: number, out: HintedHandoffEffect[]): void {
-    assert(!this.#points.has(id), `sync point ${id} is already pending; ids are used once`);
+    assert(!this.#points.has(id), `sync point ${id} is already pending; sync point ids must be unique`);
     assert(this.#points.size < this.#max, `at most ${this.#max} sync points may wait`);
     if (count > 0) this.#points.set(id, { serial, left: count, missed: 0 });
     else out.push({ kind: 'sync-point-reached', id, missed: 0 });

@@ -17,7 +17,7 @@ import { SlidingWindow } from './sliding-window.ts';
 export interface AdaptiveThrottleOptions {
   /** K in the formula. At least 1. Default 2. */
   readonly multiplier?: number;
-  /** Default 120,000. */
+  /** The period over which requests and accepts are counted. Default 120,000. */
   readonly windowMs?: number;
   readonly buckets?: number;
 }

@@ -24,7 +24,7 @@ export interface CallContext {
 
 export type Operation<T> = (call: CallContext) => PromiseLike<T> | T;
 
-/** Receives the outcome of a call exactly once. A sink that can be called again ignores the later outcomes. */
+/** Receives the outcome of a call. Only the first outcome counts; a sink that may be called again ignores the rest. */
 export interface Sink {
   succeed(value: unknown): void;
   fail(error: unknown): void;

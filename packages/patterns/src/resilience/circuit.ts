@@ -91,7 +91,7 @@ export class Circuit {
     expectAtLeast('callsMin', this.#callsMin, 1);
     assert(
       !('calls' in window) || this.#callsMin <= window.calls,
-      `a window of ${'calls' in window ? window.calls : 0} calls never has callsMin ${this.#callsMin}; make the window larger`,
+      `a window of ${'calls' in window ? window.calls : 0} calls can never reach callsMin (${this.#callsMin}); make the window larger`,
     );
     this.#probed = new CountWindow(this.#probes);
   }

@@ -235,7 +235,7 @@ export class ExponentialAverage {
 
 function checkRange(initial: number, min: number, max: number): void {
   expectAtLeast('min', min, 1);
-  assert(max >= initial && initial >= min, `initial must be between min and max: ${min}, ${initial}, ${max}`);
+  assert(max >= initial && initial >= min, `initial must be between min and max (${min} and ${max}), not ${initial}`);
 }
 
 /** Rejects non-finite samples, which would corrupt every later estimate. */

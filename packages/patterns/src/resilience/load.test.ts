@@ -104,7 +104,7 @@ test('a throttle counts a cancelled call as accepted, but not one ended by an ou
   for (let i = 0; i < 20; i++) await fail([], true);
   expect(shed.refusalProbability).toBe(0);
   for (let i = 0; i < 40; i++) await fail([new Timeout(time, { timeoutMs: 10 })], false);
-  // 60 requests, 20 accepts
+  // The throttle has now counted 60 requests and 20 accepts.
   expect(shed.refusalProbability).toBe(20 / 61);
 });
 

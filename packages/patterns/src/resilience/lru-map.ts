@@ -5,7 +5,7 @@
 interface Node<V, K> {
   readonly key: K;
   readonly value: V;
-  /** Towards less recently used. */
+  /** The next less recently used entry. */
   older: Node<V, K> | undefined;
   newer: Node<V, K> | undefined;
 }

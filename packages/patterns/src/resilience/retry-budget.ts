@@ -70,7 +70,7 @@ export class RetryBudget implements AttemptBudget {
 }
 
 export interface RetryThrottleOptions {
-  /** In (0, 1000]. Default 10. */
+  /** The number of tokens when the budget is full, in (0, 1000]. Default 10. */
   readonly tokensMax?: number;
   /** Tokens added per success, > 0. Default 0.1. */
   readonly tokenRatio?: number;

@@ -22,14 +22,14 @@ const delays = (backoff: Backoff, draw: number): number[] => {
 describe('Brooker 2015: delays with base 5 and cap 100', () => {
   const of = (jitter: 'none' | 'full' | 'equal' | 'decorrelated'): Backoff =>
     new Backoff({ baseMs: 5, capMs: 100, jitter: { kind: jitter } });
-  test('expo is min(cap, base · 2^n)', () => {
+  test('the delay without jitter is min(cap, base · 2^n)', () => {
     expect(delays(of('none'), 0.9)).toEqual([5, 10, 20, 40, 80, 100]);
   });
-  test('full jitter is uniform in [0, expo)', () => {
+  test('full jitter is uniform between 0 and the exponential delay', () => {
     expect(delays(of('full'), 0)).toEqual([0, 0, 0, 0, 0, 0]);
     expect(delays(of('full'), 0.5)).toEqual([2.5, 5, 10, 20, 40, 50]);
   });
-  test('equal jitter keeps half and draws the other', () => {
+  test('equal jitter keeps half of the delay and randomises the other half', () => {
     expect(delays(of('equal'), 0)).toEqual([2.5, 5, 10, 20, 40, 50]);
     expect(delays(of('equal'), 0.5)).toEqual([3.75, 7.5, 15, 30, 60, 75]);
   });

@@ -138,7 +138,7 @@ describe('a plain filter', () => {
     expect(Math.abs(a.estimateItems() / 1000 - 1)).toBeLessThan(0.05);
     a.merge(b);
     expect(a.encode()).toEqual(both.encode());
-    expect(() => a.merge(new BloomFilter({ bits: 8, hashes: 1 }))).toThrow('not of 8 and 1');
+    expect(() => a.merge(new BloomFilter({ bits: 8, hashes: 1 }))).toThrow('got 8 bits and 1 hashes');
   });
   test('accepts a precomputed hash, such as a keyed one', () => {
     const filter = new BloomFilter({ bits: 1000, hashes: 3 });
@@ -233,7 +233,7 @@ describe('a split-block filter is compatible with Parquet', () => {
     b.add('y');
     a.merge(b);
     expect(a.has('x') && a.has('y')).toBe(true);
-    expect(() => a.merge(new SplitBlockBloomFilter(3))).toThrow('4 blocks was expected, not of 3');
+    expect(() => a.merge(new SplitBlockBloomFilter(3))).toThrow('expected a filter of 4 blocks, got 3');
   });
 });
 
@@ -275,6 +275,6 @@ test('treats a numeric key as its string form and rejects other types', () => {
     const wrong = Array.from({ length: 100 }, (_, i) => filter.has(untyped(1000 + i))).filter(Boolean);
     expect(wrong.length).toBeLessThan(30);
     for (const none of [undefined, null, Number.NaN, {}])
-      expect(() => filter.has(untyped(none))).toThrow(/a key must be text or a number/);
+      expect(() => filter.has(untyped(none))).toThrow(/a key must be a string or a number/);
   }
 });

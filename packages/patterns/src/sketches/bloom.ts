@@ -84,7 +84,7 @@ export class BloomFilter {
   merge(other: BloomFilter): void {
     if (other.bits !== this.bits || other.hashes !== this.hashes)
       throw new RangeError(
-        `a filter of ${this.bits} bits and ${this.hashes} hashes was expected, not of ${other.bits} and ${other.hashes}`,
+        `cannot merge: expected a filter of ${this.bits} bits and ${this.hashes} hashes, got ${other.bits} bits and ${other.hashes} hashes`,
       );
     for (let i = 0; i < this.#bytes.length; i++) this.#bytes[i]! |= other.#bytes[i]!;
   }

@@ -21,7 +21,7 @@ export class CountingBloomFilter {
   readonly counters: number;
   readonly hashes: number;
   readonly #scale: number;
-  /** Two counters to a byte. */
+  /** The 4-bit counters, packed two per byte. */
   readonly #bytes: Uint8Array;
 
   /** `size.bits` is the number of counters, so the filter takes four times the memory of a plain Bloom filter. */

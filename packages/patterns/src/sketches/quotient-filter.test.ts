@@ -91,10 +91,10 @@ describe('growth', () => {
     filter.merge(filter);
     expect([filter.remove('a'), filter.remove('a'), filter.remove('a')]).toEqual([true, true, false]);
     expect(() => filter.merge(new QuotientFilter({ quotientBits: 3, remainderBits: 5, copiesMax: 3 }))).toThrow(
-      'of 7 bits were expected, not of 8',
+      'expected fingerprints of 7 bits, got 8',
     );
     expect(() => filter.merge(new QuotientFilter({ quotientBits: 3, remainderBits: 4 }))).toThrow(
-      'copiesMax of 3 was expected, not of 15',
+      'expected a copiesMax of 3, got 15',
     );
   });
   test('a frequently added key takes a bounded number of slots and then cannot be removed', () => {
@@ -167,7 +167,7 @@ test('rejects invalid options and encodings', () => {
   expect(() => new QuotientFilter({ ...small, copiesMax: 1 })).toThrow('copiesMax must be');
   expect(() => QuotientFilter.decode(Uint8Array.of(2))).toThrow('version 1');
   expect(() => QuotientFilter.decode(Uint8Array.of(1, 3, 4, 3, 20, ...new Uint8Array(40)))).toThrow(
-    '20 entries are more',
+    '20 entries do not fit',
   );
   expect(() => QuotientFilter.decode(Uint8Array.of(1, 3, 4, 3, 1, 9, 0))).toThrow('there is no slot 9');
   expect(() => QuotientFilter.decode(Uint8Array.of(1, 3, 4, 3, 1, 0, 16))).toThrow('16 exceeds the bound of 15');

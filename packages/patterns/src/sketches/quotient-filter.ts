@@ -67,7 +67,7 @@ export class QuotientFilter {
     const [quotientBits, remainderBits, copiesMax] = [reader.u8(), reader.u8(), reader.uint()];
     const entries = reader.count(2);
     if (entries > 2 ** quotientBits * QUOTIENT_LOAD_MAX + 1)
-      throw new RangeError(`${entries} entries are more than 2^${quotientBits} slots take`);
+      throw new RangeError(`${entries} entries do not fit in a filter with 2^${quotientBits} slots`);
     const filter = new QuotientFilter({ quotientBits, remainderBits, copiesMax });
     let quotient = 0;
     for (let i = 0; i < entries; i++) {
@@ -160,10 +160,10 @@ export class QuotientFilter {
   merge(other: QuotientFilter): void {
     const mine = this.#quotientBits + this.#remainderBits;
     const theirs = other.#quotientBits + other.#remainderBits;
-    if (mine !== theirs) throw new RangeError(`fingerprints of ${mine} bits were expected, not of ${theirs}`);
+    if (mine !== theirs) throw new RangeError(`cannot merge: expected fingerprints of ${mine} bits, got ${theirs}`);
     // With different limits, a saturated fingerprint of `other` could become removable here.
     if (other.copiesMax !== this.copiesMax)
-      throw new RangeError(`copiesMax of ${this.copiesMax} was expected, not of ${other.copiesMax}`);
+      throw new RangeError(`cannot merge: expected a copiesMax of ${this.copiesMax}, got ${other.copiesMax}`);
     let bits = Math.max(this.#quotientBits, other.#quotientBits);
     while (this.#size + other.#size > 2 ** bits * QUOTIENT_LOAD_MAX) bits += 1;
     // Copy first if the filter is merged with itself.

@@ -71,7 +71,7 @@ export function splitBlockBlocksMin(items: number, falsePositiveRate: number): n
 }
 
 const BLOCK_BITS = 256;
-/** 128 MiB. */
+/** The largest filter that common Parquet readers accept: 128 MiB, in 32-byte blocks. */
 const BLOCKS_READ_MAX = 2 ** 22;
 
 /**

@@ -13,7 +13,7 @@ function counted(items: readonly (readonly [string, number])[]): Map<string, num
   return counts;
 }
 
-/** Lemmas 1 to 4 of the paper, over `errorMax` = total / counters. */
+/** Checks the error bounds of the paper's lemmas 1 to 4, where `errorMax` is total / counters. */
 function expectSummary(summary: SpaceSaving<string>, truth: ReadonlyMap<string, number>, errorMax: number): void {
   for (const { key, count, error } of summary.top()) {
     const real = truth.get(key) ?? 0;

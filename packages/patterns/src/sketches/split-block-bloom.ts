@@ -113,7 +113,7 @@ export class SplitBlockBloomFilter {
   /** Adds all keys of `other`. Throws `RangeError` unless it has the same number of blocks. */
   merge(other: SplitBlockBloomFilter): void {
     if (other.blocks !== this.blocks)
-      throw new RangeError(`a filter of ${this.blocks} blocks was expected, not of ${other.blocks}`);
+      throw new RangeError(`cannot merge: expected a filter of ${this.blocks} blocks, got ${other.blocks}`);
     for (let i = 0; i < this.#words.length; i++) this.#words[i]! |= other.#words[i]!;
   }
 

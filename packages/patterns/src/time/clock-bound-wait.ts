@@ -6,10 +6,10 @@
  * Fails closed: nothing is released while the clock uncertainty is unknown. A new wait is then refused immediately, and
  * an existing one after `maxWaitMs`. Do not acknowledge a refused wait. The client must treat its outcome as unknown.
  *
- *               wait, known             earliest > timestamp
- *     (nothing) ------------> waiting ------------------------> released
- *               wait, unknown    | maxWaitMs elapsed
- *     (nothing) ---------> refused <---+
+ *     wait --(uncertainty known)----> waiting --(earliest possible time > timestamp)--> released
+ *       |                                | maxWaitMs elapsed
+ *       |                                v
+ *       +----(uncertainty unknown)--> refused
  *
  * Pure: the caller passes the current uncertainty to each step. O(pending waits) per step.
  */
@@ -50,8 +50,8 @@ export class ClockBoundWait {
   constructor(options: ClockBoundWaitOptions = {}) {
     this.#maxWaitMs = options.maxWaitMs ?? 1000;
     this.#waitsMax = options.waitsMax ?? 65_536;
-    assert(this.#maxWaitMs > 0, 'maxWaitMs must be above 0');
-    assert(this.#waitsMax > 0, 'waitsMax must be above 0');
+    assert(this.#maxWaitMs > 0, `maxWaitMs must be above 0, not ${this.#maxWaitMs}`);
+    assert(this.#waitsMax > 0, `waitsMax must be above 0, not ${this.#waitsMax}`);
   }
 
   get size(): number {

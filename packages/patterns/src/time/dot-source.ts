@@ -4,9 +4,9 @@
  *
  * This prevents Riak's "kv679" defect (dots reused after a coordinator lost its data) by Riak's fix, the actor epoch.
  *
- *       opened {stored}                persisted
- *     ------------------> reserving ------------> issuing --(half used)--> issuing and reserving
- *       lost {epoch}          (next() returns undefined)      (all used: next() returns undefined until persisted)
+ *     opened or lost --> reserving --persisted--> issuing --(half of the reservation used)--> issuing and reserving
+ *
+ * `next()` returns undefined until the first reservation is durable, and whenever the durable reservation is used up.
  *
  * Pure: the caller durably writes each `persist` effect and then reports `persisted`.
  */

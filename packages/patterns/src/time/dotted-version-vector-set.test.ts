@@ -142,7 +142,7 @@ test('entries are sorted by actor, in whichever order they were given', () => {
   const expected = 'a1[1] b2[2] c3[3]';
   expect(show(of([['b', 2, [2]], ['c', 3, [3]], ['a', 1, [1]]]))).toBe(expected); // biome-ignore format: one set
   expect(show(of([['c', 3, [3]], ['b', 2, [2]], ['a', 1, [1]]]))).toBe(expected); // biome-ignore format: one set
-  expect(() => of([['a', 1, []], ['b', 1, []], ['a', 2, []]])).toThrow(/named once/); // biome-ignore format: one set
+  expect(() => of([['a', 1, []], ['b', 1, []], ['a', 2, []]])).toThrow(/appear only once/); // biome-ignore format: one set
 });
 
 test('reconcile: combines all values into one anonymous value', () => {
@@ -160,6 +160,6 @@ test('size, values and map', () => {
 
 test('rejects an impossible set, and a write without exactly one value', () => {
   expect(() => of([['a', 1, ['x', 'y']]])).toThrow(/more values than writes/);
-  expect(() => of([['a', 1, []], ['a', 2, []]])).toThrow(/named once/); // biome-ignore format: one set
+  expect(() => of([['a', 1, []], ['a', 2, []]])).toThrow(/appear only once/); // biome-ignore format: one set
   expect(() => Dvv.write(VectorClock.empty).update('a')).toThrow(/exactly one value/);
 });

@@ -51,7 +51,7 @@ export class DottedVersionVectorSet<V> {
       const { counter, values } = entry;
       const actor = textKey(entry.actor, 'an actor');
       assert(values.length <= counter, `actor ${actor} cannot have more values than writes`);
-      assert(!byActor.has(actor), `actor ${actor} must be named once`);
+      assert(!byActor.has(actor), `actor ${actor} must appear only once`);
       byActor.set(actor, { actor, counter, values });
     }
     const sorted = [...byActor.keys()].sort().map((actor) => byActor.get(actor)!);

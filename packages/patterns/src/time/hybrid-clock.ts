@@ -68,7 +68,10 @@ export class HybridClock {
 
   constructor(options: HybridClockOptions = {}) {
     const { maxOffsetMs = 500, reserveMs = 0, persistedBoundMs = 0 } = options;
-    assert(Number.isFinite(maxOffsetMs) && maxOffsetMs > 0, 'maxOffsetMs must be above 0');
+    assert(
+      Number.isFinite(maxOffsetMs) && maxOffsetMs > 0,
+      `maxOffsetMs must be above 0 and finite, not ${maxOffsetMs}`,
+    );
     // The persisted bound must be an integer, because it becomes a timestamp's `wallMs` after a restart.
     assert(
       Number.isInteger(reserveMs) && reserveMs >= 0 && reserveMs <= maxOffsetMs,

@@ -40,7 +40,7 @@ test('a merge that adds nothing returns the same instance', () => {
 test('rejects malformed clocks', () => {
   expect(() => clock({ a: -1 })).toThrow(/above 0/);
   for (const by of [0, -1, 0.5]) expect(() => VectorClock.empty.advance('a', by)).toThrow(/above 0/);
-  expect(() => VectorClock.of([['a', 1], ['a', 2]])).toThrow(/named once/); // biome-ignore format: short
+  expect(() => VectorClock.of([['a', 1], ['a', 2]])).toThrow(/appear only once/); // biome-ignore format: short
   expect(() => clock({ a: 2 ** 53 - 1 }).advance('a')).toThrow(/safe integer/);
   const bytes = (...of: number[]): ByteReader => new ByteReader(Uint8Array.from(of));
   expect(() => VectorClock.read(bytes(2, 1, 98, 1, 1, 97, 1))).toThrow(/ascending/);
@@ -189,5 +189,5 @@ test('converts numeric actors to strings', () => {
   expect(both.entries.map(({ actor }) => actor)).toEqual(['10', '9']);
   expect(DottedVersionVectorSet.of([{ actor: name(9), counter: 1, values: ['x'] }]).entries).toEqual(written.entries);
   for (const none of [undefined, Number.NaN])
-    expect(() => clock.get(name(none))).toThrow(/an actor must be text or a number/);
+    expect(() => clock.get(name(none))).toThrow(/an actor must be a string or a number/);
 });

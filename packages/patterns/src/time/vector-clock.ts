@@ -55,7 +55,7 @@ export class VectorClock {
   static of(entries: Iterable<readonly [actor: string, counter: number]>): VectorClock {
     let clock = VectorClock.empty;
     for (const [actor, counter] of entries) {
-      assert(clock.get(actor) === 0, `actor ${actor} must be named once`);
+      assert(clock.get(actor) === 0, `actor ${actor} must appear only once`);
       if (counter !== 0) clock = clock.advance(actor, counter);
     }
     return clock;
@@ -81,7 +81,7 @@ export class VectorClock {
    * pruning. Throws if the actor is not a well-formed string, because the clock could not be encoded. O(n).
    */
   advance(actor: string, by: number = 1, atMs?: number): VectorClock {
-    assert(Number.isSafeInteger(by) && by > 0, 'a vector clock advances by a safe integer above 0');
+    assert(Number.isSafeInteger(by) && by > 0, 'the increment of a vector clock must be a safe integer above 0');
     const name = textKey(actor, 'an actor');
     const at = placeOf(this.actors, name);
     if (at < 0) {

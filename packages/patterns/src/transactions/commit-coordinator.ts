@@ -191,7 +191,7 @@ export class CommitCoordinator {
   ): void {
     assert(
       !this.#transactions.has(transaction),
-      `transaction ${transaction} is already in progress; ids are used once`,
+      `transaction ${transaction} is already in progress; transaction ids must be unique`,
     );
     assert(new Set(participants).size === participants.length, 'each participant must be listed only once');
     if (this.#isAway || this.#transactions.size >= this.#transactionsMax) {

@@ -127,7 +127,7 @@ export class CommitParticipant<W> {
   }
 
   #recover(records: Iterable<ParticipantRecord<W>>, now: Instant, out: Out<W>): void {
-    assert(!this.#hasRecovered, 'a participant recovers once, when it starts');
+    assert(!this.#hasRecovered, 'a participant can recover only once, when it starts');
     this.#hasRecovered = true;
     const open = this.#transactions;
     for (const record of records) {
@@ -159,7 +159,7 @@ export class CommitParticipant<W> {
 
   #enlist(transaction: TransactionId, coordinator: string, now: Instant, out: Out<W>): void {
     const isNew = !this.#transactions.has(transaction) && this.#ended.get(transaction) === undefined;
-    assert(isNew, `transaction ${transaction} is already known to this participant; ids are used once`);
+    assert(isNew, `transaction ${transaction} is already known to this participant; transaction ids must be unique`);
     if (this.#transactions.size >= this.#transactionsMax) {
       out.push({ kind: 'refused', transaction });
       return;

@@ -136,7 +136,7 @@ describe('a coordinator', () => {
     expect(bench.tell({ kind: 'commit', transaction: 'd', participants: ['p'], hasUpdates: false })).toEqual([
       { kind: 'refused', transaction: 'd', why: 'full' },
     ]);
-    expect(() => bench.commit(false, 'a')).toThrow(/ids are used once/);
+    expect(() => bench.commit(false, 'a')).toThrow(/transaction ids must be unique/);
     expect(() => new CommitCoordinator({ votesMs: 0, retryMs: 1 })).toThrow(/votesMs/);
     expect(() => new CommitCoordinator({ votesMs: 1, retryMs: 0 })).toThrow(/retryMs/);
     expect(() => new CommitCoordinator({ votesMs: 1, retryMs: 1, transactionsMax: 0 })).toThrow(/transactionsMax/);
@@ -203,7 +203,9 @@ describe('a participant', () => {
     expect(bench.ask('p', { kind: 'enlist', transaction: 'c', coordinator: C })).toEqual([
       { kind: 'refused', transaction: 'c' },
     ]);
-    expect(() => bench.ask('p', { kind: 'enlist', transaction: 'a', coordinator: C })).toThrow(/ids are used once/);
+    expect(() => bench.ask('p', { kind: 'enlist', transaction: 'a', coordinator: C })).toThrow(
+      /transaction ids must be unique/,
+    );
     for (const transaction of [T, 'a', 'b']) bench.ask('p', { kind: 'abort', transaction });
     expect([T, 'a', 'b'].map((id) => kernel.ended(id))).toEqual([undefined, 'abort', 'abort']);
     expect(bench.ask('p', { kind: 'message', from: 'q', message: { kind: 'inquiry', transaction: T } })).toMatchObject([

@@ -86,7 +86,7 @@ describe('idempotency keys (draft-ietf-httpapi-idempotency-key-header)', () => {
   test('requests without a key are rejected', () => {
     const keys = new IdempotencyKeys<string>();
     expect(() => keys.receive(undefined as unknown as string, '', at(0))).toThrow(
-      'an idempotency key must be text or a number, not undefined',
+      'an idempotency key must be a string or a number, not undefined',
     );
   });
   test('its options are checked', () => {

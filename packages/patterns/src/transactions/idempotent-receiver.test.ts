@@ -176,7 +176,7 @@ test('a request with a non-integer number is rejected, rather than executed on e
 test('a request numbered 0 throws, rather than being treated as acknowledged', () => {
   const receiver = new IdempotentReceiver<object>();
   receiver.open(1);
-  expect(() => receiver.receive(1, 0, 0)).toThrow('requests are numbered from 1, not from 0');
+  expect(() => receiver.receive(1, 0, 0)).toThrow('requests are numbered from 1, got 0');
   expect(receiver.receive(1, 1, 0)).toBe('new');
 });
 

@@ -92,7 +92,10 @@ export class IdempotentReceiver<R extends object> {
     this.#weigh = options.weigh ?? (() => 1);
     assert(this.#sessionsMax >= 1, `sessionsMax must be at least 1, not ${this.#sessionsMax}`);
     assert(this.#weightMax > 0, `weightMax must be above 0, not ${this.#weightMax}`);
-    assert(this.#windowMax >= 1 && (this.#windowMax & (this.#windowMax - 1)) === 0, 'windowMax must be a power of two');
+    assert(
+      this.#windowMax >= 1 && (this.#windowMax & (this.#windowMax - 1)) === 0,
+      `windowMax must be a power of two, not ${this.#windowMax}`,
+    );
   }
 
   /** The number of open sessions. */
@@ -110,7 +113,7 @@ export class IdempotentReceiver<R extends object> {
 
   /** Opens a session. Its id must never have been used before. */
   open(session: number): void {
-    assert(!this.#sessions.has(session), 'a session is opened once');
+    assert(!this.#sessions.has(session), `session ${session} is already open`);
     if (this.#sessions.size >= this.#sessionsMax) this.#forget(this.#oldest!);
     this.#enter(session, 1);
   }
@@ -277,7 +280,7 @@ export class IdempotentReceiver<R extends object> {
 function throwInvalidSequence(sequence: number): never {
   if (!Number.isInteger(sequence))
     throw new InvariantError(`the number of a request must be an integer, not ${sequence}`);
-  throw new InvariantError(`requests are numbered from 1, not from ${sequence}`);
+  throw new InvariantError(`requests are numbered from 1, got ${sequence}`);
 }
 
 function grow<R>(window: Window<R>, needed: number): void {

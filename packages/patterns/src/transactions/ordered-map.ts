@@ -38,7 +38,10 @@ export class SortedArrayMap<K extends string | number, T> implements OrderedMap<
     else {
       // NaN and mixed types have no consistent order, and would break the binary search for other keys.
       assert(!Number.isNaN(key), 'a key must not be NaN');
-      assert(typeof key === typeof (this.#keys[0] ?? key), `all keys must be of one type, not ${typeof key} too`);
+      assert(
+        typeof key === typeof (this.#keys[0] ?? key),
+        `all keys must be of one type, but this key is a ${typeof key} and the others are not`,
+      );
       this.#keys.splice(at, 0, key);
       this.#values.splice(at, 0, value);
     }

@@ -46,8 +46,9 @@ interface Reading {
 const isStale = ({ keys, held }: Reading, entries: readonly OutboxEntry<unknown>[]): boolean =>
   keys.some((key) => held.has(key)) || entries.some(({ key }) => held.has(key));
 
-/** The maximum number of messages in a read by key: per key, and (below) in total. */
+/** The maximum number of messages per key in a read by key. */
 const KEY_READ_MAX = 100;
+/** The maximum total number of messages in a read by key. */
 const KEYS_READ_MAX = 1000;
 
 /** The size of a first read under `aheadSize`, while message sizes are still unknown. */
@@ -413,7 +414,7 @@ export class OutboxRelay<M> {
     item.phase = 'settled';
     if (this.#isEach) this.#drop(item);
     const queue = this.#queues.get(key)!;
-    assert(queue[0] === item, 'messages of a key are settled in order');
+    assert(queue[0] === item, 'the messages of a key must be settled in order');
     queue.shift();
     if (queue.length > 0) return this.#makeReady(queue[0]!);
     this.#queues.delete(key);

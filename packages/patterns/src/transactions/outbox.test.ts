@@ -28,7 +28,7 @@ describe('an outbox', () => {
     outbox.acknowledge(2);
     outbox.acknowledge(1);
     expect([shown(outbox), outbox.acknowledgedTo]).toEqual(['3a:z', 2]);
-    expect(() => outbox.acknowledge(4)).toThrow(/only what was stored/);
+    expect(() => outbox.acknowledge(4)).toThrow(/beyond the last stored message/);
   });
   test('refuses an append when it is full, so that the transaction does not commit', () => {
     const outbox = new Outbox<string>({ entriesMax: 2 });

@@ -137,7 +137,7 @@ export class Outbox<M> {
 
   /** Removes the messages up to and including `position`, which have been delivered or parked. */
   acknowledge(position: number): void {
-    assert(position <= this.#lastPosition, 'only what was stored can be acknowledged');
+    assert(position <= this.#lastPosition, 'cannot acknowledge a position beyond the last stored message');
     for (const each of this.#entries.keys()) {
       if (each > position) break;
       this.#entries.delete(each);
@@ -208,7 +208,7 @@ export class Outbox<M> {
     }
   }
 
-  /** O(parked messages). */
+  /** Whether the message at this position is parked. O(parked messages). */
   #isParked(position: number): boolean {
     for (const { entries } of this.#parked.values())
       if (entries.some((entry) => entry.position === position)) return true;

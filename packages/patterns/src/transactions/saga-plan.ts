@@ -92,7 +92,10 @@ export class SagaPlan<I, R> {
     assert(this.#attemptsMax >= 1, `attemptsMax must be >= 1, not ${this.#attemptsMax}`);
     assert(this.#insistMax >= 1, `insistMax must be >= 1, not ${this.#insistMax}`);
     const order = steps.map(({ kind }) => kind[0]).join('');
-    assert(/^c*p?r*$/.test(order), 'steps come in this order: compensatable ones, at most one pivot, retriable ones');
+    assert(
+      /^c*p?r*$/.test(order),
+      'steps must be in this order: compensatable steps, at most one pivot, then retriable steps',
+    );
     const names = new Set<string>();
     for (const { name, attemptsMax = 1 } of steps) {
       assert(!names.has(name), `step names must be unique, but "${name}" is used twice`);

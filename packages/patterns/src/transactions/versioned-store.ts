@@ -36,7 +36,7 @@ export interface FrozenStore<V> {
   inForce(revision: number): Iterable<V | undefined>;
   /** All changes from the compact revision on, in order. */
   changes(): Iterable<V>;
-  /** Idempotent. */
+  /** Releases the snapshot, so that pruning can resume. Idempotent. */
   release(): void;
 }
 
@@ -50,7 +50,7 @@ export interface PinnedStore<K, V> {
    * to the event loop.
    */
   look(low: K, high: K | undefined): Iterable<V | undefined>;
-  /** Idempotent. */
+  /** Releases the view, so that pruning can resume. Idempotent. */
   release(): void;
 }
 
@@ -171,7 +171,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
 
   /** Makes the revisions below `revision` unreadable. */
   compact(revision: number): 'done' | 'compacted' | 'future' {
-    assert(this.#changes === 0, 'compaction must not come in the middle of a transaction');
+    assert(this.#changes === 0, 'cannot compact in the middle of a transaction');
     assert(Number.isInteger(revision), `a revision must be a whole number, not ${revision}`);
     if (revision <= this.#compactRevision) return 'compacted';
     if (revision > this.#revision) return 'future';
@@ -219,7 +219,7 @@ export class VersionedStore<K, V extends Version<K, V>> {
   }
 
   freeze(): FrozenStore<V> {
-    assert(this.#changes === 0, 'freezing must not come in the middle of a transaction');
+    assert(this.#changes === 0, 'cannot take a snapshot in the middle of a transaction');
     this.#frozen += 1;
     let released = false;
     const compactRevision = this.#compactRevision;

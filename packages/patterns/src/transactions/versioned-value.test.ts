@@ -88,7 +88,7 @@ describe('a versioned value (Reed 1978)', () => {
   test('keys without a common order are rejected', () => {
     const map = new SortedArrayMap<string | number, string>();
     map.set(10, 'ten');
-    expect(() => map.set('2', 'two')).toThrow('all keys must be of one type, not string too');
+    expect(() => map.set('2', 'two')).toThrow('all keys must be of one type, but this key is a string');
     expect(() => map.set(Number.NaN, 'none')).toThrow('a key must not be NaN');
     expect(map.get(10)).toBe('ten');
   });

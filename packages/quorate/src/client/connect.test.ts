@@ -35,7 +35,7 @@ test('accepts an address, a list of addresses or an options object', async () =>
 
 test('rejects an unknown option and suggests the closest one', async () => {
   const refused = (options: object) => expect(connect(options as never)).rejects;
-  await refused({ endpoint: 'a:1' }).toThrow(/^unknown "endpoint" \(did you mean "endpoints"\?\): known are/);
+  await refused({ endpoint: 'a:1' }).toThrow(/^unknown "endpoint" \(did you mean "endpoints"\?\); valid names are/);
   await refused({ endpoints: ['a:1'], timeoutMS: 5 }).toThrow(/"timeoutMS" \(did you mean "timeoutMs"\?\)/);
   await refused({}).toThrow(/endpoints must be/);
   await refused('here' as never).toThrow(/"here" is not an address: host:port expected/);

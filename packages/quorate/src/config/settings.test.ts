@@ -120,7 +120,7 @@ describe('an invalid setting is rejected with its name, its source and what was 
     [{}, {}, '{\n  "port": 7410\n  "httpPort": 7411\n}', /file .*json, line 3, column 3: expected a comma or }/],
     [{}, { QUORATE_READS: 'dirty' }, undefined, /QUORATE_READS: expected one of index, lease, got "dirty"/],
     [{}, {}, '{"electionTimeoutMs": -1}', /"electionTimeoutMs" in .*: expected a whole number above 0, got -1/],
-    [{}, {}, '{"prot": 1}', /unknown "prot" in .*known are name, dataDir/],
+    [{}, {}, '{"prot": 1}', /unknown "prot" in .*valid names are name, dataDir/],
     [
       {},
       {},
@@ -149,9 +149,9 @@ test('errors about an options object use option names rather than flags', () => 
   expect(settingsOf({ ...least, port: 1, advertise: undefined })).toMatchObject({ port: 1, httpPort: 7411 });
   expect(() => settingsOf({ dataDir: '/data/n1' })).toThrow(/^name is missing: name of this node/);
   expect(() => settingsOf({ ...least, initalCluster: {} })).toThrow(
-    /^unknown "initalCluster" \(did you mean "initialCluster"\?\): known are name/,
+    /^unknown "initalCluster" \(did you mean "initialCluster"\?\); valid names are name/,
   );
-  expect(() => settingsOf({ ...least, zzz: 1 })).toThrow(/^unknown "zzz": known are name/);
+  expect(() => settingsOf({ ...least, zzz: 1 })).toThrow(/^unknown "zzz"; valid names are name/);
   expect(() => settingsOf({ ...least, port: Number.NaN })).toThrow(/^port: expected a port from 0 to 65535, got NaN/);
   expect(() => settingsOf({ ...least, quotaBytes: 5n })).not.toThrow();
   expect(() => settingsOf({ ...least, host: '0.0.0.0' })).toThrow(/set `insecure: true` if/);

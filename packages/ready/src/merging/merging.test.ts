@@ -106,7 +106,7 @@ describe('sharedMap', () => {
     profile.delete('address');
     expect([profile.has('address'), profile.size]).toEqual([false, 0]);
     expect(() => profile.set('born', { at: new Date(0) } as never)).toThrow(
-      "sharedMap: the value of 'born'.at must be what JSON can hold, not a Date",
+      "sharedMap: the value of 'born'.at must be representable as JSON, not a Date",
     );
   });
 });

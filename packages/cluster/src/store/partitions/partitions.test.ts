@@ -53,7 +53,7 @@ test('options that do not fit together are refused in words', async () => {
       'copies must be a whole number from 1 to 3, not 4',
     );
     expect(() => node.cells('y', { replicas: 3 })).toThrow('remove the replicas option');
-    await expect(sessions(node).set('ann', undefined as never)).rejects.toThrow('what JSON can hold');
+    await expect(sessions(node).set('ann', undefined as never)).rejects.toThrow('representable as JSON');
   });
 });
 

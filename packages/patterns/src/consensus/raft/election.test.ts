@@ -191,7 +191,7 @@ describe('elections (section 5.2)', () => {
   });
 
   test('two leaders in one term violate an invariant, and the node stops', () => {
-    expect(() => new Solo().leadAndReplicate().heartbeat(2, 1)).toThrow('both lead term 1');
+    expect(() => new Solo().leadAndReplicate().heartbeat(2, 1)).toThrow('both claim to be the leader of term 1');
   });
 
   test('timeouts are uniform between one and two election timeouts', () => {

@@ -24,7 +24,8 @@ export class Following {
   /** Recognises `leader` as the leader of the current term. */
   follow(leader: NodeId): void {
     const raft = this.#raft;
-    if (raft.isLeader) throw new InvariantError(`${leader} and this node both lead term ${raft.term}`);
+    if (raft.isLeader)
+      throw new InvariantError(`node ${leader} and this node both claim to be the leader of term ${raft.term}`);
     raft.becomeFollower(raft.term, leader);
     raft.election.heardLeader();
   }

@@ -112,7 +112,9 @@ export class RaftLog {
 
   /** Kept out of `append` so that the hot path does not build an error message. */
   #throwNotContiguous({ index, term }: Entry): never {
-    throw new InvariantError(`entry ${index}@${term} does not follow ${this.lastIndex}@${this.lastTerm}`);
+    throw new InvariantError(
+      `entry ${index}@${term} does not follow ${this.lastIndex}@${this.lastTerm}, the last entry of the log (index@term)`,
+    );
   }
 
   /** Removes the entries from `index` on. `index` must be at most `lastIndex + 1`. */

@@ -9,8 +9,11 @@ export class LostDataError extends InvariantError {
   readonly commit: number;
 
   constructor(commit: number, lastIndex: number) {
-    const end = lastIndex < commit ? `this log ends at ${lastIndex}` : 'this log has another entry there';
-    super(`the leader commits ${commit}, ${end}: it lost data`);
+    const end =
+      lastIndex < commit
+        ? `this node's log ends at ${lastIndex}`
+        : "this node's log has a different entry at that index";
+    super(`the leader has committed index ${commit}, but ${end}: this node has lost acknowledged data`);
     this.commit = commit;
   }
 }

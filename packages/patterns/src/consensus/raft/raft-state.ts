@@ -86,7 +86,10 @@ export class RaftState {
     this.appliedIndex = restart.applied;
     assert(restart.applied >= restart.mark.index, 'the state machine must start from the snapshot or after it');
     assert(restart.applied <= this.log.lastIndex, 'the state machine must not be ahead of the log');
-    assert(this.term >= this.log.lastTerm, `the log has term ${this.log.lastTerm}, the hard state only ${this.term}`);
+    assert(
+      this.term >= this.log.lastTerm,
+      `the log has an entry of term ${this.log.lastTerm}, but the stored current term is only ${this.term}`,
+    );
     this.configurations.committed(this.commitIndex);
     this.stallGrace = new StallGrace(settings.heartbeatIntervalMs);
     this.repair = new Repair(this, restart.damaged, restart.founding === true && this.log.lastIndex === 0);

@@ -245,7 +245,7 @@ describe('a follower (section 5.3)', () => {
     node.heartbeat(2, 6, 3);
     expect(node.status.commitIndex).toBe(0);
     expect(() => node.append(2, 6, [3, 6], [6])).toThrow(
-      'the leader commits 3, this log has another entry there: it lost data',
+      "the leader has committed index 3, but this node's log has a different entry at that index: this node has lost acknowledged data",
     );
   });
 
@@ -270,7 +270,7 @@ describe('a follower (section 5.3)', () => {
 
   test('stops rather than replace a committed entry', () => {
     const node = new Solo({ log: [1, 1], applied: 2 });
-    expect(() => node.heartbeat(2, 1, 9)).toThrow('it lost data');
+    expect(() => node.heartbeat(2, 1, 9)).toThrow('this node has lost acknowledged data');
   });
 });
 
@@ -420,7 +420,7 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(node.propose('c')[0]).toBe('proposed 4..4@1');
   });
 
-  test('that bound counts the data and 32 bytes for each entry', () => {
+  test('uncommittedBytesMax counts the data plus 32 bytes for each entry', () => {
     const node = new Solo({ raft: { uncommittedBytesMax: 200 } }).leadAndReplicate();
     node.propose('a'.repeat(68));
     expect(node.status.uncommittedBytes).toBe(100);
@@ -429,14 +429,14 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(node.status.uncommittedBytes).toBe(200);
   });
 
-  test('what an earlier leader left uncommitted counts too', () => {
+  test('entries that an earlier leader left uncommitted count towards uncommittedBytesMax', () => {
     const node = new Solo({ log: [1, 1, 1], applied: 1 }).lead();
     expect(node.status.uncommittedBytes).toBe(34 + 34 + 32);
     node.accepted(2, 4);
     expect(node.status.uncommittedBytes).toBe(0);
   });
 
-  test('what alone is larger than the bound is let through when nothing else is outstanding', () => {
+  test('a proposal larger than uncommittedBytesMax is accepted when nothing else is uncommitted', () => {
     const node = new Solo({ raft: { uncommittedBytesMax: 10 } }).leadAndReplicate();
     expect(node.propose('x'.repeat(100))[0]).toBe('proposed 2..2@1');
     expect(node.propose('y')).toEqual(['refused: uncommitted-log-full under 1']);

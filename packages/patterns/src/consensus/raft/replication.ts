@@ -168,7 +168,10 @@ export class Replication {
     peer.paused = true;
   }
 
-  /** Handles a repair request. It does not count towards check-quorum, since the sender may have lost a later term. */
+  /**
+   * Handles a repair request. It does not count towards check-quorum, because the sender may have lost its record of a
+   * later term, in which another node is the leader.
+   */
   repairRequested(from: NodeId, id: number): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;

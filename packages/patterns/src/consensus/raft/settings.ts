@@ -65,6 +65,8 @@ function check(settings: Settings): void {
   // Without check-quorum voters would not refuse candidates while the lease runs (thesis 6.4.1).
   if (!settings.checkQuorum) throw new RangeError('lease reads need checkQuorum: set it, or use index reads');
   if (!(settings.clockDriftMs >= 0 && settings.clockDriftMs < settings.electionTimeoutMs)) {
-    throw new RangeError('clockDriftMs must be at least 0 and below electionTimeoutMs');
+    throw new RangeError(
+      `clockDriftMs must be at least 0 and below electionTimeoutMs (${settings.electionTimeoutMs}), not ${settings.clockDriftMs}`,
+    );
   }
 }

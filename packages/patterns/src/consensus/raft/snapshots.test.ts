@@ -179,5 +179,5 @@ test('a node whose state machine is ahead of its snapshot emits only the later e
 test('a state machine that is inconsistent with the log is a driver bug', () => {
   expect(() => new Solo({ snapshot: { index: 5, term: 1 }, applied: 4 })).toThrow('start from the snapshot');
   expect(() => new Solo({ log: [1], applied: 2 })).toThrow('ahead of the log');
-  expect(() => new Solo({ log: [1, 3], term: 2 })).toThrow('hard state only 2');
+  expect(() => new Solo({ log: [1, 3], term: 2 })).toThrow('stored current term is only 2');
 });

@@ -3,7 +3,10 @@
  * per leader, however many entries there are. Lookup is O(log runs).
  */
 export class TermRuns {
-  /** Invariant: both ascend, and `#terms` strictly. The last run ends where the log ends. */
+  /**
+   * The first index of each run. It ascends, and the parallel `#terms` ascends strictly. The last run ends where the
+   * log ends.
+   */
   #starts: number[];
   #terms: number[];
 

@@ -131,7 +131,7 @@ describe('garbage collection', () => {
   });
 
   test('rejects an empty list of tombstones', () => {
-    expect(() => collectionOf([])).toThrow(/something to collect/);
+    expect(() => collectionOf([])).toThrow(/needs at least one tombstone/);
   });
 
   test('skips registers that are in use again, and ends immediately if none remain', () => {

@@ -46,7 +46,7 @@ export class PhaseQuorum implements QuorumSystem<NodeId> {
     for (const [name, { acceptors, quorum }] of Object.entries({ prepare, accept }))
       if (!Number.isInteger(quorum) || quorum < 1 || quorum > acceptors.length)
         throw new RangeError(
-          `the quorum of ${name} must be from 1 to ${acceptors.length}, its acceptors, got ${quorum}`,
+          `the quorum of ${name} must be from 1 to ${acceptors.length} (the number of its acceptors), got ${quorum}`,
         );
     if (!phasesMeet(prepare, accept))
       throw new RangeError(

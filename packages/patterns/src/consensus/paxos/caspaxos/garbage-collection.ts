@@ -68,7 +68,7 @@ export interface CollectionState {
 
 /** Returns the initial state for collecting these tombstones. Each is the key and `changed` ballot of a deletion. */
 export function collectionOf(tombstones: readonly Tombstone[]): CollectionState {
-  assert(tombstones.length > 0, 'there must be something to collect');
+  assert(tombstones.length > 0, 'a garbage collection needs at least one tombstone');
   return { step: undefined, tombstones, sweeping: [], kept: [], ages: [], answeredBy: [], deadline: undefined };
 }
 

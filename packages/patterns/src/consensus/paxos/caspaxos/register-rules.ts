@@ -5,7 +5,10 @@ import { PaxosRules } from '../rules.ts';
 import type { AcceptorState } from '../single-decree/acceptor.ts';
 import { type Held, MARKS_MAX } from './held.ts';
 
-/** The outcome of a change's earlier proposals: part of the register's history, never to be, or undeterminable. */
+/**
+ * The outcome of a change's earlier proposals: one took effect (`happened`), none ever will (`never`), or the proposer
+ * cannot tell (`unknown`).
+ */
 export type Settlement = 'happened' | 'never' | 'unknown';
 
 /** The safety rules of CASPaxos. Tests override them to inject bugs. */

@@ -12,7 +12,7 @@ export interface SlotEntry<Value> {
 }
 
 export type MultiPaxosMessage<Value> =
-  /** Phase 1 (a), for all slots from `from` on at once. */
+  /** Phase 1 (a): requests a promise for all slots starting at `from`. */
   | { readonly kind: 'prepare'; readonly ballot: Ballot; readonly from: number }
   /**
    * Phase 1 (b). The sender knows the chosen values up to `chosen`. `accepted` lists what it has accepted after that,

@@ -44,7 +44,7 @@ describe('a restart', () => {
     const record = { promised: b(1, 2), reservedRound: 0, chosen: 3, first: 1 };
     expect(() => new Solo({}, { record, entries, applied: 0 })).toThrow(InvariantError);
     const compacted = { promised: b(1, 2), reservedRound: 0, chosen: 2, first: 2 };
-    expect(() => new Solo({}, { record: compacted, entries, applied: 0 })).toThrow(/state machine must start/);
+    expect(() => new Solo({}, { record: compacted, entries, applied: 0 })).toThrow(/must have applied at least slot/);
   });
 });
 

@@ -60,7 +60,7 @@ export class ReplicaCore<Value> {
     const { record, applied } = image;
     assert(
       applied >= record.first - 1,
-      `the state machine must start from the snapshot, ${record.first - 1}, or after it`,
+      `the state machine must have applied at least slot ${record.first - 1}, the last slot of the snapshot`,
     );
     this.promised = record.promised;
     this.#rounds = image.rounds;

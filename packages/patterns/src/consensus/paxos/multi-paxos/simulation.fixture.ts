@@ -73,7 +73,7 @@ class Group {
     this.#rules = Object.assign(new MultiPaxosRules(), rules);
     const members = Array.from({ length: count }, (_, at) => NodeId.of(at + 1));
     const learner = NodeId.of(count + 1);
-    // With four members phase 2 takes two: flexible quorums.
+    // With four members, use flexible quorums, in which phase 2 needs only two.
     const accept = count === 4 ? 2 : Math.floor(count / 2) + 1;
     this.#options = {
       quorums: new FlexibleQuorum({ members, prepare: count - accept + 1, accept }),
