@@ -1,6 +1,9 @@
 import { networkOf } from './network.ts';
 
-/** Fraction of the connection limit reserved for addresses with few connections, so that one cannot use it all. */
+/**
+ * Fraction of the connection limit reserved for addresses with few connections, so that a single address cannot use the
+ * whole limit.
+ */
 const RESERVED_SHARE = 0.1;
 /** An address has "few" connections up to this fraction of the limit. */
 const FEW_SHARE = 0.01;

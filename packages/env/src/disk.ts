@@ -65,8 +65,7 @@ export type DiskErrorCode =
 
 /**
  * Refines a {@link DiskErrorCode}. `lock-may-be-stale` accompanies `locked`: the holder may be dead, but the lock
- * cannot
- * be taken over automatically, so an operator may have to remove the lock file.
+ * cannot be taken over automatically, so an operator may have to remove the lock file.
  */
 export type DiskErrorReason = 'lock-may-be-stale';
 

@@ -18,7 +18,10 @@ export interface ConnectionHandler {
   closed(error: NetError | undefined): void;
 }
 
-/** Number of clients per port that are accepted even when other ports have used up the descriptors for clients. */
+/**
+ * Number of clients that each port accepts even when the process is low on file descriptors, so that a busy port cannot
+ * lock clients out of the others.
+ */
 export const FIRST_CLIENTS: number = 16;
 
 /** The identity of the peer of an accepted connection on an encrypted port. */

@@ -23,7 +23,7 @@ const clocks: readonly ConformanceCase<ClockSubject>[] = [
       let last = subject.clock.monotonic();
       for (let i = 0; i < 1000; i++) {
         const now = subject.clock.monotonic();
-        expectThat(now >= last, `${now} came after ${last}`);
+        expectThat(now >= last, `the monotonic clock went backwards from ${last} to ${now}`);
         last = now;
       }
       const before = subject.clock.monotonic();

@@ -26,18 +26,19 @@ export const randomConformance: readonly ConformanceCase<RandomSubject>[] = [
       const stream = seeded().stream('numbers');
       for (let i = 0; i < 1000; i++) {
         const [word, fraction] = [stream.uint32(), stream.float()];
-        expectThat(Number.isInteger(word) && word >= 0 && word < 2 ** 32, `uint32 gave ${word}`);
+        expectThat(Number.isInteger(word) && word >= 0 && word < 2 ** 32, `uint32 returned ${word}`);
         expectThat(fraction >= 0 && fraction < 1, `float returned ${fraction}`);
       }
       for (const bound of [1, 2, 3, 7, 1000, 2 ** 31, 2 ** 32, 2 ** 40, Number.MAX_SAFE_INTEGER]) {
         for (let i = 0; i < 200; i++) {
           const drawn = stream.below(bound);
-          expectThat(Number.isInteger(drawn) && drawn >= 0 && drawn < bound, `below(${bound}) gave ${drawn}`);
+          expectThat(Number.isInteger(drawn) && drawn >= 0 && drawn < bound, `below(${bound}) returned ${drawn}`);
         }
       }
       const counts = [0, 0, 0, 0, 0];
       for (let i = 0; i < 10_000; i++) counts[stream.below(5)]! += 1;
-      for (const count of counts) expectThat(Math.abs(count - 2000) < 250, `5 bins of 2,000 expected, got ${counts}`);
+      for (const count of counts)
+        expectThat(Math.abs(count - 2000) < 250, `expected about 2,000 draws of each of 5 values, got ${counts}`);
     },
   },
   {

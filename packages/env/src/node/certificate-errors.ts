@@ -35,8 +35,8 @@ const day = (text: string): string =>
   new Date(text).toISOString().slice(0, 'yyyy-mm-ddThh:mm'.length).replace('T', ' ');
 
 /**
- * Returns a message if the certificate has expired or is not yet valid. `description` describes it and starts the
- * message.
+ * Returns an error message if the certificate has expired or is not yet valid. The message starts with `description`,
+ * which names the certificate.
  */
 export function validityError(
   description: string,

@@ -36,7 +36,10 @@ function endingOfProcess(): { isNear: boolean } {
   return made;
 }
 
-/** Checks for a suspend before the first clock reading of an iteration, so that expired deadlines are seen as such. */
+/**
+ * Checks for a suspend before the first clock reading of an event loop iteration, so that the reading includes the time
+ * spent suspended.
+ */
 function quickCheck(): void {
   aheadMs += sleep.quickCheck();
   if (ending.isNear) return;

@@ -2,7 +2,7 @@ import { errnoOf } from './disk-errors.ts';
 import { native } from './native-timers.ts';
 
 const RETRY_MS = 50;
-/** Ten seconds in total. */
+/** With `RETRY_MS` between attempts, this allows ten seconds in total. */
 const ATTEMPTS_MAX = 200;
 
 /**

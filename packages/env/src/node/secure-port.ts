@@ -12,7 +12,10 @@ export { callerOf } from './tls-acceptor.ts';
 export interface SecurePortOptions {
   /** ALPN protocols, in order of preference. */
   readonly protocols?: readonly string[];
-  /** Receives each ready connection. It must check `callerOf`, report any objection to the peer, and disconnect it. */
+  /**
+   * Receives each ready connection. If `callerOf(socket)` has an `objection`, it must send that text to the peer and
+   * close the connection.
+   */
   readonly take: (socket: Socket) => void;
 }
 
@@ -26,7 +29,7 @@ export class SecurePort implements Disposable {
       ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
       allowHalfOpen: true,
       handshakeTimeout: HANDSHAKE_MS,
-      // Without a configured CA, a client certificate from any public CA would be accepted.
+      // Request a client certificate only if a CA is configured. Otherwise one from any public CA would be accepted.
       requestCert: credentials.hasAuthorities,
       // Complete the handshake, so that a rejected client can be told why in its own protocol.
       rejectUnauthorized: false,
@@ -43,7 +46,7 @@ export class SecurePort implements Disposable {
     this.#acceptor.accept(socket);
   }
 
-  /** Stops reloading certificates and closes the sockets that have not sent any data yet. */
+  /** Stops applying reloaded certificates, and closes the sockets that have not sent any data yet. */
   [Symbol.dispose](): void {
     this.#acceptor[Symbol.dispose]();
     this.#changes[Symbol.dispose]();

@@ -57,7 +57,7 @@ interface KeyedSocket {
 
 /** Pre-shared keys that encrypt and authenticate datagrams and connections. Create with `SharedKeys.open`. */
 export class SharedKeys implements Disposable {
-  /** Only a holder of the key can seal a packet, so a packet that opens is authentic. */
+  /** Always true: only a holder of the key can encrypt a packet, so a packet that decrypts is authentic. */
   readonly isSecret = true;
   readonly overheadBytes: number = HEAD_BYTES + TAG_BYTES;
   readonly #options: SharedKeyOptions;

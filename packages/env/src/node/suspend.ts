@@ -48,7 +48,7 @@ function uptime(): number | undefined {
 
 export class SuspendDetector {
   readonly #monotonic: Milliseconds;
-  /** Without uptime, suspends cannot be detected. */
+  /** Whether the system uptime can be read. Without it, suspends cannot be detected. */
   readonly #hasUptime = uptime() !== undefined;
   #wallAheadMs: number;
   /** The intersection of all measurements since the last suspend. `#knownAt` is the time of the latest one. */
@@ -78,13 +78,14 @@ export class SuspendDetector {
   check(): number {
     const now = this.#monotonic();
     const wallAheadMs = Date.now() - now;
-    const wallWentMs = wallAheadMs - this.#wallAheadMs;
+    const wallJumpMs = wallAheadMs - this.#wallAheadMs;
     const driftMs = (now - this.#knownAt) * DRIFT;
     const [leastBeforeMs, mostBeforeMs] = [this.#gap.leastMs - driftMs, this.#gap.mostMs + driftMs];
     const measured = this.#measure();
     this.#wasFine ||= isFine(measured);
-    // Ignore a suddenly coarse reading: out of descriptors, a container on lxcfs gets its host's uptime in seconds.
-    const gap = this.#wasFine && !isFine(measured) && wallWentMs <= NOISE_MS ? UNKNOWN : measured;
+    // Ignore a reading whose resolution has suddenly dropped to whole seconds. That happens when a container on lxcfs
+    // runs out of file descriptors, and the value is then the uptime of its host.
+    const gap = this.#wasFine && !isFine(measured) && wallJumpMs <= NOISE_MS ? UNKNOWN : measured;
     this.#wallAheadMs = wallAheadMs;
     this.#knownAt = now;
     if (gap.leastMs <= mostBeforeMs + NOISE_MS) {
@@ -97,7 +98,7 @@ export class SuspendDetector {
     const [leastMs, mostMs] = [gap.leastMs - mostBeforeMs, gap.mostMs - leastBeforeMs];
     // The wall clock gives the duration to the millisecond unless it was also set. In that case overestimate, because a
     // lease that expires early is safe.
-    return wallWentMs >= leastMs && wallWentMs < mostMs ? wallWentMs + 1 : mostMs;
+    return wallJumpMs >= leastMs && wallJumpMs < mostMs ? wallJumpMs + 1 : mostMs;
   }
 
   #measure(): Gap {

@@ -3,7 +3,7 @@ import type { Clock, Timers } from '../clock.ts';
 import { countFaked, hasFakeClock } from './clock.ts';
 import { native } from './native-timers.ts';
 
-/** With a longer delay, `setTimeout` fires immediately. */
+/** The longest delay that `setTimeout` supports. With a longer one, it fires immediately. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 /** A timer this overdue was lost by the platform, or the thread was blocked. Firing it is correct in both cases. */
 const OVERDUE_MS = 100;

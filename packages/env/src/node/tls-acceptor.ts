@@ -24,7 +24,10 @@ export interface TlsAcceptorOptions {
   readonly identityOf: (socket: TLSSocket) => CallerIdentity;
   /** The identity assigned to plaintext peers. */
   readonly plain: CallerIdentity;
-  /** Receives each ready connection. It must check `callerOf`, report any objection to the peer, and disconnect it. */
+  /**
+   * Receives each ready connection. If `callerOf(socket)` has an `objection`, it must send that text to the peer and
+   * close the connection.
+   */
   readonly take: (socket: Socket) => void;
 }
 

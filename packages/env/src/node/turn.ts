@@ -72,6 +72,6 @@ export class Turn implements Tasks {
 }
 
 export interface Flushable {
-  /** Must not throw. */
+  /** Sends the buffered writes. Must not throw. */
   flush(): void;
 }

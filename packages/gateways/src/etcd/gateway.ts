@@ -50,7 +50,7 @@ export interface EtcdGatewayOptions {
    * The etcd version reported to clients, 3.4.0 or later. Some clients select features by it. Default: `ETCD_VERSION`.
    */
   readonly etcdVersion?: string | undefined;
-  /** Enables TLS. Clients must present a certificate. */
+  /** Enables TLS. Clients must present a certificate unless the credentials have `anyClient` or `plainToo` set. */
   readonly credentials?: Credentials | undefined;
   /** Whether connections between nodes use TLS, in which case peer URLs start with `https`. Default: false. */
   readonly hasSecurePeers?: boolean | undefined;

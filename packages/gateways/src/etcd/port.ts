@@ -63,18 +63,18 @@ function describeForeign(head: Buffer): string {
 
 export async function listen(options: PortOptions): Promise<Port> {
   const undecided = new Set<Socket>();
-  const places = new ConnectionLimiter(options.connectionsMax);
+  const limiter = new ConnectionLimiter(options.connectionsMax);
   const warn = rateLimitedWarning(options.log);
   const take = (socket: Socket): void => sniff(socket, undecided, options);
   const secure = options.credentials && new SecurePort(options.credentials, { protocols: PROTOCOLS, take });
   const server: Server = createServer({ noDelay: true, ...TCP_KEEP_ALIVE }, (socket) => {
     const address = socket.remoteAddress ?? '';
-    const objection = hasDescriptorFor(places.taken < FIRST_CLIENTS ? 'first' : 'client', socket)
-      ? places.objectionTo(address)
+    const objection = hasDescriptorFor(limiter.taken < FIRST_CLIENTS ? 'first' : 'client', socket)
+      ? limiter.objectionTo(address)
       : 'there are too few file descriptors: raise the limit (ulimit -n)';
     if (objection === undefined) {
-      places.take(address);
-      socket.once('close', () => places.leave(address));
+      limiter.take(address);
+      socket.once('close', () => limiter.leave(address));
       return secure === undefined ? take(socket) : secure.accept(socket);
     }
     socket.on('error', () => {});

@@ -1,34 +1,34 @@
-/** Timers for delays of any length. Node.js timers fire immediately if their delay exceeds this limit. */
-const LEG_MAX_MS = 2 ** 31 - 1;
+/** The longest delay that Node.js timers support. With a longer one, they fire immediately. */
+const DELAY_MAX_MS = 2 ** 31 - 1;
 
 /** Like `setTimeout`, for any delay. Cancel it with `clearTimeout`. */
 export function after(waitMs: number, act: () => void): NodeJS.Timeout {
-  if (waitMs <= LEG_MAX_MS) return setTimeout(act, waitMs);
-  let legs = Math.ceil(waitMs / LEG_MAX_MS);
+  if (waitMs <= DELAY_MAX_MS) return setTimeout(act, waitMs);
+  let periods = Math.ceil(waitMs / DELAY_MAX_MS);
   const timer: NodeJS.Timeout = setTimeout(
     () => {
-      legs -= 1;
-      if (legs > 0) timer.refresh();
+      periods -= 1;
+      if (periods > 0) timer.refresh();
       else act();
     },
-    Number.isFinite(legs) ? waitMs / legs : LEG_MAX_MS,
+    Number.isFinite(periods) ? waitMs / periods : DELAY_MAX_MS,
   );
   return timer;
 }
 
 /** Like `setInterval`, for any interval. Cancel it with `clearInterval`. */
 export function every(intervalMs: number, act: () => void): NodeJS.Timeout {
-  const legs = Math.ceil(intervalMs / LEG_MAX_MS);
-  if (legs <= 1) return setInterval(act, intervalMs);
+  const periods = Math.ceil(intervalMs / DELAY_MAX_MS);
+  if (periods <= 1) return setInterval(act, intervalMs);
   let done = 0;
   return setInterval(
     () => {
       done += 1;
-      if (done < legs) return;
+      if (done < periods) return;
       done = 0;
       act();
     },
-    Number.isFinite(legs) ? intervalMs / legs : LEG_MAX_MS,
+    Number.isFinite(periods) ? intervalMs / periods : DELAY_MAX_MS,
   );
 }
 

@@ -9,7 +9,7 @@ import { isolate } from '@quorate/sim/net';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 
 /** How long the partition lasts after the node resumes. */
-const LONGER_MS = 500;
+const EXTRA_PARTITION_MS = 500;
 
 /** Returns the planned faults plus the combinations that the profile's fault families allow. */
 export function withCompounds(
@@ -20,7 +20,7 @@ export function withCompounds(
   const families = profile.rates.map(({ family }) => family);
   const added: Fault[] = [];
   if (families.includes('pause') && families.includes('partition')) added.push(...pausedAndIsolated(profile, faults));
-  if (families.includes('suspend')) added.push(...asleep(profile, faults, clients));
+  if (families.includes('suspend')) added.push(...extraSuspends(profile, faults, clients));
   return [...faults, ...added].sort((a, b) => a.atMs - b.atMs);
 }
 
@@ -33,13 +33,16 @@ function pausedAndIsolated(profile: Profile, faults: readonly Fault[]): Fault[] 
     const cuts = isolate(node, profile.nodes);
     return [
       { kind: 'pause', atMs, forMs, nodes: [node] },
-      { kind: 'cut', atMs, forMs: forMs + LONGER_MS, shape: 'isolate whoever is paused', cuts },
+      { kind: 'cut', atMs, forMs: forMs + EXTRA_PARTITION_MS, shape: 'isolate whoever is paused', cuts },
     ];
   });
 }
 
-/** For each suspend, adds with probability 1/2 a suspended and partitioned node, and likewise a suspended client. */
-function asleep(profile: Profile, faults: readonly Fault[], clients: readonly string[]): Fault[] {
+/**
+ * For each planned suspend, adds up to two faults, each with probability 1/2: a node that is suspended and partitioned
+ * at the same time, and a client that is suspended.
+ */
+function extraSuspends(profile: Profile, faults: readonly Fault[], clients: readonly string[]): Fault[] {
   const random = new SeededStream(parseSeed(profile.seed), 'sleep');
   return faults.flatMap((fault): Fault[] => {
     if (fault.kind !== 'suspend') return [];
@@ -50,7 +53,7 @@ function asleep(profile: Profile, faults: readonly Fault[], clients: readonly st
       const forMs = random.between(300, 2500);
       const cuts = isolate(node, profile.nodes);
       // The partition comes first, because each fault looks up the current leader when it starts.
-      added.push({ kind: 'cut', atMs, forMs: forMs + LONGER_MS, shape: 'isolate whoever sleeps', cuts });
+      added.push({ kind: 'cut', atMs, forMs: forMs + EXTRA_PARTITION_MS, shape: 'isolate whoever sleeps', cuts });
       added.push({ kind: 'suspend', atMs, forMs, nodes: [node] });
     }
     if (random.chance(0.5)) {

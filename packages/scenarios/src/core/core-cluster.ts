@@ -1,4 +1,4 @@
-/** Runs real core nodes on simulated machines, with each Raft kernel observed by the witness. */
+/** Runs real core nodes on simulated machines. `RaftWitness` checks the Raft state machine (kernel) of each node. */
 
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
 import type { CreateKernel } from '@quorate/cluster/raft';
@@ -19,7 +19,10 @@ export function addressOf(name: string): string {
   return `${name}:${PORT}`;
 }
 
-/** A machine's role when it starts. `out` means that it is not a member and must not start a node. */
+/**
+ * A machine's role when it starts. A `founder` is an initial member, and a `joiner` is added later. `out` means that it
+ * is not a member and must not start a node.
+ */
 type MachineRole = 'founder' | 'joiner' | 'out';
 
 export class CoreCluster {
@@ -34,7 +37,7 @@ export class CoreCluster {
   readonly #witness: RaftWitness;
   readonly #violations: Violations;
   readonly #createKernelOf: (name: string) => CreateKernel;
-  readonly #belongs = new Map<string, MachineRole>();
+  readonly #roles = new Map<string, MachineRole>();
 
   constructor(
     world: World,
@@ -62,25 +65,25 @@ export class CoreCluster {
   }
 
   start(): void {
-    for (const name of this.names) this.#found(name, 'founder');
+    for (const name of this.names) this.#startAs(name, 'founder');
   }
 
   /** Starts an empty machine as a new member. */
   join(name: string): void {
-    this.#found(name, 'joiner');
+    this.#startAs(name, 'joiner');
   }
 
   /** Removes the machine permanently and wipes its disk. */
   async retire(name: string): Promise<void> {
-    this.#belongs.set(name, 'out');
+    this.#roles.set(name, 'out');
     const node = this.world.node(name);
     if (node.isRunning) node.kill();
     this.running.delete(name);
     node.wipeDisk();
   }
 
-  belongs(name: string): MachineRole {
-    return this.#belongs.get(name) ?? 'out';
+  roleOf(name: string): MachineRole {
+    return this.#roles.get(name) ?? 'out';
   }
 
   /** The current leader. If several nodes claim to be leader, this is the one with the highest term. */
@@ -115,8 +118,8 @@ export class CoreCluster {
     return configuration === undefined || membersOf(configuration).has(NodeId.of(id));
   }
 
-  #found(name: string, belonging: MachineRole): void {
-    this.#belongs.set(name, belonging);
+  #startAs(name: string, machineRole: MachineRole): void {
+    this.#roles.set(name, machineRole);
     const machine = this.world.node(name);
     // A machine that was `out` may be running an idle process.
     if (machine.isRunning) machine.kill();
@@ -126,13 +129,13 @@ export class CoreCluster {
 
   async #main(env: Env, machine: SimNode): Promise<CoreNode | undefined> {
     const { name } = machine;
-    const belonging = this.belongs(name);
-    if (belonging === 'out') return undefined;
+    const machineRole = this.roleOf(name);
+    if (machineRole === 'out') return undefined;
     const { incarnation } = machine;
     const { raft, segmentBytes, history, users } = this.#shape;
     const founders = Object.fromEntries(this.names.map((each) => [each, addressOf(each)]));
     const membership =
-      belonging === 'founder'
+      machineRole === 'founder'
         ? { initialCluster: founders }
         : { join: this.machines.filter((each) => each !== name).map(addressOf) };
     const node = await startCoreNode(env, {

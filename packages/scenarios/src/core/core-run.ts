@@ -57,7 +57,7 @@ export class CoreRun {
     const { onObservation, withoutFaults = [] } = options;
     this.#options = options;
     this.#planned = options.faults ?? withCompounds(profile, planFaults(profile), clientNames(shape));
-    this.#faults = this.#planned.filter((_, place) => !withoutFaults.includes(place));
+    this.#faults = this.#planned.filter((_, index) => !withoutFaults.includes(index));
     this.#watch = onObservation === undefined ? undefined : new RunWatch(() => this.#world.nowMs, onObservation);
     const world = this.#makeWorld(profile);
     this.#world = world;
@@ -105,9 +105,9 @@ export class CoreRun {
         `the run is at ${this.#stepper.allowedMs} ms and cannot go back to ${atMs}: start a new run`,
       );
     if (this.#isOver) return;
-    const stands = this.#stepper.allow(atMs);
+    const paused = this.#stepper.allow(atMs);
     this.#completion ??= this.#execute();
-    await Promise.race([stands, this.#completion]);
+    await Promise.race([paused, this.#completion]);
   }
 
   /** Runs to the end and returns the result. */
@@ -185,7 +185,7 @@ export class CoreRun {
       // Corrupt only files that the node can repair itself. A lost identity file needs an operator.
       mayFlip: (path, name) =>
         (path.includes('/log/') || path.includes('/snapshots/')) && (!sparesMajority || damagePolicy.mayDamage(name)),
-      onFault: watch && ((fault, phase) => watch.struck(fault, phase, this.#planned.indexOf(fault))),
+      onFault: watch && ((fault, phase) => watch.faultChanged(fault, phase, this.#planned.indexOf(fault))),
     });
   }
 
@@ -195,7 +195,7 @@ export class CoreRun {
       stepper.run({ forMs }),
     );
     if (!violations.any) await liveness.run();
-    if (!violations.any) this.#workload.judge();
+    if (!violations.any) this.#workload.checkHistory();
     if (!violations.any) checkLinearizability(this.#workload.operations.all, this.#workload.reference, violations);
   }
 

@@ -19,12 +19,12 @@ function bench(nodes: number): Bench {
     names,
     world: { mark: () => {} },
     machines: [...names, spare],
-    belongs: (name: string) => (name === spare ? 'out' : 'founder'),
+    roleOf: (name: string) => (name === spare ? 'out' : 'founder'),
   };
   const witness = {
-    isWhole: (name: string) => !behind.has(name) && name !== spare,
+    isRecovered: (name: string) => !behind.has(name) && name !== spare,
     startsOf: (name: string) => starts.get(name) ?? 1,
-    hasBegun: () => true,
+    hasStoredEntries: () => true,
   };
   return {
     damagePolicy: new DiskDamagePolicy(cluster as unknown as CoreCluster, witness as unknown as RaftWitness),

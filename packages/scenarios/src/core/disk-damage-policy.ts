@@ -23,7 +23,7 @@ export class DiskDamagePolicy {
   /** Decides whether the disk of `name` may be corrupted now, and records the damage if so. */
   mayDamage(name: string): boolean {
     const cluster = this.#cluster;
-    const others = cluster.machines.filter((other) => other !== name && cluster.belongs(other) !== 'out');
+    const others = cluster.machines.filter((other) => other !== name && cluster.roleOf(other) !== 'out');
     const failed = others.filter((other) => !this.#isHealthy(other)).length + 1;
     if (failed > Math.floor((cluster.names.length - 1) / 2)) return false;
     this.#damaged.set(name, this.#witness.startsOf(name));
@@ -33,10 +33,11 @@ export class DiskDamagePolicy {
   /** Decides whether the disk may be replaced by an empty one (`all`) or an older copy (`some`). */
   mayForget(name: string, what: 'all' | 'some'): boolean {
     // A member that joined later must be added again after losing its disk, which needs an operator.
-    if (this.#cluster.belongs(name) !== 'founder') return false;
+    if (this.#cluster.roleOf(name) !== 'founder') return false;
     const others = this.#cluster.names.filter((other) => other !== name);
     // The loss must be detectable, which requires the other nodes to have some data.
-    const isSafe = what === 'all' ? others.every((other) => this.#witness.hasBegun(other)) : this.#isNotNeeded(name);
+    const isSafe =
+      what === 'all' ? others.every((other) => this.#witness.hasStoredEntries(other)) : this.#isNotNeeded(name);
     if (!isSafe || !this.mayDamage(name)) return false;
     if (what === 'some') this.#cluster.rewound.add(name);
     this.#cluster.world.mark(`disk replaced by an ${what === 'all' ? 'empty one' : 'older copy'}`);
@@ -44,8 +45,8 @@ export class DiskDamagePolicy {
   }
 
   /**
-   * True if no other member depends on this node's data. A rolled-back node looks like a lagging one, so a rollback is
-   * only safe then. The node must still recover from it.
+   * True if every other member follows the leader and has all of this node's log entries. Only then is it safe to roll
+   * back this node's disk, because the others cannot distinguish a rolled-back node from a lagging one.
    */
   #isNotNeeded(name: string): boolean {
     const cluster = this.#cluster;
@@ -60,6 +61,6 @@ export class DiskDamagePolicy {
   }
 
   #isHealthy(name: string): boolean {
-    return this.#witness.isWhole(name) && this.#witness.startsOf(name) !== this.#damaged.get(name);
+    return this.#witness.isRecovered(name) && this.#witness.startsOf(name) !== this.#damaged.get(name);
   }
 }

@@ -24,7 +24,7 @@ export class Interventions {
   }
 
   /** Applies one intervention. A redundant one is ignored, so that a list stays valid when entries are removed. */
-  carryOut({ kind, node }: Intervention): void {
+  execute({ kind, node }: Intervention): void {
     const machine = this.#world.node(node);
     switch (kind) {
       case 'kill':

@@ -46,7 +46,7 @@ async function found(catchesUpMs: number): Promise<readonly string[]> {
     busy: 0,
     reference: history.reference,
     readEverything: () => true,
-    lingering: () => undefined,
+    unexpiredLeases: () => undefined,
     outstanding: () => {
       joinedAtMs = Math.min(joinedAtMs, world.nowMs);
       return undefined;

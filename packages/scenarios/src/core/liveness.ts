@@ -9,7 +9,7 @@ import type { CoreCluster } from './core-cluster.ts';
 import type { Violations } from './violations.ts';
 import type { Workload } from './workload/workload.ts';
 
-/** Covers the longest call timeout plus one or two elections. */
+/** The time limit for each condition. It covers the longest call timeout plus one or two elections. */
 const BOUND_MS = 20_000;
 
 export class Liveness {
@@ -42,7 +42,7 @@ export class Liveness {
     await this.#until('pending calls complete', () => this.#busy());
     await this.#until('the nodes converge', () => this.#divergence());
     await this.#until('all data is read', () => (workload.readEverything() ? undefined : 'the read has not succeeded'));
-    await this.#until('abandoned leases expire', () => workload.lingering());
+    await this.#until('abandoned leases expire', () => workload.unexpiredLeases());
     await this.#until('the nodes converge again', () => this.#divergence());
     await this.#until('watchers receive all events', () => workload.outstanding());
     // A member may have joined meanwhile. Members that join after this point are not checked.

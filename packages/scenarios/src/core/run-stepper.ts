@@ -9,7 +9,7 @@ export class RunStepper {
   readonly #world: World;
   readonly #interventions: Interventions;
   /** Pending interventions, ordered by time. */
-  readonly #ahead: Intervention[];
+  readonly #pending: Intervention[];
   #allowedMs = 0;
   #resume: (() => void) | undefined;
   #hasStopped: (() => void) | undefined;
@@ -17,7 +17,7 @@ export class RunStepper {
   constructor(world: World, interventions: Interventions, list: readonly Intervention[]) {
     this.#world = world;
     this.#interventions = interventions;
-    this.#ahead = list.toSorted((a, b) => a.atMs - b.atMs);
+    this.#pending = list.toSorted((a, b) => a.atMs - b.atMs);
   }
 
   get nowMs(): number {
@@ -44,8 +44,8 @@ export class RunStepper {
 
   /** Schedules an intervention, after any others at the same time. */
   add(intervention: Intervention): void {
-    const place = this.#ahead.findIndex(({ atMs }) => atMs > intervention.atMs);
-    this.#ahead.splice(place === -1 ? this.#ahead.length : place, 0, intervention);
+    const index = this.#pending.findIndex(({ atMs }) => atMs > intervention.atMs);
+    this.#pending.splice(index === -1 ? this.#pending.length : index, 0, intervention);
   }
 
   // Methods for the run itself.
@@ -55,7 +55,7 @@ export class RunStepper {
     const world = this.#world;
     const endMs = world.nowMs + forMs;
     for (;;) {
-      const next = this.#ahead[0];
+      const next = this.#pending[0];
       const stopMs = Math.min(endMs, this.#allowedMs, next?.atMs ?? endMs);
       if (stopMs > world.nowMs) {
         const { reason } = await world.run({ ...(until && { until }), forMs: stopMs - world.nowMs });
@@ -69,7 +69,7 @@ export class RunStepper {
 
   /** Discards all pending interventions. */
   clearInterventions(): void {
-    this.#ahead.length = 0;
+    this.#pending.length = 0;
   }
 
   #pause(): Promise<void> {
@@ -81,9 +81,10 @@ export class RunStepper {
 
   async #intervene(next: Intervention): Promise<void> {
     const world = this.#world;
-    // This only advances the clock. A run with an `until` condition leaves it at the last event.
+    // Move the clock to the time of the intervention. No event is due before then, but `world.run` with an `until`
+    // condition leaves the clock at the last event.
     if (next.atMs > world.nowMs) await world.run({ forMs: next.atMs - world.nowMs });
-    this.#ahead.shift();
-    this.#interventions.carryOut(next);
+    this.#pending.shift();
+    this.#interventions.execute(next);
   }
 }

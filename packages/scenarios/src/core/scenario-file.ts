@@ -49,7 +49,7 @@ function expectScenario(value: unknown, path: string): void {
   });
 }
 
-/** A sample shape for validation. All generated shapes have the same fields and types. */
+/** A sample of the workload settings (`Shape`), used for validation. Every seed gives the same fields and types. */
 const SHAPE = Object.fromEntries(
   Object.entries(drawShape('1', 3)).filter(([name]) => name !== 'nodes' && name !== 'raft'),
 );

@@ -11,6 +11,7 @@ export interface Scenario {
   readonly sparesMajority?: boolean;
 }
 
+/** Applies a scenario's overrides to the settings that were derived from the seed. */
 export function aimedShape(drawn: Shape, { shape, raft }: Scenario): Shape {
   const weights = { ...drawn.weights, ...shape?.weights };
   return { ...drawn, ...shape, weights, raft: { ...drawn.raft, ...raft } };

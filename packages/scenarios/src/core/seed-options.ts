@@ -9,6 +9,7 @@ import type { Outcome } from './workload/operation-log.ts';
 export interface SeedOptions {
   readonly seed: string;
   readonly nodes: number;
+  /** The kinds of fault from which the seed chooses. */
   readonly families: readonly FaultFamily[];
   /** Length of the fault phase in simulated seconds. */
   readonly seconds: number;
@@ -24,7 +25,7 @@ export interface SeedOptions {
   readonly onTrace?: ((line: string) => void) | undefined;
   /** Receives observations during the run. Observing does not change the run. */
   readonly onObservation?: ((observation: CoreObservation) => void) | undefined;
-  /** Execution options of the world. They do not change the result. */
+  /** How the simulator executes the run. These options do not change the result. */
   readonly world?: Pick<WorldOptions, 'guard' | 'drain'> | undefined;
 }
 
@@ -37,7 +38,9 @@ export interface SeedResult {
   /** Number of committed log entries. */
   readonly entries: number;
   readonly faults: readonly Fault[];
+  /** Number of injected faults by kind. */
   readonly injected: ReadonlyMap<string, number>;
+  /** How often the run reached each named situation, such as `leader changed`. */
   readonly marks: ReadonlyMap<string, number>;
   readonly operations: ReadonlyMap<string, Readonly<Record<Outcome, number>>>;
   readonly violations: readonly Violation[];

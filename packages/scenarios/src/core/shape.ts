@@ -21,6 +21,7 @@ export const OPERATIONS = [
 ] as const;
 export type OperationKind = (typeof OPERATIONS)[number];
 
+/** The workload and cluster settings of a run. */
 export interface Shape {
   readonly nodes: number;
   readonly clients: number;
@@ -31,15 +32,21 @@ export interface Shape {
   readonly weights: Readonly<Record<OperationKind, number>>;
   /** The fraction of writes that get a large value. */
   readonly largeValueShare: number;
-  /** The total size of all large values in the run. */
+  /** The maximum total size of all large values in the run. */
   readonly largeValueBytesMax: number;
   readonly watchers: number;
+  /** Number of clients that acquire leases. */
   readonly lessees: number;
+  /** Number of clients that compete for a lock. */
   readonly lockers: number;
-  /** Number of users. Clients authenticate, and an administrator keeps changing their permissions. 0 disables this. */
+  /**
+   * Number of users. Clients log in as these users, and an administrator keeps changing their permissions. With 0,
+   * authentication stays disabled.
+   */
   readonly users: number;
   /** Whether an operator replaces members during the run. */
   readonly changesMembers: boolean;
+  /** Whether an operator transfers leadership during the run. */
   readonly transfersLead: boolean;
   /** The mean interval between operator actions. */
   readonly meanOperationMs: number;
@@ -49,6 +56,7 @@ export interface Shape {
   readonly history: HistoryLimits;
 }
 
+/** Derives the workload and cluster settings from a seed. */
 export function drawShape(seed: string, nodes: number): Shape {
   const random = new SeededStream(parseSeed(seed), 'shape');
   const usual = OPERATIONS.filter((kind) => kind !== 'add');

@@ -16,7 +16,7 @@ export interface Mutant {
   /** The text to replace. It must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** Returns the targeted run for a seed. */
+  /** Returns the options of a run that is designed to trigger this bug. */
   readonly plan: (seed: string) => Plan;
   /** The first seed to try. Undefined if no detecting seed is known, which fails the mutant's test. */
   readonly seed: string | undefined;

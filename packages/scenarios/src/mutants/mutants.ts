@@ -1,4 +1,7 @@
-/** The deliberate bugs. Built files resemble their sources, so each `find` text can also be located there. */
+/**
+ * The deliberate bugs that the simulation must find. Each `find` text is matched against a built file in `dist`, and
+ * similar code is in the corresponding file in `src`.
+ */
 
 import type { Mutant } from './mutant.ts';
 import * as plans from './plans.ts';
@@ -110,7 +113,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'log-writes-over-values',
-    story: 'The log overwrites the buffers of discarded entries, although stored values still use them (decision 6).',
+    story: 'The log overwrites the buffers of discarded entries, although stored values still use them.',
     file: 'patterns/dist/consensus/raft/log.js',
     find: 'this.#entries = this.#entries.slice(base - this.#base);',
     replace: 'for (const { data } of this.#entries.splice(0, base - this.#base)) data?.fill(0);',
@@ -123,7 +126,8 @@ export const mutants: readonly Mutant[] = [
     story: 'All snapshot blocks that span two chunks are assembled in one buffer, which stored values still use.',
     file: 'cluster/dist/core/machine/snapshot-reader.js',
     find: 'const bytes = new Uint8Array(length);',
-    // Size the buffer to the largest block so far. Values are copied out of a buffer that is less than half used.
+    // The buffer is only as large as the largest block so far. With a larger one, the bug would be hidden, because
+    // values are copied out of a buffer that is less than half used.
     replace: `if (!(joined.buffer?.length >= length)) joined.buffer = new Uint8Array(length);
     const bytes = joined.buffer.subarray(0, length);`,
     plan: plans.largeSnapshotsAreSent,

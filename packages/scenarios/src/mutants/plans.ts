@@ -75,11 +75,11 @@ export function voterForgets(seed: string): Plan {
     },
     (random, seconds) =>
       sequence(random, seconds, [1600, 2000], (atMs) => {
-        const awayMs = random.between(470, 600);
-        const thenMs = atMs + awayMs;
+        const partitionMs = random.between(470, 600);
+        const thenMs = atMs + partitionMs;
         const cuts = isolate(LEADER, TRIO);
         return [
-          { kind: 'cut', atMs, forMs: awayMs, shape: 'isolate the leader', cuts },
+          { kind: 'cut', atMs, forMs: partitionMs, shape: 'isolate the leader', cuts },
           { kind: 'cut', atMs: thenMs, forMs: 600, shape: 'isolate its successor', cuts },
           { kind: 'kill', atMs: thenMs, forMs: 2, nodes: random.shuffled(TRIO).slice(1) },
         ];
@@ -290,7 +290,10 @@ export function forgetfulPair(seed: string): Plan {
   return { ...plan, scenario: { ...plan.scenario, raft: { ...plan.scenario?.raft, preVote: false } } };
 }
 
-/** Like `forgetfulVoter`, but with a bit flip instead of a lost disk. About one flip in two or three matters. */
+/**
+ * Like `forgetfulVoter`, but with a bit flip instead of a lost disk. Only a third to a half of the flips damage data
+ * that matters.
+ */
 export function damagedVoter(seed: string): Plan {
   return voterLoses(seed, 'bit-flip', 24);
 }
@@ -306,7 +309,7 @@ function voterLoses(seed: string, kind: 'new-disk' | 'bit-flip', runSeconds: num
     (random, seconds) =>
       sequence(random, seconds, [3000, 3500], (atMs) => {
         const shuffled = random.shuffled(names);
-        const [whole] = shuffled.splice(-1) as [string];
+        const [upToDate] = shuffled.splice(-1) as [string];
         return [
           { kind: 'kill', atMs: atMs + 400, forMs: 600, nodes: shuffled.slice(0, minority) },
           {
@@ -314,7 +317,7 @@ function voterLoses(seed: string, kind: 'new-disk' | 'bit-flip', runSeconds: num
             atMs: atMs + 980,
             forMs: 1000,
             shape: 'isolate the one that knows',
-            cuts: isolate(whole, names),
+            cuts: isolate(upToDate, names),
           },
           { kind, atMs: atMs + 985, forMs: 10, nodes: shuffled.slice(minority) },
         ];

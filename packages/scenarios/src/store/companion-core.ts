@@ -10,11 +10,12 @@ import type { World } from '@quorate/sim/world';
 const NAMES: readonly string[] = ['c1', 'c2', 'c3'];
 const CORE_PORT = 7410;
 /**
- * Infrequent heartbeats, because they dominate the simulation cost, and snapshots often enough to occur in every run.
+ * Raft settings. Heartbeats are infrequent because they dominate the cost of the simulation. Snapshots are frequent so
+ * that every run has some.
  */
 const RAFT = { electionTimeoutMs: 1000, heartbeatIntervalMs: 250, snapshotEntries: 20 } as const;
 const FAULTS = ['kill', 'crash', 'pause', 'partition'] as const;
-const AWAY_MS = { least: 100, most: 20_000 } as const;
+const FAULT_DURATION_MS = { least: 100, most: 20_000 } as const;
 
 export class CompanionCore {
   readonly names: readonly string[] = NAMES;
@@ -38,7 +39,8 @@ export class CompanionCore {
   }
 
   /**
-   * May inject one of the `allowed` faults into a core node, and returns its name. `others` lists all other machines.
+   * May inject one of the `allowed` faults into a core node. Returns the fault's name, such as `core-kill`, or
+   * undefined if none was injected. `others` lists the machines outside the core.
    */
   inject(allowed: readonly string[], others: readonly string[]): string | undefined {
     const [world, random] = [this.#world, this.#random];
@@ -46,7 +48,7 @@ export class CompanionCore {
     const fault = random.pick(FAULTS);
     const node = world.node(name);
     if (!allowed.includes(fault) || !node.isRunning || random.chance(0.7)) return undefined;
-    const forMs = random.between(AWAY_MS.least, AWAY_MS.most);
+    const forMs = random.between(FAULT_DURATION_MS.least, FAULT_DURATION_MS.most);
     if (fault === 'pause') node.pause(forMs);
     else if (fault === 'partition') {
       const cut = world.net.partition([name], [...others, ...NAMES.filter((other) => other !== name)]);

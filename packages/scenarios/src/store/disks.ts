@@ -3,7 +3,7 @@ import type { SeededStream } from '@quorate/sim/random';
 import type { SimNode } from '@quorate/sim/world';
 import type { StoreFault } from './faults.ts';
 
-const ROOM_BYTES = 1 << 30;
+const CAPACITY_BYTES = 1 << 30;
 
 type Copy = ReturnType<SimNode['disk']['copy']>;
 
@@ -37,7 +37,7 @@ export class Disks {
     disk.capacityBytes = disk.usedBytes;
   }
 
-  makeRoom({ disk }: SimNode): void {
-    disk.capacityBytes = ROOM_BYTES;
+  restoreCapacity({ disk }: SimNode): void {
+    disk.capacityBytes = CAPACITY_BYTES;
   }
 }

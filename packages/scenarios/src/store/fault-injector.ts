@@ -14,11 +14,12 @@ export interface FaultInjectorOptions {
 }
 
 /** Maximum number of processes beyond the initial count. */
-const JOINED_MAX = 2;
-const STAY_MIN = 2;
+const ADDED_PROCESSES_MAX = 2;
+/** No process leaves the cluster while it has only this many. */
+const PROCESSES_MIN = 2;
 /** Probability that a network partition separates only two processes. */
-const OF_TWO_CHANCE = 0.3;
-const AWAY_MS = { least: 100, most: 30_000 } as const;
+const PAIR_PARTITION_CHANCE = 0.3;
+const FAULT_DURATION_MS = { least: 100, most: 30_000 } as const;
 
 export class FaultInjector {
   readonly injected: Map<string, number> = new Map();
@@ -33,27 +34,28 @@ export class FaultInjector {
     this.#faults = STORE_FAULTS.filter(
       (fault) => fault !== 'slow-disk' && faults.includes(fault) && (processes.onDisk || !DISK_FAULTS.includes(fault)),
     );
-    this.#most = processes.names.size + JOINED_MAX;
+    this.#most = processes.names.size + ADDED_PROCESSES_MAX;
   }
 
   inject(): void {
     const { random, processes, model } = this.#options;
-    const ofCore = processes.core?.inject(this.#options.faults, [...processes.names]);
-    if (ofCore !== undefined) this.#count(ofCore);
+    const coreFault = processes.core?.inject(this.#options.faults, [...processes.names]);
+    if (coreFault !== undefined) this.#count(coreFault);
     const name = random.pick([...processes.names]);
-    const forMs = random.between(AWAY_MS.least, AWAY_MS.most);
+    const forMs = random.between(FAULT_DURATION_MS.least, FAULT_DURATION_MS.most);
     const fault = random.pick([...this.#faults, undefined]);
     if (fault === undefined || !processes.running.has(name)) return;
     if (fault === 'join' && processes.names.size >= this.#most) return;
-    if ((fault === 'leave' || fault === 'drain') && processes.names.size <= STAY_MIN) return;
-    if (!model.mayHappen(fault, name)) return;
+    if ((fault === 'leave' || fault === 'drain') && processes.names.size <= PROCESSES_MIN) return;
+    if (!model.mayInject(fault, name)) return;
     this.#count(fault);
-    if (fault !== 'clock' && fault !== 'join') model.away(name, forMs);
+    if (fault !== 'clock' && fault !== 'join') model.markUnavailable(name, forMs);
     this.#applyFault(name, fault, forMs);
   }
 
   /**
-   * May split the processes into two halves before they start. Both reach the core and propose an initial placement.
+   * With probability 1/2, partitions the processes into two halves before they start. Both halves can reach the core,
+   * so each proposes its own initial assignment of partitions to owners.
    */
   divide(): void {
     const { processes, model, random } = this.#options;
@@ -62,7 +64,7 @@ export class FaultInjector {
     const [all, half, forMs] = [[...names], names.size >> 1, random.between(2000, 8000)];
     const cut = world.net.partition(all.slice(0, half), all.slice(half));
     world.at(world.nowMs + forMs, 'the cut ends', () => cut[Symbol.dispose]());
-    for (const name of all) model.away(name, forMs);
+    for (const name of all) model.markUnavailable(name, forMs);
     this.#count('partition');
   }
 
@@ -102,9 +104,10 @@ export class FaultInjector {
         return this.#remove(name, fault);
       case 'disk-full':
         disks.fill(node);
-        return void world.at(world.nowMs + forMs, 'there is room again', () => disks.makeRoom(node));
+        return void world.at(world.nowMs + forMs, 'there is room again', () => disks.restoreCapacity(node));
       case 'old-disk':
-        // Isolate it too. With only its rolled-back state, it must not make writes that others mistake for known ones.
+        // Also isolate the process, so that it writes for a while with only its rolled-back state. The others must not
+        // mistake those writes for ones that they have already seen.
         processes.cutOff(name, forMs + random.below(5000));
         return this.end(name, fault, forMs);
       case 'blackout':
@@ -123,7 +126,8 @@ export class FaultInjector {
   #cut(name: string, forMs: number): void {
     const { random, processes } = this.#options;
     const others = processes.others(name);
-    if (others.length > 1 && random.chance(OF_TWO_CHANCE)) processes.cutBetween(name, random.pick(others), forMs);
+    if (others.length > 1 && random.chance(PAIR_PARTITION_CHANCE))
+      processes.cutBetween(name, random.pick(others), forMs);
     else processes.cutOff(name, forMs);
   }
 
@@ -132,7 +136,7 @@ export class FaultInjector {
     const [gone, sinceMs] = [processes.remove(name, how), processes.world.nowMs];
     if (!model.isLoss(how)) return;
     if (!writeHistory.isAppliedByOwners) return model.lost(name);
-    // It keeps acknowledging writes while it looks for a process to hand over to.
+    // The process keeps acknowledging writes while it looks for a peer to take over its data, so those can be lost too.
     writeHistory.losing(name);
     void gone.then(() => writeHistory.lostSince(sinceMs));
   }

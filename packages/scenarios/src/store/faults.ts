@@ -20,8 +20,8 @@ export const STORE_FAULTS = [
 export type StoreFault = (typeof STORE_FAULTS)[number];
 
 /**
- * Faults that need a data directory. `blackout`: all machines lose power just after a write is acknowledged. `ruin`:
- * the same, and one also loses its disk.
+ * Faults that need a data directory. In a `blackout`, all machines lose power just after a write is acknowledged.
+ * `ruin` is a blackout in which the writing process also loses its disk.
  */
 export const DISK_FAULTS: readonly StoreFault[] = STORE_FAULTS.slice(STORE_FAULTS.indexOf('crash'));
 /** Faults that lose data on disk, which can then be recovered only from other processes. */

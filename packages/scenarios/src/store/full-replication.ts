@@ -6,11 +6,11 @@ import type { SeededStream } from '@quorate/sim/random';
 import { DISK_LOSS_FAULTS, type StoreFault } from './faults.ts';
 import type { Processes } from './processes.ts';
 import type { ReplicationModel } from './replication-model.ts';
-import type { Entry, WriteHistory } from './write-history.ts';
+import type { RecordedWrite, WriteHistory } from './write-history.ts';
 
 export class FullReplication implements ReplicationModel {
   readonly options = {};
-  readonly healedMs = 120_000;
+  readonly convergenceTimeoutMs = 120_000;
   readonly sessionLosses: number = Number.POSITIVE_INFINITY;
   readonly #processes: Processes;
   readonly #writeHistory: WriteHistory;
@@ -25,8 +25,8 @@ export class FullReplication implements ReplicationModel {
     return random.pick([1, 2, 2]);
   }
 
-  isVisible(entry: Entry, own: ReadonlySet<Entry>): boolean {
-    return entry.fate === 'kept' && own.has(entry);
+  isVisible(entry: RecordedWrite, own: ReadonlySet<RecordedWrite>): boolean {
+    return entry.outcome === 'acknowledged' && own.has(entry);
   }
 
   /** A process that leaves permanently loses any writes that it could not replicate. */
@@ -35,11 +35,11 @@ export class FullReplication implements ReplicationModel {
     return isGone || DISK_LOSS_FAULTS.includes(fault) || (fault === 'kill' && !this.#processes.onDisk);
   }
 
-  mayHappen(fault: StoreFault): boolean {
+  mayInject(fault: StoreFault): boolean {
     return this.#mayLose || !this.isLoss(fault);
   }
 
-  away(): void {}
+  markUnavailable(): void {}
 
   lost(name: string): void {
     this.#mayLose = false;

@@ -22,7 +22,7 @@ export interface Detection {
 }
 
 export interface MembersFigures {
-  /** Time from startup until every member knew all others. */
+  /** Time from startup until every member had discovered all the others. */
   readonly togetherMs: number;
   /** Traffic per member in an idle group, including IP and UDP headers. */
   readonly bytesPerSecond: number;
@@ -32,13 +32,13 @@ export interface MembersFigures {
   readonly falseAlarms: { readonly slow: number; readonly healthy: number };
 }
 
-const QUIET_MS = 60_000;
-const DEATH_MS = 120_000;
-/**
- * Length of the phase with slow members. Each alternates between pausing and running, for random times in `STILL_MS`.
- */
-const SLOW_MS = 300_000;
-const STILL_MS = { least: 1_000, most: 16_000 } as const;
+/** Length of each idle phase: one lets gossip settle, and the next measures traffic. */
+const IDLE_PHASE_MS = 60_000;
+const DETECTION_TIMEOUT_MS = 120_000;
+/** Length of the phase in which the slow members are paused repeatedly. */
+const SLOW_PHASE_MS = 300_000;
+/** A slow member alternates between running and being paused, each for a random time in this range. */
+const PAUSE_RANGE_MS = { least: 1_000, most: 16_000 } as const;
 const POLL_MS = 100;
 
 /** Measures SWIM failure detection in a simulated group. Call `run` to execute it. */
@@ -59,7 +59,7 @@ export class MembersRun {
     this.#random = new SeededStream(parseSeed(options.seed), 'members');
     this.#group = new SwimGroup(this.#random, options.swim);
     this.#names = Array.from({ length: options.members }, (_, at) => `10.0.${at >> 8}.${at & 255}:7600`);
-    // Skip the first three members, which are the seeds.
+    // The first three members are the seeds through which the others join, so they are never slow.
     this.#slow = new Set(this.#names.slice(3, 3 + options.slow));
     this.#group.learned = (by, { member, state, before }) => {
       if (before === undefined) this.#known.set(by, (this.#known.get(by) ?? 0) + 1);
@@ -71,15 +71,15 @@ export class MembersRun {
   run(progress: (what: string) => void = () => {}): MembersFigures {
     progress('starting all members');
     for (const name of this.#names) this.#group.start(name, this.#names.slice(0, 3));
-    const togetherMs = this.#untilTogether();
+    const togetherMs = this.#runUntilAllDiscovered();
     progress('waiting for gossip to settle');
-    this.#group.run(QUIET_MS);
+    this.#group.run(IDLE_PHASE_MS);
     progress('measuring idle traffic');
     const sent = { packets: 0, bytes: 0 };
     this.#group.sent = sent;
-    this.#group.run(QUIET_MS);
+    this.#group.run(IDLE_PHASE_MS);
     this.#group.sent = undefined;
-    const perSecond = 1000 / QUIET_MS / this.#names.length;
+    const perSecond = 1000 / IDLE_PHASE_MS / this.#names.length;
     const { deaths } = this.#options;
     const detections = this.#names.slice(this.#names.length - deaths).map((name) => {
       progress(`${name} dies`);
@@ -87,8 +87,8 @@ export class MembersRun {
     });
     if (this.#slow.size > 0) {
       progress(`pausing ${this.#slow.size} members intermittently`);
-      for (const name of this.#slow) this.#pause(name, this.#group.nowMs + SLOW_MS);
-      this.#group.run(SLOW_MS);
+      for (const name of this.#slow) this.#pause(name, this.#group.nowMs + SLOW_PHASE_MS);
+      this.#group.run(SLOW_PHASE_MS);
     }
     return {
       togetherMs,
@@ -104,7 +104,7 @@ export class MembersRun {
     else if (this.#group.isRunning(name)) this.#falseAlarms[this.#slow.has(name) ? 'slow' : 'healthy'] += 1;
   }
 
-  #untilTogether(): number {
+  #runUntilAllDiscovered(): number {
     const others = this.#names.length - 1;
     while (!this.#names.every((name) => this.#known.get(name) === others)) this.#group.run(POLL_MS);
     return this.#group.nowMs;
@@ -117,19 +117,19 @@ export class MembersRun {
     this.#group.kill(name);
     this.#dead = dead;
     const all = this.#names.filter((each) => this.#group.isRunning(each)).length;
-    while (dead.seenAtMs.length < all && this.#group.nowMs - diedAtMs < DEATH_MS) this.#group.run(POLL_MS);
+    while (dead.seenAtMs.length < all && this.#group.nowMs - diedAtMs < DETECTION_TIMEOUT_MS) this.#group.run(POLL_MS);
     const lastMs = dead.seenAtMs.length < all ? Number.POSITIVE_INFINITY : dead.seenAtMs.at(-1)!;
     return { firstMs: (dead.seenAtMs[0] ?? Number.POSITIVE_INFINITY) - diedAtMs, allMs: lastMs - diedAtMs };
   }
 
   #pause(name: string, untilMs: number): void {
-    const { least, most } = STILL_MS;
-    const stillMs = this.#random.between(least, most);
+    const { least, most } = PAUSE_RANGE_MS;
+    const pauseMs = this.#random.between(least, most);
     const atMs = this.#group.nowMs + this.#random.between(least, most);
-    if (atMs + stillMs > untilMs) return;
+    if (atMs + pauseMs > untilMs) return;
     this.#group.at(atMs, () => {
-      this.#group.pause(name, stillMs);
-      this.#group.at(atMs + stillMs, () => this.#pause(name, untilMs));
+      this.#group.pause(name, pauseMs);
+      this.#group.at(atMs + pauseMs, () => this.#pause(name, untilMs));
     });
   }
 }

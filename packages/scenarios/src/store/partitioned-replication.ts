@@ -7,21 +7,21 @@ import type { SeededStream } from '@quorate/sim/random';
 import { DISK_LOSS_FAULTS, type StoreFault } from './faults.ts';
 import { Processes } from './processes.ts';
 import type { ReplicationModel } from './replication-model.ts';
-import type { Entry, WriteHistory } from './write-history.ts';
+import type { RecordedWrite, WriteHistory } from './write-history.ts';
 
 /** Time after which a restarted process has discovered the others. */
-const INFORMED_MS = 5000;
+const DISCOVERY_MS = 5000;
 
 export class PartitionedReplication implements ReplicationModel {
   readonly options: StoreOptions;
-  readonly healedMs = 400_000;
+  readonly convergenceTimeoutMs = 400_000;
   readonly sessionLosses: number;
   readonly #processes: Processes;
   readonly #writeHistory: WriteHistory;
   readonly #replicas: number;
   readonly #majority: number;
   /** For each process, the time until which it is unreachable or has not caught up. */
-  readonly #awayUntilMs: Map<string, number> = new Map();
+  readonly #unavailableUntilMs: Map<string, number> = new Map();
 
   constructor(processes: Processes, writeHistory: WriteHistory, replicas: number, sloppy: boolean) {
     this.#processes = processes;
@@ -37,8 +37,8 @@ export class PartitionedReplication implements ReplicationModel {
   }
 
   /** A quorum read sees every write that a majority of the replicas had when the read began. */
-  isVisible({ fate, copies }: Entry): boolean {
-    return this.options.sloppy !== true && fate === 'kept' && copies >= this.#majority;
+  isVisible({ outcome, copies }: RecordedWrite): boolean {
+    return this.options.sloppy !== true && outcome === 'acknowledged' && copies >= this.#majority;
   }
 
   isLoss(fault: StoreFault): boolean {
@@ -46,23 +46,24 @@ export class PartitionedReplication implements ReplicationModel {
   }
 
   /**
-   * Keeps some processes up. One that starts while all others are down forms a new cluster, unaware of earlier data.
+   * Allows a fault only if at least two other processes stay available. A process that starts while all others are down
+   * would form a new cluster, unaware of earlier data.
    */
-  mayHappen(fault: StoreFault, name: string): boolean {
+  mayInject(fault: StoreFault, name: string): boolean {
     if (fault === 'clock' || fault === 'join') return true;
     const isGone = fault === 'leave' || fault === 'drain';
-    return (!isGone || this.#processes.names.size > this.#replicas) && this.#othersThere(name) >= 2;
+    return (!isGone || this.#processes.names.size > this.#replicas) && this.#availableOthers(name) >= 2;
   }
 
-  away(name: string, forMs: number): void {
-    this.#awayUntilMs.set(name, this.#processes.world.nowMs + forMs + INFORMED_MS);
+  markUnavailable(name: string, forMs: number): void {
+    this.#unavailableUntilMs.set(name, this.#processes.world.nowMs + forMs + DISCOVERY_MS);
   }
 
   lost(name: string): void {
     this.#writeHistory.lost(name);
   }
 
-  /** Whether every partition is on exactly its owners, with identical contents. */
+  /** Whether every partition is stored by its owners and no other process, and all its replicas are identical. */
   isSettled(): boolean {
     const { running, names, haveDiscoveredAll } = this.#processes;
     const nodes = [...running];
@@ -72,12 +73,12 @@ export class PartitionedReplication implements ReplicationModel {
     const held = new Map(nodes.map(([name, { ring }]) => [Processes.addressOf(name), digestsOf(ring.held)] as const));
     const copies = Math.min(this.#replicas, names.size);
     const { partitions } = first.ring;
-    const isWell = partitions.every(({ partition, owners, next }) => {
+    const ownersAgree = partitions.every(({ partition, owners, next }) => {
       const digests = new Set(owners.map((owner) => held.get(owner)?.get(partition) ?? owner));
       return owners.length === copies && owners.every((owner) => next.includes(owner)) && digests.size === 1;
     });
     const kept = [...held.values()].reduce((sum, { size }) => sum + size, 0);
-    return isWell && partitions.length > 0 && kept === partitions.length * copies && this.#isAgreed();
+    return ownersAgree && partitions.length > 0 && kept === partitions.length * copies && this.#isAgreed();
   }
 
   /** Whether all processes agree on the partition table. */
@@ -92,9 +93,10 @@ export class PartitionedReplication implements ReplicationModel {
     this.#writeHistory.settled(this.#replicas);
   }
 
-  #othersThere(than: string): number {
+  #availableOthers(except: string): number {
     const { names, world } = this.#processes;
-    return [...names].filter((name) => name !== than && (this.#awayUntilMs.get(name) ?? 0) <= world.nowMs).length;
+    return [...names].filter((name) => name !== except && (this.#unavailableUntilMs.get(name) ?? 0) <= world.nowMs)
+      .length;
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Checks that, with a core, partition ownership has a single history: all processes use the same placement for a given
- * partition and epoch, and only committed placements.
+ * Checks partition ownership in a cluster with a consistent core. All processes must use the same placement (list of
+ * owners) for a given partition and epoch, and only placements that the core has committed.
  */
 import type { DataNode, PartitionAssignment } from '@quorate/cluster/store';
 import type { Violations } from '../core/violations.ts';
@@ -15,8 +15,8 @@ export class PlacementCheck {
   }
 
   watch(observer: string, { ring }: DataNode): void {
-    for (const kept of ring.partitions) this.#saw(observer, kept);
-    ring.onChange((kept) => this.#saw(observer, kept));
+    for (const assignment of ring.partitions) this.#saw(observer, assignment);
+    ring.onChange((assignment) => this.#saw(observer, assignment));
   }
 
   #saw(observer: string, { partition, epoch, owners, next, isCommitted }: PartitionAssignment): void {

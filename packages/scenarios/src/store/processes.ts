@@ -8,7 +8,7 @@ import { Disks } from './disks.ts';
 import type { StoreFault } from './faults.ts';
 
 const PORT = 7600;
-/** Small, so that the log is compacted in every run. */
+/** The size limit of a store's log. It is small, so that the log is compacted in every run. */
 const LOG_BYTES = 4096;
 
 export interface ProcessesOptions {
@@ -68,15 +68,15 @@ export class Processes {
     return name;
   }
 
-  others(than: string): string[] {
-    return [...this.names].filter((name) => name !== than);
+  others(except: string): string[] {
+    return [...this.names].filter((name) => name !== except);
   }
 
   start(name: string): void {
     const { compareMs, replaceMs, main } = this.#options;
     const node = this.world.node(name);
     // A process cannot start on a full disk.
-    this.disks.makeRoom(node);
+    this.disks.restoreCapacity(node);
     const seeds = this.#addresses;
     node.start(async (env) => {
       const listen = { host: name, port: PORT };
@@ -128,7 +128,7 @@ export class Processes {
     this.core?.heal();
     for (const name of this.names) {
       const node = this.world.node(name);
-      this.disks.makeRoom(node);
+      this.disks.restoreCapacity(node);
       if (node.isRunning) node.resume();
       else this.start(name);
     }

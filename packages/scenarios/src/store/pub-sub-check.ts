@@ -8,7 +8,7 @@ interface Message {
   /** Identifies one run of the publishing process. */
   readonly from: string;
   readonly number: number;
-  readonly filling: string;
+  readonly padding: string;
 }
 
 /** In a large cluster, a message of this size is forwarded along the broadcast tree. */
@@ -39,16 +39,16 @@ export class PubSubCheck {
       const message = {
         from: this.#processId,
         number: this.#published,
-        filling: this.#random.chance(0.5) ? LARGE : '',
+        padding: this.#random.chance(0.5) ? LARGE : '',
       };
       this.#node.channel<Message>('news').publish(message).catch(ignoreUnavailable);
     }
   }
 
   expectLastOf(other: PubSubCheck): void {
-    const heard = this.#lastReceived.get(other.#processId) ?? 0;
-    if (heard === other.#published) return;
-    const what = `${this.#processId} last received message ${heard} from ${other.#processId} instead of ${other.#published}, although there were no faults`;
+    const received = this.#lastReceived.get(other.#processId) ?? 0;
+    if (received === other.#published) return;
+    const what = `${this.#processId} last received message ${received} from ${other.#processId} instead of ${other.#published}, although there were no faults`;
     this.#violations.report('channel', what);
   }
 

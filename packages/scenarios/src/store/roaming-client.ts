@@ -26,7 +26,10 @@ class SessionState {
   failures = 0;
   /** Whether each item should be in the cart. Items with an unknown outcome are omitted. */
   readonly items: Map<string, boolean> = new Map();
-  /** The last acknowledged note. `uncertainNotes` have an unknown outcome and may appear at any time. */
+  /**
+   * The last acknowledged value of the session's key in the `notes` store. Writes in `uncertainNotes` have an unknown
+   * outcome and may appear at any time.
+   */
   note: string | undefined;
   readonly uncertainNotes: Set<string> = new Set();
   count = 0;
@@ -37,7 +40,7 @@ class SessionState {
 }
 
 /** Applies the result of a successful call. It is skipped if the client has given up on the call. */
-type Learn = () => void;
+type ApplyResult = () => void;
 
 export class RoamingClient {
   readonly #options: RoamingClientOptions;
@@ -60,9 +63,9 @@ export class RoamingClient {
     this.#busyUntilMs = nowMs() + CALL_TIMEOUT_MS;
     const session = node.session(this.#state.token);
     try {
-      const learn = await this.#call(name, node, { session });
+      const applyResult = await this.#call(name, node, { session });
       if (call !== this.#calls) return;
-      learn();
+      applyResult();
       this.#state.token = session.token;
       this.#state.failures = 0;
     } finally {
@@ -70,32 +73,37 @@ export class RoamingClient {
     }
   }
 
-  #call(name: string, node: DataNode, { session }: ReadOptions): Promise<Learn> {
+  #call(name: string, node: DataNode, { session }: ReadOptions): Promise<ApplyResult> {
     const { random, stores } = this.#options;
     const state = this.#state;
     const { key, items, uncertainNotes } = state;
     const id = `${this.#calls}`;
+    // The weakest quorums: `copies` is the write quorum, and `answers` is the read quorum.
     const write = { session, copies: 1 };
     const read = { session, answers: stores.replicas === undefined ? undefined : 1 };
-    const judge = (isRight: boolean, what: string): void => {
+    const check = (isRight: boolean, what: string): void => {
       this.reads += 1;
-      if (!isRight) this.#options.violations.report('token', `${name} returned to a session ${what}`);
+      if (!isRight) this.#options.violations.report('token', `a session read on ${name} returned ${what}`);
     };
-    return random.pick<() => Promise<Learn>>([
+    return random.pick<() => Promise<ApplyResult>>([
       async () => {
         await carts(node, stores).add(key, id, write);
         return () => items.set(id, true);
       },
       async () => {
-        const [item = id] = [...items].flatMap(([item, isThere]) => (isThere ? [item] : []));
+        const [item = id] = [...items].flatMap(([item, isPresent]) => (isPresent ? [item] : []));
         items.delete(item);
         await carts(node, stores).remove(key, item, write);
         return () => items.set(item, false);
       },
       async () => {
         const found = await carts(node, stores).get(key, read);
-        const wrong = [...items].filter(([item, isThere]) => found.includes(item) !== isThere);
-        return () => judge(wrong.length === 0, `a cart with ${found.join()}, after ${JSON.stringify(wrong)}`);
+        const wrong = [...items].filter(([item, isPresent]) => found.includes(item) !== isPresent);
+        return () =>
+          check(
+            wrong.length === 0,
+            `the cart [${found.join()}], but the session expected these [item, isPresent] pairs: ${JSON.stringify(wrong)}`,
+          );
       },
       async () => {
         uncertainNotes.add(id);
@@ -108,12 +116,15 @@ export class RoamingClient {
       async () => {
         const found = await notes(node, stores).get(key, read);
         return () =>
-          judge(found === state.note || uncertainNotes.has(found!), `the note ${found}, after ${state.note}`);
+          check(
+            found === state.note || uncertainNotes.has(found!),
+            `the note ${found}, but the session last wrote ${state.note}`,
+          );
       },
       async () => {
         const found = await counts(node, stores).get(KEYS[0], read);
         return () => {
-          judge(found >= state.count, `a count of ${found}, after ${state.count}`);
+          check(found >= state.count, `the count ${found}, but the session had already read ${state.count}`);
           state.count = found;
         };
       },

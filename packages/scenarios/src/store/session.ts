@@ -3,8 +3,8 @@ import type { Violations } from '../core/violations.ts';
 import type { WriteHistory } from './write-history.ts';
 
 interface Seen {
-  readonly there: ReadonlySet<string>;
-  readonly gone: Set<string>;
+  readonly present: ReadonlySet<string>;
+  readonly disappeared: Set<string>;
 }
 
 interface SessionOptions {
@@ -27,29 +27,32 @@ export class Session {
   }
 
   /** Checks a counter read. Counters only increase in this workload. */
-  count(place: string, found: number): void {
-    this.#look();
-    const before = this.#counts.get(place) ?? 0;
-    if (found < before) this.#report(`reads ${found} at ${place} after reading ${before}`);
-    this.#counts.set(place, found);
+  count(location: string, found: number): void {
+    this.#resetAfterLosses();
+    const before = this.#counts.get(location) ?? 0;
+    if (found < before) this.#report(`reads ${found} at ${location} after reading ${before}`);
+    this.#counts.set(location, found);
   }
 
-  /** Checks a read of unique values: a removed one must not return, and one may disappear only if `mayGo` allows it. */
-  values(place: string, found: readonly string[], mayGo: (id: string) => boolean): void {
-    this.#look();
-    const there = new Set(found);
-    const before = this.#values.get(place) ?? { there: new Set(), gone: new Set() };
+  /**
+   * Checks a read of unique values. A value that has disappeared must not return, and a value may disappear only if
+   * `mayDisappear` allows it.
+   */
+  values(location: string, found: readonly string[], mayDisappear: (id: string) => boolean): void {
+    this.#resetAfterLosses();
+    const present = new Set(found);
+    const before = this.#values.get(location) ?? { present: new Set(), disappeared: new Set() };
     for (const id of found)
-      if (before.gone.has(id)) this.#report(`reads ${id} at ${place} again after it had disappeared`);
-    for (const id of before.there)
-      if (!there.has(id)) {
-        if (!mayGo(id)) this.#report(`no longer reads ${id} at ${place}, although it was never removed`);
-        before.gone.add(id);
+      if (before.disappeared.has(id)) this.#report(`reads ${id} at ${location} again after it had disappeared`);
+    for (const id of before.present)
+      if (!present.has(id)) {
+        if (!mayDisappear(id)) this.#report(`no longer reads ${id} at ${location}, although it was never removed`);
+        before.disappeared.add(id);
       }
-    this.#values.set(place, { there, gone: before.gone });
+    this.#values.set(location, { present, disappeared: before.disappeared });
   }
 
-  #look(): void {
+  #resetAfterLosses(): void {
     const { writeHistory, outlivesLosses } = this.#options;
     if (writeHistory.losses - this.#losses < outlivesLosses) return;
     this.#losses = writeHistory.losses;

@@ -34,7 +34,8 @@ export interface StoreSeedOptions {
   /** With `replicas`: whether other processes stand in for unreachable replicas (sloppy quorum). */
   readonly sloppy?: boolean | undefined;
   /**
-   * With `replicas` of 2 or more: a three-node consistent core, also subject to faults, commits partition ownership.
+   * Adds a three-node consistent core that commits partition ownership and is also subject to faults. Requires
+   * `replicas` of 2 or more.
    */
   readonly core?: boolean | undefined;
   /** The faults to inject. Default: all. */
@@ -56,13 +57,14 @@ export interface StoreSeedResult {
 const POLL_MS = 1000;
 const PUBLISH_CHANCE = 0.1;
 /** Time within which lost connections are re-established. */
-const CONNECTED_MS = 10_000;
+const RECONNECT_MS = 10_000;
 /**
- * With `replicas`, a write from a newly started process can be in flight this long and land between the final reads.
+ * How long a write to a partitioned store can stay in flight. The run waits this long before its final reads, so that
+ * no write takes effect between them.
  */
-const CALL_MS = 10_000;
+const WRITE_DURATION_MAX_MS = 10_000;
 /** Time within which data in memory reaches the disk. */
-const WRITTEN_MS = 1000;
+const FLUSH_MS = 1000;
 /** Time after which an unreachable process is replaced as an owner. */
 const REPLACE_MS = 15_000;
 
@@ -73,11 +75,11 @@ export class StoreRun {
   readonly #processes: Processes;
   readonly #violations: Violations;
   readonly #writeHistory: WriteHistory;
-  readonly #judge: ReadCheck;
+  readonly #readCheck: ReadCheck;
   readonly #model: ReplicationModel;
   readonly #injector: FaultInjector;
   readonly #roamingClient: RoamingClient;
-  readonly #history: PlacementCheck | undefined;
+  readonly #placementCheck: PlacementCheck | undefined;
   readonly #participants: Map<string, Participant> = new Map();
   readonly #pubSubChecks: Map<string, PubSubCheck> = new Map();
   #starts = 0;
@@ -95,15 +97,15 @@ export class StoreRun {
       haveCore: options.core === true,
       compareMs: replicas === undefined ? 1000 : 3000,
       replaceMs: REPLACE_MS,
-      main: (name, node, env) => this.#live(name, node, env),
+      main: (name, node, env) => this.#startWorkload(name, node, env),
     });
     const nowMs = (): number => processes.world.nowMs;
     this.#processes = processes;
     this.#random = processes.world.stream('scenario');
     this.#violations = new Violations(nowMs);
-    this.#history = options.core === true ? new PlacementCheck(this.#violations) : undefined;
+    this.#placementCheck = options.core === true ? new PlacementCheck(this.#violations) : undefined;
     this.#writeHistory = new WriteHistory(nowMs, replicas !== undefined);
-    this.#judge = new ReadCheck(this.#writeHistory, this.#violations);
+    this.#readCheck = new ReadCheck(this.#writeHistory, this.#violations);
     this.#model =
       replicas === undefined
         ? new FullReplication(processes, this.#writeHistory)
@@ -155,22 +157,22 @@ export class StoreRun {
   }
 
   /** Starts the workload of a process. */
-  #live(name: string, node: DataNode, env: Env): void {
+  #startWorkload(name: string, node: DataNode, env: Env): void {
     const [model, writeHistory, violations] = [this.#model, this.#writeHistory, this.#violations];
     const session = new Session({ reader: name, writeHistory, violations, outlivesLosses: model.sessionLosses });
-    const shared = { model, writeHistory, judge: this.#judge, random: this.#random };
+    const shared = { model, writeHistory, readCheck: this.#readCheck, random: this.#random };
     const participant = new Participant({ ...shared, name, node, session });
     this.#participants.set(name, participant);
     void node.fatal.then(() => this.#injector.end(name, 'kill', 1000));
     void node.presence('all').join(name);
     // Opening the store makes this process an owner of some of its partitions.
     node.store('names', model.options);
-    this.#history?.watch(name, node);
+    this.#placementCheck?.watch(name, node);
     const random = env.random.stream('workload');
     this.#starts += 1;
     const pubSub = new PubSubCheck(`${name} (start ${this.#starts})`, node, this.#random, violations);
     this.#pubSubChecks.set(name, pubSub);
-    const later = (): void => {
+    const scheduleNext = (): void => {
       env.timers.at(Instant.add(env.clock.monotonic(), 5 + random.below(300)), () => {
         if (this.#isHealing || !this.#processes.names.has(name)) return;
         if (!this.#isQuiet) {
@@ -178,20 +180,20 @@ export class StoreRun {
           if (this.#random.chance(PUBLISH_CHANCE)) pubSub.publishSome();
           this.#roamingClient.visit(name, node).catch(ignoreUnavailable);
         }
-        later();
+        scheduleNext();
       });
     };
-    later();
+    scheduleNext();
   }
 
-  /** Checks for convergence, after which the loss of one process cannot lose data. */
+  /** Tells the model if the processes have converged. From then on, losing one process cannot lose an earlier write. */
   async #checkSettled(): Promise<void> {
     if (!this.#model.isSettled()) return;
     const { running, onDisk, world } = this.#processes;
     if (onDisk) {
       const before = [...running.values()];
       this.#isQuiet = true;
-      await world.run({ forMs: WRITTEN_MS });
+      await world.run({ forMs: FLUSH_MS });
       if (before.some((node) => ![...running.values()].includes(node)) || !this.#model.isSettled()) return;
     }
     this.#model.settled();
@@ -202,25 +204,25 @@ export class StoreRun {
     this.#writeHistory.onAcknowledged = undefined;
     const { world } = this.#processes;
     this.#processes.heal();
-    const { healedMs } = this.#model;
-    const untilMs = world.nowMs + healedMs;
+    const { convergenceTimeoutMs } = this.#model;
+    const untilMs = world.nowMs + convergenceTimeoutMs;
     await world.run({ forMs: POLL_MS });
-    this.#tie();
-    if (this.#options.replicas !== undefined) await world.run({ forMs: CALL_MS });
+    this.#setConcurrently();
+    if (this.#options.replicas !== undefined) await world.run({ forMs: WRITE_DURATION_MAX_MS });
     do await world.run({ forMs: POLL_MS });
     while (!this.#model.isSettled() && world.nowMs < untilMs);
     if (!this.#model.isSettled())
       return this.#violations.report(
         'convergence',
-        `the processes have not converged after ${healedMs} ms without faults`,
+        `the processes have not converged after ${convergenceTimeoutMs} ms without faults`,
       );
-    await this.#judgeAll();
-    await this.#judgeChannel();
+    await this.#checkFinalReads();
+    await this.#checkPubSub();
   }
 
-  async #judgeChannel(): Promise<void> {
+  async #checkPubSub(): Promise<void> {
     const { world, running } = this.#processes;
-    await world.run({ forMs: CONNECTED_MS });
+    await world.run({ forMs: RECONNECT_MS });
     const all = [...running.keys()].map((name) => ({ name, pubSub: this.#pubSubChecks.get(name)! }));
     for (const { name, pubSub } of all) void world.node(name).call(() => pubSub.publishSome());
     await world.run({ forMs: POLL_MS });
@@ -228,23 +230,25 @@ export class StoreRun {
   }
 
   /** Makes two processes set the same key concurrently, with identical clocks. */
-  #tie(): void {
+  #setConcurrently(): void {
     const { running, world } = this.#processes;
-    const place = this.#random.pick(valueSlots(this.#model.options).filter(({ isAll }) => !isAll));
+    const location = this.#random.pick(
+      valueSlots(this.#model.options).filter(({ returnsConcurrent }) => !returnsConcurrent),
+    );
     for (const name of [...running.keys()].slice(0, 2)) {
       world.node(name).clock.heal();
-      void world.node(name).call(() => this.#participants.get(name)!.tie(place));
+      void world.node(name).call(() => this.#participants.get(name)!.setConcurrently(location));
     }
   }
 
-  async #judgeAll(): Promise<void> {
+  async #checkFinalReads(): Promise<void> {
     const { world, running, names } = this.#processes;
     const all = [...names].sort().join();
     let before: readonly string[] | undefined;
     for (const [name, node] of running) {
       const participant = this.#participants.get(name)!;
-      const look = (): Promise<string[]> => participant.readAll(({ fate }) => fate === 'kept');
-      const seen = await world.settle(world.node(name).call(look));
+      const readAll = (): Promise<string[]> => participant.readAll(({ outcome }) => outcome === 'acknowledged');
+      const seen = await world.settle(world.node(name).call(readAll));
       before ??= seen;
       const other = before.find((each, at) => each !== seen[at]);
       if (other !== undefined)

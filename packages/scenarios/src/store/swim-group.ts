@@ -1,6 +1,7 @@
 /**
- * A lightweight simulation of a SWIM group: bare protocol kernels with the driver's options and a fixed 1 ms latency.
- * Without codecs and sockets, it runs a thousand members at the cost of a hundred full processes.
+ * A lightweight simulation of a SWIM group. It runs only the protocol state machines, with the production defaults and
+ * a fixed latency of 1 ms. Without codecs and sockets, it runs a thousand members at the cost of a hundred full
+ * processes.
  */
 import { GOSSIP_DEFAULTS, packetsOf } from '@quorate/cluster/membership';
 import { Instant } from '@quorate/patterns/base';

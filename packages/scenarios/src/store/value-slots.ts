@@ -7,7 +7,7 @@ export const KEYS = ['ann', 'ben', 'cem'] as const;
 export interface ValueSlot {
   readonly name: string;
   /** True if a read returns all concurrent values, not only the latest. */
-  readonly isAll: boolean;
+  readonly returnsConcurrent: boolean;
   get(node: DataNode, options: StoreOptions): Promise<readonly string[]>;
   set(node: DataNode, options: StoreOptions, id: string, how: WriteOptions): Promise<void>;
 }
@@ -18,7 +18,7 @@ const registers = KEYS.map((key): ValueSlot => {
   const names = (node: DataNode, options: StoreOptions) => node.store<'register', string>('names', options);
   return {
     name: `names/${key}`,
-    isAll: true,
+    returnsConcurrent: true,
     get: (node, options) => names(node, options).getAll(key),
     set: (node, options, id, how) => names(node, options).set(key, id, how),
   };
@@ -29,7 +29,7 @@ const fields = ['light', 'heat'].map((field): ValueSlot => {
     node.store<'map', string>('rooms', { ...options, type: 'map' });
   return {
     name: `rooms/7/${field}`,
-    isAll: false,
+    returnsConcurrent: false,
     get: async (node, options) => one((await rooms(node, options).get('7'))[field]),
     set: (node, options, id, how) => rooms(node, options).set('7', field, id, how),
   };
@@ -41,7 +41,7 @@ export function notes(node: DataNode, options: StoreOptions): StoreTypes<string>
 
 const expiring: ValueSlot = {
   name: 'notes/ann',
-  isAll: false,
+  returnsConcurrent: false,
   get: async (node, options) => one(await notes(node, options).get('ann')),
   set: (node, options, id, how) => notes(node, options).set('ann', id, { ...how, ttlMs: 1e9 }),
 };

@@ -5,15 +5,15 @@
 
 /**
  * The outcome of a write:
- * - `kept`: acknowledged, so it must be present.
- * - `open`: the outcome is unknown, or as many processes as acknowledged it have since lost their data.
- * - `refused`: reported as not applied.
+ * - `acknowledged`: it must be present.
+ * - `unknown`: there was no response, or every process that had the write may since have lost its data.
+ * - `refused`: it was reported as not applied.
  */
-type Fate = 'kept' | 'open' | 'refused';
+type WriteOutcome = 'acknowledged' | 'unknown' | 'refused';
 
-export interface Entry {
+export interface RecordedWrite {
   /** The store and key. */
-  readonly place: string;
+  readonly location: string;
   readonly process: string;
   readonly begunMs: number;
   endedMs: number;
@@ -21,33 +21,34 @@ export interface Entry {
   copies: number;
   /** Number of processes that have lost their data since the write. */
   failures: number;
-  fate: Fate;
+  outcome: WriteOutcome;
 }
 
-export interface Increment extends Entry {
+export interface Increment extends RecordedWrite {
   readonly by: number;
 }
 
 /**
- * A removal of the items that the caller had seen. If an owner applies it, it can also remove items that the owner saw.
+ * A removal of the set items that the caller had seen. In a partitioned store, the key's owner applies the removal, so
+ * deleting the whole set can also remove items that only the owner had seen.
  */
-export interface Removal extends Entry {
+export interface Removal extends RecordedWrite {
   readonly items: readonly string[];
-  readonly isOfAll: boolean;
+  readonly deletesWholeSet: boolean;
 }
 
-export interface Setting extends Entry {
+export interface RegisterWrite extends RecordedWrite {
   readonly id: string;
   /** The values that the writer had seen and overwrote. */
-  readonly over: readonly string[];
+  readonly overwritten: readonly string[];
 }
 
 export class WriteHistory {
   readonly increments: Increment[] = [];
   /** Set items by their unique text. */
-  readonly items: Map<string, Entry> = new Map();
+  readonly items: Map<string, RecordedWrite> = new Map();
   readonly removals: Removal[] = [];
-  readonly settings: Map<string, Setting> = new Map();
+  readonly registerWrites: Map<string, RegisterWrite> = new Map();
   /** True if writes are applied by the key's owners, based on their own view of the data. */
   readonly isAppliedByOwners: boolean;
   readonly #nowMs: () => number;
@@ -55,34 +56,34 @@ export class WriteHistory {
   losses = 0;
   written = 0;
   /** If set, called for each acknowledged write before any other code sees the acknowledgement. */
-  onAcknowledged: ((written: Entry) => void) | undefined;
+  onAcknowledged: ((written: RecordedWrite) => void) | undefined;
 
   constructor(nowMs: () => number, isAppliedByOwners: boolean) {
     this.#nowMs = nowMs;
     this.isAppliedByOwners = isAppliedByOwners;
   }
 
-  begin(place: string, process: string, copies: number): Entry {
+  begin(location: string, process: string, copies: number): RecordedWrite {
     this.written += 1;
     const begunMs = this.#nowMs();
-    return { place, process, copies, begunMs, endedMs: Number.POSITIVE_INFINITY, failures: 0, fate: 'open' };
+    return { location, process, copies, begunMs, endedMs: Number.POSITIVE_INFINITY, failures: 0, outcome: 'unknown' };
   }
 
   /** Records the outcome of a write when it completes. */
-  follow(entry: Entry, done: Promise<void>): void {
+  follow(entry: RecordedWrite, done: Promise<void>): void {
     done.then(
       () => {
         entry.endedMs = this.#nowMs();
-        entry.fate = entry.failures >= entry.copies ? 'open' : 'kept';
+        entry.outcome = entry.failures >= entry.copies ? 'unknown' : 'acknowledged';
         this.onAcknowledged?.(entry);
       },
       (error: { readonly outcome?: string }) => {
-        if (error.outcome === 'not-applied') entry.fate = 'refused';
+        if (error.outcome === 'not-applied') entry.outcome = 'refused';
       },
     );
   }
 
-  /** Records that a process lost its data. A write may be lost once failures reach its number of copies. */
+  /** Records that a process lost its data. A write may be lost once its `failures` reach its `copies`. */
   lost(process: string): void {
     this.losses += 1;
     this.losing(process);
@@ -103,7 +104,7 @@ export class WriteHistory {
   /** Records that every acknowledged write is now on `copies` processes. */
   settled(copies: number): void {
     for (const entry of this.#all())
-      if (entry.fate === 'kept') {
+      if (entry.outcome === 'acknowledged') {
         entry.copies = copies;
         entry.failures = 0;
       }
@@ -113,35 +114,36 @@ export class WriteHistory {
   mayBeRemoved(id: string): boolean {
     const item = this.items.get(id)!;
     return this.removals.some(
-      ({ place, items, isOfAll, fate, endedMs }) =>
-        fate !== 'refused' &&
-        place === item.place &&
-        (items.includes(id) || (isOfAll && this.isAppliedByOwners && item.begunMs < endedMs)),
+      ({ location, items, deletesWholeSet, outcome, endedMs }) =>
+        outcome !== 'refused' &&
+        location === item.location &&
+        (items.includes(id) || (deletesWholeSet && this.isAppliedByOwners && item.begunMs < endedMs)),
     );
   }
 
   /** Whether a register value may have been overwritten by a write that could have seen it. */
-  mayBeReplaced(setting: Setting): boolean {
-    for (const { id, place, over, fate, endedMs } of this.settings.values()) {
-      if (place !== setting.place || id === setting.id || fate === 'refused') continue;
-      if (over.includes(setting.id) || (this.isAppliedByOwners && endedMs > setting.begunMs)) return true;
+  mayBeReplaced(registerWrite: RegisterWrite): boolean {
+    for (const { id, location, overwritten, outcome, endedMs } of this.registerWrites.values()) {
+      if (location !== registerWrite.location || id === registerWrite.id || outcome === 'refused') continue;
+      if (overwritten.includes(registerWrite.id) || (this.isAppliedByOwners && endedMs > registerWrite.begunMs))
+        return true;
     }
     return false;
   }
 
-  *at(place: string): Generator<Entry> {
-    for (const entry of this.#all()) if (entry.place === place) yield entry;
+  *at(location: string): Generator<RecordedWrite> {
+    for (const entry of this.#all()) if (entry.location === location) yield entry;
   }
 
-  *#all(): Generator<Entry> {
+  *#all(): Generator<RecordedWrite> {
     yield* this.increments;
     yield* this.items.values();
     yield* this.removals;
-    yield* this.settings.values();
+    yield* this.registerWrites.values();
   }
 }
 
-function fail(entry: Entry): void {
+function fail(entry: RecordedWrite): void {
   entry.failures += 1;
-  if (entry.failures >= entry.copies && entry.fate === 'kept') entry.fate = 'open';
+  if (entry.failures >= entry.copies && entry.outcome === 'acknowledged') entry.outcome = 'unknown';
 }

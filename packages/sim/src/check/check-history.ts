@@ -3,7 +3,7 @@ import type { Model, Part } from './model.ts';
 import type { Operation, Verdict } from './operation.ts';
 import { type PartResult, PartRun } from './part-run.ts';
 
-/** Number of search steps that one part runs before the next part gets a turn. */
+/** Number of search steps that one part (an independent subset of the history) runs before the next gets a turn. */
 const SLICE_STEPS = 4096;
 const BYTES_MAX = 1 << 30;
 

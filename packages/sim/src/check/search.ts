@@ -5,7 +5,8 @@ import type { Machine } from './machine.ts';
 import type { Operation, Verdict } from './operation.ts';
 
 /**
- * Stored instead of a limit for a read. Taking a read as soon as it is valid loses no order, so it has no alternatives.
+ * Marks a read in `Search.#limits`. Linearizing a read as soon as it is valid never rules out a valid order, so
+ * backtracking tries no alternatives to it.
  */
 const FORCED = -2;
 
@@ -31,7 +32,7 @@ export class Search<Input, Output, State> {
   /** Number of completed operations not yet linearized. */
   #remaining: number;
   #state: number;
-  /** The next call to try. It reaches a return once all completed operations called before that have been tried. */
+  /** The next event to try. When it is a return, every completed operation that could come next has been tried. */
   #cursor: number;
   /**
    * While pending operations are being tried, the position before which they must have been called. Otherwise `NONE`.

@@ -2,7 +2,8 @@
 import { type CrashVariant, type Outcome, type PendingOperation, sectorsOf, type Torn } from './crash.ts';
 
 /**
- * Up to this many pending operations, every subset is tried. Above it, only prefixes and single-operation differences.
+ * Up to this many pending operations, every subset of them is tried as the set that survives. Above it, the subsets
+ * tried are each prefix, each single operation, and all operations but one.
  */
 const SUBSETS_UP_TO = 5;
 

@@ -14,7 +14,7 @@ export interface PendingWrite {
   readonly sequence: number;
   readonly position: number;
   readonly lengthBytes: number;
-  /** Undefined while the live image still contains the bytes. */
+  /** A copy of the written bytes. Undefined while they can still be read from the live image. */
   bytes: Uint8Array | undefined;
 }
 

@@ -309,7 +309,10 @@ export class SimDisk implements Disk {
     return mount;
   }
 
-  /** An operation in flight at a power failure may have reached the page cache, making it one more unsynced change. */
+  /**
+   * Applies a random half of the writes and name changes that are in flight at a power failure. They reached the page
+   * cache, so they become unsynced changes.
+   */
   #carryOutSome(): void {
     for (const request of this.#waiting.all()) {
       const { kind } = request;

@@ -18,9 +18,12 @@ export class Engine {
   readonly queue: EventQueue = new EventQueue();
   readonly digest: Digest = new Digest();
   readonly trace: Trace;
-  /** Events are delivered at multiples of this, so that events close in time form one event loop iteration. */
+  /**
+   * The length of a turn (one event loop iteration) in microseconds. Events are delivered at multiples of it, so that
+   * events close in time are handled together.
+   */
   readonly turnUs: number;
-  /** Undefined if there is no observer. Check it first, to avoid allocating the observation. */
+  /** The observer's callback, or undefined if there is none. Check for it before building an observation. */
   readonly observe: ((observation: WorldObservation) => void) | undefined;
   /** The process whose code is running. It is set when an event is admitted and cleared after its promises drain. */
   current: object | undefined;

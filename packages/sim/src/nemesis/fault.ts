@@ -36,16 +36,16 @@ export type Fault =
   /** The wall clock jumps back and forth every `periodMs`. */
   | (Targeted & { readonly kind: 'strobe'; readonly byMs: number; readonly periodMs: number })
   | (Targeted & { readonly kind: 'slow-disk'; readonly factor: number })
-  /** Syncs hang. */
+  /** Disk syncs hang until the fault ends. */
   | (Targeted & { readonly kind: 'stuck-sync' })
   /** The disk has only `freeBytes` of free space. */
   | (Targeted & { readonly kind: 'disk-full'; readonly freeBytes: number })
   /** The next sync fails and loses the changes that it covered. */
   | (Targeted & { readonly kind: 'failed-sync' })
   | (Targeted & { readonly kind: 'failed-write' })
-  /** Killed, and restarted with a bit flipped in one of its files. */
+  /** The node is killed, and restarted with a bit flipped in one of its files. */
   | (Targeted & { readonly kind: 'bit-flip' })
-  /** Killed, and restarted with an empty disk. */
+  /** The node is killed, and restarted with an empty disk. */
   | (Targeted & { readonly kind: 'new-disk' })
   /**
    * The disk is rolled back to its state at the start of the fault. The node is killed and restarted at the end of the

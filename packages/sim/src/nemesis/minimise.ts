@@ -1,14 +1,15 @@
-/**
- * Shrinks a failing list of faults with ddmin (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing
- * Input", IEEE TSE 28(2), 2002). Unless `budget` runs out, the result is 1-minimal: removing any single fault makes the
- * run pass.
- */
 export interface MinimiseOptions {
   /** Maximum number of runs. Default 500. */
   readonly budget?: number;
 }
 
-/** Returns a small subset of `items` for which `fails` still resolves to true. */
+/**
+ * Shrinks a failing list of faults with ddmin (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing
+ * Input", IEEE TSE 28(2), 2002). Unless `budget` runs out, the result is 1-minimal: removing any single fault makes the
+ * run pass.
+ *
+ * Returns a small subset of `items` for which `fails` still resolves to true.
+ */
 export async function minimise<T>(
   items: readonly T[],
   fails: (items: readonly T[]) => Promise<boolean>,

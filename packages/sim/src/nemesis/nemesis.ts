@@ -34,7 +34,7 @@ export interface NemesisOptions {
 
 type Undo = () => void;
 
-/** How often to retry a disk rollback that `mayForget` does not allow yet. */
+/** Maximum number of attempts at a disk rollback that `mayForget` does not allow yet. */
 const PUT_BACK_ATTEMPTS = 40;
 const PUT_BACK_AGAIN_MS = 50;
 

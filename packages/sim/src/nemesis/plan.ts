@@ -82,7 +82,7 @@ class Draw {
     }
   }
 
-  /** Picks one node, a third of the time the leader. */
+  /** Picks one node: the leader with probability 1/3, and otherwise a random node. */
   #one(): string {
     return this.#random.below(3) === 0 ? LEADER : this.#fixed();
   }

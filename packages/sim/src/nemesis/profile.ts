@@ -32,7 +32,7 @@ export type FaultFamily = (typeof FAULT_FAMILIES)[number];
 export const DAMAGING: readonly FaultFamily[] = ['disk-full', 'failed-sync', 'bit-flip', 'new-disk', 'old-disk'];
 
 /** Families that use their own random streams, so that they do not change what a seed draws for the others. */
-const LATER: readonly FaultFamily[] = ['new-disk', 'old-disk', 'suspend'];
+const SEPARATELY_DRAWN: readonly FaultFamily[] = ['new-disk', 'old-disk', 'suspend'];
 
 export interface FaultRate {
   readonly family: FaultFamily;
@@ -69,12 +69,12 @@ export interface ProfileOptions {
 export function drawProfile(options: ProfileOptions): Profile {
   const random = new SeededStream(parseSeed(options.seed), 'profile');
   const asked = options.families ?? FAULT_FAMILIES;
-  const families = asked.filter((family) => !LATER.includes(family));
-  const later = asked.filter((family) => LATER.includes(family));
+  const families = asked.filter((family) => !SEPARATELY_DRAWN.includes(family));
+  const separate = asked.filter((family) => SEPARATELY_DRAWN.includes(family));
   const drawn = families.filter((_, i) => options.all === true || random.chance(i === 0 ? 0.6 : 0.4));
   const chosen = drawn.length === 0 && families.length > 0 ? [random.pick(families)] : drawn;
   const own = (family: FaultFamily): SeededStream => new SeededStream(parseSeed(options.seed), `profile ${family}`);
-  const laterRates = later.flatMap((family) => {
+  const separateRates = separate.flatMap((family) => {
     const stream = own(family);
     const isOn = options.all === true || families.length === 0 || stream.chance(0.3);
     return isOn ? [drawRate(family, options.durationMs, stream)] : [];
@@ -84,7 +84,7 @@ export function drawProfile(options: ProfileOptions): Profile {
     seed: String(options.seed),
     nodes: options.nodes,
     durationMs: options.durationMs,
-    rates: [...chosen.map((family) => drawRate(family, options.durationMs, random)), ...laterRates],
+    rates: [...chosen.map((family) => drawRate(family, options.durationMs, random)), ...separateRates],
     damageable: random.shuffled(options.nodes).slice(0, minority),
     turnMs: random.pick([0.001, 0.05, 0.05, 0.2, 1]),
     quality: {

@@ -11,7 +11,10 @@ import type { LinkQuality } from './quality.ts';
 export interface Pipe {
   /** The arrival time of the latest segment. No later segment arrives before it. */
   lastArrivalUs: number;
-  /** The number of the last link interruption for which a retransmission delay was applied. */
+  /**
+   * The value of `Link.interruptions` when this direction last got a retransmission delay. It ensures one delay per
+   * interruption.
+   */
   interruption: number;
 }
 
@@ -31,7 +34,7 @@ export class Link {
   readonly from: number;
   readonly to: number;
   quality: LinkQuality;
-  /** How often the link has been interrupted. */
+  /** Number of times that the link has been interrupted. */
   interruptions = 0;
   /** Number of packets lost, duplicated or delayed by link quality or an interruption. */
   disturbed = 0;
@@ -172,14 +175,14 @@ export class Link {
     if (this.isInterrupted) return;
     this.interruptions += 1;
     this.#interruptedAtUs = this.#engine.nowUs;
-    this.#tell(false);
+    this.#notifyObserver(false);
   }
 
   /**
    * Releases the waiting packets. Each connection retransmits after its own random delay, and datagrams immediately.
    */
   #resume(): void {
-    this.#tell(true);
+    this.#notifyObserver(true);
     const stalled = this.#stalled;
     this.#stalled = [];
     const waitedUs = this.#engine.nowUs - this.#interruptedAtUs;
@@ -198,7 +201,7 @@ export class Link {
     }
   }
 
-  #tell(isOpen: boolean): void {
+  #notifyObserver(isOpen: boolean): void {
     const { observe, nowUs } = this.#engine;
     if (observe === undefined) return;
     const [from, to] = [this.#engine.nameOf(this.from)!, this.#engine.nameOf(this.to)!];

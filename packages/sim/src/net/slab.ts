@@ -1,7 +1,7 @@
-/** A slab allocator. Slicing small buffers from a large one is several times faster than allocating each. */
 const SLAB_BYTES = 64 * 1024;
 const LARGE_BYTES = 8 * 1024;
 
+/** A slab allocator. Slicing small buffers from a large one is several times faster than allocating each. */
 export class Slab {
   #slab = new Uint8Array(SLAB_BYTES);
   #used = 0;

@@ -59,7 +59,7 @@ export class TcpSender {
 
   send(kind: SegmentKind, bytes?: Uint8Array): Segment {
     const segment = new Segment(kind, this.out, this.#pipe, this.#receiver, bytes);
-    // Resets and window updates are unordered, so they can overtake data.
+    // Resets and window updates have no sequence number, so the receiver handles them without waiting for earlier data.
     if (kind !== 'reset' && kind !== 'window') segment.order = this.#sentSegments++;
     this.out.sendOrdered(segment);
     return segment;

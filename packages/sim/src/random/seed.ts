@@ -45,7 +45,7 @@ export function deriveSeed(seed: Seed, label: string): Seed {
 
 /** Hashes seed and label into four words, using two multiply-rotate lanes over the label and a finaliser. */
 export function expandSeed(seed: Seed, label: string, words: Uint32Array): void {
-  assert(words.length === 4, 'a stream has four words of state');
+  assert(words.length === 4, 'expandSeed needs an array of exactly four words');
   let a = seed.high ^ 0x9e3779b9;
   let b = seed.low ^ 0x85ebca6b;
   for (let i = 0; i < label.length; i++) {

@@ -139,7 +139,7 @@ export class SimNode {
       this.stack.powerFailed();
       const fate = this.disk.crash(variant);
       this.#changed('down', `loses power; of ${fate.outcomes.length} unsynced changes: ${fate.name}`, 'power-loss');
-      if (wasRunning) this.#tellEnded('others');
+      if (wasRunning) this.#notifyEnded('others');
     });
   }
 
@@ -233,11 +233,11 @@ export class SimNode {
       this.#changed('down', how);
       this.stack.processEnded(process);
       this.disk.unmount(process.mount);
-      this.#tellEnded(by);
+      this.#notifyEnded(by);
     });
   }
 
-  #tellEnded(by: 'itself' | 'others'): void {
+  #notifyEnded(by: 'itself' | 'others'): void {
     for (const listener of this.#endListeners) listener(by);
   }
 

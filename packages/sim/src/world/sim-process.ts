@@ -16,7 +16,7 @@ import { ProcessTurn } from './process-turn.ts';
 import type { SimNode } from './sim-node.ts';
 
 /** Maximum events queued for a paused process. TCP windows and socket buffers keep the real number far lower. */
-const KEPT_MAX = 1_000_000;
+const QUEUED_MAX = 1_000_000;
 /** The longest time that the Node.js `Env` takes to notice overdue timers after a suspend. */
 const OVERDUE_MS_MAX = 100;
 
@@ -29,7 +29,7 @@ export class SimProcess implements NetProcess {
   readonly loop: ProcessLoop;
   readonly #turn: ProcessTurn;
   #state: 'running' | 'paused' | 'ended' = 'running';
-  #kept: SimEvent[] = [];
+  #queued: SimEvent[] = [];
   /** Number of queued events already replayed. */
   #done = 0;
   #replayed: SimEvent | undefined;
@@ -71,11 +71,11 @@ export class SimProcess implements NetProcess {
   }
 
   admit(event: SimEvent): boolean {
-    if (this.#state === 'running' && (this.#kept.length === 0 || event === this.#replayed)) {
+    if (this.#state === 'running' && (this.#queued.length === 0 || event === this.#replayed)) {
       this.engine.current = this;
       return true;
     }
-    if (this.#state !== 'ended') this.#keep(event);
+    if (this.#state !== 'ended') this.#enqueue(event);
     return false;
   }
 
@@ -102,10 +102,13 @@ export class SimProcess implements NetProcess {
     this.loop.observe(this.env.clock.monotonic() - this.#pausedAtMs);
     this.#isAsleep = false;
     this.#rearm();
-    if (this.#kept.length > 0) this.engine.queue.schedule(new ReplayEvent(this), 0);
+    if (this.#queued.length > 0) this.engine.queue.schedule(new ReplayEvent(this), 0);
   }
 
-  /** Reschedules the overdue timers. They all fire together when the stopped platform clock reaches the first one. */
+  /**
+   * Reschedules the timers that became due during a suspend. As in Node.js, they fire together after the time that the
+   * first one had left when the machine was suspended, but after `OVERDUE_MS_MAX` at the latest.
+   */
   #rearm(): void {
     const [first] = this.#overdue;
     if (first === undefined) return;
@@ -117,33 +120,33 @@ export class SimProcess implements NetProcess {
 
   end(): void {
     this.#state = 'ended';
-    this.#kept = [];
+    this.#queued = [];
     this.#overdue = [];
   }
 
   /** Fires the oldest queued event, and schedules the replay of the next one. */
   replayOne(): void {
     if (this.#state !== 'running') return;
-    const event = this.#kept[this.#done];
+    const event = this.#queued[this.#done];
     if (event === undefined) return;
     this.#replayed = event;
     event.fire();
     this.#replayed = undefined;
     this.#done += 1;
-    if (this.#done >= this.#kept.length) {
-      this.#kept = [];
+    if (this.#done >= this.#queued.length) {
+      this.#queued = [];
       this.#done = 0;
     } else this.engine.queue.schedule(new ReplayEvent(this), 0);
   }
 
-  #keep(event: SimEvent): void {
+  #enqueue(event: SimEvent): void {
     if (this.#isAsleep && event instanceof TimerEvent) {
       this.#overdue.push(event);
       return;
     }
-    if (this.#kept.length >= KEPT_MAX)
-      throw new RangeError(`more than ${KEPT_MAX} events are queued for a paused process`);
-    this.#kept.push(event);
+    if (this.#queued.length >= QUEUED_MAX)
+      throw new RangeError(`more than ${QUEUED_MAX} events are queued for a paused process`);
+    this.#queued.push(event);
   }
 
   #scheduleDisk(operation: DiskOperation, delayUs: number): void {

@@ -15,7 +15,8 @@ const DEPTH_MAX = 32;
 
 /**
  * Reads a bbolt file, keeping only one root-to-leaf path in memory. For any input, it either yields items in ascending
- * key order or throws `BoltError`. It never visits a page of a bucket twice.
+ * key order or throws `BoltError`. A traversal is limited by depth and by the number of pages in the file, so a cycle
+ * of pages causes an error instead of an endless loop.
  */
 export class BoltFileReader {
   readonly #source: BoltSource;

@@ -9,6 +9,7 @@
  * - Bucket value: root page number (8), sequence (8). Root page 0 means that a small page follows inline.
  * - Meta page: see `META_OFFSETS`.
  */
+
 export const PAGE_BYTES = 4096;
 export const PAGE_HEADER_BYTES = 16;
 export const ELEMENT_BYTES = 16;

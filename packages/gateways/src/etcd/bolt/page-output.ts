@@ -1,6 +1,6 @@
 import { PAGE_BYTES, PAGE_HEADER_BYTES } from './format.ts';
 
-/** The maximum size of a chunk. */
+/** The maximum size of the chunks that `PageOutput.take` yields. */
 export const CHUNK_BYTES: number = 32 * 1024;
 
 /** Collects consecutive pages in a reusable buffer. If `writing` is false, pages are only counted. */

@@ -43,7 +43,7 @@ export function serveGrpc(
 /** The maximum bytes that one connection may buffer for partly received requests. */
 const HELD_MAX_BYTES = 64 * 1024 * 1024;
 
-/** Excludes `application/grpc-web`, which uses different framing. */
+/** Matches gRPC content types, but not `application/grpc-web`, which uses different framing. */
 const CONTENT_TYPE = /^application\/grpc(?:$|[+;])/;
 const IGNORE: StreamListener = { headers() {}, data() {}, reset() {}, drained() {} };
 const NOT_GRPC: HeaderSet = { fields: [':status', '415', 'content-type', 'application/grpc'] };

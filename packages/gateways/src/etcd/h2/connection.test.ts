@@ -384,7 +384,7 @@ describe('a protocol violation closes the connection with a reason', () => {
         for (let i = 0; i < 100; i++) p.send(FrameType.continuation, 0, 1);
       },
       ErrorCode.enhanceYourCalm,
-      /header block of more than/,
+      /header block exceeds the limit/,
     ],
     [
       'a header block that cannot be decoded',

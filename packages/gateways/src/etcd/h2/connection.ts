@@ -233,7 +233,7 @@ export class Http2Connection implements StreamHost {
         this.#onPriority(id, payload);
         return;
       case FrameType.goaway:
-        if (id !== 0) throw new ConnectionError(ErrorCode.protocol, `GOAWAY on stream ${id}`);
+        if (id !== 0) throw new ConnectionError(ErrorCode.protocol, `GOAWAY on stream ${id}, expected stream 0`);
         this.#onGoaway(payload);
         return;
       case FrameType.pushPromise:
@@ -242,7 +242,7 @@ export class Http2Connection implements StreamHost {
   }
 
   #onHeaders(flags: number, id: number, buffer: Buffer, start: number, end: number): void {
-    if ((id & 1) === 0) throw new ConnectionError(ErrorCode.protocol, `HEADERS on stream ${id}`);
+    if ((id & 1) === 0) throw new ConnectionError(ErrorCode.protocol, `HEADERS on stream ${id}, expected an odd id`);
     if (isWholeBlock(flags)) this.#onBlock(id, (flags & Flag.endStream) !== 0, buffer, start, end);
     else this.#onAssembled(this.#blocks.headers(flags, id, buffer.subarray(start, end)));
   }
@@ -373,10 +373,10 @@ export class Http2Connection implements StreamHost {
 
   #onWindowUpdate(id: number, payload: Buffer): void {
     if (payload.length !== 4)
-      throw new ConnectionError(ErrorCode.frameSize, `WINDOW_UPDATE of ${payload.length} bytes`);
+      throw new ConnectionError(ErrorCode.frameSize, `WINDOW_UPDATE has ${payload.length} bytes, expected 4`);
     const bytes = payload.readUInt32BE(0) & 0x7fffffff;
     if (id === 0) {
-      if (bytes === 0) throw new ConnectionError(ErrorCode.protocol, 'WINDOW_UPDATE by 0');
+      if (bytes === 0) throw new ConnectionError(ErrorCode.protocol, 'WINDOW_UPDATE has an increment of 0');
       this.#sender.widen(bytes);
       return;
     }
@@ -392,7 +392,8 @@ export class Http2Connection implements StreamHost {
   }
 
   #onReset(id: number, payload: Buffer): void {
-    if (payload.length !== 4) throw new ConnectionError(ErrorCode.frameSize, `RST_STREAM of ${payload.length} bytes`);
+    if (payload.length !== 4)
+      throw new ConnectionError(ErrorCode.frameSize, `RST_STREAM has ${payload.length} bytes, expected 4`);
     const stream = this.#streams.get(id);
     if (stream === undefined) {
       if (this.#isIdle(id)) throw neverOpened('RST_STREAM', id);
@@ -404,7 +405,7 @@ export class Http2Connection implements StreamHost {
 
   /** Validates a PRIORITY frame. The priority itself is ignored, as RFC 9113 allows. */
   #onPriority(id: number, payload: Buffer): void {
-    if (id === 0) throw new ConnectionError(ErrorCode.protocol, 'PRIORITY on stream 0');
+    if (id === 0) throw new ConnectionError(ErrorCode.protocol, 'PRIORITY is not allowed on stream 0');
     const isWhole = payload.length === PRIORITY_BYTES;
     if (isWhole && !isCircular(id, payload)) return;
     const code = isWhole ? ErrorCode.protocol : ErrorCode.frameSize;
@@ -414,16 +415,17 @@ export class Http2Connection implements StreamHost {
   }
 
   #onPing(flags: number, id: number, payload: Buffer): void {
-    if (id !== 0) throw new ConnectionError(ErrorCode.protocol, `PING on stream ${id}`);
-    if (payload.length !== 8) throw new ConnectionError(ErrorCode.frameSize, `PING of ${payload.length} bytes`);
+    if (id !== 0) throw new ConnectionError(ErrorCode.protocol, `PING on stream ${id}, expected stream 0`);
+    if (payload.length !== 8)
+      throw new ConnectionError(ErrorCode.frameSize, `PING has ${payload.length} bytes, expected 8`);
     if ((flags & Flag.ack) === 0) this.#output.frame(FrameType.ping, Flag.ack, 0, payload);
   }
 
   #onSettings(flags: number, id: number, payload: Buffer): void {
-    if (id !== 0) throw new ConnectionError(ErrorCode.protocol, `SETTINGS on stream ${id}`);
+    if (id !== 0) throw new ConnectionError(ErrorCode.protocol, `SETTINGS on stream ${id}, expected stream 0`);
     if ((flags & Flag.ack) !== 0) {
-      if (payload.length > 0) throw new ConnectionError(ErrorCode.frameSize, 'SETTINGS with ACK and a payload');
-      if (!this.#settingsSeen) throw new ConnectionError(ErrorCode.protocol, 'SETTINGS with ACK before any other');
+      if (payload.length > 0) throw new ConnectionError(ErrorCode.frameSize, 'a SETTINGS ACK must have no payload');
+      if (!this.#settingsSeen) throw new ConnectionError(ErrorCode.protocol, 'SETTINGS ACK before the first SETTINGS');
       return;
     }
     this.#settingsSeen = true;
@@ -448,7 +450,8 @@ export class Http2Connection implements StreamHost {
   }
 
   #onGoaway(payload: Buffer): void {
-    if (payload.length < 8) throw new ConnectionError(ErrorCode.frameSize, `GOAWAY of ${payload.length} bytes`);
+    if (payload.length < 8)
+      throw new ConnectionError(ErrorCode.frameSize, `GOAWAY has ${payload.length} bytes, expected at least 8`);
     this.#draining = true;
     const last = payload.readUInt32BE(0) & 0x7fffffff;
     if (this.role === 'client') {

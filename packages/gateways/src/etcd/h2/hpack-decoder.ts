@@ -102,7 +102,7 @@ export class HpackDecoder {
 
   /** Locates field `index`. Returns its position in the dynamic table, or −position − 1 for the static table. */
   #lookup(index: number): number {
-    if (index === 0) throw new ConnectionError(ErrorCode.compression, 'header field index 0');
+    if (index === 0) throw new ConnectionError(ErrorCode.compression, 'header field index 0 is not valid');
     if (index <= STATIC_COUNT) return -(2 * (index - 1)) - 1;
     const at = this.#table.length - 2 * (index - STATIC_COUNT);
     if (at < this.#first) {

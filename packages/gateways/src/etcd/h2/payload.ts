@@ -13,7 +13,10 @@ export function paddingOf(flags: number, buffer: Buffer, start: number, end: num
   if ((flags & Flag.padded) === 0) return 0;
   const padding = start < end ? buffer[start] : undefined;
   if (padding === undefined || padding >= end - start) {
-    throw new ConnectionError(ErrorCode.protocol, `padding of ${padding} bytes in a payload of ${end - start}`);
+    throw new ConnectionError(
+      ErrorCode.protocol,
+      `padding of ${padding} bytes does not fit into a payload of ${end - start} bytes`,
+    );
   }
   return padding;
 }
@@ -85,7 +88,7 @@ export class HeaderBlockAssembler {
     if (open.sizeBytes > HEADER_BLOCK_MAX_BYTES || open.parts.length > HEADER_PARTS_MAX) {
       throw new ConnectionError(
         ErrorCode.enhanceYourCalm,
-        `a header block of more than ${HEADER_BLOCK_MAX_BYTES} bytes`,
+        `a header block exceeds the limit of ${HEADER_BLOCK_MAX_BYTES} bytes or ${HEADER_PARTS_MAX} frames`,
       );
     }
     if ((flags & Flag.endHeaders) === 0) return undefined;

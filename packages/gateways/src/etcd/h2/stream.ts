@@ -3,7 +3,7 @@ import type { HeaderSet } from './hpack-encoder.ts';
 import { ErrorCode } from './protocol.ts';
 import type { Sender } from './sender.ts';
 
-/** Receives the events of a stream. It is never called re-entrantly from its own call on the same stream. */
+/** Receives the events of a stream. Calling a method of the stream never invokes these callbacks synchronously. */
 export interface StreamListener {
   /** Receives response headers or trailers. On a server it receives only trailers: request headers go to `accept`. */
   headers(headers: HeaderList, ended: boolean): void;

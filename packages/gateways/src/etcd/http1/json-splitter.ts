@@ -53,7 +53,7 @@ export class JsonSplitter {
       this.#at = -1;
     }
     if (this.#text.length > this.#maxLength)
-      throw new SyntaxError(`a JSON object of more than ${this.#maxLength} characters`);
+      throw new SyntaxError(`a JSON object exceeds the limit of ${this.#maxLength} characters`);
     return out;
   }
 

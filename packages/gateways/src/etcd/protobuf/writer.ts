@@ -2,13 +2,12 @@ const SLAB_BYTES = 64 * 1024;
 const TWO_32 = 4294967296;
 
 /**
- * Writes protobuf's wire format from the end towards the front, so that the length of an embedded message is known when
- * it
- * is written and nothing is measured or copied twice. Fields therefore go in reverse order: the last field first, and
- * of
- * each field the value before the tag.
+ * Writes protobuf's wire format from the end of the buffer towards the front. The length of an embedded message is then
+ * known when its prefix is written, so nothing is measured or copied twice. Callers must write in reverse order: the
+ * last field first, and each value before its tag.
  *
- * Finished messages are views into slabs that are never reused; a slab is freed with the last message in it.
+ * Finished messages are views into large shared buffers (slabs) that are never reused. A slab is freed with the last
+ * message in it.
  */
 export class Writer {
   #slab: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);

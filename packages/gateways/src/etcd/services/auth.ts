@@ -10,7 +10,10 @@ import { NO_USERS } from './no-users.ts';
 
 type Users = Omit<CoreUsers, 'as'>;
 
-/** Returns a header for `revision`, or for the current revision if it is 0, which `NO_USERS` reports. */
+/**
+ * Returns a header for `revision`. A core without user support (`NO_USERS`) reports revision 0, which is replaced by
+ * the current revision.
+ */
 function headerAt(headers: Headers, revision: number): ResponseHeader {
   return revision === 0 ? headers.now() : headers.at(revision);
 }

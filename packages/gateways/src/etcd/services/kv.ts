@@ -19,7 +19,7 @@ const WRITE_BYTES_MAX = 1_572_864;
 const PART_KEYS = 2048;
 const PART_BYTES = 1024 * 1024;
 
-/** Splits a large range response into parts. Returns undefined for a small one. */
+/** Splits a range response with more than `PART_KEYS` keys into parts. Returns undefined for any other. */
 function rangeInParts(response: pb.RangeResponse): Iterable<pb.RangeResponse> | undefined {
   return response.kvs.length > PART_KEYS ? partsOf(response) : undefined;
 }
@@ -93,6 +93,7 @@ export function kvService(core: Core, headers: Headers): [path: string, method: 
     response: pb.CompactionResponse,
     async handle(request, context) {
       const revision = safe(request.revision);
+      // Make the cluster keep sub-revisions across compaction, because snapshots in etcd format need them.
       await core.keepPlaces?.();
       const response = await core.write({ kind: 'compact', revision }, callOptions(context));
       return { header: headers.at(response.revision) };

@@ -18,7 +18,8 @@ interface QueueView {
 }
 
 /**
- * How often to try removing an abandoned entry. Its lease may live long, and the entry blocks the waiters behind it.
+ * Maximum number of attempts to remove an abandoned entry. If it stays, it blocks the waiters behind it until its lease
+ * expires.
  */
 const LEAVE_TRIES = 12;
 

@@ -70,7 +70,7 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   #create(request: pb.WatchCreateRequest): void {
     const watch = toCoreWatch(request);
     const objection = this.#objectionTo(watch);
-    // Clients reopen a failed stream, but give up on a canceled watcher.
+    // Fail the whole stream on a transient error: clients reopen a failed stream, but do not retry a canceled watcher.
     if (objection?.retryable === true) return this.#stream.fail(objection);
     if (objection !== undefined) return this.#refuse(asStatusText(objection));
     if (isEmptyRange(watch)) return this.#refuse('mvcc: watcher range is empty');

@@ -13,7 +13,7 @@ import { isTombstone, readVersion, revisionOf } from './stored-version.ts';
 import { readUsers } from './users-buckets.ts';
 
 /** The number of versions to scan before yielding to the event loop. */
-const LOOK_SLICE = 4096;
+const SCAN_SLICE = 4096;
 
 /** Reads the database file of any etcd 3.x release. For any input, it either yields versions or throws `BoltError`. */
 export class DatabaseReader implements ForeignState {
@@ -46,12 +46,12 @@ export class DatabaseReader implements ForeignState {
   }
 
   *base(): Generator<ForeignVersion | undefined, void> {
-    let looked = 0;
+    let scanned = 0;
     for (const item of this.#file.items('key')) {
       const revision = revisionOf(item);
       if (revision >= this.compactRevision) return;
-      looked += 1;
-      if (looked % LOOK_SLICE === 0) yield undefined;
+      scanned += 1;
+      if (scanned % SCAN_SLICE === 0) yield undefined;
       if (isTombstone(item)) continue;
       const version = readVersion(item);
       if (this.#kept === undefined || this.#kept.get(binaryFromBytes(version.key)) === revision) yield version;

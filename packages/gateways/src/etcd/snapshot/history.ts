@@ -40,7 +40,7 @@ export class History {
     const history = new History(view);
     if (view.compactRevision < 0) return history;
     const isAnyLeft = yield* history.#gather(keptAt);
-    // If no key exists at `keptAt`, etcd omits no version from its hash.
+    // If no key exists at `keptAt`, etcd hashes every version that survived compaction, so collect those instead.
     if (!isAnyLeft) yield* history.#gather(view.compactRevision);
     return history;
   }
@@ -50,10 +50,10 @@ export class History {
     const { compactRevision } = this.#view;
     let isAnyLeft = false;
     let run: VersionView[] = [];
-    let looked = 0;
+    let scanned = 0;
     for (const version of this.#view.inForce(keptAt)) {
-      looked += 1;
-      if (version === undefined || looked % RUN_LENGTH === 0) yield undefined;
+      scanned += 1;
+      if (version === undefined || scanned % RUN_LENGTH === 0) yield undefined;
       isAnyLeft ||= version !== undefined;
       if (version === undefined || version.revision > compactRevision) continue;
       if (version.revision === compactRevision) this.#kept.add(version);

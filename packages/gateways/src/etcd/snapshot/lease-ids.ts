@@ -19,7 +19,10 @@ export class LeaseIds {
     return own;
   }
 
-  /** Returns the id of a lease that a key version refers to, which may have expired. It is never another lease's id. */
+  /**
+   * Returns the id for a lease that a key version refers to. For a lease that was not added, because it has expired,
+   * returns an id that no existing lease has, or 0.
+   */
   of(id: bigint): number {
     if (id === 0n) return 0;
     const own = this.#own.get(id);

@@ -2,6 +2,7 @@
  * The key format of etcd's `key` bucket: the revision, `_` and the sub-revision, followed by `t` for a tombstone. Both
  * numbers are 8 bytes, big-endian.
  */
+
 export const REVISION_BYTES = 17;
 export const TOMBSTONE_BYTES = 18;
 const SEPARATOR = 0x5f;

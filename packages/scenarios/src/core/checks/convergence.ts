@@ -18,8 +18,8 @@ export function divergence(
     if (leader === undefined) return `${name} has no known leader`;
     if (appliedIndex < commitIndex) return `${name} has applied ${appliedIndex} of ${commitIndex} entries`;
   }
-  const leads = members.filter((name) => nodes.get(name)?.status.raft.role === 'leader');
-  return leads.length === 1 ? undefined : `${leads.length} nodes are leader: ${leads.join(', ')}`;
+  const leaders = members.filter((name) => nodes.get(name)?.status.raft.role === 'leader');
+  return leaders.length === 1 ? undefined : `${leaders.length} nodes are leader: ${leaders.join(', ')}`;
 }
 
 const EVERYTHING = { kind: 'range', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } as const;

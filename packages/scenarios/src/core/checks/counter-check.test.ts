@@ -12,7 +12,7 @@ function judged(version: number): string[] {
   const refused = new CoreError('no-leader', 'nobody leads', { outcome: 'not-applied' });
   history.operations.failed(history.begin('increment'), refused);
   const counter = version === 0 ? undefined : keyValue('counter', 1, 2, 2, version);
-  new CounterCheck(history.operations, history.violations).judge(counter);
+  new CounterCheck(history.operations, history.violations).checkCounter(counter);
   return history.found;
 }
 
@@ -31,7 +31,7 @@ describe('a counter', () => {
 
   test('that was never incremented is not checked', () => {
     const history = new TestHistory();
-    new CounterCheck(history.operations, history.violations).judge(undefined);
+    new CounterCheck(history.operations, history.violations).checkCounter(undefined);
     expect(history.found).toEqual([]);
   });
 });
@@ -44,7 +44,7 @@ function judgedSum(found: string | undefined): string[] {
   history.operations.failed(history.begin('add', 3), unknown);
   history.operations.failed(history.begin('add', 4), new CoreError('no-leader', 'nobody leads'));
   const sum = found === undefined ? undefined : { ...keyValue('sum', 0, 2), value: bytes(found) };
-  new CounterCheck(history.operations, history.violations).judgeSum(sum);
+  new CounterCheck(history.operations, history.violations).checkSum(sum);
   return history.found;
 }
 

@@ -16,8 +16,8 @@ export class CounterCheck {
     this.#violations = violations;
   }
 
-  /** Checks the final sum. Each `add` operation added its own mark. */
-  judgeSum(sum: KeyValue | undefined): void {
+  /** Checks the final sum. Each `add` operation added its own mark, the unique number of that write. */
+  checkSum(sum: KeyValue | undefined): void {
     let [least, most] = [0, 0];
     for (const { kind, outcome, mark } of this.#operations.all) {
       if (kind !== 'add' || outcome === 'refused') continue;
@@ -30,7 +30,7 @@ export class CounterCheck {
     this.#violations.report('exactly-once', what);
   }
 
-  judge(counter: KeyValue | undefined): void {
+  checkCounter(counter: KeyValue | undefined): void {
     const row = this.#operations.counts.get('increment');
     if (row === undefined) return;
     const found = counter?.version ?? 0;

@@ -36,8 +36,8 @@ test('only leases that are no longer renewed count as lingering', () => {
   for (const id of [7, 8, 9]) history.commit({ kind: 'lease-grant', id, ttlSeconds: 2 });
   check.granted(held(7, true));
   check.granted(held(8, false));
-  expect(check.lingering(history.reference)).toEqual([8, 9]);
+  expect(check.unexpiredLeases(history.reference)).toEqual([8, 9]);
   history.commit({ kind: 'lease-revoke', id: 8 });
   history.commit({ kind: 'lease-revoke', id: 9 });
-  expect(check.lingering(history.reference)).toEqual([]);
+  expect(check.unexpiredLeases(history.reference)).toEqual([]);
 });

@@ -28,7 +28,7 @@ export class LeaseCheck {
   }
 
   /** Returns the leases that still exist although they are no longer renewed. */
-  lingering(reference: ReferenceStore): readonly number[] {
+  unexpiredLeases(reference: ReferenceStore): readonly number[] {
     return [...reference.leases.keys()].filter((id) => this.#held.get(id)?.alive !== true);
   }
 }

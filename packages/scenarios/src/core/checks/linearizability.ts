@@ -40,10 +40,10 @@ const model: Model<Input, Output, State> = {
       if (!holds) return state;
     }
     const revision = output?.revision ?? state.revision;
-    // Prune orders that skip a write, which could never be placed later. The search would otherwise find that out only
-    // after trying every prefix.
-    const isPassedOver = output !== undefined && output.before > state.revision;
-    return isPassedOver || revision < state.revision ? ILLEGAL : { value: input.value, revision };
+    // Reject an order that skips an earlier write to this key, because that write could never be placed later. Without
+    // this pruning, the search would notice only after trying every continuation.
+    const skipsWrite = output !== undefined && output.before > state.revision;
+    return skipsWrite || revision < state.revision ? ILLEGAL : { value: input.value, revision };
   },
   identity: ({ value, revision }) => `${revision} ${value}`,
   isRead: ({ kind }, output) => kind === 'read' || (kind === 'compare-and-set' && output?.succeeded === false),

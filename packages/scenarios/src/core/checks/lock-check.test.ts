@@ -40,7 +40,7 @@ describe('guarded writes', () => {
       check.writes(mark, token);
       history.put('guarded', mark);
     }
-    check.judge();
+    check.checkTokenOrder();
     expect(history.found).toEqual([]);
   });
 
@@ -50,7 +50,7 @@ describe('guarded writes', () => {
     check.writes(4, first);
     history.put('guarded', 3);
     history.put('guarded', 4);
-    check.judge();
+    check.checkTokenOrder();
     expect(history.found).toEqual(['fencing']);
   });
 
@@ -59,7 +59,7 @@ describe('guarded writes', () => {
     check.writes(3, second);
     check.writes(4, first);
     history.put('guarded', 3);
-    check.judge();
+    check.checkTokenOrder();
     expect(history.found).toEqual([]);
   });
 });

@@ -9,7 +9,7 @@ export class LockCheck {
   readonly #prefix: string;
   readonly #reference: ReferenceStore;
   readonly #violations: Violations;
-  /** Fencing tokens by the mark of the write. */
+  /** The fencing token of each guarded write, keyed by the write's unique number (its mark). */
   readonly #tokens = new Map<number, number>();
   #highest = 0;
 
@@ -20,8 +20,8 @@ export class LockCheck {
   }
 
   acquired(client: string, token: number): void {
-    const line = this.#reference.history.range(this.#prefix, `${this.#prefix.slice(0, -1)}0`);
-    const ahead = line.find(({ createRevision }) => createRevision < token);
+    const queue = this.#reference.history.range(this.#prefix, `${this.#prefix.slice(0, -1)}0`);
+    const ahead = queue.find(({ createRevision }) => createRevision < token);
     if (ahead === undefined) return;
     this.#violations.report(
       'lock',
@@ -34,7 +34,7 @@ export class LockCheck {
   }
 
   /** Checks the token order of all successful guarded writes. Call it at the end of the run. */
-  judge(): void {
+  checkTokenOrder(): void {
     for (const { now } of this.#reference.history.changesBetween(0, this.#reference.revision, 'guarded', undefined)) {
       const token = this.#tokens.get(Number(now?.value.slice(1)));
       if (token === undefined) continue;

@@ -8,6 +8,7 @@ interface Unsynced {
 
 /** Mirrors one node's Raft log: which entries it has written, and which of them are known to be durable. */
 export class LogWitness {
+  /** The index and term of the last entry that the node's snapshot covers. */
   #mark: Pick<SnapshotMark, 'index' | 'term'> = { index: 0, term: 0 };
   /** The term of each written entry, by log index. */
   #written: (number | undefined)[] = [0];
@@ -74,7 +75,7 @@ export class LogWitness {
     this.#unsynced.push({ ticket, entries: [], mark });
   }
 
-  /** Marks all writes up to `ticket` as durable. */
+  /** Records that all writes up to `ticket` are durable. A ticket is the sequence number of a disk write. */
   persisted(ticket: number): void {
     while (this.#unsynced[0] !== undefined && this.#unsynced[0].ticket <= ticket) {
       const { entries, mark } = this.#unsynced.shift()!;

@@ -116,7 +116,7 @@ describe('a read', () => {
 
   test('must not succeed if the revocation was acknowledged before the call', () => {
     log.change({ action: 'forbid', role: 'r', permission });
-    log.revisions.acknowledged(log.reference.users.placeOf({ action: 'forbid', role: 'r' }, 0)!);
+    log.revisions.acknowledged(log.reference.users.positionOf({ action: 'forbid', role: 'r' }, 0)!);
     read();
     expect(log.found).toEqual(['permissions']);
   });
@@ -142,11 +142,11 @@ describe('a watch', () => {
 
   test('may receive events from before its user lost permission, but not from after', () => {
     log.putFor(user, 'k1', 1);
-    log.check.heard('c1', watched, { revision: log.reference.revision, events: [event] });
+    log.check.eventsReceived('c1', watched, { revision: log.reference.revision, events: [event] });
     log.change({ action: 'delete-user', user });
     expect(log.found).toEqual([]);
     log.commitFor({ name: ROOT.user, generation: 2 }, { kind: 'put', key: bytes('k1'), value: bytes('x') });
-    log.check.heard('c1', watched, { revision: log.reference.revision, events: [event] });
+    log.check.eventsReceived('c1', watched, { revision: log.reference.revision, events: [event] });
     expect(log.found).toEqual(['permissions']);
   });
 });

@@ -1,9 +1,9 @@
 /**
  * Checks that requests succeed exactly when the permissions in force allow them.
  *
- * A write is checked by the reference model at its log position. A read may have executed at any position where its
- * revision was current, after everything acknowledged before it was called. Watch events were sent no earlier than the
- * revision that they carry.
+ * The reference model checks a write against the permissions at its log position. A read has no log position, so it is
+ * checked against every position at which it may have executed: those at which its revision was current, and which
+ * follow everything acknowledged before the call. A watch event is checked against every position from its revision on.
  */
 import { CoreError, type WatchBatch } from '@quorate/cluster/client';
 import type { ReferenceStore } from '../oracle/reference-store.ts';
@@ -55,10 +55,10 @@ export class PermissionCheck {
   }
 
   readAnswered(recorded: Recorded, { from, to, weak }: ReadOptions, revision: number, floor: Floor): void {
-    const { first, last } = this.#reference.placesOf(revision);
+    const { first, last } = this.#reference.positionsOf(revision);
     const since = weak ? first : Math.max(first, floor.position);
     if (this.#reference.users.ever(since, last, this.#reading(recorded.client, from, to))) return;
-    this.#report(recorded, `succeeded, although it was forbidden from command ${since} to ${last}`);
+    this.#report(recorded, `succeeded, although it was forbidden at every log position from ${since} to ${last}`);
   }
 
   readRefused(recorded: Recorded, { from, to, weak }: ReadOptions, floor: Floor, error: unknown): void {
@@ -67,23 +67,32 @@ export class PermissionCheck {
     const { users, position } = this.#reference;
     const isPermitted = this.#reading(recorded.client, from, to);
     if (users.ever(weak ? 0 : floor.position, position, (rights) => !isPermitted(rights))) return;
-    this.#report(recorded, `was denied, although it was permitted from command ${floor.position} to ${position}`);
+    this.#report(
+      recorded,
+      `was denied, although it was permitted at every log position from ${floor.position} to ${position}`,
+    );
   }
 
-  heard(client: string, { name, from, to }: Watched, { events, revision }: WatchBatch): void {
+  eventsReceived(client: string, { name, from, to }: Watched, { events, revision }: WatchBatch): void {
     if (events.length === 0) return;
     const { users, position } = this.#reference;
-    const { first } = this.#reference.placesOf(revision);
+    const { first } = this.#reference.positionsOf(revision);
     if (users.ever(first, position, this.#reading(client, from, to))) return;
-    const what = `received revision ${revision}, although reading it was forbidden from command ${first} to ${position}`;
+    const what = `received revision ${revision}, although reading it was forbidden at every log position from ${first} to ${position}`;
     this.#violations.report('permissions', `${name} watches ${JSON.stringify([from, to])} and ${what}`);
   }
 
-  /** Checks any other successful request. `allows` gives the rights that it needs besides a valid password. */
+  /**
+   * Checks a successful request that is not a read, write or watch. `allows` tests for the permissions that it needs,
+   * in addition to a valid password.
+   */
   answered(recorded: Recorded, floor: Floor, allows: (rights: Rights, user: string) => boolean): void {
     const { users, position } = this.#reference;
     if (users.ever(floor.position, position, this.#as(recorded.client, allows))) return;
-    this.#report(recorded, `succeeded, although it was forbidden from command ${floor.position} to ${position}`);
+    this.#report(
+      recorded,
+      `succeeded, although it was forbidden at every log position from ${floor.position} to ${position}`,
+    );
   }
 
   #reading(client: string, from: string, to: string | undefined): (rights: Rights) => boolean {

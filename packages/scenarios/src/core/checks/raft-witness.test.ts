@@ -348,21 +348,21 @@ describe('a node that may have lost data', () => {
     const { witness } = trio();
     const node = new FakeKernel(witness, 3, DAMAGED);
     node.stores(entry(1, 1));
-    expect(witness.isWhole('n3')).toBe(false);
+    expect(witness.isRecovered('n3')).toBe(false);
     node.does({ kind: 'repaired' });
-    expect(witness.isWhole('n3')).toBe(false);
+    expect(witness.isRecovered('n3')).toBe(false);
     node.writes(entry(2, 1));
-    expect(witness.isWhole('n3')).toBe(false);
+    expect(witness.isRecovered('n3')).toBe(false);
     node.syncs();
-    expect(witness.isWhole('n3')).toBe(true);
+    expect(witness.isRecovered('n3')).toBe(true);
   });
 
   test('does not count as healthy if it restarts before its repair is durable', () => {
     const { witness } = trio();
     new FakeKernel(witness, 3, DAMAGED).does({ kind: 'repaired' });
     new FakeKernel(witness, 3, DAMAGED).stores(entry(1, 1));
-    expect(witness.isWhole('n3')).toBe(false);
-    expect([1, 2].map((id) => witness.isWhole(`n${id}`))).toEqual([true, true]);
+    expect(witness.isRecovered('n3')).toBe(false);
+    expect([1, 2].map((id) => witness.isRecovered(`n${id}`))).toEqual([true, true]);
     expect(witness.startsOf('n3')).toBe(3);
   });
 });

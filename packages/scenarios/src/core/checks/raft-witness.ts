@@ -20,10 +20,11 @@ import { LogWitness } from './log-witness.ts';
 export interface WitnessListener {
   /** Called when an entry is first committed on any node. */
   committed(entry: Entry): void;
+  /** Counts that the run reached the named situation, for coverage statistics. */
   mark(name: string): void;
 }
 
-interface Seen {
+interface NodeRecord {
   readonly name: string;
   readonly log: LogWitness;
   configuration: Configuration;
@@ -32,16 +33,17 @@ interface Seen {
   /** Number of times that the node has started. */
   starts: number;
   /**
-   * `repaired` means that the kernel has caught up but the disk may not record that yet. A number is the ticket of the
-   * write that records it; the node becomes `whole` when that write is durable.
+   * The node's progress in recovering from data loss. `repaired` means that it has caught up, but its disk may not
+   * record that yet. A number is the ticket (sequence number) of the disk write that records it. The node becomes
+   * `whole`, that is, fully recovered, when that write is durable.
    */
-  standing: 'damaged' | 'repaired' | 'whole' | number;
+  recovery: 'damaged' | 'repaired' | 'whole' | number;
 }
 
 export class RaftWitness {
   readonly #violations: Violations;
   readonly #listener: WitnessListener;
-  readonly #nodes = new Map<NodeId, Seen>();
+  readonly #nodes = new Map<NodeId, NodeRecord>();
   /** The leader of each term. */
   readonly #leaders = new Map<number, string>();
   /** The committed entries in order. Log index 1 is at array index 0. */
@@ -71,16 +73,17 @@ export class RaftWitness {
   }
 
   /** True if the named node has ever stored an entry durably. */
-  hasBegun(name: string): boolean {
+  hasStoredEntries(name: string): boolean {
     return this.#logsOf(name).some((log) => log.durableEnd.index > 0);
   }
 
   /**
-   * True if the node participates fully, and would after a restart. A node that may have lost data does not until it
-   * has caught up. Nor does an initial member that has never had contact, because the two cases are indistinguishable.
+   * True if the node is not recovering from data loss, and would not be after a restart. A node that may have lost data
+   * is recovering until it has caught up. So is an initial member that has never contacted the others, because it
+   * cannot tell that its empty disk is not a replacement.
    */
-  isWhole(name: string): boolean {
-    return this.#latest(name)?.standing === 'whole';
+  isRecovered(name: string): boolean {
+    return this.#latest(name)?.recovery === 'whole';
   }
 
   /** Returns how many times the named node has started and read its disk. */
@@ -97,7 +100,7 @@ export class RaftWitness {
     return otherEnd.term > end.term || (otherEnd.term === end.term && otherEnd.index >= end.index);
   }
 
-  #latest(name: string): Seen | undefined {
+  #latest(name: string): NodeRecord | undefined {
     return [...this.#nodes.values()].findLast((seen) => seen.name === name);
   }
 
@@ -114,11 +117,11 @@ export class RaftWitness {
   /** Wraps a kernel so that its inputs and effects are checked. */
   watch(name: string, id: NodeId, restart: RaftRestart, kernel: RaftKernel): RaftKernel {
     const { configuration } = kernel.status;
-    const fresh: Seen = { name, log: new LogWitness(), configuration, complete: 0, starts: 0, standing: 'whole' };
+    const fresh: NodeRecord = { name, log: new LogWitness(), configuration, complete: 0, starts: 0, recovery: 'whole' };
     const seen = this.#nodes.get(id) ?? fresh;
     this.#nodes.set(id, seen);
     seen.starts += 1;
-    seen.standing = restart.damaged ? 'damaged' : 'whole';
+    seen.recovery = restart.damaged ? 'damaged' : 'whole';
     seen.configuration = configuration;
     seen.log.restarted(restart);
     seen.complete = 0;
@@ -126,7 +129,7 @@ export class RaftWitness {
     return this.#watched(kernel, seen);
   }
 
-  #watched(kernel: RaftKernel, seen: Seen): RaftKernel {
+  #watched(kernel: RaftKernel, seen: NodeRecord): RaftKernel {
     return {
       get deadline() {
         return kernel.deadline;
@@ -138,7 +141,7 @@ export class RaftWitness {
         const before = out.length;
         if (input.kind === 'persisted') {
           seen.log.persisted(input.ticket);
-          if (typeof seen.standing === 'number' && seen.standing <= input.ticket) seen.standing = 'whole';
+          if (typeof seen.recovery === 'number' && seen.recovery <= input.ticket) seen.recovery = 'whole';
         }
         kernel.step(input, now, out);
         for (let i = before; i < out.length; i++) this.#effect(out[i]!, seen, kernel.status.term);
@@ -146,11 +149,11 @@ export class RaftWitness {
     };
   }
 
-  #effect(effect: RaftEffect, seen: Seen, term: number): void {
+  #effect(effect: RaftEffect, seen: NodeRecord, term: number): void {
     switch (effect.kind) {
       case 'persist':
-        // The repair is written to disk before this write, so it is durable once this ticket is.
-        if (seen.standing === 'repaired') seen.standing = effect.ticket;
+        // The end of the repair is recorded on disk before this write, so it is durable once this write is.
+        if (seen.recovery === 'repaired') seen.recovery = effect.ticket;
         this.#writes(effect.ticket, effect.entries, seen, term);
         return;
       case 'commit':
@@ -168,7 +171,7 @@ export class RaftWitness {
         seen.configuration = effect.configuration;
         return;
       case 'repaired':
-        seen.standing = 'repaired';
+        seen.recovery = 'repaired';
         this.#listener.mark('damaged node repaired');
         return;
       default:
@@ -176,7 +179,7 @@ export class RaftWitness {
     }
   }
 
-  #leads(term: number, seen: Seen): void {
+  #leads(term: number, seen: NodeRecord): void {
     const known = this.#leaders.get(term);
     if (known !== undefined && known !== seen.name) {
       this.#violations.report('election-safety', `${known} and ${seen.name} are both leader in term ${term}`);
@@ -189,7 +192,8 @@ export class RaftWitness {
         if (seen.complete === i) seen.complete = i + 1;
         continue;
       }
-      // The property covers only later terms. Delayed votes can still elect a leader of an earlier term.
+      // Leader completeness applies only to terms after the one in which the entry was committed. Delayed votes can
+      // still elect a leader of an earlier term.
       if (term <= this.#committedIn[i]!) continue;
       this.#violations.report(
         'leader-completeness',
@@ -199,7 +203,7 @@ export class RaftWitness {
     }
   }
 
-  #writes(ticket: number, entries: readonly Entry[], seen: Seen, term: number): void {
+  #writes(ticket: number, entries: readonly Entry[], seen: NodeRecord, term: number): void {
     const first = entries[0];
     if (first !== undefined) this.#truncates(first, entries, seen, term);
     seen.log.wrote(ticket, entries);
@@ -207,7 +211,7 @@ export class RaftWitness {
       const key = `${entry.index}:${entry.term}`;
       const previousTerm = seen.log.termAt(entry.index - 1);
       const known = this.#written.get(key);
-      if (known === undefined) this.#written.set(key, { entry: kept(entry), previousTerm });
+      if (known === undefined) this.#written.set(key, { entry: copyOf(entry), previousTerm });
       else if (!same(known.entry, entry) || differ(known.previousTerm, previousTerm)) {
         this.#violations.report(
           'log-matching',
@@ -217,7 +221,7 @@ export class RaftWitness {
     }
   }
 
-  #truncates(first: Entry, entries: readonly Entry[], seen: Seen, term: number): void {
+  #truncates(first: Entry, entries: readonly Entry[], seen: NodeRecord, term: number): void {
     if (first.index > seen.log.lastIndex) return;
     seen.complete = Math.min(seen.complete, first.index - 1);
     this.#listener.mark('entries truncated');
@@ -226,14 +230,15 @@ export class RaftWitness {
       if (committed === undefined) return;
       const stays = entries[index - first.index]?.term === committed.term;
       if (stays || seen.log.termAt(index) !== committed.term) continue;
-      // A leader of a later term, unknown to this node, committed the entry without counting this copy.
+      // Not a violation: the entry was committed in a later term than this node knows, without counting this node's
+      // copy.
       if (term < this.#committedIn[index - 1]!) continue;
       this.#violations.report('committed-stays', `${seen.name} truncates the committed entry ${show(committed)}`);
       return;
     }
   }
 
-  #commits(entry: Entry, seen: Seen, term: number): void {
+  #commits(entry: Entry, seen: NodeRecord, term: number): void {
     const known = this.#committed[entry.index - 1];
     if (known !== undefined) {
       if (same(known, entry)) return;
@@ -242,11 +247,11 @@ export class RaftWitness {
       return;
     }
     if (entry.index !== this.#committed.length + 1) {
-      const what = `${seen.name} commits ${show(entry)} while only ${this.#committed.length} are known to be committed`;
+      const what = `${seen.name} commits ${show(entry)} while only ${this.#committed.length} entries are known to be committed`;
       this.#violations.report('state-machine-safety', what);
       return;
     }
-    this.#committed.push(this.#written.get(`${entry.index}:${entry.term}`)?.entry ?? kept(entry));
+    this.#committed.push(this.#written.get(`${entry.index}:${entry.term}`)?.entry ?? copyOf(entry));
     this.#committedIn.push(term);
     if (entry.kind === 'configuration') this.#configuration = entry.configuration;
     this.#isDurable(entry, seen);
@@ -254,7 +259,7 @@ export class RaftWitness {
     this.#listener.committed(entry);
   }
 
-  #isDurable(entry: Entry, seen: Seen): void {
+  #isDurable(entry: Entry, seen: NodeRecord): void {
     const { voters, outgoing } = seen.configuration;
     const holds = (id: NodeId): boolean => this.#nodes.get(id)?.log.holds(entry) === true;
     if (isMajority(voters, holds) && isMajority(outgoing, holds)) return;
@@ -266,7 +271,7 @@ export class RaftWitness {
   }
 
   /** Checks that no node without the entry could still win an election (Raft, section 5.4.2 and figure 8). */
-  #isSafe(entry: Entry, seen: Seen): void {
+  #isSafe(entry: Entry, seen: NodeRecord): void {
     const { voters, outgoing } = seen.configuration;
     for (const id of [...voters, ...outgoing]) {
       const candidate = this.#nodes.get(id)?.log;
@@ -294,7 +299,7 @@ function isMajority(ids: readonly NodeId[], holds: (id: NodeId) => boolean): boo
 }
 
 /** Copies an entry's data, so that the record is unaffected if the node later modifies its buffer. */
-function kept(entry: Entry): Entry {
+function copyOf(entry: Entry): Entry {
   return entry.kind === 'data' ? { ...entry, data: entry.data.slice() } : entry;
 }
 

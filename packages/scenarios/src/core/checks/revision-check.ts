@@ -13,7 +13,10 @@ import type { ReferenceStore } from '../oracle/reference-store.ts';
 import type { Violations } from '../violations.ts';
 import { describeOperation, type OperationLog, type Recorded } from '../workload/operation-log.ts';
 
-/** The highest log position and revision acknowledged to any client so far. */
+/**
+ * The highest log position and revision acknowledged to any client so far. This is a lower bound for the result of any
+ * call that begins later.
+ */
 export interface Floor {
   readonly position: number;
   readonly revision: number;
@@ -61,7 +64,7 @@ export class RevisionCheck {
       this.#report('revisions', recorded, `should have returned: ${applied.answer}`);
     }
     if (applied.position <= floor.position || applied.revision < floor.revision) {
-      const what = `is command ${applied.position} at revision ${applied.revision}, but command ${floor.position} and revision ${floor.revision} were acknowledged before it was called`;
+      const what = `has log position ${applied.position} and revision ${applied.revision}, but position ${floor.position} and revision ${floor.revision} were acknowledged before it was called`;
       this.#report('real-time-order', recorded, what);
     }
     this.#raise(applied.position, applied.revision);

@@ -38,11 +38,11 @@ export class WatchCheck {
     }
     const changes = this.#expected(batch.revision);
     const expected = changes.map((change, i) => showChange(change, this.#showsBefore(change, batch.events[i])));
-    const heard = batch.events.map((event, i) => showEvent(event, this.#showsBefore(changes[i], event)));
-    if (expected.join('\n') !== heard.join('\n')) {
+    const received = batch.events.map((event, i) => showEvent(event, this.#showsBefore(changes[i], event)));
+    if (expected.join('\n') !== received.join('\n')) {
       const range = `from revision ${this.next} to ${batch.revision}`;
       this.#report(
-        `received ${range}: ${heard.join('; ') || 'nothing'}\n    expected: ${expected.join('; ') || 'nothing'}`,
+        `received ${range}: ${received.join('; ') || 'nothing'}\n    expected: ${expected.join('; ') || 'nothing'}`,
       );
     }
     this.next = Math.max(this.next, batch.revision + 1);

@@ -2,7 +2,7 @@
 
 export interface Version {
   readonly key: string;
-  /** The value, or its name if it is large (see `large-values.ts`). */
+  /** The value. A large value is represented by a short name such as `v12*8192` (see `large-values.ts`). */
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;

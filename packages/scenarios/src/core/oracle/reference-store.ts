@@ -20,7 +20,7 @@ import { KeyHistory, type Version } from './key-history.ts';
 import { nameOf } from './large-values.ts';
 import { markOf } from './marks.ts';
 
-/** The result of a marked command. */
+/** The result of a workload write, which is identified by a unique number, its mark (see `marks.ts`). */
 export interface Applied {
   /** The position of the command among all commands in the log. */
   readonly position: number;
@@ -40,7 +40,7 @@ export interface ReferenceLease {
 
 /** Events that the reference model reports to the checks. */
 export interface ReferenceListener {
-  /** A marked command was applied a second time. */
+  /** The write with this mark was applied a second time. */
   twice(mark: number): void;
   /** A leader revoked a lease because its TTL had passed. */
   expired(lease: ReferenceLease): void;
@@ -72,7 +72,7 @@ export class ReferenceStore {
   readonly #sessions = new Map<number, Session>();
   readonly #listener: ReferenceListener;
   /** For each revision, the position of the command that created it. */
-  readonly #places: number[] = [0, 0];
+  readonly #positions: number[] = [0, 0];
   #leaseEpoch = 0;
 
   constructor(listener: ReferenceListener) {
@@ -89,8 +89,8 @@ export class ReferenceStore {
   }
 
   /** Returns the range of log positions during which `revision` was current. */
-  placesOf(revision: number): { readonly first: number; readonly last: number } {
-    return { first: this.#places[revision]!, last: (this.#places[revision + 1] ?? this.position + 1) - 1 };
+  positionsOf(revision: number): { readonly first: number; readonly last: number } {
+    return { first: this.#positions[revision]!, last: (this.#positions[revision + 1] ?? this.position + 1) - 1 };
   }
 
   /** Applies one committed entry, which is a batch of commands. */
@@ -102,17 +102,17 @@ export class ReferenceStore {
     this.position += 1;
     if (header !== undefined) {
       const session = this.#sessions.get(header.session);
-      if (session === undefined || !this.#isFor(caller, session)) return;
+      if (session === undefined || !this.#mayUseSession(caller, session)) return;
       const below = Math.min(header.acknowledgedBelow, header.sequence);
       session.acknowledgedBelow = Math.max(session.acknowledgedBelow, below);
       if (session.seen.has(header.sequence)) this.#listener.repeated();
       if (session.seen.has(header.sequence) || header.sequence < session.acknowledgedBelow) return;
       session.seen.add(header.sequence);
     }
-    const refusal = this.users.objectionTo(caller, command, (lease) => this.#keysOf(lease));
-    const answer = refusal === undefined ? this.#carryOut(command) : undefined;
+    const refusal = this.users.rejectionOf(caller, command, (lease) => this.#keysOf(lease));
+    const answer = refusal === undefined ? this.#execute(command) : undefined;
     if (refusal === undefined && command.kind === 'session-open') {
-      this.#isFor(caller, this.#sessions.get(this.position)!);
+      this.#mayUseSession(caller, this.#sessions.get(this.position)!);
     }
     const mark = markOf(command);
     if (mark === undefined) return;
@@ -122,7 +122,7 @@ export class ReferenceStore {
     this.#applied.set(mark, { position, revision, answer: text, by: caller?.name, refusal });
   }
 
-  #carryOut(command: DecodedCommand['command']): string | undefined {
+  #execute(command: DecodedCommand['command']): string | undefined {
     switch (command.kind) {
       case 'put':
         return this.#write(() => this.#put(command));
@@ -179,7 +179,7 @@ export class ReferenceStore {
   }
 
   /** Checks that the caller may use the session. A session without an owner is assigned to the caller. */
-  #isFor(caller: Caller | undefined, session: Session): boolean {
+  #mayUseSession(caller: Caller | undefined, session: Session): boolean {
     if (!this.users.enabled || this.commonVersion < 4) return true;
     if (session.owner !== undefined) return session.owner === caller?.name;
     if (caller !== undefined && caller.name !== '' && this.users.isPresent(caller)) session.owner = caller.name;
@@ -187,12 +187,12 @@ export class ReferenceStore {
   }
 
   /** Runs a command. If it changes anything, all its changes share one new revision. */
-  #write(carryOut: () => string | undefined): string | undefined {
+  #write(execute: () => string | undefined): string | undefined {
     const before = this.history.changes.length;
-    const answer = carryOut();
+    const answer = execute();
     if (this.history.changes.length > before) {
       this.history.revision += 1;
-      this.#places.push(this.position);
+      this.#positions.push(this.position);
     }
     return answer;
   }

@@ -1,4 +1,7 @@
-/** Credentials of simulated clients. Administrative clients are root; the others have changing roles, at times none. */
+/**
+ * Credentials of simulated clients. Administrative clients log in as root. The others log in as ordinary users, whose
+ * roles are granted and revoked during the run.
+ */
 
 export interface Login {
   readonly user: string;

@@ -24,6 +24,7 @@ interface User {
 /** An immutable snapshot of all users, roles and permissions. */
 export interface Rights {
   readonly enabled: boolean;
+  /** A counter that increases with each change to users, roles or permissions. */
   readonly changes: number;
   readonly users: ReadonlyMap<string, User>;
   readonly roles: ReadonlyMap<string, readonly Rule[]>;
@@ -31,7 +32,7 @@ export interface Rights {
 
 const ROOT = 'root';
 /** Internal commands of cluster members, which need no authentication. */
-const OF_MEMBERS: readonly Command['kind'][] = [
+const INTERNAL_COMMANDS: readonly Command['kind'][] = [
   'lease-epoch',
   'common-version',
   'advance',
@@ -40,7 +41,7 @@ const OF_MEMBERS: readonly Command['kind'][] = [
   'session-open',
   'session-close',
 ];
-const OF_ANY_USER: readonly Command['kind'][] = ['lease-grant', 'compact', 'session-open', 'session-close'];
+const ALLOWED_FOR_ANY_USER: readonly Command['kind'][] = ['lease-grant', 'compact', 'session-open', 'session-close'];
 
 export function isRoot({ users }: Rights, name: string): boolean {
   return users.get(name)?.roles.includes(ROOT) === true;
@@ -81,20 +82,20 @@ export class ReferenceUsers {
   }
 
   /** Returns the position of the first matching command after position `after`, if any. */
-  placeOf(change: UserChange, after: number): number | undefined {
+  positionOf(change: UserChange, after: number): number | undefined {
     const text = textOfChange(change);
     return this.#commands.find((command) => command.position > after && command.text === text)?.position;
   }
 
   /** Returns the reason to reject the command now, if any. `keysOf` lists the keys attached to a lease. */
-  objectionTo(
+  rejectionOf(
     caller: Caller | undefined,
     command: Command,
     keysOf: (lease: number) => readonly string[],
   ): Refusal | undefined {
     const rights = this.#rights;
     if (!rights.enabled || caller?.name === '') return undefined;
-    if (caller === undefined) return OF_MEMBERS.includes(command.kind) ? undefined : 'user-empty';
+    if (caller === undefined) return INTERNAL_COMMANDS.includes(command.kind) ? undefined : 'user-empty';
     if (!this.isPresent(caller)) return 'invalid-token';
     const check = new CommandCheck(rights, caller.name, keysOf);
     return isRoot(rights, caller.name) || check.permits(command) ? undefined : 'permission-denied';
@@ -146,9 +147,9 @@ class CommandCheck {
       case 'add':
         return this.#may('write', command.key) && this.#may('read', command.key);
       case 'lease-revoke':
-        return this.#mayEnd(command.id);
+        return this.#mayRevoke(command.id);
       default:
-        return OF_ANY_USER.includes(command.kind);
+        return ALLOWED_FOR_ANY_USER.includes(command.kind);
     }
   }
 
@@ -157,7 +158,7 @@ class CommandCheck {
       case 'range':
         return this.#may('read', part.key, part.rangeEnd);
       case 'put':
-        return this.#mayChange(part) && this.#mayEnd(part.lease ?? 0);
+        return this.#mayChange(part) && this.#mayRevoke(part.lease ?? 0);
       case 'delete-range':
         return this.#mayChange(part);
       case 'txn':
@@ -174,7 +175,7 @@ class CommandCheck {
   }
 
   /** Revoking a lease deletes its keys, so it requires write permission on all of them. */
-  #mayEnd(lease: number): boolean {
+  #mayRevoke(lease: number): boolean {
     return this.#keysOf(lease).every(this.#mayWrite);
   }
 }
@@ -185,8 +186,8 @@ function changed(rights: Rights, command: UsersCommand): Rights {
   const { action, user: name, role, secret } = command;
   const user = users.get(name);
   const next = { ...rights, changes: changes + 1 };
-  const withUser = (to: User | undefined): Rights => ({ ...next, users: having(users, name, to) });
-  const isVital = enabled && name === ROOT;
+  const withUser = (to: User | undefined): Rights => ({ ...next, users: withEntry(users, name, to) });
+  const isProtectedRoot = enabled && name === ROOT;
   switch (action) {
     case 'enable':
       // Enabling is the only change that does not increment `changes`.
@@ -196,17 +197,17 @@ function changed(rights: Rights, command: UsersCommand): Rights {
     case 'add-user':
       return name === '' || user !== undefined ? rights : withUser({ hash: secret, since: next.changes, roles: [] });
     case 'delete-user':
-      return user === undefined || isVital ? rights : withUser(undefined);
+      return user === undefined || isProtectedRoot ? rights : withUser(undefined);
     case 'change-password':
       return user === undefined ? rights : withUser({ ...user, hash: secret, since: next.changes });
     case 'grant-role':
       if (user === undefined || user.roles.includes(role) || !(role === ROOT || roles.has(role))) return rights;
       return withUser({ ...user, roles: [...user.roles, role] });
     case 'revoke-role':
-      if (user?.roles.includes(role) !== true || (isVital && role === ROOT)) return rights;
+      if (user?.roles.includes(role) !== true || (isProtectedRoot && role === ROOT)) return rights;
       return withUser({ ...user, roles: user.roles.filter((other) => other !== role) });
     case 'add-role':
-      return role === '' || roles.has(role) ? rights : { ...next, roles: having(roles, role, []) };
+      return role === '' || roles.has(role) ? rights : { ...next, roles: withEntry(roles, role, []) };
     case 'delete-role':
       return !roles.has(role) || (enabled && role === ROOT) ? rights : withoutRole(next, role);
     case 'permit':
@@ -220,7 +221,7 @@ function withoutRole(rights: Rights, role: string): Rights {
     name,
     { ...user, roles: user.roles.filter((other) => other !== role) },
   ]);
-  return { ...rights, users: new Map(users), roles: having(rights.roles, role, undefined) };
+  return { ...rights, users: new Map(users), roles: withEntry(rights.roles, role, undefined) };
 }
 
 /** Adds or removes a rule. A role has at most one rule per range. */
@@ -231,10 +232,10 @@ function withRule(rights: Rights, next: Rights, { action, role, permission }: Us
   const rule: Rule = { access, from: textOf(key), to: rangeEnd?.length ? textOf(rangeEnd) : undefined };
   const others = rules.filter(({ from, to }) => from !== rule.from || to !== rule.to);
   if (action === 'forbid' && others.length === rules.length) return rights;
-  return { ...next, roles: having(rights.roles, role, action === 'permit' ? [...others, rule] : others) };
+  return { ...next, roles: withEntry(rights.roles, role, action === 'permit' ? [...others, rule] : others) };
 }
 
-function having<T>(map: ReadonlyMap<string, T>, key: string, value: T | undefined): ReadonlyMap<string, T> {
+function withEntry<T>(map: ReadonlyMap<string, T>, key: string, value: T | undefined): ReadonlyMap<string, T> {
   const copy = new Map(map);
   if (value === undefined) copy.delete(key);
   else copy.set(key, value);

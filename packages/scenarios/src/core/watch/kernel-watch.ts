@@ -36,7 +36,7 @@ export class KernelWatch {
         const before = out.length;
         kernel.step(input, now, out);
         for (let i = before; i < out.length; i++) this.#effect(name, out[i]!);
-        const seen = this.#look(name, kernel, now);
+        const seen = this.#statusOf(name, kernel, now);
         if (last !== undefined && isSame(last, seen)) return;
         last = seen;
         this.#observe(seen);
@@ -65,7 +65,7 @@ export class KernelWatch {
     this.#observe({ kind: 'written', atMs, node: name, entries });
   }
 
-  #look(node: string, kernel: RaftKernel, now: Instant): SeenNode {
+  #statusOf(node: string, kernel: RaftKernel, now: Instant): SeenNode {
     const { role, term, vote, leader, lastIndex, durableIndex, commitIndex } = kernel.status;
     const atMs = this.#nowMs();
     const { deadline } = kernel;

@@ -1,6 +1,9 @@
 /**
- * Assigns ids to Raft messages and tracks their delivery. Nodes exchange only bytes, so each received message is
- * matched with a sent one. Each lane between two nodes is ordered, so a skipped message was lost with its connection.
+ * Assigns ids to Raft messages and tracks their delivery. The ids are not sent over the network, so each received
+ * message is matched with a sent one by its contents.
+ *
+ * Messages from one node to another travel in two ordered streams, called lanes. If a message arrives, any earlier one
+ * still in its lane was therefore lost with a broken connection.
  */
 import type { RaftMessage } from '@quorate/patterns/consensus/raft';
 import type { CoreObservation, MessageSummary } from '../observation.ts';

@@ -34,7 +34,7 @@ export class RunWatch {
     else this.#observe({ kind: 'return', atMs, id, outcome, answer: answer ?? error?.message ?? '' });
   }
 
-  struck(fault: Fault, phase: 'begins' | 'ends', place: number): void {
+  faultChanged(fault: Fault, phase: 'begins' | 'ends', place: number): void {
     this.#observe({ kind: 'fault', atMs: this.#nowMs(), phase, fault, place });
   }
 

@@ -33,7 +33,7 @@ export class ActorContext {
   readonly env: Env;
   readonly name: string;
   readonly random: SeededStream;
-  /** True once the safety phase is over. Actors must then start no new work. */
+  /** True once the fault phase of the run is over. Actors must then start no new work. */
   readonly isOver: () => boolean;
 
   constructor(parts: SharedParts, env: Env, name: string, isOver: () => boolean) {
@@ -61,7 +61,7 @@ export class ActorContext {
     return this.random.pick([300, 1000, 3000, 8000]);
   }
 
-  /** Connects, retrying until the safety phase is over. */
+  /** Connects, retrying until the fault phase is over. */
   async connect(): Promise<Client | undefined> {
     while (!this.isOver()) {
       try {

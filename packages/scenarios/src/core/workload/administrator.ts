@@ -44,24 +44,24 @@ export class Administrator {
       { action: 'add-user', ...ROOT },
       { action: 'grant-role', user: ROOT.user, role: 'root' },
     ]);
-    await this.#giveAll();
+    await this.#grantFullAccess();
     // Reduce the shared role from full access to a range, so that later changes matter.
     await this.#try(permit(FIRST_ROLE, 'read-write', 'k', 'm'));
     await this.#try(forbid(FIRST_ROLE, ...EVERYTHING));
     while (!this.#context.isOver()) {
-      for (const change of this.#drawn()) {
+      for (const change of this.#pickChanges()) {
         await this.#context.sleep(random.exponential(parts.shape.meanOperationMs));
         if (!this.#context.isOver()) await this.#try(change);
       }
     }
-    await this.#giveAll();
+    await this.#grantFullAccess();
   }
 
   get #users(): string[] {
     return Array.from({ length: this.#context.parts.shape.users }, (_, i) => userOf(i + 1).user);
   }
 
-  async #giveAll(): Promise<void> {
+  async #grantFullAccess(): Promise<void> {
     const roles = ROLES.map((role): UserChange => ({ action: 'add-role', role }));
     const users = this.#users.flatMap((user, i): UserChange[] => [
       { action: 'add-user', ...userOf(i + 1) },
@@ -77,21 +77,21 @@ export class Administrator {
   }
 
   /** Picks a random sequence of changes. Most restore what they revoke, so that there is always something to revoke. */
-  #drawn(): readonly UserChange[] {
+  #pickChanges(): readonly UserChange[] {
     const { random } = this.#context;
     const role = random.pick(ROLES);
     const { user, password } = userOf(random.between(1, this.#users.length));
     const range = random.pick(RANGES);
-    const given = permit(role, random.pick(['read', 'write', 'read-write', 'read-write']), ...range);
-    const taken = forbid(role, ...range);
+    const grant = permit(role, random.pick(['read', 'write', 'read-write', 'read-write']), ...range);
+    const revoke = forbid(role, ...range);
     const granted = { action: 'grant-role', user, role } as const;
     return random.pick<readonly UserChange[]>([
-      [given],
-      [given, granted],
-      [given, taken],
-      [granted, given, taken],
+      [grant],
+      [grant, granted],
+      [grant, revoke],
+      [granted, grant, revoke],
       [{ action: 'revoke-role', user, role }, granted],
-      [{ action: 'delete-role', role }, { action: 'add-role', role }, given, granted],
+      [{ action: 'delete-role', role }, { action: 'add-role', role }, grant, granted],
       [{ action: 'delete-user', user }, { action: 'add-user', user, password }, granted],
       [{ action: 'change-password', user, password }],
       [
@@ -116,7 +116,7 @@ export class Administrator {
       await this.#client.cluster.changeUsers(change, { timeoutMs: 3000 });
       operations.answered(recorded, 'done');
       // From now on, no request may be served under the previous permissions.
-      revisions.acknowledged(reference.users.placeOf(change, before) ?? before);
+      revisions.acknowledged(reference.users.positionOf(change, before) ?? before);
       world.mark(`users: ${action}`);
       return true;
     } catch (error) {

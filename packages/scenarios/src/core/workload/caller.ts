@@ -10,7 +10,7 @@ import type { Touch } from './operation-log.ts';
 
 /** A key that is overwritten repeatedly. Its version serves as the counter. */
 export const COUNTER = 'counter';
-/** A key to which `add` operations add their marks. */
+/** A key that holds a sum. Each `add` operation adds its mark, the unique number of that write. */
 export const SUM = 'sum';
 const ALL_KEYS = { from: 'k', to: 'l' };
 
@@ -124,7 +124,7 @@ export class Caller {
     );
   }
 
-  /** Adds the operation's own mark, so that the sum reflects which additions were applied. */
+  /** Adds the write's unique number (its mark), so that the sum reflects which additions were applied. */
   #add(): Promise<unknown> {
     const mark = this.#context.parts.operations.nextMark();
     return this.write({ kind: 'add', text: `add ${mark} to ${SUM}`, mark, touches: [] }, (timeoutMs) =>
@@ -195,7 +195,7 @@ export class Caller {
     return this.write(what, (timeoutMs) => this.#client.txn(transaction, { timeoutMs }));
   }
 
-  /** Performs, records and checks a marked write. Returns undefined if it failed. */
+  /** Performs, records and checks a write. Returns undefined if it failed. */
   async write(
     what: { readonly kind: string; readonly text: string; readonly mark: number; readonly touches: readonly Touch[] },
     call: (timeoutMs: number) => Promise<WriteResponse>,

@@ -82,14 +82,14 @@ export class Observer {
     });
     started.catch(() => {});
     const isSlow = random.chance(0.2);
-    // After the safety phase the watch stays open, so that the liveness check can wait for all its events.
+    // After the fault phase the watch stays open, so that the liveness check can wait for all its events.
     const timer = this.#context.sleep(ms).then(() => {
       if (!this.#context.isOver()) watcher.close();
     });
     for await (const batch of watcher) {
       if (check.next === 0) check.next = await watcher.started;
       check.seen(batch);
-      this.#context.parts.permissions?.heard(this.#context.name, check.watched, batch);
+      this.#context.parts.permissions?.eventsReceived(this.#context.name, check.watched, batch);
       if (isSlow && !this.#context.isOver()) await this.#context.sleep(random.below(200));
       if (random.chance(0.1)) watcher.requestProgress();
     }

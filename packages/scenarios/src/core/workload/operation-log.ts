@@ -1,8 +1,12 @@
 /** The history of client calls and their results, in call order. */
 import type { CoreError } from '@quorate/cluster/core';
 
+/**
+ * The state of a call. `answered` means success, `refused` means definitely not applied, and `unknown` means either.
+ */
 export type Outcome = 'pending' | 'answered' | 'refused' | 'unknown';
 
+/** One client call and its result. */
 export interface Recorded {
   readonly client: string;
   readonly kind: string;
@@ -24,6 +28,7 @@ export interface Recorded {
   values: readonly (string | undefined)[];
 }
 
+/** A call's access to one key. */
 export interface Touch {
   readonly key: string;
   readonly kind: 'read' | 'write' | 'compare-and-set';
@@ -46,7 +51,7 @@ export class OperationLog {
     this.#changed = changed;
   }
 
-  /** Returns a new unique mark for a write. */
+  /** Returns a new mark: the unique number by which a write is later found in the log. */
   nextMark(): number {
     this.#marks += 1;
     return this.#marks;

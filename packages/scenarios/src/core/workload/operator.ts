@@ -69,13 +69,14 @@ export class Operator {
   }
 
   /**
-   * Adds a machine, or removes a member once the new voter is committed. Removing earlier could leave half of the
-   * voters with faulty disks, and then no leader could be elected.
+   * Performs one step of replacing a member: adds the spare machine, or removes a member once the new one is a voter in
+   * the committed configuration. Removing earlier could leave half of the voters with faulty disks, and then no leader
+   * could be elected.
    */
   async #replace(): Promise<void> {
     const { cluster, shape, world } = this.#context.parts;
     const members = await this.#client.cluster.members({ timeoutMs: 2000 });
-    const out = cluster.machines.find((name) => cluster.belongs(name) === 'out');
+    const out = cluster.machines.find((name) => cluster.roleOf(name) === 'out');
     if (out !== undefined) {
       cluster.join(out);
       world.mark('member joins');

@@ -79,7 +79,10 @@ export class UnprivilegedCaller {
     });
   }
 
-  /** Performs and records a request. `call` resolves with a test for the rights that its success required. */
+  /**
+   * Performs and records a request. If the request succeeds, `call` resolves to a predicate that tests whether a user
+   * has the permissions needed for it.
+   */
   async #ask(kind: string, text: string, call: (timeoutMs: number) => Promise<Allows>): Promise<void> {
     const { operations, revisions, permissions } = this.#context.parts;
     const recorded = operations.begin(this.#context.name, kind, text, 0);

@@ -4,13 +4,13 @@ import { drawShape } from '../shape.ts';
 import { Values } from './values.ts';
 
 function drawn(largeValueShare: number, largeValueBytesMax: number, writes: number): string[] {
-  let heard = 0;
+  let largeValues = 0;
   const random = new SeededStream(parseSeed('7'), 'values');
   const values = new Values(random, { largeValueShare, largeValueBytesMax }, () => {
-    heard += 1;
+    largeValues += 1;
   });
   const names = Array.from({ length: writes }, (_, mark) => values.next(mark));
-  expect(heard).toBe(names.filter(isLarge).length);
+  expect(largeValues).toBe(names.filter(isLarge).length);
   return names;
 }
 

@@ -1,4 +1,4 @@
-/** Runs the actors of a run in their own client processes, and owns the checks that they report to. */
+/** Runs the simulated clients (actors) of a run in their own processes, and owns the checks that they report to. */
 import type { Client } from '@quorate/cluster/client';
 import type { Env } from '@quorate/env';
 import type { World } from '@quorate/sim/world';
@@ -114,7 +114,7 @@ export class Workload {
     }
   }
 
-  /** Ends the safety phase. Actors start no new work. */
+  /** Ends the fault phase. Actors start no new work. */
   end(): void {
     this.#isOver = true;
   }
@@ -153,8 +153,8 @@ export class Workload {
         const caller = new Caller(context, client);
         await caller.one('put');
         await caller.everything();
-        this.#counter.judge(await client.get(COUNTER));
-        this.#counter.judgeSum(await client.get(SUM));
+        this.#counter.checkCounter(await client.get(COUNTER));
+        this.#counter.checkSum(await client.get(SUM));
         this.#read = 'done';
       });
     }
@@ -168,8 +168,8 @@ export class Workload {
     return waiting.map((observer) => observer.describe()).join('; ');
   }
 
-  lingering(): string | undefined {
-    const ids = this.#leases.lingering(this.reference);
+  unexpiredLeases(): string | undefined {
+    const ids = this.#leases.unexpiredLeases(this.reference);
     return ids.length === 0 ? undefined : `leases ${ids.join(', ')} still exist`;
   }
 
@@ -178,9 +178,9 @@ export class Workload {
   }
 
   /** Runs the checks that need the complete history. */
-  judge(): void {
+  checkHistory(): void {
     this.#sharedParts.revisions.checkRejectedWrites();
-    this.#locks.judge();
+    this.#locks.checkTokenOrder();
   }
 
   transcript(): string[] {

@@ -1,7 +1,7 @@
 import type { DataNode } from '@quorate/cluster/store';
 
-/** Whether every partition is on exactly its owners, with identical contents. */
-export function isAgreed(nodes: readonly DataNode[], replicas: number): boolean {
+/** Whether every partition is stored by its owners and no other process, and all its replicas are identical. */
+export function hasConverged(nodes: readonly DataNode[], replicas: number): boolean {
   const { partitions } = nodes[0]!.ring;
   if (partitions.length === 0) return false;
   const ownersOf = new Map<number, readonly string[]>();

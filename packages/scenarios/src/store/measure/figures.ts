@@ -49,7 +49,7 @@ export class Calls {
   }
 }
 
-export class Seen {
+export class StaleReads {
   readonly #reads: number[] = AFTER_MS.map(() => 0);
   readonly #stale: number[] = AFTER_MS.map(() => 0);
 

@@ -6,9 +6,9 @@
 import { DataNode, type RegisterStore } from '@quorate/cluster/store';
 import type { SeededStream } from '@quorate/sim/random';
 import { World } from '@quorate/sim/world';
-import { isAgreed } from './agreement.ts';
+import { hasConverged } from './agreement.ts';
 import { inject } from './faults.ts';
-import { AFTER_MS, type CallFigures, Calls, Seen, type StaleFigures } from './figures.ts';
+import { AFTER_MS, type CallFigures, Calls, type StaleFigures, StaleReads } from './figures.ts';
 import type { MeasureOptions } from './setting.ts';
 
 export interface Measured {
@@ -20,13 +20,16 @@ export interface Measured {
 }
 
 const PORT = 7600;
-const PLACED_MS = 60_000;
-/** Warm-up time. Newly started processes wait for peers in cases where they would later fail fast. */
-const GATHERED_MS = 10_000;
-const CONVERGED_MS = 600_000;
+const ASSIGNMENT_TIMEOUT_MS = 60_000;
+/**
+ * Warm-up time before the measurement. A process that has just started waits for an unreachable peer instead of failing
+ * fast, which would distort the results.
+ */
+const WARM_UP_MS = 10_000;
+const CONVERGENCE_TIMEOUT_MS = 600_000;
 const WRITES_PER_SECOND = 50;
 /** Time within which every call completes, unless its process is killed. */
-const ENDED_MS = 5000;
+const CALL_DURATION_MAX_MS = 5000;
 /** The relative precision of the measured convergence time. */
 const PRECISION = 0.05;
 
@@ -39,12 +42,13 @@ export class MeasureRun {
   readonly #running: Map<string, DataNode> = new Map();
   readonly #reads: Calls = new Calls();
   readonly #writes: Calls = new Calls();
-  readonly #seen: Seen = new Seen();
-  #open = 0;
+  readonly #staleReads: StaleReads = new StaleReads();
+  #inFlight = 0;
 
   constructor(options: MeasureOptions) {
     this.#options = options;
-    // Use a tiny turn, so that messages are handled on arrival. The prediction does not model event loop delay.
+    // Make event loop iterations (`turnMs`) very short, so that messages are handled on arrival. The staleness
+    // prediction does not model event loop delay.
     this.#world = new World({ seed: options.seed, turnMs: 0.001, net: { quality: { latency: options.delay } } });
     this.#random = this.#world.stream('measure');
     this.#names = Array.from({ length: options.nodes }, (_, i) => `n${i + 1}`);
@@ -61,19 +65,19 @@ export class MeasureRun {
       world.node(name).onEnd(() => this.#running.delete(name));
       this.#start(name);
     }
-    if ((await this.#untilAgreed(PLACED_MS)) === undefined)
-      throw new Error(`seed ${seed}: partitions were not assigned within ${PLACED_MS} ms`);
-    await world.run({ forMs: GATHERED_MS });
+    if ((await this.#untilConverged(ASSIGNMENT_TIMEOUT_MS)) === undefined)
+      throw new Error(`seed ${seed}: partitions were not assigned within ${ASSIGNMENT_TIMEOUT_MS} ms`);
+    await world.run({ forMs: WARM_UP_MS });
     inject(world, this.#names, this.#options, (name) => this.#start(name));
     for (let nth = 0; nth < seconds * WRITES_PER_SECOND; nth++) {
       if (nth % WRITES_PER_SECOND === 0 && !(await goOn(nth / WRITES_PER_SECOND))) return undefined;
       await world.run({ forMs: 1000 / WRITES_PER_SECOND });
-      void this.#try(nth);
+      void this.#writeThenRead(nth);
     }
-    await world.run({ forMs: ENDED_MS, until: () => this.#open === 0 });
+    await world.run({ forMs: CALL_DURATION_MAX_MS, until: () => this.#inFlight === 0 });
     const { figures: reads } = this.#reads;
     const { figures: writes } = this.#writes;
-    return { reads, writes, staleness: this.#seen.figures, convergedMs: await this.#heal() };
+    return { reads, writes, staleness: this.#staleReads.figures, convergedMs: await this.#heal() };
   }
 
   /** Heals the fault and returns the time until all replicas agree. */
@@ -82,7 +86,7 @@ export class MeasureRun {
     await world.settle(this.#write('the last'));
     world.net.heal();
     for (const name of this.#names) if (!this.#running.has(name)) this.#start(name);
-    return this.#untilAgreed(CONVERGED_MS);
+    return this.#untilConverged(CONVERGENCE_TIMEOUT_MS);
   }
 
   #start(name: string): void {
@@ -102,16 +106,16 @@ export class MeasureRun {
   }
 
   /** Writes one key and reads it after a delay. */
-  async #try(nth: number): Promise<void> {
-    this.#open += 1;
+  async #writeThenRead(nth: number): Promise<void> {
+    this.#inFlight += 1;
     const key = `key ${nth}`;
     const isWritten = await this.#write(key);
     const at = nth % AFTER_MS.length;
     await this.#pause(AFTER_MS[at]!);
     // Read even if the write failed. Otherwise only reachable keys would be read, which would bias availability.
     const found = await this.#timed(this.#reads, async (store) => (await store.get(key)) !== undefined);
-    if (isWritten && found !== undefined) this.#seen.read(at, !found);
-    this.#open -= 1;
+    if (isWritten && found !== undefined) this.#staleReads.read(at, !found);
+    this.#inFlight -= 1;
   }
 
   async #write(key: string): Promise<boolean> {
@@ -142,13 +146,13 @@ export class MeasureRun {
     }
   }
 
-  async #untilAgreed(withinMs: number): Promise<number | undefined> {
+  async #untilConverged(withinMs: number): Promise<number | undefined> {
     const world = this.#world;
     const sinceMs = world.nowMs;
-    for (let goneMs = 0; goneMs < withinMs; goneMs = world.nowMs - sinceMs) {
+    for (let elapsedMs = 0; elapsedMs < withinMs; elapsedMs = world.nowMs - sinceMs) {
       const nodes = [...this.#running.values()];
-      if (nodes.length === this.#names.length && isAgreed(nodes, this.#options.replicas)) return goneMs;
-      await world.run({ forMs: Math.max(0.5, goneMs * PRECISION) });
+      if (nodes.length === this.#names.length && hasConverged(nodes, this.#options.replicas)) return elapsedMs;
+      await world.run({ forMs: Math.max(0.5, elapsedMs * PRECISION) });
     }
     return undefined;
   }

@@ -2,6 +2,7 @@
  * Parses EDN (edn-format.org) as printed by Clojure: nil, numbers, strings, characters, keywords, symbols, vectors,
  * lists, sets and maps. Tags are ignored, and discarded values (`#_`) are skipped.
  */
+
 export type Edn = null | number | string | Keyword | Symbolic | readonly Edn[] | EdnMap;
 export type EdnMap = ReadonlyMap<string, Edn>;
 

@@ -76,7 +76,8 @@ function mapAt(reader: EdnReader, text: string, position: number, line: number):
   try {
     value = reader.value();
   } catch (error) {
-    // A truncated map swallows the following ones. Parse its own line alone to report a better position.
+    // A map without its closing brace extends into the following lines. Parse its first line alone, which throws an
+    // error with a more useful position.
     const end = text.indexOf('\n', position);
     const indent = position - (text.lastIndexOf('\n', position) + 1);
     if (end >= 0 && /^\s*[{#]/.test(text.slice(end, end + 100)))

@@ -15,8 +15,9 @@ export interface Drawing {
   readonly layout: Layout;
   readonly annotations: readonly Annotation[];
   readonly refused: number | undefined;
-  /** The text inside a box. `details` is the text shown on hover. */
+  /** Returns the text inside an operation's box. */
   label(operation: number): string;
+  /** Returns the text shown when the pointer is over an operation's box. */
   details(operation: number): string;
 }
 
