@@ -56,7 +56,7 @@ test('recover turns one survivor of three into a new cluster that rejects old me
   expect((await client.put('leased', 'yes', { lease })).revision).toBe(103);
 
   cluster.spawn(back);
-  await until('the old member is refused', () => /belong to cluster|is cluster/.test(back.output));
+  await until('the old member is refused', () => /but the caller belongs to cluster/.test(back.output));
   await cluster.kill(back);
   const joining = {
     name: lost.name,

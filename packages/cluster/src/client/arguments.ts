@@ -11,7 +11,7 @@ export function wholeNumber(name: string, value: number, least: number = Number.
   throw invalidArgument(`${name} must be a whole number${range}, not ${describeValue(value)}`);
 }
 
-/** Requires a lease id. An id returned by a server may stand for a 64-bit id that is not a safe integer. */
+/** Requires a lease id. A non-integer is valid if it represents a 64-bit id: see `leaseIdOf`. */
 export function leaseId(name: string, value: number): number {
   return typeof value === 'number' && isLeaseId(value) ? value : wholeNumber(name, value, 0);
 }

@@ -23,7 +23,7 @@ export class Call<T> extends Waiter<T> implements Encoded {
   chunk: Uint8Array | undefined;
   start = 0;
   end = 0;
-  /** The only connection it may be sent on, or `undefined` for any. */
+  /** The only connection it may be sent on, or `undefined` if any will do. */
   only: ServerLink | undefined;
   /** Receives a response that arrives after the caller gave up, to free what the request allocated on the server. */
   late: ((value: unknown, link: ServerLink) => void) | undefined;
@@ -32,7 +32,7 @@ export class Call<T> extends Waiter<T> implements Encoded {
   forwarded = false;
   /** Whether an earlier attempt may have been applied. */
   inDoubt = false;
-  /** For writes: the session header, and the command to encode again if the session expires. */
+  /** For writes: the session id, the sequence number, and the command to encode again if the session expires. */
   session = 0;
   sequence = 0;
   command: Command | undefined;

@@ -17,7 +17,7 @@ import type { Requester } from './requester.ts';
  */
 const RELEASE_WAIT_MS = 500;
 const DAY_SECONDS = 86_400;
-/** Tracked keys of lost leases are pruned at this size, and again each time the size has doubled. */
+/** When this many keys are tracked, those of lost leases are pruned. Pruning repeats whenever the count doubles. */
 const CLAIMED_MIN = 64;
 
 type LeaseEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
@@ -32,8 +32,9 @@ export function leasesOf(client: object): ClientLeases {
 /**
  * Grants, renews and revokes the leases of one client.
  *
- * Leases that recipes create for themselves are revoked when the recipe fails or is aborted, and when the client
- * closes. Keys that recipes put under the application's leases are deleted at the same points.
+ * Recipes (locks, elections, semaphores and barriers) can create leases of their own. Those are revoked when the recipe
+ * fails or is aborted, and when the client closes. Keys that recipes put under the application's leases are deleted at
+ * the same points.
  */
 export class ClientLeases implements LeaseChannel {
   readonly #env: LeaseEnv;

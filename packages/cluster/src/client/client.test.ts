@@ -297,7 +297,7 @@ scenario('matches no keys for an empty range in reads, deletes, scans and transa
     expect((await client.delete(range)).deleted).toBe(0);
     const { responses } = await client.txn({ then: [remove(range), get(range)] });
     expect(responses).toMatchObject([{ deleted: 0 }, { count: 0 }]);
-    expect(() => client.watch(range)).toThrow(/no key in the range/);
+    expect(() => client.watch(range)).toThrow(/the key range is empty/);
   }
   expect((await client.range({ prefix: '' })).count).toBe(3);
 });

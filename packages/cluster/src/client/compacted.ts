@@ -4,8 +4,8 @@ import type { TxnOperation } from '../protocol/requests.ts';
 /**
  * Turns a `compacted` rejection into a {@link CompactedError} that names the oldest available revision.
  *
- * The server's error has etcd's fixed text and no revision, so this requests the status. The member that returns it may
- * know of less compaction than the one that refused the request.
+ * The server's error has etcd's fixed text and no revision, so this requests the status. The status may come from a
+ * member that has not applied the latest compaction yet.
  */
 export async function withCompactRevision<T>(
   answer: Promise<T>,

@@ -16,7 +16,7 @@ export interface ReadOptions extends CallOptions {
 export interface ScanOptions extends ReadOptions {
   /** Keys fetched per request. Default 1,000. */
   readonly pageSize?: number;
-  /** Returns keys with empty values. Default `false`. */
+  /** Omits the values: each result has an empty `value`. Default `false`. */
   readonly keysOnly?: boolean;
   /** Reads the state at this revision. Default: the latest. */
   readonly revision?: number;

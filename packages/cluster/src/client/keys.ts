@@ -14,7 +14,7 @@ const encoder: TextEncoder = new TextEncoder();
 /** Keeps a leading byte-order mark, which is a valid start of a name or value. */
 const decoder: TextDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const EMPTY: Uint8Array = new Uint8Array(0);
-/** As `rangeEnd`, means no upper bound. As `key`, is the smallest possible key. */
+/** A single zero byte. As `rangeEnd` it means "no upper bound", and as `key` it is the smallest possible key. */
 const ZERO: Uint8Array = Uint8Array.of(0);
 /**
  * Used as both `key` and `rangeEnd` to express an empty range. Unlike `EMPTY` and `ZERO`, it has no special meaning.

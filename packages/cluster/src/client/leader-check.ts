@@ -1,6 +1,6 @@
 import { type ServerLink, unavailable } from './server-link.ts';
 
-/** Silent watchdog ticks after which other members are asked about the leader. About one election timeout. */
+/** Other members are asked who leads once the leader has been silent for this many watchdog ticks (100 ms each). */
 const SUSPECT_TICKS = 3;
 
 /**

@@ -4,9 +4,9 @@ import { formatAddress } from '../protocol/addresses.ts';
 import { type ServerLink, unavailable } from './server-link.ts';
 
 const CHECK_INTERVAL_MS = 100;
-/** Checks without data from a server that owes a response, after which the connection is dropped. */
+/** A connection that owes a response is dropped after this many consecutive ticks without data. */
 const SILENT_MAX = 20;
-/** Upper bound of the same limit for the handshake, where it grows after each timeout. */
+/** The longest handshake timeout, in ticks. The timeout starts at `SILENT_MAX` and doubles each time it expires. */
 const GREETING_SILENT_MAX = 160;
 /** An idle connection is checked only once in this many ticks, and each check counts as `IDLE_WEIGHT` silent ticks. */
 const IDLE_SHARE = 40;

@@ -1,4 +1,4 @@
-/** Options for writing a key. */
+/** Builders for the operations and comparisons of a transaction, and the options that they share with `Client`. */
 import type {
   Compare,
   CompareResult,
@@ -32,9 +32,9 @@ export interface RangeOptions {
   readonly order?: 'ascend' | 'descend';
   /** The field to sort by; `create` and `mod` are the revisions. Default `key`. */
   readonly sortBy?: 'key' | 'version' | 'create' | 'mod' | 'value';
-  /** Returns keys with empty values. Default `false`. */
+  /** Omits the values: each result has an empty `value`. Default `false`. */
   readonly keysOnly?: boolean;
-  /** Returns only `count`. Default `false`. */
+  /** Omits the keys and values, and returns only their number as `count`. Default `false`. */
   readonly countOnly?: boolean;
   /** Returns only keys last modified at or after this revision. */
   readonly minModRevision?: number;
@@ -115,17 +115,17 @@ export function transaction(parts: Transaction): TxnRequest {
   }
   // A misspelt `if` would be ignored, and the writes would run unconditionally.
   for (const name in parts)
-    if (!PARTS.has(name)) throw invalidArgument(`txn: expected { if, then, else }, and got ${name} too`);
+    if (!PARTS.has(name)) throw invalidArgument(`txn: unknown property "${name}"; expected only if, then and else`);
   return {
     kind: 'txn',
-    compare: listOf('if', parts.if, isCompare, 'comparisons, as absent() or value() make them'),
+    compare: listOf('if', parts.if, isCompare, 'comparisons built with functions such as absent() or value()'),
     success: listOf('then', parts.then, isOperation, OPERATIONS),
     failure: listOf('else', parts.else, isOperation, OPERATIONS),
   };
 }
 
 const PARTS: ReadonlySet<string> = new Set(['if', 'then', 'else']);
-const OPERATIONS = 'operations, as put(), get() and remove() make them';
+const OPERATIONS = 'operations built with put(), get() or remove()';
 
 function isCompare(part: Partial<Compare> | undefined): boolean {
   return part?.key !== undefined && part.target !== undefined;
@@ -146,7 +146,7 @@ function listOf<T extends object>(
   if (parts === undefined || parts === null) return [];
   const odd = list(name, parts).findIndex((part) => part === null || !fits(part));
   if (odd < 0) return parts;
-  throw invalidArgument(`txn: ${name} must be a list of ${what}, and holds ${describeValue(parts[odd])}`);
+  throw invalidArgument(`txn: ${name} must be a list of ${what}, but it contains ${describeValue(parts[odd])}`);
 }
 
 /** The operator of a transaction comparison. */

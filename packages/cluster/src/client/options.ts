@@ -74,7 +74,7 @@ const listed = (text: string): readonly string[] => text.split(',').filter((endp
 function addressOf(endpoint: string | Address): Address {
   if (typeof endpoint === 'string') return parseAddress(endpoint.trim());
   if (typeof endpoint?.host === 'string' && Number.isInteger(endpoint.port)) return endpoint;
-  throw invalidArgument(`endpoints must be a list of host:port, and holds ${describeValue(endpoint)}`);
+  throw invalidArgument(`endpoints must be a list of host:port, but it contains ${describeValue(endpoint)}`);
 }
 
 function positive(name: string, value: number): number {

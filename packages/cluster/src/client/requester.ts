@@ -22,7 +22,7 @@ import { Session } from './session.ts';
 import { StreamTable } from './stream-table.ts';
 import { Watcher, type WatchOptions } from './watcher.ts';
 
-/** How long `close` waits for the releasing writes, and then for the session to close. */
+/** How long `close` waits for the writes that release locks and leases, and then for the session to close. */
 const LAST_WRITES_TIMEOUT_MS = 1000;
 const CLOSE_TIMEOUT_MS = 500;
 /** How long `reached` waits for a leader before it accepts a server that knows none. */
@@ -70,7 +70,7 @@ export class Requester implements RouterOwner {
     (revision) => this.#historyLost(revision),
   );
   readonly #decodeWrite = (reader: ByteReader): unknown => this.#written(readResponse(reader));
-  /** Writes waiting for a session or for room in its window. */
+  /** Writes that wait for a session to open, or for its number of unanswered writes to fall below `SESSION_WINDOW`. */
   readonly #held: CallQueue = new CallQueue();
   /** The pending attempt to open a session, shared by all callers. */
   #opening: Promise<void> | undefined;

@@ -34,7 +34,9 @@ export interface RouterOwner {
   sessionExpired(call: Call<unknown>, error: CoreError): void;
   /** A connection to a server is open. The server may differ from the previous one. */
   connected(): void;
-  /** Some calls have settled, so the session's window may have room. */
+  /**
+   * Called when calls have settled, so that writes held back by the session's limit on unanswered writes can be sent.
+   */
   progressed(): void;
 }
 
@@ -188,8 +190,8 @@ export class Router implements ServersOwner {
     if (value instanceof CoreError) {
       if (call.retryPolicy === 'session' && isSessionError(value))
         this.#owner.sessionExpired(call, sessionExpired(value));
-      // The session's window was full. That is not stored as the request's result, so an earlier attempt may still
-      // apply.
+      // The session had too many unanswered writes. This error is not stored as the request's result, so an earlier
+      // attempt may still be applied.
       else if (value.code === 'too-many-requests') call.refuse(value);
       // The state machine's result is final and covers all earlier attempts.
       else call.reject(value);

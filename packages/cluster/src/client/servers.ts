@@ -28,7 +28,7 @@ const STAGGER_MS = 250;
 /** Backoff for servers at their client limit. Each connection attempt costs them about as much as a request. */
 const FULL_FIRST_MS = 200;
 const FULL_MAX_MS = 5000;
-/** Silent watchdog ticks on the chosen server after which another server is dialled. */
+/** Another server is dialled once the chosen one has been silent for this many watchdog ticks (100 ms each). */
 const SUSPICIOUS_TICKS = 10;
 
 export interface ServersOptions {
@@ -80,7 +80,7 @@ export class Servers implements LinkOwner, Disposable {
    */
   #settled: boolean;
   #redirects = 0;
-  /** Whether a redirect was already followed in this event-loop turn. Further ones concern requests sent before it. */
+  /** Whether a redirect was already followed in this event-loop turn. Later redirects in the turn are outdated. */
   #following = false;
   /** Whether there was a failure since the last successful response, or no such response yet. */
   #troubled = true;

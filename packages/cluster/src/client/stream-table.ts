@@ -13,7 +13,7 @@ const STREAM_BIT = 0x8000_0000;
  */
 export interface Stream {
   readonly operation: Operation;
-  /** Whether a server has confirmed its start position. Until then it moves with the client's other requests. */
+  /** Whether the start position is known. Until then the stream follows the client's requests to other servers. */
   readonly begun: boolean;
   /** Writes the request that starts or resumes the stream. */
   request(writer: ByteWriter): void;

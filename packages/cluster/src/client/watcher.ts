@@ -123,7 +123,8 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
     if (key.length === 0) throw new CoreError('key-empty', 'watch: key is not provided');
     // A range end of one zero byte means no upper bound.
     const open = rangeEnd.length === 0 || (rangeEnd.length === 1 && rangeEnd[0] === 0);
-    if (!open && compareBytes(key, rangeEnd) >= 0) throw invalidArgument('there is no key in the range');
+    if (!open && compareBytes(key, rangeEnd) >= 0)
+      throw invalidArgument('the key range is empty: its start must sort before its end');
     try {
       this.request(new ByteWriter(64));
     } catch (cause) {

@@ -1,12 +1,12 @@
-/**
- * The protocol version that introduced epoch records: internal records such as the owners of a partition. They are not
- * keys, so clients cannot access them, and they do not affect the revision, the hash or the quota.
- */
 import { Kind } from '../protocol/codec/kinds.ts';
 import { type EpochRecord, readEpochRecords, writeEpochRecords } from '../protocol/epoch-records.ts';
 import { coreError } from '../protocol/messages.ts';
 import type { CommandDefinition } from './command.ts';
 
+/**
+ * The protocol version that introduced epoch records: internal records such as the owners of a partition. They are not
+ * keys, so clients cannot access them, and they do not affect the revision, the hash or the quota.
+ */
 export const ADVANCE_SINCE = 7;
 const EPOCH_RECORDS_MAX = 16_384;
 /** Maximum size of a record's name and value together. */

@@ -30,7 +30,7 @@ export interface CommandDefinition<Q extends Kinded, A extends Answered> {
   /** The response's encoding. Absent for put, delete and txn, whose responses the key codec handles. */
   readonly answer?: ResponseDefinition<A>;
   write(writer: ByteWriter, request: Q): void;
-  /** Throws `BytesError`. */
+  /** Decodes the request. Throws `BytesError` if it is malformed. */
   read(reader: ByteReader): Q;
   /** Validates the request without reading the state. Returns the first error. */
   check?(request: Q): CoreError | undefined;

@@ -1,4 +1,4 @@
-/** Commands that put and remove the replicated member records. This is the maximum number of records. */
+/** Commands that add, update and remove the replicated member records. */
 import { readMember, writeMember } from '../protocol/codec/admin-requests.ts';
 import { Kind } from '../protocol/codec/kinds.ts';
 import { coreError } from '../protocol/messages.ts';
@@ -11,6 +11,7 @@ import type {
 import type { CommandDefinition, ResponseDefinition } from './command.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
+/** The maximum number of replicated member records. */
 export const MEMBERS_MAX: number = 1024;
 
 const answer: ResponseDefinition<MemberChangeResponse> = {

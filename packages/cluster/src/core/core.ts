@@ -55,7 +55,7 @@ export interface Core {
     options?: CallOptions,
   ): Promise<{ readonly ttlSeconds: number; readonly revision: number }>;
   leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus>;
-  /** Lists the lease ids. With `serializable`, from this node's state, which needs no leader. */
+  /** Lists the lease ids. With `serializable`, reads this node's local state, which needs no leader. */
   leases(options?: CallOptions & { serializable?: boolean }): Promise<readonly number[]>;
   /**
    * Resolves once this node has applied everything acknowledged before the call, including membership changes. `what`
@@ -92,7 +92,8 @@ export interface Core {
    */
   advance?(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]>;
   /**
-   * Streams a backup for `quorate snapshot restore`. With `serializable`, of this node's state, which needs no leader.
+   * Streams a backup for `quorate snapshot restore`. With `serializable`, the backup holds this node's local state,
+   * which needs no leader but may be stale.
    */
   snapshot(options?: { readonly serializable?: boolean }): AsyncIterable<Uint8Array>;
   /** Returns a consistent view of this node's current state. Absent if the state is not in this process. */
@@ -145,11 +146,11 @@ export interface CoreUsers {
    * Returns a view of the core that enforces this caller's permissions. Its watches end when a permission is revoked.
    */
   as(who: Principal): Core;
-  /** Returns the error for reading this range, or `undefined` if the caller may read it. */
+  /** Checks read permission on a range. Returns the error to report, or `undefined` if the caller has permission. */
   objectionToReading(range: Pick<RangeRequest, 'key' | 'rangeEnd'>): CoreError | undefined;
-  /** Returns the error for writing this whole range, or `undefined` if the caller may. */
+  /** Checks write permission on a whole range. Returns the error to report, or `undefined` if the caller has it. */
   objectionToWriting?(range: Pick<RangeRequest, 'key' | 'rangeEnd'>): CoreError | undefined;
-  /** Returns the error for administering the cluster, or `undefined` if the caller may. */
+  /** Checks permission to administer the cluster. Returns the error to report, or `undefined` if the caller has it. */
   objectionToAdministration?(): CoreError | undefined;
   change(
     change: UserChange,

@@ -7,7 +7,7 @@ export interface VersionView {
   readonly createRevision: number;
   /** The number of puts since the key was created, or 0 for a deletion. */
   readonly version: number;
-  /** 0 if the key has no lease. */
+  /** The id of the key's lease, or 0 if it has none. */
   readonly lease: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
@@ -38,16 +38,17 @@ export interface StoredUsers {
 /** The state at one moment. Its data stays in memory until it is disposed of, despite later writes and compactions. */
 export interface StateView extends Disposable {
   readonly revision: number;
-  /** −1 if nothing was ever compacted. */
+  /** The compact revision, or −1 if nothing was ever compacted. */
   readonly compactRevision: number;
   /**
-   * All members know the positions of versions from this revision on. For older ones, only while they are in `changes`.
+   * The revision from which `VersionView.place` is reliable on all members. For an older version it is reliable only
+   * while that version is still in `changes`.
    */
   readonly placesFrom: number;
   /** The index of the last log entry that the state contains. */
   readonly appliedIndex: number;
   readonly leases: readonly { readonly id: number; readonly ttlSeconds: number }[];
-  /** Absent if the core does not support authentication. */
+  /** The users and roles. Absent if the core does not support authentication. */
   readonly storedUsers?: StoredUsers;
   /**
    * Iterates in key order over the versions current at `revision`, which must not be compacted. Can be called

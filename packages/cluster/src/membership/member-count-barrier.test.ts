@@ -21,7 +21,9 @@ test('rejects with the current members on timeout, or reports the abort', async 
   await expect(ready({ timeoutMs: 5000 })).rejects.toMatchObject({
     code: 'timed-out',
     retryable: true,
-    message: expect.stringMatching(/3 processes: .*within 5000 ms \(present: a:7500, b:7500; the others need .*seeds/),
+    message: expect.stringMatching(
+      /3 processes: .*within 5000 ms \(present: a:7500, b:7500; check that the other .*seed/,
+    ),
   });
   await expect(ready({ members: 0 })).rejects.toThrow(/^members must be a whole number from 1 on, not 0/);
   await expect(ready({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'aborted' });

@@ -1,8 +1,8 @@
-/** Options for waiting until enough processes have joined. */
 import type { Env } from '@quorate/env';
 import { CoreError } from '../protocol/errors.ts';
 import { Waiter, WaitingList, type WaitOptions } from '../protocol/waiting-list.ts';
 
+/** Options for waiting until enough processes have joined. */
 export interface ReadyOptions extends WaitOptions {
   /** The number of processes to wait for, including this one. */
   readonly members: number;
@@ -71,7 +71,7 @@ export class MemberCountBarrier implements Disposable {
     const advice =
       coming.length > 0
         ? `the data of ${coming.join(', ')} has not arrived yet: raise timeoutMs, or check that the port is open for TCP`
-        : 'the others need one of these among their seeds, the same cluster, the same key, and the port open for both UDP and TCP';
+        : 'check that the other processes list one of these as a seed, use the same cluster name and key, and have the port open for both UDP and TCP';
     return new CoreError('unavailable', `${there}; ${advice}`);
   }
 }

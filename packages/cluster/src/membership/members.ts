@@ -1,4 +1,3 @@
-/** Options for {@link Members}. */
 import type { Address, DatagramSocket, Env } from '@quorate/env';
 import { BytesError, Instant, InvariantError } from '@quorate/patterns/base';
 import { type MemberState, Swim, type SwimEffect, type SwimInput, type SwimOptions } from '@quorate/patterns/detection';
@@ -9,6 +8,7 @@ import { type PacketContext, packetsOf, readPacket } from './packets.ts';
 import { ReplayGuard } from './replay-guard.ts';
 import { SeedNames } from './seed-names.ts';
 
+/** Options for {@link Members}. */
 export interface MembersOptions {
   readonly env: Env;
   readonly listen: Address;
@@ -50,16 +50,19 @@ export const GOSSIP_DEFAULTS: { readonly gossipMs: number; readonly maxUpdates: 
 const AGAIN_MS = 500;
 const AGAIN_MAX_MS = 8000;
 /**
- * When the last seed is lost, contact it often for a while. If it restarts, it knows no members and would serve without
- * data until contacted.
+ * After the last seed is lost, the seeds are contacted at this interval, up to `RECALLS` times. A restarted seed knows
+ * no members, and would serve without data until it is contacted.
  */
 const RECALL_MS = 500;
 const RECALLS = 240;
 /** Maximum number of discovered seeds, in addition to the configured ones. */
 const SEEDS_MAX = 100;
-/** A packet with only a version byte, sent to show a stranger that the keys differ. */
+/**
+ * A packet with only a version byte. It is the reply to a packet that cannot be opened, so that its sender also notices
+ * the key mismatch.
+ */
 const NOTHING: Uint8Array = Uint8Array.of(1);
-/** Separates a sealed `NOTHING`, which is shorter, from a process's first real packet, which is longer. */
+/** Only rejected packets longer than this get a reply. A sealed `NOTHING` is shorter, and a real packet is longer. */
 const HEARD_BYTES_MAX = 48;
 /** The event loop reports its worst delay for about a second, so a similar delay within this time is the same pause. */
 const SAME_DELAY_MS = 1500;
@@ -153,7 +156,7 @@ export class Members {
     return this.#options.seeds.filter((seed) => isFar(parseAddress(seed)));
   }
 
-  /** Identifies this run of the member. It is higher than that of every earlier run at the same address. */
+  /** Identifies this run of the process, from start to exit. It is higher than any earlier epoch at this address. */
   get epoch(): number {
     return this.#epoch;
   }

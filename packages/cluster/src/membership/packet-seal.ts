@@ -23,6 +23,6 @@ export const checkedPackets: PacketSeal = {
   open: (sealed) => unseal(CRC32C, sealed),
   objectionTo: (sealed) =>
     sealed[0] === 2
-      ? 'it encrypts, and this process has no key: set the same one here (dataKeyFile, or key)'
+      ? 'the sender encrypts its packets, but this process has no key: set the same key here (dataKeyFile, or key)'
       : undefined,
 };

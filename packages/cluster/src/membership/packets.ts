@@ -23,7 +23,7 @@ export interface Received {
   readonly message: SwimMessage;
 }
 
-/** Fits into IPv6's minimum MTU of 1,280, which many tunnels also have. Fragments are often dropped. */
+/** The largest datagram sent. It fits IPv6's minimum MTU of 1,280 bytes, because fragments are often dropped. */
 const PACKET_MAX_BYTES = 1200;
 
 /** Encodes a message as datagrams. The last has the message's kind; any earlier ones carry only updates. */

@@ -40,8 +40,8 @@ export class SeedNames implements Disposable {
   }
 
   /**
-   * The name of the member last heard at this seed's address. It can differ from the seed, for example an IP for a
-   * hostname.
+   * Returns the name of the member last heard at this seed's address. It can differ from the seed: for example, the
+   * seed may be a hostname while the member announces an IP address.
    */
   memberAt(seed: string): string {
     return this.#members.get(seed) ?? seed;

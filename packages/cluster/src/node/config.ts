@@ -54,7 +54,7 @@ export interface CoreNodeConfig {
   readonly passwords?: Passwords | undefined;
   /** The credentials for joining a cluster that has authentication enabled. */
   readonly joinUser?: { readonly user: string; readonly password: string } | undefined;
-  /** Receives native clients' changes and refused requests, for the audit log. */
+  /** Receives an audit entry for each change that a native client requests, and for each authorisation failure. */
   readonly audit?: Audit | undefined;
   /** The URL of this node's dashboard, which other members' dashboards link to. */
   readonly pagesUrl?: string | undefined;

@@ -152,7 +152,7 @@ async function reusableId(
   const { configuration, progress } = report;
   if (!membersOf(configuration).has(NodeId.of(id))) return undefined;
   if (progress.find((peer) => peer.id === id)?.matchIndex !== 0) {
-    const message = `the member ${name} (${id}) has data already, but this directory has none: remove that member, then join again`;
+    const message = `the member ${name} (${id}) has already replicated data, but this data directory is empty: remove that member, then join again`;
     throw new CoreError('member-exists', message);
   }
   if (!isVoter(configuration, NodeId.of(id))) return id;

@@ -68,7 +68,7 @@ export class MembersFile {
 
 function parse(text: string): readonly MemberRecord[] {
   const parsed: unknown = JSON.parse(text);
-  if (!Array.isArray(parsed)) throw new TypeError('a list was expected');
+  if (!Array.isArray(parsed)) throw new TypeError('the file does not contain a JSON array');
   return parsed.filter(isMember);
 }
 

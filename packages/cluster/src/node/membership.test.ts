@@ -224,7 +224,9 @@ describe('a member', () => {
       cluster.world.node(victim).wipeDisk();
       cluster.start(victim, { initialCluster: {}, join: cluster.others(victim).map(addressOf) });
       await app.until(() => cluster.world.failures.length > 0);
-      expect(String(cluster.world.failures[0]!.error)).toMatch(/has data already, but this directory has none/);
+      expect(String(cluster.world.failures[0]!.error)).toMatch(
+        /has already replicated data, but this data directory is empty/,
+      );
     },
     { onProcessError: 'exit' },
   );
@@ -244,7 +246,9 @@ describe('a member', () => {
       expect(cluster.running.get(victim!)).toBe(before);
       cut[Symbol.dispose]();
       await app.until(() => cluster.world.failures.length > 0);
-      expect(String(cluster.world.failures[0]!.error)).toMatch(/has data already, but this directory has none/);
+      expect(String(cluster.world.failures[0]!.error)).toMatch(
+        /has already replicated data, but this data directory is empty/,
+      );
     },
     { onProcessError: 'exit' },
   );

@@ -1,4 +1,3 @@
-/** Options for turning a surviving member's directory into a new one-member cluster after the majority was lost. */
 import type { Env } from '@quorate/env';
 import { lockDataDirectory, RECOVERY_PLAN, readDataDirectoryOwner } from '../storage/index.ts';
 import { type CoreNodeConfig, checkFounding, NodeConfigError } from './config.ts';
@@ -9,6 +8,7 @@ import { FOUNDING_INDEX, foundWith } from './restore.ts';
 import { readSurvivor } from './survivor.ts';
 import { readText, replaceText } from './text-file.ts';
 
+/** Options for turning a surviving member's directory into a new one-member cluster after the majority was lost. */
 export interface RecoverConfig extends Pick<CoreNodeConfig, 'name' | 'dataDirectory' | 'clusterToken'> {
   /** This member alone, as name to `host:port`. Start it with the same value afterwards; other nodes then join it. */
   readonly initialCluster: Readonly<Record<string, string>>;

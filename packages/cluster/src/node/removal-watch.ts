@@ -8,7 +8,10 @@ import { CoreError } from '../protocol/errors.ts';
 import { leaderReport } from './leader-report.ts';
 
 const CHECK_INTERVAL_MS = 250;
-/** How long a node without a leader waits before asking the others. The delay doubles from `first` up to `most`. */
+/**
+ * How long a node without a leader waits before asking the other members whether it was removed. The delay doubles from
+ * `first` up to `most`.
+ */
 const ASK_AFTER_MS = { first: 500, most: 10_000 };
 const ANSWER_WITHIN_MS = 2000;
 

@@ -1,4 +1,3 @@
-/** Options for creating a founding member's data directory from a backup. */
 import { DiskError, type Env } from '@quorate/env';
 import type { SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { foundingSnapshot } from '../core/machine/index.ts';
@@ -7,6 +6,7 @@ import { type CoreNodeConfig, checkFounding, NodeConfigError } from './config.ts
 import { founder } from './identity.ts';
 import { writeOrigin } from './origin.ts';
 
+/** Options for creating a founding member's data directory from a backup. */
 export interface RestoreConfig extends Pick<CoreNodeConfig, 'name' | 'dataDirectory' | 'clusterToken'> {
   /** All founding members, as name to `host:port`. Use the same value on each of them, and to start them afterwards. */
   readonly initialCluster: Readonly<Record<string, string>>;

@@ -16,7 +16,7 @@ export class UsersFile {
   readonly #env: Pick<Env, 'disk' | 'log'>;
   readonly #directory: string;
   readonly #clusterId: number;
-  /** 0 while authentication is disabled. */
+  /** The latest auth revision applied, or 0 while authentication is disabled. */
   #authRevision = 0;
   #saved: number | undefined = 0;
   #isUnknown = false;

@@ -86,7 +86,7 @@ export function readItems(payload: Uint8Array, sink: ItemSink): void {
     if (payload.length - at < ITEM_HEADER_BYTES) {
       throw new WireError(
         'malformed',
-        `${payload.length - at} bytes are left in a frame: an item's header has ${ITEM_HEADER_BYTES}`,
+        `a frame ends in a truncated item header: ${payload.length - at} of ${ITEM_HEADER_BYTES} bytes are present`,
       );
     }
     const id = u32(payload, at);

@@ -1,6 +1,6 @@
-/** An internal replicated record with an epoch, such as the owners of a partition. See `AdvanceCommand`. */
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
 
+/** An internal replicated record with an epoch, such as the owners of a partition. See `AdvanceCommand`. */
 export interface EpochRecord {
   readonly name: string;
   readonly epoch: number;

@@ -13,7 +13,7 @@ export const NONEXISTENT_LEASE: number = Number.MAX_SAFE_INTEGER;
 
 const FIRST = 1n << 53n;
 const END = 1n << 63n;
-/** The bit pattern of the double 1.0. That many doubles, minus one, lie strictly between 0 and 1. */
+/** The bit pattern of the double 1.0. The patterns from 1 to `ONE − 1` are the doubles strictly between 0 and 1. */
 const ONE = 1023n << 52n;
 const FRACTIONS = ONE - 1n;
 
@@ -70,7 +70,7 @@ export function writeLeaseId(writer: ByteWriter, id: number): void {
   else writer.long(exactLeaseId(id));
 }
 
-/** Throws `BytesError`. */
+/** Reads a lease id. Throws `BytesError` if it is malformed. */
 export function readLeaseId(reader: ByteReader): number {
   const id = reader.long();
   return typeof id === 'number' ? id : leaseIdOf(id);

@@ -50,7 +50,7 @@ export interface RangeRequest {
   readonly key: Uint8Array;
   /** The exclusive end of the range. Absent or empty selects the single key; `[0]` selects all keys from `key` on. */
   readonly rangeEnd?: Uint8Array | undefined;
-  /** 0 for no limit. */
+  /** The maximum number of keys to return, or 0 for no limit. */
   readonly limit?: number;
   /** The revision to read at, or 0 for the latest. */
   readonly revision?: number;

@@ -4,8 +4,9 @@ export type RetryReason = 'too-few-replicas' | 'outcome-unknown' | 'temporarily-
 /**
  * The phrases that mark an error message as transient.
  *
- * They are part of the wire format. The Redis port sends these errors as plain `ERR` replies, and the Redis copy of
- * all releases looks for these phrases to decide whether to retry a write. Do not reword them.
+ * They are part of the wire format. The Redis port sends these errors as plain `ERR` replies. In every release, the
+ * code that copies data from a Redis server looks for these phrases to decide whether to retry a write. Do not reword
+ * them.
  */
 export const RETRY_HINTS: Readonly<Record<RetryReason, string>> = {
   'too-few-replicas': 'processes have it',

@@ -1,4 +1,4 @@
-/** Options that every call accepts. */
+/** Call options, and the status of leases and members. */
 import type { GroupStatus } from '../raft/types.ts';
 import type { Alarm, MemberRecord } from './requests.ts';
 
@@ -43,7 +43,7 @@ export interface CoreStatus {
   readonly raft: GroupStatus;
   /** The latest revision that this member has applied. */
   readonly revision: number;
-  /** The oldest revision that can still be read. */
+  /** The oldest revision that can still be read, or −1 if nothing was ever compacted. */
   readonly compactRevision: number;
   /** The size of keys, values and their overhead in bytes, which counts against `quotaBytes`. */
   readonly sizeBytes: number;

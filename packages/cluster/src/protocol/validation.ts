@@ -93,7 +93,7 @@ function checkTxnSize(request: TxnRequest, max: number): CoreError | undefined {
 
 interface Span {
   readonly low: string;
-  /** Exclusive. */
+  /** The exclusive end of the range. */
   readonly high: string;
   readonly single: boolean;
 }

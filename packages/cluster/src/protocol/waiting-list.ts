@@ -36,7 +36,7 @@ export class Waiter<T> {
     });
   }
 
-  /** Unique among the list's pending calls and the recent users of the same slot. */
+  /** The call's id. It differs from those of all pending calls, and of recent calls that used the same slot. */
   get id(): number {
     return this.#id;
   }

@@ -91,7 +91,7 @@ export class Applier {
     return this.#restores > 0;
   }
 
-  /** The index from which the applied entries total about `trailingBytes` at most. */
+  /** The oldest index to keep in the log, so that the applied entries from there on total about `trailingBytes`. */
   get trailFrom(): number {
     return this.#trail.keepFrom;
   }

@@ -1,7 +1,8 @@
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 
 /**
- * The last log index of each node that has requested a vote since a leader was last known. It shows which have data.
+ * Tracks the last log index of each node that has requested a vote since a leader was last known. An index of 0 shows
+ * that the node has no data.
  */
 export class Candidates {
   readonly #lastIndexes: Map<NodeId, number> = new Map();

@@ -106,7 +106,11 @@ export class Changes {
     while (this.#transfers.length > 0 && this.#transfers[0]!.deadline <= now) {
       const transfer = this.#transfers.shift()!;
       transfer.reject(
-        new GroupError('timed-out', `node ${transfer.to} did not take leadership over in time`, 'unknown'),
+        new GroupError(
+          'timed-out',
+          `node ${transfer.to} did not become the leader before the transfer timed out`,
+          'unknown',
+        ),
       );
     }
   }

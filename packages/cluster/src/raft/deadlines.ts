@@ -7,12 +7,12 @@ interface Timed {
 /**
  * A binary heap that finds the member with the earliest deadline.
  *
- * Deadlines move with every message, nearly always later. The heap therefore keeps the deadline that a member was filed
- * under, and reads the real one only when that is reached. Postponing is free; other updates are O(log n).
+ * Deadlines move with every message, nearly always later. The heap therefore keeps the deadline that a member had when
+ * it was inserted, and reads the current one only when that is reached. Postponing is free; other updates are O(log n).
  */
 export class Deadlines<T extends Timed> {
   readonly #heap: { readonly at: Instant; readonly member: T }[] = [];
-  /** The earliest deadline that each member is filed under. Its other heap entries are stale. */
+  /** The earliest deadline that each member has in the heap. Its other heap entries are stale. */
   readonly #filed: Map<T, Instant> = new Map();
 
   /** A lower bound of the earliest deadline. */

@@ -45,8 +45,8 @@ export class GroupSnapshots {
     this.#receiver = new SnapshotReceiver(parts.env, parts.snapshots, {
       has: (id, index) => (parts.group(id)?.status.commitIndex ?? 0) >= index,
       objection: (id) => {
-        if (this.#stopped || parts.group(id) === undefined) return 'this group is not hosted here';
-        return this.#taking.has(id) ? 'a snapshot is being taken here' : undefined;
+        if (this.#stopped || parts.group(id) === undefined) return 'the receiving node does not host this Raft group';
+        return this.#taking.has(id) ? 'the receiving node is taking a snapshot of its own' : undefined;
       },
       received: (id, from, term, mark) => parts.group(id)?.enqueue({ kind: 'snapshot-received', from, term, mark }),
       failed: (id, error) => void this.#stopIfFinal(id, error),
@@ -67,8 +67,8 @@ export class GroupSnapshots {
   }
 
   /**
-   * Freezes the state machine, which must be at `mark`, and writes a snapshot in the background. `trailing` entries are
-   * kept.
+   * Freezes the state machine, which must be at `mark`, and writes a snapshot in the background. The log then keeps up
+   * to `trailing` entries before the snapshot, for lagging followers.
    */
   take(group: HostedGroup, mark: SnapshotMark, trailing: number): void {
     const { id, machine } = group;
@@ -128,7 +128,7 @@ export class GroupSnapshots {
   /** Restores the state machine from the newest snapshot. */
   async restore(group: HostedGroup): Promise<Restored> {
     const restored = await restoreMachine(group.id, this.#parts.snapshots, group.machine);
-    if (restored === undefined) throw new Error('the snapshot is gone');
+    if (restored === undefined) throw new Error(`cannot restore group ${group.id}: its snapshot is no longer on disk`);
     return restored;
   }
 

@@ -22,7 +22,7 @@ import type { GroupStatus, Proposal, RaftGroup, StateMachine } from './types.ts'
 
 /** Maximum size of an entry. It must fit into one frame together with its message. */
 export const ENTRY_BYTES_MAX: number = 8 * 1024 * 1024;
-/** The ticket for writes whose completion the kernel does not wait for. */
+/** The kernel (the Raft algorithm) numbers its log writes with tickets. This one marks a write it does not wait for. */
 const UNASKED = 0;
 
 /** Counters shared by all groups of a host. */
@@ -142,7 +142,7 @@ export class HostedGroup implements RaftGroup {
 
   propose(data: Uint8Array | (() => Uint8Array), proposal: Proposal): void {
     if (typeof data !== 'function' && data.length > ENTRY_BYTES_MAX) {
-      throw new RangeError(`an entry of ${data.length} bytes: at most ${ENTRY_BYTES_MAX} fit into a frame`);
+      throw new RangeError(`the entry has ${data.length} bytes, but the limit is ${ENTRY_BYTES_MAX}`);
     }
     if (this.#stopped) {
       this.#port.defer(() => proposal.refused({ reason: 'stopped', leader: undefined }));
@@ -264,7 +264,7 @@ export class HostedGroup implements RaftGroup {
       this.#port.counts.batches += 1;
       kernel.step({ kind: 'propose', id, data: this.#proposals.takeBatch(id) }, now, out);
     }
-    // After the proposals, whose append requests may already carry the commit index.
+    // Do this after the proposals, because their append requests may already carry the commit index.
     if (this.#tellsCommit) kernel.step({ kind: 'tell-commit' }, now, out);
     this.#tellsCommit = false;
     if (tick) this.#tick(now);

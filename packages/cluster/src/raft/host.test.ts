@@ -239,6 +239,6 @@ test('a single node is its own majority', async () => {
 test('a proposal that exceeds a frame is a caller error', async () => {
   const cluster = await new TestCluster(1).start();
   const never = { refused: () => {}, lost: () => {} };
-  expect(() => cluster.node(1).group.propose(new Uint8Array(9 * 1024 * 1024), never)).toThrow(/at most 8388608/);
+  expect(() => cluster.node(1).group.propose(new Uint8Array(9 * 1024 * 1024), never)).toThrow(/the limit is 8388608/);
   expect(NodeId.of(1)).toBe(cluster.node(1).id);
 });

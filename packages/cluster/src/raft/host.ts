@@ -60,9 +60,9 @@ export interface RaftCounters {
 /**
  * Runs many Raft groups over one log, one socket per peer and one timer (Singular Update Queue).
  *
- * Inputs are stepped at the end of each event-loop turn: messages, then proposals, then timeouts. The effects of all
- * groups leave together, as one frame per peer and lane and then one batch to the disk. Committed entries are applied
- * last, in slices.
+ * Inputs are processed at the end of each event-loop turn: messages, then proposals, then timeouts. The output of all
+ * groups is sent together, as one frame per peer and priority, and then written to the disk as one batch. Committed
+ * entries are applied last, within a budget per turn.
  */
 export class RaftHost {
   readonly #parts: RaftHostParts;

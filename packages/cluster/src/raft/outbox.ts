@@ -14,7 +14,7 @@ interface PeerFrames {
   touched: boolean;
 }
 
-/** Collects a turn's outgoing messages. Those of all groups to one node leave as one frame per lane. */
+/** Collects a turn's outgoing messages from all groups, and sends each node one urgent and one bulk frame. */
 export class Outbox {
   readonly #transport: PeerTransport;
   readonly #entries: EntryEncoder = new EntryEncoder();

@@ -9,8 +9,8 @@ interface Run {
 }
 
 /**
- * Tracks a group's local proposals until their outcome (Request Waiting List). Each is either claimed for the state
- * machine, `refused` or `lost`.
+ * Tracks a group's local proposals until their outcome is known (Request Waiting List). Each one is either passed to
+ * the state machine by `claim`, or reported as `refused` or `lost`.
  *
  * A deposed leader reports all its uncommitted proposals as lost immediately, because it may never learn their fate.
  * The list is bounded by `queuedMax` per turn and by the kernel's limit on uncommitted bytes.
@@ -65,7 +65,7 @@ export class PendingProposals {
     for (const { proposal, refusal } of turnedAway) proposal.refused(refusal);
   }
 
-  /** Returns false if `id` is not a batch of proposals. */
+  /** Records the log indexes that the kernel gave batch `id`. Returns false if `id` is not a batch of proposals. */
   accepted(id: number, firstIndex: number, lastIndex: number, term: number): boolean {
     const proposals = this.#asked.get(id);
     if (proposals === undefined) return false;

@@ -46,7 +46,7 @@ export function recover(group: GroupId, stores: Stores, initial: Configuration, 
       ? stores.log.damage
       : (missing(found, mark) ?? unreadable(stores.snapshots.damaged.get(group), found));
   const reason = damageReason(damage);
-  // A node that has voted but has no entries is still founding, even though its disk is no longer new.
+  // A node that has voted but has no entries is still taking part in the cluster's first election.
   const founding = reason !== 'data-loss' && mark.index === 0 && entries.length === 0;
   if (reason === 'new-disk' && !founding) {
     log.warn('this node started with an empty disk and has not caught up yet: until then it neither votes nor leads', {
@@ -85,10 +85,10 @@ function missing(found: RecoveredGroup, mark: SnapshotMark): string | undefined 
   const first = found.entries[0];
   const last = Math.max(mark.index, found.entries[found.entries.length - 1]?.index ?? 0);
   if (first !== undefined && first.index > mark.index + 1) {
-    return `the log begins at entry ${first.index}, the newest snapshot ends at ${mark.index}: a snapshot between them is gone`;
+    return `the log begins at entry ${first.index}, but the newest snapshot ends at entry ${mark.index}: a later snapshot is missing`;
   }
   if (last >= found.commit) return undefined;
-  return `entries up to ${found.commit} were committed, only those up to ${last} are here`;
+  return `entries up to ${found.commit} were committed, but this node has only those up to ${last}`;
 }
 
 /** An unreadable snapshot is not damage if the log still has every entry from index 1. */

@@ -73,7 +73,7 @@ export class SnapshotReceiver {
       this.#env.log.error('a snapshot could not be received', { group, from, reason: String(error) });
       this.#owner.failed(group, error);
       await this.#abort(group).catch(() => {});
-      return rejected(`it cannot be written: ${String(error)}`);
+      return rejected(`the receiving node cannot write the snapshot: ${String(error)}`);
     }
   }
 
@@ -87,7 +87,9 @@ export class SnapshotReceiver {
     offer: Extract<SnapshotRequest, { kind: 'offer' }>,
   ): Promise<SnapshotReply> {
     if (this.#owner.has(group, offer.mark.index)) return { kind: 'done' };
-    const objection = this.#opening.has(group) ? 'another stream is being opened' : this.#owner.objection(group);
+    const objection = this.#opening.has(group)
+      ? 'the receiving node is starting or finishing another transfer for this group'
+      : this.#owner.objection(group);
     if (objection !== undefined) return rejected(objection);
     const known = this.#receptions.get(group);
     if (known !== undefined) {
@@ -99,7 +101,8 @@ export class SnapshotReceiver {
       }
       await this.#abort(group);
     }
-    if (this.#receptions.size >= RECEPTIONS_MAX) return rejected(`${RECEPTIONS_MAX} snapshots are being received`);
+    if (this.#receptions.size >= RECEPTIONS_MAX)
+      return rejected(`the receiving node has reached its limit of ${RECEPTIONS_MAX} concurrent snapshot transfers`);
     return this.#begin(group, from, offer);
   }
 
@@ -125,8 +128,10 @@ export class SnapshotReceiver {
     reception: Reception,
     { position, bytes }: Extract<SnapshotRequest, { kind: 'chunk' }>,
   ): Promise<SnapshotReply> {
-    if (position !== reception.position) return rejected(`bytes from ${reception.position} on were expected`);
-    if (position + bytes.length > reception.sizeBytes) return rejected('there are more bytes than were offered');
+    if (position !== reception.position)
+      return rejected(`expected a chunk at byte ${reception.position}, but got one at byte ${position}`);
+    if (position + bytes.length > reception.sizeBytes)
+      return rejected(`the chunk extends past the announced snapshot size of ${reception.sizeBytes} bytes`);
     reception.position += bytes.length;
     reception.chunks += 1;
     reception.tail = reception.tail.then(() => reception.writer.write(bytes));

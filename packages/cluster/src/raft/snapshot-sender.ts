@@ -51,7 +51,7 @@ export class SnapshotSender {
     this.#running.add(name);
     try {
       await using reader = await this.#snapshots.open(job.group);
-      if (reader === undefined) throw new Error('there is no snapshot');
+      if (reader === undefined) throw new Error(`group ${job.group} has no snapshot to send`);
       await this.#stream(job, reader);
       this.sent += 1;
       return reader.mark.index;
@@ -68,7 +68,7 @@ export class SnapshotSender {
     let position = expectPosition(offered);
     const inFlight: Promise<SnapshotReply>[] = [];
     while (position < sizeBytes) {
-      if (!job.wanted()) throw new Error('leadership has moved');
+      if (!job.wanted()) throw new Error('this node is no longer the leader');
       if (inFlight.length >= CHUNKS_IN_FLIGHT) expectPosition(await inFlight.shift()!);
       const bytes = await reader.read(position, CHUNK_BYTES);
       const chunk = this.#ask(job, { kind: 'chunk', group, index: mark.index, position, bytes }, CHUNK_TIMEOUT_MS);
@@ -99,5 +99,7 @@ export class SnapshotSender {
 
 function expectPosition(reply: SnapshotReply): number {
   if (reply.kind === 'continue') return reply.position;
-  throw reply.kind === 'rejected' ? new SnapshotRefusal(reply.reason) : new Error('the stream ended early');
+  throw reply.kind === 'rejected'
+    ? new SnapshotRefusal(reply.reason)
+    : new Error('the follower reported the transfer as done before all chunks were sent');
 }

@@ -7,7 +7,10 @@ interface Point {
   readonly before: number;
 }
 
-/** Finds the index from which the recently applied entries total about `bytesMax`. Keeps `bytesMax / 64 KiB` points. */
+/**
+ * Finds the log index from which the most recently applied entries total about `bytesMax`. It records one point (an
+ * index and a running total) per 64 KiB instead of every entry's size.
+ */
 export class TrailingEntries {
   readonly #bytesMax: number;
   #points: Point[] = [];
@@ -31,8 +34,8 @@ export class TrailingEntries {
   }
 
   /**
-   * The entries from this index on total at most `bytesMax`, within one step. Entries from before the start do not
-   * count.
+   * The entries from this index on total at most `bytesMax`, give or take `STEP_BYTES`. Entries applied before this
+   * object was created are not counted.
    */
   get keepFrom(): number {
     for (let i = this.#head; i < this.#points.length; i++) {

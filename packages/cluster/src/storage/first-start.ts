@@ -2,7 +2,8 @@ import type { Disk } from '@quorate/env';
 import type { DataDirectory } from './data-directory.ts';
 
 /**
- * The damage marker of a new log, until its node has founded a cluster or caught up with one.
+ * The damage text that marks a new log, until its node has founded a cluster or caught up with one. A new log counts as
+ * damaged because it may replace a lost disk.
  *
  * This text is part of the log format and is compared on recovery, so it must not change. Earlier releases treat it as
  * ordinary damage and wait for repair.

@@ -31,7 +31,7 @@ export class LogGroup {
     return group;
   }
 
-  /** The released index as written so far, which recovery will see once the last batch is durable. */
+  /** The index up to which the log records entries as released. Recovery sees it once the last batch is durable. */
   get writtenBase(): number {
     return this.#writtenBase;
   }
@@ -58,7 +58,7 @@ export class LogGroup {
       const last = entries[entries.length - 1]!.index;
       assert(
         first <= Math.max(this.#lastIndex, this.#base) + 1,
-        `group ${request.group}: entry ${first} leaves a gap behind ${this.#lastIndex}; restart the log, or release up to the snapshot first`,
+        `group ${request.group}: writing entry ${first} after entry ${this.#lastIndex} would leave a gap; restart the log, or release up to the snapshot first`,
       );
       this.#lastIndex = last;
     }

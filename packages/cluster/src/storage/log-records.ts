@@ -8,8 +8,11 @@ import { readConfiguration, writeConfiguration } from '../wire/raft-entries.ts';
 import type { PersistRequest } from './types.ts';
 
 /**
- * A share is one group's part of a batch. A carry repeats a group's state, without entries, at the start of a segment.
- * A loss records that records of unknown groups were lost earlier.
+ * The kinds of log record.
+ *
+ * - A share record holds one Raft group's part of a write batch: its new entries, term, vote and commit index.
+ * - A carry record repeats a group's state, without entries, at the start of each segment.
+ * - A loss record notes that earlier records were lost, and that it is unknown which groups they belonged to.
  */
 export const RECORD_SHARE = 1;
 export const RECORD_CARRY = 2;
@@ -30,7 +33,7 @@ const ENTRY_SAME_TERM = 16;
 
 const DAMAGE_TEXT_MAX = 150;
 
-/** A share's metadata. `ordinal` numbers a group's shares consecutively, so that a lost one is detected. */
+/** A share record's metadata. `ordinal` numbers a group's share records consecutively, so that a gap is detected. */
 export interface ShareNote {
   readonly ordinal: number;
   readonly commit: number;
@@ -44,7 +47,7 @@ export interface ShareNote {
 }
 
 export interface CarryNote {
-  /** The ordinal of the group's last share. */
+  /** The sequence number of the group's last share record. */
   readonly ordinal: number;
   readonly commit: number;
   readonly state: HardState;
@@ -154,7 +157,7 @@ function readState(r: ByteReader, flags: number): HardState {
   return { term, vote: flags & HAS_VOTE ? NodeId.of(r.uint()) : undefined };
 }
 
-/** Indexes are not written, because they follow from the share's metadata. */
+/** Writes the entries without their indexes, which follow from the first index and count in the record's metadata. */
 function writeEntries(batch: BatchWriter, w: ByteWriter, entries: readonly Entry[]): void {
   let term = 0;
   for (let i = 0; i < entries.length; i++) {

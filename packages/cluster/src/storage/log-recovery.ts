@@ -152,7 +152,7 @@ class Recovery implements RecoveryVisitor {
     else this.#suspectAll(why);
   }
 
-  /** Recovers a share. `why` is non-empty if its body is damaged. */
+  /** Replays a share record (one group's part of a write batch). `why` is non-empty if its body is damaged. */
   #share(record: RecoveredRecord, why: string): void {
     const note = this.#trusted(() => readShareNote(record.note));
     const { entries } = note;

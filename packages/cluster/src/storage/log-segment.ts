@@ -18,7 +18,7 @@ export class ActiveSegment {
   #previousCrc: number;
   #end: number;
   #sealed = false;
-  /** The file is zeroed up to this offset. A pending write of zeros never reaches below it or below `#end`. */
+  /** The file is pre-filled with zeros up to this offset. A pending write of zeros starts at or after it and `#end`. */
   #zeroedTo: number;
   readonly #zeroAheadBytes: number;
   #zeroing: Promise<void> | undefined;

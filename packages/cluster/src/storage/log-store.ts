@@ -1,10 +1,3 @@
-/**
- * Options for the write-ahead log that all groups of a node share (Joshi, "Patterns of Distributed Systems",
- * Write-Ahead Log, Segmented Log and Low-Water Mark).
- *
- * The log uses group commit without a timer: one batch is in flight, and everything queued meanwhile forms the next. An
- * idle log starts writing in the next microtask.
- */
 import type { Env, File, Histogram } from '@quorate/env';
 import { assert, Instant } from '@quorate/patterns/base';
 import { BatchWriter, type LowWaterMark, SEGMENT_HEADER_BYTES } from '@quorate/patterns/log';
@@ -17,6 +10,13 @@ import { type LogOwner, recoverLog } from './log-recovery.ts';
 import { ActiveSegment } from './log-segment.ts';
 import { GroupId, type LogStore, type PersistRequest, type RecoveredGroup } from './types.ts';
 
+/**
+ * Options for the write-ahead log that all groups of a node share (Joshi, "Patterns of Distributed Systems",
+ * Write-Ahead Log, Segmented Log and Low-Water Mark).
+ *
+ * The log uses group commit without a timer: one batch is in flight, and everything queued meanwhile forms the next. An
+ * idle log starts writing in the next microtask.
+ */
 export interface LogStoreOptions extends LogOwner {
   /** The damage to report for every group if there is no log yet. Default: none, so that groups count as new. */
   readonly loss?: string | undefined;
@@ -48,7 +48,7 @@ const NOTHING = (): void => {};
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const ZERO_AHEAD_BYTES = 1024 * 1024;
-/** After this long without a write the last batch is sealed. */
+/** After this many idle milliseconds, a marker is written that the last batch was acknowledged. */
 const SEAL_AFTER_MS = 100;
 /** How long to wait for the truncation after a failed write, because a failed disk may also hang. */
 const DISOWN_MAX_MS = 1000;
@@ -67,7 +67,7 @@ class SegmentedLogStore implements LogStore {
   #sizes = new Map<number, number>();
   #lowWaterMark!: LowWaterMark;
   #active!: ActiveSegment;
-  /** Bounded by the callers, because each group limits its outstanding writes. */
+  /** The writes waiting for the next batch. It needs no limit, because each group limits its outstanding writes. */
   #queue: Unit[] = [];
   #pumping: Promise<void> | undefined;
   #freeing: Promise<void> = Promise.resolve();

@@ -8,7 +8,12 @@ interface Lost {
   readonly why: string;
 }
 
-/** Rebuilds one group's log and state from its records, in the order in which they were written. */
+/**
+ * Rebuilds one Raft group's log and state from its records, in the order in which they were written.
+ *
+ * There are two kinds. A share record holds the group's part of one write batch. A carry record repeats the group's
+ * state, without entries, at the start of each segment.
+ */
 export class RecoveringGroup {
   #ordinal: number;
   #state: HardState = { term: 0, vote: undefined };
@@ -19,12 +24,15 @@ export class RecoveringGroup {
   #firstIndex = 1;
   #slots: (Entry | Lost)[] = [];
   #damage: string | undefined;
-  /** Describes a loss of unknown records. The next record's ordinal shows whether any belonged to this group. */
+  /**
+   * Describes lost records whose groups are unknown. The sequence number (`ordinal`) of this group's next record shows
+   * whether any were its own.
+   */
   #suspicion: string | undefined;
 
   /**
-   * A group starts either with a carry at the head of the oldest segment, or with its first share. With `loss`, it may
-   * have had earlier records that were lost.
+   * Starts from `carry`, the group's state as repeated at the start of a segment, or from an empty log if there is
+   * none. `loss` describes earlier lost records that may have belonged to this group.
    */
   constructor(carry: CarryNote | undefined, loss: string | undefined) {
     this.#ordinal = carry?.ordinal ?? 0;
@@ -52,15 +60,20 @@ export class RecoveringGroup {
 
   carry(carry: CarryNote): void {
     this.#follow(carry.ordinal, this.#ordinal);
-    // A process that started with damage continued from the entries before the damage.
+    // The process that wrote this record had found damage, and discarded the entries from the damaged one on.
     if (carry.damage !== undefined) this.#cut(carry.lastIndex + 1);
     if (this.lastIndex !== carry.lastIndex) {
-      this.#damaged(`the log reaches to ${this.lastIndex} where it should reach to ${carry.lastIndex}`);
+      this.#damaged(
+        `the log ends at entry ${this.lastIndex}, but the next segment expects it to end at entry ${carry.lastIndex}`,
+      );
     }
     this.#adopt(carry);
   }
 
-  /** Applies a share. If its body is unreadable, `entries` is `undefined` and `why` gives the location. */
+  /**
+   * Replays this group's part of one write batch. If its entries are unreadable, `entries` is `undefined` and `why`
+   * describes the damage.
+   */
   share(note: ShareNote, entries: readonly Entry[] | undefined, why: string): void {
     this.#follow(note.ordinal, this.#ordinal + 1);
     if (note.repaired) this.#repaired();
@@ -95,7 +108,7 @@ export class RecoveringGroup {
     }
     const lastIndex = this.#base + entries.length;
     if (this.#commit > lastIndex) {
-      this.#damaged(`the log ends at ${lastIndex}, but ${this.#commit} was recorded as committed`);
+      this.#damaged(`the log ends at entry ${lastIndex}, but entry ${this.#commit} was recorded as committed`);
     }
     return { state: this.#state, entries, beyond, commit: this.#commit, damage: this.#damage };
   }
@@ -103,7 +116,9 @@ export class RecoveringGroup {
   #follow(ordinal: number, expected: number): void {
     if (ordinal !== expected) {
       const cause = this.#suspicion === undefined ? '' : ` (${this.#suspicion})`;
-      this.#damaged(`record ${expected} of the group is missing, ${ordinal} follows${cause}`);
+      this.#damaged(
+        `log records of this group are missing: expected record number ${expected}, but found ${ordinal}${cause}`,
+      );
     }
     this.#suspicion = undefined;
     this.#ordinal = ordinal;
@@ -118,7 +133,7 @@ export class RecoveringGroup {
 
   #write(firstIndex: number, count: number, entries: readonly Entry[] | undefined, why: string): void {
     if (firstIndex > this.lastIndex + 1) {
-      const missing: Lost = { kind: 'lost', why: `missing before ${firstIndex}` };
+      const missing: Lost = { kind: 'lost', why: `missing from the log, which resumes at entry ${firstIndex}` };
       while (this.lastIndex + 1 < firstIndex) this.#slots.push(missing);
     }
     this.#cut(firstIndex);

@@ -52,7 +52,8 @@ export class SnapshotFile implements SnapshotReader {
       const fileBytes = await file.size();
       const at = Math.max(0, fileBytes - FOOTER_BYTES);
       const footer = decodeFooter(await file.read(at, FOOTER_BYTES), crc, path);
-      if (footerOffset(footer.contentBytes) !== at) throw new StorageError('damaged', `${path}: chunks are missing`);
+      if (footerOffset(footer.contentBytes) !== at)
+        throw new StorageError('damaged', `${path}: the file size does not match the size recorded in its footer`);
       return new SnapshotFile(file, header.mark, crc, footer.contentBytes, footer.digest);
     } catch (error) {
       await file.close();
@@ -76,7 +77,10 @@ export class SnapshotFile implements SnapshotReader {
       digest = crc32c(digest, (await this.#readChunk(chunk, room)).crc);
     }
     if (digest !== this.#digest)
-      throw new StorageError('damaged', `${this.#file.path}: the chunks do not belong together`);
+      throw new StorageError(
+        'damaged',
+        `${this.#file.path}: the checksum over all chunks does not match the one in the footer`,
+      );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -111,7 +111,7 @@ export function decodeFooter(bytes: Uint8Array, headerCrc: number, name: string)
     bytes.length === FOOTER_BYTES &&
     getU32(bytes, 0) === FOOTER_MAGIC &&
     getU32(bytes, FOOTER_BYTES - CRC_BYTES) === crc32c(headerCrc, bytes, 0, FOOTER_BYTES - CRC_BYTES);
-  if (!whole) throw new StorageError('damaged', `${name}: the end is missing or damaged`);
+  if (!whole) throw new StorageError('damaged', `${name}: the footer is missing or damaged`);
   return { contentBytes: getU32(bytes, 8) * 2 ** 32 + getU32(bytes, 4), digest: getU32(bytes, 12) };
 }
 

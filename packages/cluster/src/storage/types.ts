@@ -8,7 +8,7 @@ export const GroupId: { of(id: number): GroupId } = { of: (id) => id as GroupId 
 /** One group's part of a batch. The fields take effect in the order listed. */
 export interface PersistRequest {
   readonly group: GroupId;
-  /** Discards all entries, and restarts the log after this mark. */
+  /** Discards all entries, and restarts the log after the last entry that this snapshot covers. */
   readonly restart?: SnapshotMark | undefined;
   /**
    * Replaces the log from `entries[0].index` on. They must continue the log, `restart` or the released index without a
@@ -86,7 +86,7 @@ export interface SnapshotStore {
    * The groups whose newest snapshot was unreadable at startup, with the reason. Cleared when a new one is committed.
    */
   readonly damaged: ReadonlyMap<GroupId, string>;
-  /** The mark of the newest complete snapshot, if any. */
+  /** The position (index, term and configuration) of the newest complete snapshot, if any. */
   latest(group: GroupId): SnapshotMark | undefined;
   create(group: GroupId, mark: SnapshotMark): Promise<SnapshotWriter>;
   open(group: GroupId): Promise<SnapshotReader | undefined>;

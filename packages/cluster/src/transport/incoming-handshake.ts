@@ -34,7 +34,8 @@ export class IncomingHandshake implements FrameListener {
   }
 
   frame(kind: number, payload: Uint8Array): void {
-    if (kind !== FrameKind.hello) throw new WireError('unexpected', `a frame of kind ${kind} before hello`);
+    if (kind !== FrameKind.hello)
+      throw new WireError('unexpected', `expected a hello frame first, but got a frame of kind ${kind}`);
     const hello = decodeHello(payload);
     const refusal = 'code' in hello ? hello : this.#owner.judge(hello, this.framed);
     if (refusal !== undefined) {

@@ -254,14 +254,19 @@ test.each([
     'another cluster',
     hello({ clusterId: 78 }),
     'wrong-cluster',
-    /this is cluster 77, you belong to cluster 78: .*initialCluster .*--join/,
+    /the node belongs to cluster 77, but the caller belongs to cluster 78: .*initialCluster .*--join/,
   ],
-  ['another node', hello({ to: NodeId.of(9) } as never), 'wrong-node', /this is node 1, node 2 wants node 9/],
+  [
+    'another node',
+    hello({ to: NodeId.of(9) } as never),
+    'wrong-node',
+    /node 2 tried to connect to node 9, but reached node 1/,
+  ],
   [
     'another version',
     hello({ versionMin: 8, versionMax: 9 }),
     'wrong-version',
-    /versions 8 to 9 offered, 1 to \d spoken here/,
+    /versions 8 to 9, but the node supports 1 to \d/,
   ],
   ['a removed peer', hello({ from: NodeId.of(66) } as never), 'unknown-peer', /node 66 was removed/],
   ['garbage', [bytes(1, 2, 3, 4)], 'wrong-protocol', /it starts with 01 02 03 04/],
@@ -376,7 +381,7 @@ test('rejects a node whose protocol version is too old, and disconnects it when 
   await world.until(() => seen.closed);
   expect(refusalIn(seen.received)).toEqual({
     code: 'wrong-version',
-    message: 'node 2 speaks protocol version 1, and this cluster has begun to use a later one: upgrade that node',
+    message: 'node 2 supports only protocol version 1, but this cluster now requires a later one: upgrade that node',
   });
   await a.close();
   await b.close();

@@ -219,7 +219,7 @@ export class NodeTransport implements PeerTransport {
         hello.role === 'client'
           ? 'check the address and the data directory'
           : "check the address, and that cluster (for processes without a core) or initialCluster and clusterToken match this cluster's; a member that has lost its data must use --join";
-      const message = `this is cluster ${clusterId}, you belong to cluster ${hello.clusterId}: ${advice}`;
+      const message = `the node belongs to cluster ${clusterId}, but the caller belongs to cluster ${hello.clusterId}: ${advice}`;
       return { code: 'wrong-cluster', message };
     }
     if (hello.role === 'client') {
@@ -233,13 +233,16 @@ export class NodeTransport implements PeerTransport {
       return full === undefined ? undefined : { code: 'overloaded', message: full };
     }
     if (hello.to !== this.self || hello.from === this.self) {
-      return { code: 'wrong-node', message: `this is node ${this.self}, node ${hello.from} wants node ${hello.to}` };
+      return {
+        code: 'wrong-node',
+        message: `node ${hello.from} tried to connect to node ${hello.to}, but reached node ${this.self}`,
+      };
     }
     if (this.#peers.isTooOld(hello.versionMax)) {
       return { code: 'wrong-version', message: tooOld(hello.from, hello.versionMax) };
     }
     if (!this.#peers.hasRoomFor(hello.from)) {
-      return { code: 'overloaded', message: `there are connections with ${PEERS_MAX} nodes already` };
+      return { code: 'overloaded', message: `node ${this.self} has reached its limit of ${PEERS_MAX} peers` };
     }
     const objection = admit?.(hello.from);
     return objection === undefined ? undefined : { code: 'unknown-peer', message: objection };
@@ -275,7 +278,8 @@ export class NodeTransport implements PeerTransport {
 
   #answer(link: PeerLink, channel: Channel, id: number, payload: Uint8Array): void {
     const handler = this.#answerers.get(channel);
-    if (handler === undefined) return link.refuse(id, `node ${this.self} does not answer channel ${channel}`);
+    if (handler === undefined)
+      return link.refuse(id, `node ${this.self} has no handler for requests on channel ${channel}`);
     handler(link.peer, payload, (reply) => link.reply(id, reply));
   }
 

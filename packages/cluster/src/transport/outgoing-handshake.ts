@@ -56,8 +56,8 @@ export class OutgoingHandshake implements FrameListener {
     } else if (kind === FrameKind.refusal) {
       const { code, message } = decodeRefusal(payload);
       if (code !== 'duplicate' && code !== 'stopping') this.#complaint = `${code}: ${message}`;
-      this.framed.destroy(new Error(`refused as ${code}`));
-    } else throw new WireError('unexpected', `a frame of kind ${kind} in place of welcome`);
+      this.framed.destroy(new Error(`the peer refused the connection (${code})`));
+    } else throw new WireError('unexpected', `expected a welcome frame, but got a frame of kind ${kind}`);
   }
 
   closed(reason: Error | undefined): void {

@@ -30,8 +30,10 @@ export class Peer {
   }
 
   /**
-   * Whether our own connection or attempt wins over an incoming one from this node. If two cross, the one dialled by
-   * the lower id wins. A node that dials again despite its earlier connection has lost it or restarted.
+   * Whether to keep our own connection or attempt, and refuse an incoming one from this node.
+   *
+   * If both sides dial at once, the connection dialled by the lower id is kept. An existing connection that this node
+   * dialled itself, or that dates from before its restart, is replaced.
    */
   keepsOwn(self: NodeId, incarnation: number): boolean {
     if (self > this.id) return false;

@@ -12,7 +12,7 @@ import { RateLimitedLog } from './rate-limited-log.ts';
 
 /** Maximum number of peers. Further nodes are refused. */
 export const PEERS_MAX = 1024;
-/** The node with the higher id delays its first dial by this much, so that connections rarely cross. */
+/** The node with the higher id delays its first dial by this much, so that both sides rarely dial at once. */
 const DIAL_DELAY_MS = 40;
 /** Even a busy link is pinged once in this many checks, to measure its round-trip time. */
 const LOOKS_PER_ROUND_TRIP = 10;
@@ -141,14 +141,14 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
     this.#peers.clear();
   }
 
-  // --- DiallingOwner
+  // --- OutgoingHandshakeOwner
 
   welcomed(dialling: OutgoingHandshake, welcome: Welcome): void {
     const peer = this.#dialler(dialling);
     if (peer === undefined) return dialling.framed.destroy(undefined);
     const { clusterId } = this.#options;
     if (welcome.clusterId !== clusterId || welcome.nodeId !== peer.id) {
-      const complaint = `node ${welcome.nodeId} of cluster ${welcome.clusterId} answers where node ${peer.id} of cluster ${clusterId} was expected`;
+      const complaint = `expected node ${peer.id} of cluster ${clusterId} at this address, but reached node ${welcome.nodeId} of cluster ${welcome.clusterId}`;
       dialling.framed.destroy(undefined);
       return this.failed(dialling, 'another node answered', complaint);
     }
@@ -294,5 +294,5 @@ export interface PeerTraffic {
 }
 
 export function tooOld(peer: NodeId, version: number): string {
-  return `node ${peer} speaks protocol version ${version}, and this cluster has begun to use a later one: upgrade that node`;
+  return `node ${peer} supports only protocol version ${version}, but this cluster now requires a later one: upgrade that node`;
 }

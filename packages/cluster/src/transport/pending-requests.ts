@@ -8,7 +8,7 @@ export type RequestDone = (error: Error | undefined, reply: Uint8Array | undefin
 /** Maximum number of pending requests across all nodes. */
 export const REQUESTS_MAX = 65_536;
 
-/** Called when a deadline is reached. A later result extends the deadline. */
+/** Called when a request's deadline is reached. Returning a time in the future extends the deadline. */
 export type Later = () => Instant | undefined;
 
 interface Pending {

@@ -77,11 +77,11 @@ test('the frame size limit is much lower before the handshake', () => {
   const length = (n: number): Uint8Array => new Uint8Array([n & 255, (n >> 8) & 255, (n >> 16) & 255, n >> 24, 1]);
   const decoder = new FrameDecoder(() => {});
   decoder.push(PREFACE);
-  expect(() => decoder.push(length(HANDSHAKE_BYTES_MAX + 1))).toThrow(/1025 bytes: at most 1024 are allowed here/);
+  expect(() => decoder.push(length(HANDSHAKE_BYTES_MAX + 1))).toThrow(/1025 bytes, but the limit is 1024/);
   const { decoder: established } = open();
   established.push(length(FRAME_BYTES_MAX));
   expect(() => open().decoder.push(length(FRAME_BYTES_MAX + 1))).toThrow(WireError);
-  expect(() => open().decoder.push(length(0))).toThrow(/no bytes/);
+  expect(() => open().decoder.push(length(0))).toThrow(/has length 0/);
 });
 
 test('stays stopped when the sink stops it in the middle of a chunk', () => {

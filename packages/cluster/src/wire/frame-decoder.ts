@@ -139,9 +139,9 @@ export class FrameDecoder {
   }
 
   #check(length: number): void {
-    if (length === 0) throw new WireError('malformed', 'a frame of no bytes: at least its kind was expected');
+    if (length === 0) throw new WireError('malformed', 'a frame has length 0, but needs at least 1 byte for its kind');
     if (length > this.#bytesMax) {
-      throw new WireError('too-large', `a frame of ${length} bytes: at most ${this.#bytesMax} are allowed here`);
+      throw new WireError('too-large', `a frame has ${length} bytes, but the limit is ${this.#bytesMax}`);
     }
   }
 }

@@ -71,7 +71,7 @@ test('skips trailing fields that a later version adds', () => {
 test('reports the supported versions to a caller that offers only later ones', () => {
   expect(decodeHello(new Uint8Array([8, 9, 255, 255]))).toEqual({
     code: 'wrong-version',
-    message: `protocol versions 8 to 9 offered, 1 to ${PROTOCOL_VERSION} spoken here: upgrade one release at a time`,
+    message: `the caller supports protocol versions 8 to 9, but the node supports 1 to ${PROTOCOL_VERSION}: upgrade one release at a time`,
   });
 });
 

@@ -98,7 +98,7 @@ export function decodeHello(payload: Uint8Array): Hello | Refusal {
     const versionMin = r.uint();
     const versionMax = r.uint();
     if (versionMin > PROTOCOL_VERSION || versionMax < PROTOCOL_VERSION_MIN) {
-      const message = `protocol versions ${versionMin} to ${versionMax} offered, ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION} spoken here: upgrade one release at a time`;
+      const message = `the caller supports protocol versions ${versionMin} to ${versionMax}, but the node supports ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}: upgrade one release at a time`;
       return { code: 'wrong-version', message };
     }
     const clusterId = r.uint();
@@ -128,7 +128,10 @@ export function decodeWelcome(payload: Uint8Array): Welcome {
     const r = new ByteReader(payload);
     const version = r.uint();
     if (version < PROTOCOL_VERSION_MIN || version > PROTOCOL_VERSION) {
-      throw new WireError('malformed', `welcome: version ${version} was not offered`);
+      throw new WireError(
+        'malformed',
+        `welcome: the peer chose protocol version ${version}, but this release supports ${PROTOCOL_VERSION_MIN} to ${PROTOCOL_VERSION}`,
+      );
     }
     const clusterId = r.uint();
     const nodeId = NodeId.of(r.uint());

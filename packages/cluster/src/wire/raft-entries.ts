@@ -42,7 +42,8 @@ export function readEntries(r: ByteReader, prevIndex: number, prevTerm: number):
     if ((tag & SAME_TERM) === 0) {
       const step = r.uint();
       // Keep the encoding canonical: an unchanged term must use `SAME_TERM`.
-      if (step === 0) throw new BytesError('an unchanged term is written out', r.offset);
+      if (step === 0)
+        throw new BytesError('an entry encodes a term difference of 0 instead of setting the same-term flag', r.offset);
       term += step;
       if (term > Number.MAX_SAFE_INTEGER) throw new BytesError('a term exceeds 2^53 − 1', r.offset);
     }
@@ -94,12 +95,13 @@ function writeNodes(w: ByteWriter, nodes: readonly NodeId[]): void {
 
 function readNodes(r: ByteReader): readonly NodeId[] {
   const count = r.count();
-  if (count > CONFIGURATION_NODES_MAX) throw new BytesError(`${count} nodes in one list of a configuration`, r.offset);
+  if (count > CONFIGURATION_NODES_MAX)
+    throw new BytesError(`a configuration lists ${count} nodes, but the limit is ${CONFIGURATION_NODES_MAX}`, r.offset);
   const nodes: NodeId[] = [];
   let last = -1;
   for (let i = 0; i < count; i++) {
     const node = r.uint();
-    if (node <= last) throw new BytesError('the nodes of a configuration must ascend', r.offset);
+    if (node <= last) throw new BytesError('the node ids of a configuration must be in ascending order', r.offset);
     last = node;
     nodes.push(NodeId.of(node));
   }

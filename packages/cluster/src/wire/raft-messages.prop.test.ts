@@ -89,7 +89,11 @@ test.each([
   ['an unknown kind', [0, 0x0f, 1], /message kind 15 is unknown/],
   ['an unknown flag', [0, 0x46, 1, 1], /flags 4 of message kind 6/],
   ['a count beyond the frame', [0, 0x02, 1, 0, 0, 0, 99], /99 items claimed/],
-  ['a configuration whose nodes do not ascend', [0, 0x02, 1, 0, 0, 0, 1, 0x12, 2, 5, 5, 0, 0, 0], /must ascend/],
+  [
+    'a configuration whose nodes do not ascend',
+    [0, 0x02, 1, 0, 0, 0, 1, 0x12, 2, 5, 5, 0, 0, 0],
+    /must be in ascending order/,
+  ],
   ['a cut frame', [0, 0x06, 1], /truncated/],
 ])('rejects %s with a descriptive message', (_what, bytes, reason) => {
   expect(() => decode(new Uint8Array(bytes))).toThrow(reason);

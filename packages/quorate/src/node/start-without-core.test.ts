@@ -16,7 +16,7 @@ test('processes with the same key share data', async () => {
 });
 
 const OTHER_KEY = /encrypts with a key that this process does not have/;
-const NO_KEY = /it encrypts, and this process has no key/;
+const NO_KEY = /the sender encrypts its packets, but this process has no key/;
 const PLAIN = /it sends plaintext/;
 
 test.each([

@@ -1,4 +1,3 @@
-/** Options for {@link DoubleBarrier.enter}. */
 import { wholeNumber } from '../arguments.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';

@@ -137,7 +137,9 @@ scenario('errors name the caller’s method and arguments', async (app, one) => 
   const { env } = app;
   expect(await said(() => connect(odd({ env, endpoint: 'a:1' })))).toMatch(/^endpoints must be a list of host:port/);
   expect(await said(() => connect({ env, endpoints: odd(7410) }))).toMatch(/^endpoints must be .*, not 7410/);
-  expect(await said(() => connect({ env, endpoints: [odd(7410)] }))).toMatch(/^endpoints must be .*, and holds 7410/);
+  expect(await said(() => connect({ env, endpoints: [odd(7410)] }))).toMatch(
+    /^endpoints must be .*, but it contains 7410/,
+  );
   expect(await said(() => connect({ env, endpoints: ['a:1'], timeoutMs: Number.NaN }))).toMatch(/^timeoutMs must be/);
   // These errors come from the servers.
   expect(await said(() => one.put('', 'a'))).toBe('key is not provided');

@@ -1,11 +1,3 @@
-/**
- * One waiter's entry in a wait queue: a key attached to the waiter's lease and ordered by create revision. Locks,
- * elections, semaphores and double barriers all use it.
- *
- * A waiter for exclusive access watches only its predecessor, so a release wakes one waiter (Hunt et al., "ZooKeeper",
- * ATC 2010, section 2.4). After each wait it reads its own key again, because its lease may have expired meanwhile.
- */
-
 import { compareBytes } from '../../protocol/compare-bytes.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { hexLeaseId } from '../../protocol/lease-id.ts';
@@ -19,6 +11,13 @@ import { absent, createRevision, put, remove } from '../operations.ts';
 import { isCompacted, retryTransient } from './retry.ts';
 import type { QueueEntries, WaitQueue } from './wait-queue.ts';
 
+/**
+ * One waiter's entry in a wait queue: a key attached to the waiter's lease and ordered by create revision. Locks,
+ * elections, semaphores and double barriers all use it.
+ *
+ * A waiter for exclusive access watches only its predecessor, so a release wakes one waiter (Hunt et al., "ZooKeeper",
+ * ATC 2010, section 2.4). After each wait it reads its own key again, because its lease may have expired meanwhile.
+ */
 export class QueueEntry {
   readonly key: string;
   /** The key's create revision. It increases along the queue and serves as the fencing token. */
@@ -78,7 +77,10 @@ export class QueueEntry {
   }
 
   #gone(): CoreError {
-    return new CoreError('lease-lost', `the key ${this.key} is gone: lease ${this.lease.id} ended, or it was deleted`);
+    return new CoreError(
+      'lease-lost',
+      `the key ${this.key} no longer exists: it was deleted, or its lease ${this.lease.id} expired or was revoked`,
+    );
   }
 
   /** Replaces the entry's value. Rejects with `lease-lost` if the entry no longer exists. */

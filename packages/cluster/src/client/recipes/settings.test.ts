@@ -76,9 +76,11 @@ test('the writer of a setting sees the same value as other clients', async () =>
     await shop.set({ days });
     days.push('wed');
     expect(shop.values.days).toEqual(['tue']);
-    await expect(shop.set({ discount: Number.NaN })).rejects.toThrow('discount cannot be NaN: others would read null');
+    await expect(shop.set({ discount: Number.NaN })).rejects.toThrow(
+      'discount cannot be NaN: it is stored as JSON, and would be read back as null',
+    );
     await expect(shop.set({ since: new Date(5) })).rejects.toThrow(
-      'since cannot be an object: others would read "1970-',
+      'since cannot be an object: it is stored as JSON, and would be read back as "1970-',
     );
     await expect(shop.set(null as never)).rejects.toThrow('the changes must be an object');
     expect(shop.values.discount).toBe(0);
@@ -90,8 +92,8 @@ test('rejects an unknown setting with a suggestion, and a value of the wrong typ
     const client = await app.connect();
     const shop = await client.settings('shop', { color: 'green' });
     const set = (changes: object): Promise<void> => shop.set(changes);
-    await expect(set({ colour: 'blue' })).rejects.toThrow('there is no "colour" in shop (did you mean "color"?)');
-    await expect(set({ color: 7 })).rejects.toThrow('settings: color must be a string, as its default is, not 7');
+    await expect(set({ colour: 'blue' })).rejects.toThrow('shop has no setting named "colour" (did you mean "color"?)');
+    await expect(set({ color: 7 })).rejects.toThrow('settings: color must be a string like its default value, not 7');
     await expect(client.settings('shop', null as never)).rejects.toThrow('the defaults must be an object');
   });
 });

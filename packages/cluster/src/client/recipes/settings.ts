@@ -1,4 +1,3 @@
-/** Options for `Client.settings`. */
 import { hintFor } from '@quorate/patterns/base';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
@@ -113,17 +112,17 @@ export class Settings<T extends object> implements AsyncDisposable {
   #expectSetting(setting: string, value: unknown): void {
     const known = Object.keys(this.#defaults);
     if (!known.includes(setting))
-      throw invalidArgument(`settings: there is no "${setting}" in ${this.name}${hintFor(setting, known)}`);
+      throw invalidArgument(`settings: ${this.name} has no setting named "${setting}"${hintFor(setting, known)}`);
     const preset = this.#defaults[setting as keyof T];
     if (value === undefined) return;
     if (!isAlike(value, preset))
       throw invalidArgument(
-        `settings: ${setting} must be ${kindOf(preset)}, as its default is, not ${describeValue(value)}`,
+        `settings: ${setting} must be ${kindOf(preset)} like its default value, not ${describeValue(value)}`,
       );
     const read = valueOf(written(value), preset);
     if (!isAlike(read, preset))
       throw invalidArgument(
-        `settings: ${setting} cannot be ${describeValue(value)}: others would read ${describeValue(read)}`,
+        `settings: ${setting} cannot be ${describeValue(value)}: it is stored as JSON, and would be read back as ${describeValue(read)}`,
       );
   }
 

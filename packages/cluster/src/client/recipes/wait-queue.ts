@@ -1,11 +1,10 @@
-/** The waiters' keys in a wait queue, as read at one revision. */
-
 import type { KeyValue } from '../../protocol/requests.ts';
 import { isWaitQueueKey } from '../../protocol/wait-queue-key.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText, toText } from '../keys.ts';
 import { isCompacted } from './retry.ts';
 
+/** The waiters' keys in a wait queue, as read at one revision. */
 export interface QueueEntries {
   readonly places: readonly KeyValue[];
   /** The revision at which they were read. */

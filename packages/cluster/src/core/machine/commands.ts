@@ -20,7 +20,7 @@ import type { CoreState } from './state.ts';
 export function applyCommand(state: CoreState, input: Uint8Array, start: number, end: number): Reply {
   state.ordinal += 1;
   const reader = new ByteReader(input, start, end);
-  // Refuse long lease ids exactly as members of earlier releases do.
+  // Refuse lease ids above 2^53 − 1 exactly as members of earlier releases do.
   if (state.commonVersion < LONG_LEASES_SINCE) reader.takesLong = false;
   let first: number;
   let header: SessionHeader | undefined;

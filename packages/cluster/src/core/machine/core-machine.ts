@@ -52,7 +52,7 @@ export interface CoreMachineOptions {
   readonly wake?: () => void;
 }
 
-/** Changes pruned per slice, which takes about a millisecond. */
+/** The number of compacted versions freed per call of `work`, which takes about a millisecond. */
 const PRUNE_SLICE = 2048;
 
 export class CoreMachine implements StateMachine {

@@ -10,11 +10,11 @@ export interface ForeignVersion {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly revision: number;
-  /** 0 for a deletion. */
+  /** The revision at which the key was created, or 0 for a deletion. */
   readonly createRevision: number;
-  /** 0 for a deletion. */
+  /** The number of puts since the key was created, or 0 for a deletion. */
   readonly version: number;
-  /** 0 if the key has no lease. */
+  /** The id of the key's lease, or 0 if it has none. */
   readonly lease: number;
   /** The change's position within its revision. Default 0. */
   readonly place?: number;
@@ -25,16 +25,16 @@ export interface ForeignVersion {
  * come from `leaseIdOf`.
  */
 export interface ForeignState {
-  /** At least the revision of every version. */
+  /** The current revision. No version may have a higher one. */
   readonly revision: number;
-  /** −1 if nothing was ever compacted. */
+  /** The compact revision, or −1 if nothing was ever compacted. */
   readonly compactRevision: number;
   readonly leases: readonly { readonly id: number; readonly ttlSeconds: number }[];
-  /** The password hashes must be bcrypt. */
+  /** The users and roles. Their password hashes must be bcrypt hashes. */
   readonly storedUsers?: StoredUsers;
   /**
    * The versions that were current at the compact revision and are older than it: one per key, no deletions, in any
-   * order. `undefined` lets the event loop run.
+   * order. Yield `undefined` now and then to let the event loop run.
    */
   base(): Iterable<ForeignVersion | undefined>;
   /** All changes from the compact revision on, in order. */
@@ -57,7 +57,7 @@ export function foreignSnapshot(state: ForeignState): AsyncIterable<Uint8Array> 
       release() {},
     },
     leases,
-    // New ids are derived from this. Start above those that the other system may have issued.
+    // New lease and session ids are derived from `ordinal`. Start above those that the other system may have issued.
     ordinal: revision,
     ...{ appliedIndex: 0, epoch: 0, members: [], alarms: [], sessions: [], epochs: [], users },
     commonVersion: PLACES_SINCE,

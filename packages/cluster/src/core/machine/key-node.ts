@@ -9,8 +9,8 @@ export const NODE_KEYS_MAX = 64;
  */
 export class KeyNode<T> {
   /**
-   * The tree's round when this node was created. A node from an earlier round is shared with a frozen view, and must be
-   * copied before it is changed.
+   * The number of times the tree had been frozen when this node was created. A node from an earlier round is shared
+   * with a frozen view, and must be copied before it is changed.
    */
   readonly round: number;
   readonly keys: string[];
@@ -36,7 +36,7 @@ export class KeyNode<T> {
     this.#hints = like === undefined ? keys.map((key) => hintOf(key, 0)) : like.#hints.slice();
   }
 
-  /** Returns a copy that writers of `round` may change. */
+  /** Returns a copy that belongs to `round`, and may therefore be changed until the next freeze. */
   copy(round: number): KeyNode<T> {
     const { keys, values, children, counts } = this;
     return new KeyNode(round, keys.slice(), values.slice(), children.slice(), counts.slice(), this);

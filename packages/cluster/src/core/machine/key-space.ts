@@ -55,7 +55,10 @@ export class KeySpace {
     return this.#placesFrom;
   }
 
-  /** Starts keeping positions. Older ones are not trusted, because members may have loaded a snapshot without them. */
+  /**
+   * Starts keeping each change's position within its revision. Positions before `from` are not trusted, because members
+   * may have loaded a snapshot without them.
+   */
   keepPlaces(from: number = Math.max(0, this.compactRevision)): void {
     this.#placesFrom = Math.min(this.#placesFrom, from);
   }
@@ -185,7 +188,10 @@ export class KeySpace {
     this.#store.reset(revision, compactRevision);
   }
 
-  /** Loads one version from a snapshot. Load the leases first, then the base, then the changes in order. */
+  /**
+   * Loads one version from a snapshot. Load the leases first, then the versions older than the compact revision, then
+   * the later changes in order.
+   */
   load(
     key: string,
     revision: number,

@@ -25,11 +25,11 @@ export function readRange(space: KeySpace, request: RangeRequest): RangeResponse
   return answerOf(request, space.readRevision, found, count);
 }
 
-/** The most keys that a read may scan without being sliced. */
+/** A read that scans more keys than this is spread over several event-loop turns. */
 const LOOKS_MAX = 4096;
-/** A read further than this many changes in the past is sliced, because they may all be versions of one key. */
+/** So is a read of a revision more than this many changes ago, because they may all be versions of one key. */
 const CHANGES_MAX = 65_536;
-/** Keys and bytes copied per slice. */
+/** The maximum number of keys and bytes that a long read copies before it yields. */
 const COPIES_MAX = 2048;
 const COPIED_BYTES_MAX = 1024 * 1024;
 

@@ -1,4 +1,3 @@
-/** A summary of a backup's content. */
 import { USERS_SINCE } from '../../commands/users.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
@@ -8,9 +7,10 @@ import { freezeState, snapshotChunks } from './snapshot-writer.ts';
 import type { CoreState } from './state.ts';
 import { hashKeySpace } from './state-hash.ts';
 
+/** A summary of a backup's content. */
 export interface SnapshotSummary {
   readonly revision: number;
-  /** −1 if nothing was ever compacted. */
+  /** The compact revision, or −1 if nothing was ever compacted. */
   readonly compactRevision: number;
   /** The index of the last log entry that the backup contains. */
   readonly appliedIndex: number;
@@ -81,7 +81,7 @@ export async function foundingSnapshot(
 /** Like {@link foundingSnapshot}, for a state that is already in memory. */
 export function foundingChunks(state: CoreState, appliedIndex: number): AsyncIterable<Uint8Array> {
   const frozen = freezeState(state);
-  // Keep the common version if the users or long lease ids depend on it.
+  // Keep the protocol version that all members support if the users, or lease ids above 2^53 − 1, depend on it.
   const since = frozen.users.length > 0 ? Math.max(USERS_SINCE, frozen.commonVersion) : 1;
   const commonVersion = frozen.commonVersion >= LONG_LEASES_SINCE ? frozen.commonVersion : since;
   const leftBehind = { members: [], alarms: [], sessions: [], epochs: [] };

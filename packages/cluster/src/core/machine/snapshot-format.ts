@@ -5,7 +5,10 @@
 export const SNAPSHOT_MAGIC: number = 0x51_43_4f_52;
 /** The newest format version. A release also reads the earlier ones. */
 export const SNAPSHOT_VERSION: number = 7;
-/** The first format. It is written while the common version is 1, so that members of that release can read it. */
+/**
+ * The first format. It is written while the common version (the protocol version that all members support) is 1, so
+ * that members of the first release can read it.
+ */
 export const SNAPSHOT_VERSION_MIN: number = 1;
 /** Adds the common version. */
 export const SNAPSHOT_VERSION_COMMON: number = 2;

@@ -66,7 +66,8 @@ class SnapshotReader {
     this.#need = LENGTH_BYTES;
     while (bytes.length - at >= LENGTH_BYTES) {
       const length = new ByteReader(bytes, at).u32();
-      if (length > BLOCK_BYTES_MAX) throw new BytesError(`a block of ${length} bytes is too long`, at);
+      if (length > BLOCK_BYTES_MAX)
+        throw new BytesError(`a block has ${length} bytes, but the limit is ${BLOCK_BYTES_MAX}`, at);
       this.#need = LENGTH_BYTES + length;
       if (bytes.length - at < this.#need) break;
       this.#block(new ByteReader(bytes, at + LENGTH_BYTES, at + this.#need));
@@ -78,7 +79,7 @@ class SnapshotReader {
   }
 
   finish(): CoreState {
-    if (!this.#ended || this.#have > 0) throw new BytesError('the snapshot is cut off', 0);
+    if (!this.#ended || this.#have > 0) throw new BytesError('the snapshot is truncated or has trailing bytes', 0);
     return this.#state;
   }
 
@@ -89,7 +90,10 @@ class SnapshotReader {
       orderOf(section) < orderOf(this.#section) ||
       (this.#section === 0) !== (section === Section.header)
     ) {
-      throw new BytesError(`section ${section} after section ${this.#section}`, reader.offset);
+      throw new BytesError(
+        `section ${section} is out of order: it comes after section ${this.#section}`,
+        reader.offset,
+      );
     }
     this.#section = section;
     if (section === Section.end) this.#end(reader);
@@ -104,7 +108,7 @@ class SnapshotReader {
   #end(reader: ByteReader): void {
     const blocks = reader.uint();
     if (blocks !== this.#blocks)
-      throw new BytesError(`${blocks} blocks expected, ${this.#blocks} found`, reader.offset);
+      throw new BytesError(`the end section declares ${blocks} blocks, but ${this.#blocks} were read`, reader.offset);
     this.#ended = true;
   }
 
@@ -156,7 +160,7 @@ class SnapshotReader {
         break;
       }
       default:
-        throw new BytesError(`${section} is not a section of this format`, reader.offset);
+        throw new BytesError(`unknown section number ${section}`, reader.offset);
     }
   }
 
@@ -171,7 +175,10 @@ class SnapshotReader {
     const place = base && this.#formatVersion >= SNAPSHOT_VERSION_PLACES ? reader.uint() : undefined;
     const fits = base ? revision < space.compactRevision : revision >= space.compactRevision;
     if (!fits || revision > space.revision) {
-      throw new BytesError(`revision ${revision} does not belong here`, reader.offset);
+      throw new BytesError(
+        `a key version has revision ${revision}, which is out of range for its section (compact revision ${space.compactRevision}, latest revision ${space.revision})`,
+        reader.offset,
+      );
     }
     // The lease of an old version may no longer exist; a later version then deletes the key.
     space.load(key, revision, createRevision, version, lease, value, place);

@@ -75,7 +75,8 @@ export function freezeState(state: CoreState): FrozenState {
 }
 
 /**
- * Generates the blocks on demand. Each is valid until the next is requested. An empty one is only a chance to yield.
+ * Generates the blocks on demand. Each is valid until the next is requested. An empty block carries no data, and only
+ * lets the consumer yield to the event loop.
  */
 function* snapshotBlocks(frozen: FrozenState): Generator<Uint8Array, void> {
   const block = new Block();

@@ -115,9 +115,9 @@ describe('a snapshot', () => {
 
   test('is rejected if truncated, corrupt or of an unknown format, leaving the state unchanged', async () => {
     const bytes = joined(await filled().snapshot());
-    expect(await refusal([])).toMatch(/^corrupt .*cut off/);
-    expect(await refusal([bytes.subarray(0, bytes.length - 1)])).toMatch(/^corrupt .*cut off/);
-    expect(await refusal([bytes, new Uint8Array([1])])).toMatch(/^corrupt .*cut off/);
+    expect(await refusal([])).toMatch(/^corrupt .*truncated or has trailing bytes/);
+    expect(await refusal([bytes.subarray(0, bytes.length - 1)])).toMatch(/^corrupt .*truncated or has trailing bytes/);
+    expect(await refusal([bytes, new Uint8Array([1])])).toMatch(/^corrupt .*truncated or has trailing bytes/);
     const other = bytes.slice();
     other[5] = 0;
     expect(await refusal([other])).toMatch(/^corrupt .*not a snapshot of the core/);

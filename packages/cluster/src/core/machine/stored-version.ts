@@ -21,7 +21,7 @@ export class StoredVersion implements Version<string, StoredVersion>, ValueOwner
   previous: StoredVersion | undefined;
   readonly revision: number;
   readonly createRevision: number;
-  /** 0 for a deletion. */
+  /** The number of puts since the key was created, or 0 for a deletion. */
   readonly version: number;
   readonly lease: number;
   slab: Slab;
@@ -65,7 +65,7 @@ export class StoredVersion implements Version<string, StoredVersion>, ValueOwner
     return this.revision;
   }
 
-  /** Returns a copy. */
+  /** A copy of the key. */
   get key(): Uint8Array {
     return bytesFromBinary(this.cell.key);
   }
@@ -74,7 +74,7 @@ export class StoredVersion implements Version<string, StoredVersion>, ValueOwner
     return this.cell.key.length + this.length + MARKS_BYTES_MIN;
   }
 
-  /** Returns a copy. */
+  /** A copy of the value. */
   get value(): Uint8Array {
     return this.slab.bytes.slice(this.start, this.start + this.length);
   }

@@ -7,11 +7,11 @@ import { encodedBytes } from './stored-version.ts';
 
 // These limits decide responses that sessions store, so they must be equal on all members and are not options.
 
-/** Encoded keys and values that the ranges of one transaction may return together. */
+/** The maximum encoded size of the keys and values that all ranges of one transaction return. */
 export const TXN_READ_BYTES_MAX: number = 15 * 1024 * 1024;
-/** Keys that they may return in addition to the number of keys stored. Each returned key costs heap memory. */
+/** A transaction's ranges may return as many keys as are stored, plus this many. Each one costs heap memory. */
 export const TXN_EXTRA_KEYS_MAX: number = 100_000;
-/** They may examine this many times as many keys as they may return. Sorting and filtering examine the whole range. */
+/** The ranges may examine this many times more keys than they may return. Sorts and filters examine a whole range. */
 const EXAMINED_PER_RETURNED = 10;
 
 const ALL_KEYS = { low: '', high: undefined, single: false };

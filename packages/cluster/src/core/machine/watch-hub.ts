@@ -32,7 +32,10 @@ export class WatchHub {
    * happens only after delivery.
    */
   #prunedTo: number;
-  /** The last notice, and its message for each option variant. All watchers of a range receive it in a row. */
+  /**
+   * The last notice, and its message for each combination of watch options. Caching one is enough, because all watchers
+   * of a range receive the same notice consecutively.
+   */
   #rendered: WatchNotice<StoredVersion> | undefined;
   readonly #forms: (WatchMessage | undefined)[] = new Array<undefined>(VARIANTS).fill(undefined);
 

@@ -1,7 +1,10 @@
 import { Operation } from '../../protocol/operations.ts';
 import type { RangeRequest } from '../../protocol/requests.ts';
 
-/** Status and the member list reveal no stored data. Ranges check permissions themselves, to allow revision probes. */
+/**
+ * Operations that anonymous clients may send. Status and the member list reveal no stored data. Range reads check
+ * permissions themselves, so that anyone can ask for the current revision.
+ */
 const OPEN: readonly number[] = [
   Operation.authenticate,
   Operation.status,

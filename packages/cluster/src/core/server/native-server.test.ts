@@ -154,7 +154,7 @@ describe('a protocol violation closes the connection with a reason', () => {
 
   scenario('a frame that is too long', async (app, raw) => {
     raw.raw(Uint8Array.of(255, 255, 255, 255, ClientFrame.requests));
-    await refused(app, raw, /at most/);
+    await refused(app, raw, /but the limit is/);
   });
 
   scenario('a frame of a kind that only nodes may send', async (app, raw) => {

@@ -26,7 +26,7 @@ export class NativeServer {
   #progressAt: Instant | undefined;
   #stopped = false;
 
-  /** `audit` receives the clients' changes. */
+  /** `audit` receives an entry for each change that a client requests, and for each authorisation failure. */
   constructor(env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>, backend: CoreBackend, audit?: Audit) {
     this.#env = env;
     this.#audit = audit;

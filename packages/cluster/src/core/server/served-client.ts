@@ -41,7 +41,7 @@ import type { WatchEncoder } from './watch-encoder.ts';
 /** Pending requests and bytes at which the connection stops being read. Reading resumes at half of these. */
 const CONNECTION_REQUESTS_MAX = 16_384;
 export const CONNECTION_BYTES_MAX: number = 32 * 1024 * 1024;
-/** A single frame can exceed that limit. Requests beyond this one are refused. */
+/** Requests beyond this many are refused. Pausing is not enough, because one frame can hold many requests. */
 const CONNECTION_REQUESTS_HARD_MAX: number = 4 * CONNECTION_REQUESTS_MAX;
 
 interface ServedClientParts {
@@ -52,7 +52,7 @@ interface ServedClientParts {
   readonly gone: () => void;
   /** The set of clients with buffered responses, which the server may flush before the turn ends. */
   readonly dirty: Set<ServedClient>;
-  /** Receives this client's changes. */
+  /** Receives an audit entry for each change that this client requests. */
   readonly audit?: Audit | undefined;
 }
 

@@ -27,7 +27,8 @@ export class SnapshotStreams {
   /** Resolves with the next chunk, or an empty one at the end. */
   async next(id: number): Promise<Uint8Array> {
     const stream = this.#streams.get(id);
-    if (stream === undefined) throw coreError('invalid-request', { detail: `there is no snapshot ${id}` });
+    if (stream === undefined)
+      throw coreError('invalid-request', { detail: `no snapshot stream with id ${id} is open on this connection` });
     for (;;) {
       const { value, done } = await stream.next();
       if (done === true) {

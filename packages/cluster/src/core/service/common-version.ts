@@ -16,7 +16,7 @@ interface CommonVersionParts {
   readonly pause: () => Promise<void>;
 }
 
-/** How many pauses to wait for a member to connect, which it soon will in a cluster that has just started. */
+/** How many times to call `pause` while a member is not connected, as is usual just after the cluster starts. */
 const PAUSES_MAX = 20;
 
 /**

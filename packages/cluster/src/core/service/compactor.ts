@@ -25,7 +25,10 @@ interface CompactorParts {
 /** The number of checks per retention period. */
 const LOOKS = 10;
 const LOOK_MS_MIN = 100;
-/** History may fill this share of the space that live data leaves under the quota. It is then cut to half of that. */
+/**
+ * History may fill this fraction of the space that live data leaves under the quota. Beyond that, it is compacted to
+ * half of this allowance.
+ */
 const HISTORY_SHARE = 3 / 4;
 /** Delay after a failed compaction. */
 const RETRY_MS = 1000;

@@ -24,7 +24,7 @@ export interface CoreServiceParts {
   /** The founding members. Empty on a node that joined later. */
   readonly founders: readonly MemberRecord[];
   readonly version: string;
-  /** Shown in `status`. */
+  /** The URL of this node's dashboard, reported in `status`. */
   readonly pagesUrl?: string;
   readonly isStarting?: (() => boolean) | undefined;
   /** Returns the current latency measurements. */
@@ -32,9 +32,9 @@ export interface CoreServiceParts {
   readonly quotaBytes?: number;
   /** How much history to keep. Default: one hour. */
   readonly history?: HistoryLimits;
-  /** The group's election timeout. Default 300. */
+  /** The Raft group's election timeout, in milliseconds. Default 300. */
   readonly electionTimeoutMs?: number;
-  /** Required for authentication. */
+  /** Password hashing and token signing. Required for authentication. */
   readonly passwords?: Passwords | undefined;
   /** See `CoreUsers.isBehind`. Default: always false. */
   readonly areUsersBehind?: () => boolean;

@@ -88,7 +88,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
   readonly #subscriptions: Disposable[] = [];
   readonly #usersListeners: Set<() => void> = new Set();
   #usersEdition: object | undefined;
-  /** Shown in `status`. */
+  /** Whether this node has been removed from the cluster. Reported in `status`. */
   removed = false;
 
   constructor(parts: CoreServiceParts) {
@@ -358,7 +358,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
   }
 
   /**
-   * Whether the id is long although no long lease can exist yet. A leader of an earlier release could not decode it.
+   * Whether the id is above 2^53 − 1 while the cluster does not support such ids yet. No such lease can exist, and a
+   * leader of an earlier release could not decode a request for it.
    */
   #isUnheardOf(leaseId: number): boolean {
     return isLongLease(leaseId) && !this.commonVersion.has(LONG_LEASES_SINCE);
@@ -425,7 +426,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.#machine.freeze();
   }
 
-  /** Yields to the event loop. */
+  /** Resolves after `ms` milliseconds, or by default after yielding to the event loop. */
   #pause(ms = 0): Promise<void> {
     const { clock, timers } = this.#parts.env;
     return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), ms), resolve));

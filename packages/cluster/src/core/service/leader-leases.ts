@@ -33,14 +33,17 @@ export interface LeaderLeasesParts {
   readonly reads: ReadQueue;
   readonly line: LeaderRpc;
   readonly calls: LeaderCalls;
-  /** Extra time given to leases after a takeover: the election timeout, for which a deposed leader may not know it. */
+  /**
+   * Extra time for each lease after a leader change. It is the election timeout, because a deposed leader can take that
+   * long to notice.
+   */
   readonly extendMs: number;
 }
 
-/** `ttlSeconds` is 0 if the lease does not exist. */
+/** Receives the result of a renewal. `ttlSeconds` is 0 if the lease does not exist. */
 type KeptAlive = (error: CoreError | undefined, ttlSeconds: number, revision: number) => void;
 
-/** Delay before a failed takeover is retried. */
+/** Delay before a new leader retries the `lease-epoch` write with which it takes over the leases. */
 const RETRY_MS = 500;
 /** Maximum number of renewals waiting for the takeover. More are refused with `too-many-requests`. */
 const EARLY_RENEWALS_MAX = 65_536;

@@ -145,7 +145,7 @@ function readAnswer(reply: Uint8Array, done: Answered): void {
   try {
     if (reader.u8() === OK) return done(undefined, reader);
     const refusal = readResponse(reader);
-    error = refusal instanceof CoreError ? refusal : malformedAnswer('an error was expected');
+    error = refusal instanceof CoreError ? refusal : malformedAnswer('it has the failure status but contains no error');
   } catch (cause) {
     if (!(cause instanceof BytesError)) throw cause;
     error = malformedAnswer(cause.message);
@@ -155,5 +155,5 @@ function readAnswer(reply: Uint8Array, done: Answered): void {
 
 /** The error for a malformed response. Whether the leader applied the request is unknown. */
 export function malformedAnswer(detail: string): CoreError {
-  return coreError('unavailable', { detail: `the leader's response is malformed, ${detail}`, outcome: 'unknown' });
+  return coreError('unavailable', { detail: `the leader's response is malformed: ${detail}`, outcome: 'unknown' });
 }

@@ -34,7 +34,7 @@ class LocalWrite extends Waiter<unknown> {
     if (this.trouble?.code === 'too-many-requests') this.reject(this.trouble);
     else if (this.outcome === 'not-applied') {
       this.#owner.leaderless += 1;
-      this.reject(coreError('no-leader', { detail: 'none within the time allowed' }));
+      this.reject(coreError('no-leader', { detail: 'no leader accepted the write before its timeout' }));
     } else super.expire(trouble);
   }
 }

@@ -10,10 +10,10 @@ interface Readable {
 }
 
 /**
- * Adapts a request with a long lease id while the common version does not support those yet.
+ * Adapts a request with a long lease id (above 2^53 − 1) while not all members are known to support such ids.
  *
  * No such lease can exist, so a put or revocation gets a short id that does not exist either. It then fails in the same
- * way, without raising the version and locking out earlier releases.
+ * way, without raising the common version and locking out earlier releases.
  */
 export function readableByAll(request: WriteRequest): Readable {
   if (!namesLongLease(request)) return { request };

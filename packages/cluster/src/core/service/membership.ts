@@ -19,7 +19,7 @@ import { fromGroupError } from './group-errors.ts';
 /** A learner may be promoted if it lags by at most this many entries, and by at most this share of the log. */
 const LAG_ENTRIES_MAX = 1000;
 const LAG_SHARE_MAX = 0.1;
-/** How many pauses to wait for a connected member's first response to this leader. */
+/** How many times to call `pause` while waiting for a connected member's first response to this leader. */
 const PAUSES_MAX = 50;
 
 interface MembershipParts {
@@ -105,7 +105,7 @@ export class Membership {
     });
   }
 
-  /** Transfers leadership. With 0, to the best successor. */
+  /** Transfers leadership to the voter with id `to`. With 0, chooses the reachable voter with the longest log. */
   async moveLeader(to: number): Promise<void> {
     const { group } = this.#parts;
     if (to === 0) return this.moveLeader(this.successor() ?? -1);

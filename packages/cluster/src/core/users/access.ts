@@ -46,7 +46,7 @@ export class Access {
     return user && { name: who, generation: user.generation };
   }
 
-  /** Returns the error for an operation that any authenticated user may perform, if there is one. */
+  /** Checks that the caller is authenticated. Returns the error to report, or `undefined` if it is. */
   toAnything(): CoreError | undefined {
     if (this.isPending) return coreError('unavailable', { detail: PENDING });
     const users = this.#users();
@@ -64,12 +64,12 @@ export class Access {
     return this.#unless((users, caller) => users.may(caller, 'write', key, rangeEnd));
   }
 
-  /** Returns the error for administering the cluster, unless the caller has the root role. */
+  /** Checks that the caller may administer the cluster, which needs the root role. Returns the error, if any. */
   toAdministration(): CoreError | undefined {
     return this.#unless((users, caller) => users.isRoot(caller));
   }
 
-  /** Returns the error for viewing a user, unless the caller is that user or has the root role. */
+  /** Checks that the caller is the named user or has the root role. Returns the error, if any. */
   toSeeingUser(name: string): CoreError | undefined {
     return this.#unless((users, caller) => caller.name === name || users.isRoot(caller));
   }

@@ -4,7 +4,7 @@ import { coreError } from '../../protocol/messages.ts';
 import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 
 interface ThrottleLimits {
-  /** The number of wrong passwords without a delay, to allow for typos. */
+  /** The number of wrong passwords that are answered without a delay, to allow for typos. */
   readonly free: number;
   readonly firstMs: number;
   readonly mostMs: number;

@@ -31,7 +31,7 @@ interface UsersServiceParts {
   readonly machine: CoreMachine;
   readonly core: UncheckedCore;
   readonly commonVersion: { has(version: number): boolean; raise(version: number, better?: number): Promise<void> };
-  /** Absent if the node was started without it. Authentication is then unavailable. */
+  /** Password hashing and token signing. Without it, authentication is unavailable. */
   readonly passwords: Passwords | undefined;
   readonly isBehind?: (() => boolean) | undefined;
   readonly isUnknown?: (() => boolean) | undefined;
@@ -52,7 +52,7 @@ export class UsersService implements UncheckedUsers {
   readonly #known: Map<string, Known> = new Map();
   /** A key for password digests that only this process knows. */
   #digestSecret = '';
-  /** The hash of a random password, for `#standIn`. */
+  /** The hash of a random password, which logins of unknown users are checked against if root has no password. */
   #ownHash: string | undefined;
 
   constructor(parts: UsersServiceParts) {

@@ -5,7 +5,7 @@
 import type { CoreErrorCode, Outcome } from '../errors.ts';
 import type { AlarmKind, CompareResult, SortOrder, SortTarget } from '../requests.ts';
 
-/** Sent in the handshake and stored in snapshots. */
+/** The version of this binary format. */
 export const CODEC_VERSION: number = 1;
 
 /** Set in a command's first byte when a session header follows. */
