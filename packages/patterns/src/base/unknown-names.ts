@@ -7,9 +7,9 @@ export function objectionToNames(
   known: readonly string[],
   where: (name: string) => string = () => '',
 ): string | undefined {
-  const strangers = given.filter((name) => !known.includes(name));
-  if (strangers.length === 0) return undefined;
-  const named = strangers.map((name) => `"${name}"${where(name)}${hintFor(name, known)}`);
+  const unknown = given.filter((name) => !known.includes(name));
+  if (unknown.length === 0) return undefined;
+  const named = unknown.map((name) => `"${name}"${where(name)}${hintFor(name, known)}`);
   return `unknown ${named.join(', ')}; valid names are ${known.join(', ')}`;
 }
 

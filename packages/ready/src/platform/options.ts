@@ -37,17 +37,13 @@ export function checkFunction(functionName: string, name: string, value: unknown
 
 function describeValue(value: unknown): string {
   if (typeof value === 'string') return `'${value}'`;
-  return typeof value === 'object' && value !== null
-    ? Array.isArray(value)
-      ? 'an array'
-      : 'an object'
-    : String(value);
+  if (Array.isArray(value)) return 'an array';
+  return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }
 
+/** Accepts `Infinity`, which means no limit. */
 export function count(value: unknown): string | undefined {
-  return typeof value === 'number' && value >= 1 && (Number.isInteger(value) || value === Number.POSITIVE_INFINITY)
-    ? undefined
-    : 'an integer >= 1';
+  return typeof value === 'number' && value >= 1 && Math.floor(value) === value ? undefined : 'an integer >= 1';
 }
 
 export function countOrNone(value: unknown): string | undefined {
@@ -78,14 +74,14 @@ export function text(value: unknown): string | undefined {
 /** Checks the shape, because the signal may come from another realm or a polyfill. */
 export function abortSignal(value: unknown): string | undefined {
   const signal = value as Partial<AbortSignal> | null;
-  return typeof signal === 'object' && typeof signal?.aborted === 'boolean' && signal.addEventListener !== undefined
+  return typeof signal?.aborted === 'boolean' && signal.addEventListener !== undefined
     ? undefined
     : 'an AbortSignal';
 }
 
 export function runtime(value: unknown): string | undefined {
   const env = value as { readonly clock?: unknown; readonly timers?: unknown; readonly random?: unknown } | null;
-  return typeof env === 'object' && env?.clock && env.timers && env.random
+  return env?.clock && env.timers && env.random
     ? undefined
     : 'an object with clock, timers and random';
 }
