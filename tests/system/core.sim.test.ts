@@ -1,4 +1,4 @@
-/** Simulates the core under every kind of fault, with a few fixed seeds. `core.long.test.ts` runs many more. */
+/** Simulates the core under every kind of fault, with a few fixed seeds. `core.soak.test.ts` runs many more. */
 import { runSeed, type SeedOptions, type SeedResult } from '@quorate/scenarios/core';
 import {
   forgetfulVoter,

@@ -8,8 +8,8 @@ test.each([
   ['tests/system/core.sim.test.ts', ['unit', 'long']],
   ['packages/quorate/src/main.integration.test.ts', ['integration']],
   ['tests/peers/engines/postgres.test.ts', ['integration']],
-  ['tests/chaos/lock-cycles.long.test.ts', ['long']],
-  ['packages/engines/src/jobs/job.long.test.ts', ['long']],
+  ['tests/chaos/lock-cycles.soak.test.ts', ['long']],
+  ['tests/docs/site.long.test.ts', ['long']],
 ])('%s runs in %j', (path, tiers) => {
   expect(TIERS.filter((tier) => runsIn(tier, path))).toEqual(tiers);
 });

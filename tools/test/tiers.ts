@@ -8,7 +8,7 @@ const INTEGRATION_FOLDERS = /^tests\/(adapters|chaos|examples|lab|packages|peers
 
 /** Returns the tier of a test file, given its path from the repository root. */
 export function tierOf(path: string): Tier {
-  if (path.endsWith('.long.test.ts')) return 'long';
+  if (/\.(long|soak)\.test\.ts$/.test(path)) return 'long';
   if (path.endsWith('.integration.test.ts') || INTEGRATION_FOLDERS.test(path)) return 'integration';
   return 'unit';
 }

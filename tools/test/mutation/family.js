@@ -28,7 +28,7 @@ export function familiesOf(repo) {
     return {
       name,
       sources,
-      tests: paths.filter((path) => path.endsWith('.test.ts') && !path.endsWith('.long.test.ts')),
+      tests: paths.filter((path) => path.endsWith('.test.ts') && !/\.(long|soak)\.test\.ts$/.test(path)),
     };
   });
 }

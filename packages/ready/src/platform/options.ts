@@ -74,14 +74,10 @@ export function text(value: unknown): string | undefined {
 /** Checks the shape, because the signal may come from another realm or a polyfill. */
 export function abortSignal(value: unknown): string | undefined {
   const signal = value as Partial<AbortSignal> | null;
-  return typeof signal?.aborted === 'boolean' && signal.addEventListener !== undefined
-    ? undefined
-    : 'an AbortSignal';
+  return typeof signal?.aborted === 'boolean' && signal.addEventListener !== undefined ? undefined : 'an AbortSignal';
 }
 
 export function runtime(value: unknown): string | undefined {
   const env = value as { readonly clock?: unknown; readonly timers?: unknown; readonly random?: unknown } | null;
-  return env?.clock && env.timers && env.random
-    ? undefined
-    : 'an object with clock, timers and random';
+  return env?.clock && env.timers && env.random ? undefined : 'an object with clock, timers and random';
 }
