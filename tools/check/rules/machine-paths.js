@@ -79,6 +79,6 @@ function downloadAddresses(repo) {
   const packages = repo.json('package-lock.json')?.['packages'] ?? {};
   const resolved = Object.entries(packages).filter(([, entry]) => /^https?:/.test(entry.resolved ?? ''));
   if (resolved.length === 0) return [];
-  const message = `has download addresses (${resolved.length}, first of ${resolved[0]?.[0]}); .npmrc has omit-lockfile-registry-resolved for that`;
+  const message = `has "resolved" URLs (${resolved.length}, starting with ${resolved[0]?.[0]}); regenerate it with omit-lockfile-registry-resolved=true in .npmrc`;
   return [{ path: 'package-lock.json', line: 0, message }];
 }

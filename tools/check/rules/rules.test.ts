@@ -323,9 +323,9 @@ describe('machine-paths', () => {
     ['a home', { 'a.sh': `cd ${home}x` }, `contains a machine-specific path (${home}`],
     ['a registry', { '.npmrc': `registry=https://${registry}/` }, 'names the package registry'],
     [
-      'download addresses',
+      'resolved URLs',
       { 'package-lock.json': JSON.stringify({ packages: { a: { resolved: 'https://example.org/a.tgz' } } }) },
-      'has download addresses (1, first of a)',
+      'has "resolved" URLs (1, starting with a)',
     ],
   ])('reports %s', (_name, bad, message) => shows(machinePathsRule, bad as unknown as Files, message, good));
 });

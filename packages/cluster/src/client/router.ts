@@ -86,7 +86,7 @@ export class Router implements ServersOwner {
 
   // --- Requests
 
-  /** Registers the call as pending, or returns the reason why it is refused. `begin` must follow a registration. */
+  /** Registers the call as pending. Returns an error if it is refused. Otherwise the caller must call `begin` next. */
   enter(call: Call<unknown>, options: WaitOptions | undefined): CoreError | undefined {
     return this.#calls.enter(call, options, this.#options.timeoutMs);
   }

@@ -216,7 +216,7 @@ describe('the trade-offs', () => {
 
   test('results use the singular for one, and report quorums larger than N', async () => {
     expect((await tried('places', 0)).summary).toMatch(/^With one virtual node each/);
-    expect((await tried('quorums', 3, 2, 2)).summary).toMatch(/with 1 replica down, writes with 1\.$/);
+    expect((await tried('quorums', 3, 2, 2)).summary).toMatch(/tolerate 1 replica down, and writes tolerate 1\.$/);
     expect((await tried('quorums', 2, 7, 1)).summary).toMatch(/^With N 2, R 2 .* R and W cannot exceed N\.$/);
   });
 

@@ -53,7 +53,7 @@ type Palette = Readonly<Record<Look | 'inside', string>>;
 const RADIUS: Readonly<Record<Look, number>> = { heartbeat: 5, entries: 8, vote: 8, answer: 5, lost: 5 };
 const OPACITY: Readonly<Record<Look, number>> = { heartbeat: 0.6, entries: 1, vote: 1, answer: 1, lost: 0.7 };
 
-/** Reads the colours from the style sheet, which depend on the colour scheme. */
+/** Reads the current colour scheme's colours from the style sheet. */
 function paletteOf(element: Element): Palette {
   const style = getComputedStyle(element);
   const colour = (name: string): string => style.getPropertyValue(name).trim();

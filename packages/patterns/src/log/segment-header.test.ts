@@ -34,6 +34,6 @@ test('a header with both copies damaged, or truncated, is reported as damaged', 
   });
   expect(readSegmentHeader(bytes.subarray(0, 30))).toMatchObject({
     kind: 'damaged',
-    why: expect.stringContaining('cut off'),
+    why: expect.stringContaining('truncated'),
   });
 });

@@ -55,7 +55,7 @@ export function readSegmentHeader(bytes: Uint8Array): SegmentHeaderReading {
 }
 
 function readCopy(bytes: Uint8Array, at: number): SegmentHeaderReading {
-  if (bytes.length < at + FIELDS_BYTES + 4) return { kind: 'damaged', why: 'the segment header is cut off' };
+  if (bytes.length < at + FIELDS_BYTES + 4) return { kind: 'damaged', why: 'the segment header is truncated' };
   const r = new ByteReader(bytes, at, at + FIELDS_BYTES + 4);
   if (r.u32() !== SEGMENT_MAGIC) return { kind: 'damaged', why: 'the segment header has a wrong magic number' };
   const version = r.u32();

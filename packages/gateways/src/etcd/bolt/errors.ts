@@ -1,4 +1,4 @@
-/** An etcd database file is corrupt, truncated or in an unsupported format. The message gives the location. */
+/** An etcd database file is corrupt, truncated or in an unsupported format. */
 export class BoltError extends Error {
   override readonly name = 'BoltError';
 }

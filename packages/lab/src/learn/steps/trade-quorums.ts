@@ -34,7 +34,7 @@ export const experiment: InstantExperiment = {
     const down = facts.readsTolerate === 1 ? '1 replica' : `${facts.readsTolerate} replicas`;
     const bounded = read === wantedRead && write === wantedWrite ? '' : ' R and W cannot exceed N.';
     return {
-      summary: `With N ${copies}, R ${read} and W ${write}, ${percent(old)} of the reads right after a write are stale. Reads work with ${down} down, writes with ${facts.writesTolerate}.${bounded}`,
+      summary: `With N ${copies}, R ${read} and W ${write}, ${percent(old)} of the reads right after a write are stale. Reads tolerate ${down} down, and writes tolerate ${facts.writesTolerate}.${bounded}`,
       figures: [
         [percent(old), 'of reads right after a write are stale'],
         [`${facts.readsTolerate} · ${facts.writesTolerate}`, 'replicas may be down for reads · writes'],

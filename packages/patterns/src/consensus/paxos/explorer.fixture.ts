@@ -26,7 +26,7 @@ export interface Machine<Local, Message, Seen> {
   /** Two states are the same if and only if their keys are. */
   key(local: Local): string;
   receive(local: Local, from: number, message: Message): Moved<Local, Message>;
-  /** The spontaneous moves possible in this state, by name. */
+  /** Returns the named transitions that need no incoming message, such as a crash or a disk sync. */
   moves(local: Local): readonly { readonly name: string; readonly moved: Moved<Local, Message> }[];
   /** The part of the state that the checks observe. */
   see(local: Local): Seen;
