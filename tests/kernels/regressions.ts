@@ -47,15 +47,15 @@ export const regressions: readonly Regression[] = [
     family: 'detection',
     kernel: 'swim',
     file: 'patterns/dist/detection/swim.js',
-    find: "const isJudged = state.rank === 'dead' &&",
-    replace: 'const isJudged = false &&',
+    find: "const isReportedDead = state.rank === 'dead' &&",
+    replace: 'const isReportedDead = false &&',
   },
   {
     name: 'a table full of departed members rejects new members',
     family: 'detection',
     kernel: 'swim',
     file: 'patterns/dist/detection/swim.js',
-    find: "if (observed !== 'full' || !isThere(state))",
+    find: "if (observed !== 'full' || !isLive(state))",
     replace: '',
   },
   {
@@ -80,7 +80,7 @@ export const regressions: readonly Regression[] = [
     family: 'detection',
     kernel: 'phi accrual, slow heartbeats',
     file: 'patterns/dist/detection/phi-accrual.js',
-    find: 'if (this.#lateInRow >= LATE_FOR_NEW_PACE)',
+    find: 'if (this.#lateInRow >= LATE_BEFORE_RESET)',
     replace: 'if (!isInTime)\n            return;\n        if (false)',
   },
   {
