@@ -9,8 +9,8 @@ export function logRoles(group: RaftGroup, log: Log, name: string): Disposable {
     // A node that has just started and is still looking for a leader has nothing to report.
     if (state === shown || (leader === undefined && role === 'follower' && shown === '')) return;
     shown = state;
-    if (role === 'leader') log.info('leads', { node: name, term });
-    else if (leader !== undefined) log.info('follows', { node: name, term, leader });
-    else log.info('knows no leader', { node: name, term, role });
+    if (role === 'leader') log.info('became leader', { node: name, term });
+    else if (leader !== undefined) log.info('following a leader', { node: name, term, leader });
+    else log.info('no known leader', { node: name, term, role });
   });
 }
