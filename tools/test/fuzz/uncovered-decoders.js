@@ -16,6 +16,7 @@ const TRUSTED_INPUT = [
   /^gateways\/src\/redis\/consistent\/core-keys\.ts/,
   /^gateways\/src\/etcd\/(?:audit\/changes|http1\/probes)\.ts/,
   /^lab\/src\/live\/keys\//,
+  /^scenarios\/src\/core\/oracle\/answers\.ts/,
 ];
 const DECODER = /^export (?:async )?function\*? ((?:decode|parse|read)[A-Z]\w*)/gm;
 
