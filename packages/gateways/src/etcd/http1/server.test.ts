@@ -283,7 +283,7 @@ test('splits a text into objects for any chunk boundaries', () => {
 });
 
 test('rejects an oversized object or a value that is not an object', () => {
-  expect(() => new JsonSplitter(5).push('{"a":12345')).toThrow(/more than 5 characters/);
+  expect(() => new JsonSplitter(5).push('{"a":12345')).toThrow(/exceeds the limit of 5 characters/);
   expect(() => new JsonSplitter(50).push('1 {"a":1}')).toThrow(SyntaxError);
 });
 
