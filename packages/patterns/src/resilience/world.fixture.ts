@@ -55,6 +55,14 @@ export class FakeTime implements Time {
     }
     this.#now = end;
   }
+
+  /** Moves the clock and fires the timers that are due, without running any microtask. */
+  advanceSync(ms: number): void {
+    this.#now += ms;
+    const due = this.#armed.filter(({ at }) => at <= this.#now).sort((a, b) => a.at - b.at);
+    this.#armed = this.#armed.filter((one) => !due.includes(one));
+    for (const { fn } of due) fn();
+  }
 }
 
 /** Flushes pending microtasks. */

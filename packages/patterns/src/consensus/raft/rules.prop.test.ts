@@ -66,7 +66,7 @@ const breaks: readonly Break[] = [
     what: 'a follower that commits unverified entries (5.3)',
     rules: { followerCommit: (leaderCommit) => leaderCommit },
     scenario: { ...three, raft: { ...raft, appendBytesMax: 40 } },
-    violates: /lost data|state-machine safety/,
+    violates: /lost acknowledged data|state-machine safety/,
   },
   {
     what: 'a conflicting log treated as matching (5.3)',
@@ -111,7 +111,7 @@ const breaks: readonly Break[] = [
     what: 'a snapshot without its term (7)',
     rules: { restoredMark: (mark) => ({ ...mark, term: 0 }) },
     scenario: changing,
-    violates: /log matching|must be|has term|lost data/,
+    violates: /log matching|must be|has an entry of term|lost acknowledged data/,
   },
   {
     what: 'a node on a new disk that votes for a candidate with a log',

@@ -452,3 +452,17 @@ test('requests that arrive during a server’s write form one batch', async () =
   await Promise.all(calls);
   expect(cluster.written[0]?.length).toBe(3);
 });
+
+test('a change function is not called if its call timed out after the promises arrived', async () => {
+  const alone = new Alone();
+  const seen: (number | undefined)[] = [];
+  const call = alone.registers.change('x', (current) => seen.push(current));
+  const ended = expect(call).rejects.toMatchObject({ code: 'timed-out' });
+  await settle();
+  // The quorum schedules the change function in a microtask, and the timeout fires before that microtask runs.
+  for (const id of members)
+    alone.registers.receive(id, { kind: 'promise', key: 'x', ballot: b(1), accepted: undefined });
+  alone.time.advanceSync(60_000);
+  await ended;
+  expect(seen).toEqual([]);
+});
