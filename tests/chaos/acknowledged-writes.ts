@@ -41,7 +41,8 @@ export class AcknowledgedWrites {
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
         if (error.outcome === 'not-applied') this.#possible.set(key, before);
-        else await new Promise((resolve) => setTimeout(resolve, 20));
+        // A closed client rejects immediately, so retrying without a timer would block the event loop.
+        await new Promise((resolve) => setTimeout(resolve, error.outcome === 'not-applied' ? 0 : 20));
       }
     }
   }
