@@ -39,10 +39,17 @@ async function served(options: Options, handle: Handler) {
     await Promise.all([app.close(), shared.close()]);
   });
   const headers = { 'idempotency-key': 'k' };
-  const ask = async (): Promise<number> => {
+  const ask = async ({ disconnects = true } = {}): Promise<number> => {
     const sent = session?.request({ ':method': 'POST', ...headers }) ?? request(url, { method: 'POST', headers });
     const [head] = await once(sent.end(), 'response');
-    sent.destroy();
+    if (disconnects) sent.destroy();
+    else
+      await new Promise((resolve) =>
+        head
+          .on('error', () => {})
+          .on('close', resolve)
+          .resume(),
+      );
     const status = head.statusCode ?? head[':status'];
     return status === 409 ? ask() : status;
   };
@@ -119,7 +126,8 @@ test('a streamed response that ends between the loss of its socket and the close
     socket.destroy();
     raw.end(']');
   });
-  await ask();
+  // The client stays connected, so that the close event cannot come before the handler destroys the socket.
+  await ask({ disconnects: false });
   expect(await ask()).toBe(500);
 });
 
