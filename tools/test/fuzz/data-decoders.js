@@ -10,8 +10,8 @@ const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/h
 const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/store/partitions/refusals.js');
 const epochs = await built('cluster/dist/protocol/epoch-records.js');
 const { piecesOf, saidIn } = await built('cluster/dist/store/broadcast/said.js');
-const { RequestReader } = await built('gateways/dist/redis/request-reader.js');
-const { parseScript } = await built('gateways/dist/redis/consistent/scripts/parser.js');
+const { RequestReader } = await built('gateways/dist/redis/resp/request-reader.js');
+const { parseScript } = await built('gateways/dist/redis/lua/parser.js');
 
 const context = { clusterId: 7, overheadBytes: 0 };
 const [one, other] = ['10.0.0.2:7600', '[::1]:7601'];

@@ -5,7 +5,7 @@ import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterEach, expect, test, vi } from 'vitest';
 import { Client } from './client.fixture.ts';
-import { isNumber } from './numbers.ts';
+import { isNumber } from './data/numbers.ts';
 import { type RedisGatewayOptions, startRedisGateway } from './server.ts';
 
 let port = 0;

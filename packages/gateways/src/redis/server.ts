@@ -12,14 +12,14 @@ import {
 } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
-import { Consistent } from './consistent/consistent.ts';
-import { binaryOf, Keyspace } from './keyspace.ts';
-import { Login } from './login.ts';
-import { Neighbours } from './neighbours.ts';
-import { Port } from './port.ts';
-import { ReadAhead } from './read-ahead.ts';
-import { encodeReply, Refusal } from './reply.ts';
-import { Session } from './session.ts';
+import { Login } from './auth/login.ts';
+import { Neighbours } from './cluster/topology.ts';
+import { ReadAhead } from './connection/read-ahead.ts';
+import { Session } from './connection/session.ts';
+import { Consistent } from './consistent/consistent-keys.ts';
+import { Port } from './context.ts';
+import { binaryOf, Keyspace } from './data/keyspace.ts';
+import { encodeReply, Refusal } from './resp/reply.ts';
 
 /** Options of {@link startRedisGateway}. */
 export interface RedisGatewayOptions extends Address {

@@ -1,11 +1,11 @@
 import type { RandomNumber } from '@quorate/patterns/base';
-import type { Keyspace } from '../keyspace.ts';
-import type { Login } from '../login.ts';
-import type { Client, Port } from '../port.ts';
-import { Refusal, type Reply } from '../reply.ts';
-import type { Subscriptions } from '../subscriptions.ts';
-import type { Transaction } from '../transaction.ts';
-import type { Attempt } from '../waiters.ts';
+import type { Login } from '../auth/login.ts';
+import type { Attempt } from '../connection/blocked-clients.ts';
+import type { Transaction } from '../connection/transaction.ts';
+import type { Client, Port } from '../context.ts';
+import type { Keyspace } from '../data/keyspace.ts';
+import type { Subscriptions } from '../pubsub/subscriptions.ts';
+import { Refusal, type Reply } from '../resp/reply.ts';
 
 /** What a command can reach: who has sent it, and what he shares with others. */
 export interface Caller extends Client {

@@ -1,23 +1,23 @@
-import { bits } from './bits.ts';
-import { blocking } from './blocking.ts';
-import { clients } from './clients.ts';
-import { cluster } from './cluster.ts';
 import type { Commands } from './command.ts';
-import { connection } from './connection.ts';
-import { description } from './description.ts';
-import { hashes } from './hashes.ts';
-import { keys } from './keys.ts';
-import { lists } from './lists.ts';
-import { operation } from './operation.ts';
-import { refused } from './refused.ts';
-import { scoreAlgebra } from './score-algebra.ts';
-import { scoreRanges } from './score-ranges.ts';
-import { scripting } from './scripting.ts';
-import { sets } from './sets.ts';
-import { sortedSets } from './sorted-sets.ts';
-import { strings } from './strings.ts';
-import { subscribing } from './subscribing.ts';
-import { transactions } from './transactions.ts';
+import { bits } from './data/bitmaps.ts';
+import { blocking } from './data/blocking-pops.ts';
+import { hashes } from './data/hashes.ts';
+import { keys } from './data/keys.ts';
+import { lists } from './data/lists.ts';
+import { sets } from './data/sets.ts';
+import { scoreAlgebra } from './data/sorted-set-algebra.ts';
+import { scoreRanges } from './data/sorted-set-ranges.ts';
+import { sortedSets } from './data/sorted-sets.ts';
+import { strings } from './data/strings.ts';
+import { operation } from './server/admin.ts';
+import { clients } from './server/clients.ts';
+import { cluster } from './server/cluster.ts';
+import { description } from './server/command-info.ts';
+import { connection } from './server/connection.ts';
+import { subscribing } from './server/pubsub.ts';
+import { scripting } from './server/scripting.ts';
+import { transactions } from './server/transactions.ts';
+import { refused } from './server/unsupported.ts';
 
 export const commands: Commands = Object.assign(
   Object.create(null),

@@ -2,8 +2,8 @@
 import type { Compare, Core, KeyValue, TxnOperation } from '@quorate/cluster/core';
 import { CoreError, coreError, RETRY_HINTS } from '@quorate/cluster/core';
 import { bytesFromBinary } from '@quorate/patterns/base';
-import { plainReason, Refusal } from '../reply.ts';
-import type { Change, Held } from './view.ts';
+import { plainReason, Refusal } from '../resp/reply.ts';
+import type { Change, Held } from './transaction-view.ts';
 
 /** Before each key: what clients of etcd see, and where permissions are asked for all clients of Redis. */
 export const ROOM = 'redis/';

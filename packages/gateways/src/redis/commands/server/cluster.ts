@@ -1,0 +1,73 @@
+/** For clients that want to know all nodes. Whichever of them they ask for a key has it. */
+
+import { type Neighbour, type Neighbours, SLOTS, slotOf } from '../../cluster/topology.ts';
+import { nameOf } from '../../data/keyspace.ts';
+import { OK, Refusal, type Reply } from '../../resp/reply.ts';
+import type { Commands } from '../command.ts';
+
+export const cluster: Commands = {
+  CLUSTER: {
+    arity: -2,
+    run: ([what, ...args], { port }) => answer(nameOf(what!).toUpperCase(), args, port.neighbours!),
+  },
+  READONLY: { arity: 1, run: () => OK },
+  READWRITE: { arity: 1, run: () => OK },
+  ASKING: { arity: 1, run: () => OK },
+};
+
+async function answer(what: string, [key]: readonly Uint8Array[], neighbours: Neighbours): Promise<Reply> {
+  const all = await neighbours.list();
+  switch (what) {
+    case 'MYID':
+      return neighbours.id;
+    case 'KEYSLOT':
+      if (key === undefined) throw new Refusal("ERR wrong number of arguments for 'cluster|keyslot' command");
+      return slotOf(key);
+    case 'SLOTS':
+      return all.map(({ first, last, host, port, id }) => [first, last, [host, port, id, []]]);
+    case 'SHARDS':
+      return all.map(
+        (node) =>
+          new Map<string, Reply>([
+            ['slots', [node.first, node.last]],
+            ['nodes', [shardNode(node)]],
+          ]),
+      );
+    case 'NODES':
+      return all.map((node) => `${nodeLine(node, neighbours.id)}\n`).join('');
+    case 'INFO':
+      return Object.entries(infoOf(all.length))
+        .map(([name, value]) => `${name}:${value}\r\n`)
+        .join('');
+    default:
+      throw new Refusal(
+        'ERR of CLUSTER there are INFO, KEYSLOT, MYID, NODES, SHARDS and SLOTS: the nodes arrange the rest by themselves',
+      );
+  }
+}
+
+const infoOf = (nodes: number) => ({
+  cluster_state: 'ok',
+  cluster_slots_assigned: SLOTS,
+  cluster_slots_ok: SLOTS,
+  cluster_slots_pfail: 0,
+  cluster_slots_fail: 0,
+  cluster_known_nodes: nodes,
+  cluster_size: nodes,
+  cluster_current_epoch: 1,
+  cluster_my_epoch: 1,
+});
+
+const shardNode = ({ id, host, port }: Neighbour): ReadonlyMap<string, Reply> =>
+  new Map<string, Reply>([
+    ['id', id],
+    ['port', port],
+    ['ip', host],
+    ['endpoint', host],
+    ['role', 'master'],
+    ['replication-offset', 0],
+    ['health', 'online'],
+  ]);
+
+const nodeLine = ({ id, host, port, first, last }: Neighbour, self: string): string =>
+  `${id} ${host}:${port}@${port} ${id === self ? 'myself,' : ''}master - 0 0 1 connected ${first}-${last}`;

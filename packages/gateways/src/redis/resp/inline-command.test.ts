@@ -1,0 +1,18 @@
+import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
+import { expect, test } from 'vitest';
+import { wordsOf } from './inline-command.ts';
+
+const read = (line: string): string[] | undefined =>
+  wordsOf(bytesFromBinary(line))?.map((word) => binaryFromBytes(word));
+
+test('words are told apart by spaces, and quotes hold them together', () => {
+  expect(read('  SET  a "x y"\t\'it\\\'s\' ""')).toEqual(['SET', 'a', 'x y', "it's", '']);
+  expect(read('ECHO "\\x41\\n\\"" ("x y"')).toEqual(['ECHO', 'A\n"', '(x y']);
+  expect(read('')).toEqual([]);
+});
+
+test('a quote that is not closed, or that something follows on, is no word', () => {
+  expect(read('ECHO "a')).toBeUndefined();
+  expect(read('ECHO "a"b')).toBeUndefined();
+  expect(read('ECHO \'a\'"b"')).toBeUndefined();
+});

@@ -1,0 +1,179 @@
+/** Commands as clients send them: an array of bulk strings, or a line of words (RESP, "Inline commands"). */
+import { wordsOf } from './inline-command.ts';
+
+/** Arguments of a command, as in Redis. */
+const ARGUMENTS_MAX = 1024 * 1024;
+/** Each takes so much besides its own bytes. */
+export const ARGUMENT_BYTES: number = 64;
+const LINE_BYTES_MAX = 64 * 1024;
+const CR = 13;
+const LF = 10;
+const ARRAY = 0x2a;
+const BULK = 0x24;
+const ZERO = 0x30;
+const SHORT_DIGITS = 7;
+
+/** What cannot be a command: the connection is of no further use. */
+export class ProtocolError extends Error {
+  override readonly name = 'ProtocolError';
+}
+
+export class RequestReader {
+  readonly #bytesMax: () => number;
+  readonly #mustWait: () => boolean;
+  #isHalted = false;
+  #input: Uint8Array = new Uint8Array(0);
+  /** Up to here it has been read. */
+  #at = 0;
+  /** What has come since, while an argument is not complete. */
+  #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
+  /** So much must have come before it is worth another look. */
+  #needed = 0;
+  /** Of the command that is being read: how many are to come, and those that have. */
+  #missing = 0;
+  #arguments: Uint8Array[] = [];
+  #argumentBytes = 0;
+
+  /** `bytesMax`: how large a command may be at this moment, with all its arguments. `mustWait`: that is not known yet of the next one. */
+  constructor(bytesMax: () => number, mustWait: () => boolean = () => false) {
+    this.#bytesMax = bytesMax;
+    this.#mustWait = mustWait;
+  }
+
+  /** It had to wait, and goes on at the next `push`, which may be of nothing. */
+  get isHalted(): boolean {
+    return this.#isHalted;
+  }
+
+  /** What is kept of a command that is not complete. */
+  get heldBytes(): number {
+    return (
+      this.#argumentBytes + this.#arguments.length * ARGUMENT_BYTES + this.#input.length - this.#at + this.#waitingBytes
+    );
+  }
+
+  /** Adds to `commands` all that are complete with this chunk. Throws `ProtocolError`: those before it have been added. */
+  push(chunk: Uint8Array, commands: Uint8Array[][] = []): Uint8Array[][] {
+    this.#waiting.push(chunk);
+    this.#waitingBytes += chunk.length;
+    if (this.#input.length - this.#at + this.#waitingBytes < this.#needed) return commands;
+    this.#input = joined([this.#input.subarray(this.#at), ...this.#waiting]);
+    this.#at = 0;
+    this.#waiting = [];
+    this.#waitingBytes = 0;
+    this.#needed = 0;
+    for (let command = this.#next(); command !== undefined; command = this.#next())
+      if (command.length > 0) commands.push(command);
+    return commands;
+  }
+
+  /** Undefined: not all of it is there. */
+  #next(): Uint8Array[] | undefined {
+    if (this.#missing === 0) {
+      if (this.#at === this.#input.length) return undefined;
+      this.#isHalted = this.#mustWait();
+      if (this.#isHalted) return undefined;
+      if (this.#input[this.#at] !== ARRAY) {
+        const line = this.#line();
+        const words = line && wordsOf(line);
+        if (line !== undefined && words === undefined) throw new ProtocolError('unbalanced quotes in request');
+        return words;
+      }
+      const count = this.#number(ARRAY, ARGUMENTS_MAX, 'invalid multibulk length');
+      if (count === undefined) return undefined;
+      this.#checkCount(count);
+      this.#missing = Math.max(0, count);
+    }
+    while (this.#missing > 0) {
+      const argument = this.#argument();
+      if (argument === undefined) return undefined;
+      this.#arguments.push(argument);
+      this.#argumentBytes += argument.length;
+      this.#missing -= 1;
+      // Others may have taken the room since it was announced.
+      if (this.#missing > 0) this.#checkCount(this.#arguments.length);
+    }
+    const command = this.#arguments;
+    this.#arguments = [];
+    this.#argumentBytes = 0;
+    return command;
+  }
+
+  #checkCount(count: number): void {
+    const max = Math.floor(this.#bytesMax() / ARGUMENT_BYTES);
+    if (count > max) throw new ProtocolError(`a command may have ${max} arguments here`);
+  }
+
+  #argument(): Uint8Array | undefined {
+    const start = this.#at;
+    const bytesMax = this.#bytesMax();
+    const length = this.#number(BULK, bytesMax - this.#argumentBytes, `a command may have ${bytesMax} bytes here`);
+    if (length === undefined) return undefined;
+    if (length < 0) throw new ProtocolError('invalid bulk length');
+    const end = this.#at + length + 2;
+    if (end > this.#input.length) {
+      this.#needed = end - start;
+      this.#at = start;
+      return undefined;
+    }
+    const argument = this.#input.subarray(this.#at, this.#at + length);
+    this.#at = end;
+    return argument;
+  }
+
+  #number(mark: number, max: number, complaint: string): number | undefined {
+    const short = this.#shortNumber(mark, max);
+    if (short !== undefined) return short;
+    const line = this.#line();
+    if (line === undefined) return undefined;
+    if (line[0] !== mark) {
+      const found = String.fromCharCode(line[0] ?? 32);
+      throw new ProtocolError(`expected '${String.fromCharCode(mark)}', got '${found}'`);
+    }
+    const text = String.fromCharCode(...line.subarray(1, 24));
+    const number = Number(text);
+    if (!/^-?\d+$/.test(text)) throw new ProtocolError(mark === BULK ? 'invalid bulk length' : complaint);
+    if (number > max) throw new ProtocolError(complaint);
+    return number;
+  }
+
+  /** Nearly always there are a few digits and the end of the line. Undefined, and nothing read, when it is anything else. */
+  #shortNumber(mark: number, max: number): number | undefined {
+    const input = this.#input;
+    if (input[this.#at] !== mark) return undefined;
+    let number = 0;
+    let at = this.#at + 1;
+    for (; at < this.#at + SHORT_DIGITS + 1; at++) {
+      const digit = input[at]! - ZERO;
+      if (!(digit >= 0 && digit <= 9)) break;
+      number = number * 10 + digit;
+    }
+    if (at === this.#at + 1 || number > max || input[at] !== CR || input[at + 1] !== LF) return undefined;
+    this.#at = at + 2;
+    return number;
+  }
+
+  #line(): Uint8Array | undefined {
+    const end = this.#input.indexOf(LF, this.#at);
+    if (end < 0) {
+      if (this.#input.length - this.#at > LINE_BYTES_MAX) throw new ProtocolError('too big inline request');
+      return undefined;
+    }
+    const line = this.#input.subarray(this.#at, this.#input[end - 1] === CR ? end - 1 : end);
+    this.#at = end + 1;
+    return line;
+  }
+}
+
+function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const some = chunks.filter(({ length }) => length > 0);
+  if (some.length === 1) return some[0]!;
+  const all = new Uint8Array(some.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const chunk of some) {
+    all.set(chunk, at);
+    at += chunk.length;
+  }
+  return all;
+}
