@@ -65,7 +65,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'different Merkle trees are treated as equal',
-    file: 'cluster/dist/store/comparing.js',
+    file: 'cluster/dist/store/replication/anti-entropy.js',
     find: 'if (buckets.length === 0)',
     replace: 'if (buckets.length >= 0)',
     run: { ...byAll, faults: ['partition', 'kill'] },
@@ -81,7 +81,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'one of two concurrent values is dropped',
-    file: 'cluster/dist/store/records.js',
+    file: 'cluster/dist/store/records/records.js',
     find: 'entry.state = merged;',
     replace: 'entry.state = merged.store?.length > 1 ? { ...merged, store: merged.store.slice(0, 1) } : merged;',
     run: { ...byAll, faults: ['partition'] },
@@ -89,7 +89,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a repair overwrites concurrent values',
-    file: 'cluster/dist/store/records.js',
+    file: 'cluster/dist/store/records/records.js',
     find: 'entry.state = merged;',
     replace: 'entry.state = merged.store?.length > 1 ? change : merged;',
     run: { ...bySome, faults: ['partition'] },
@@ -105,7 +105,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a removal is forgotten as soon as the value is empty',
-    file: 'cluster/dist/store/records.js',
+    file: 'cluster/dist/store/records/records.js',
     find: 'entry.state = merged;',
     replace: 'entry.state = kinds[namespace.kind].isNothing(merged) ? kinds[namespace.kind].crdt.empty : merged;',
     run: { ...byAll, faults: ['partition', 'pause'] },
@@ -113,7 +113,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a deleted key is dropped without a tombstone for its writes',
-    file: 'cluster/dist/store/records.js',
+    file: 'cluster/dist/store/records/records.js',
     find: 'contexts.push(context);',
     replace: '',
     run: { ...byAll, faults: ['partition', 'pause'] },
@@ -121,7 +121,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a recreated key is written under an actor id that already has tombstones',
-    file: 'cluster/dist/store/gone.js',
+    file: 'cluster/dist/store/tombstones/tombstones.js',
     find: '(this.#next++).toString(16)',
     replace: 'this.#next.toString(16)',
     run: { ...byAll, faults: [] },
@@ -165,7 +165,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before another process has it',
-    file: 'cluster/dist/store/batch.js',
+    file: 'cluster/dist/store/replication/batch.js',
     find: 'if (this.taken >= wanted)',
     replace: 'if (this.taken >= 0)',
     run: { ...byAll, onDisk: false, faults: ['partition', 'kill'] },
@@ -181,7 +181,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before it is on disk',
-    file: 'cluster/dist/store/store.js',
+    file: 'cluster/dist/store/api/store.js',
     find: 'waitForDisk ? this.#host.written() : undefined',
     replace: 'undefined',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'blackout'] },
@@ -189,7 +189,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a replica acknowledges a write before it is on disk',
-    file: 'cluster/dist/store/replicator.js',
+    file: 'cluster/dist/store/replication/replicator.js',
     find: 'const written = this.#options.written();',
     replace: 'const written = undefined;',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'ruin'] },
@@ -205,7 +205,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a session token covers writes but not removals',
-    file: 'cluster/dist/store/seen.js',
+    file: 'cluster/dist/store/sessions/observed-state.js',
     find: 'enableWinsFlag.merge(seen, this.wanted) !== seen',
     replace: '!seen.context.includes(this.wanted.context)',
     run: { ...byAll, faults: ['partition'] },

@@ -5,7 +5,7 @@ import { built, text } from './built.js';
 
 const { ByteReader, ByteWriter } = await built('patterns/dist/base/index.js');
 const { packetsOf, readPacket } = await built('cluster/dist/membership/packets.js');
-const codec = await built('cluster/dist/store/codec.js');
+const codec = await built('cluster/dist/store/replication/codec.js');
 const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/holdings.js');
 const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/store/partitions/refusals.js');
 const epochs = await built('cluster/dist/protocol/epoch-records.js');

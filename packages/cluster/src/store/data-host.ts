@@ -2,10 +2,10 @@ import type { Timers } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 import type { PeerFailureDetector } from '../membership/index.ts';
 import type { Shares } from './disk/shares.ts';
-import type { Writers } from './gone.ts';
-import type { Records } from './records.ts';
-import type { Replicator } from './replicator.ts';
-import type { Standstill } from './standstill.ts';
+import type { Records } from './records/records.ts';
+import type { Standstill } from './recovery/pause-detector.ts';
+import type { Replicator } from './replication/replicator.ts';
+import type { Writers } from './tombstones/tombstones.ts';
 
 /** The data that all processes have, as that of the process one is in. */
 export interface DataHost {

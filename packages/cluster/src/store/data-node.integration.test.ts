@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimApps } from './apps.fixture.ts';
-import { PRESENCE } from './records.ts';
+import { PRESENCE } from './records/records.ts';
+import { SimApps } from './testing/apps.fixture.ts';
 
 test('what one process adds is there in all others', async () => {
   const apps = new SimApps('abc');

@@ -7,25 +7,25 @@ import { MemberCountBarrier, Members, type MembersOptions, READY_MS, type ReadyO
 import { parseAddress } from '../protocol/addresses.ts';
 import { idOf } from '../protocol/id-of.ts';
 import { NodeTransport, type TransportOptions } from '../transport/index.ts';
-import { arrive } from './arrival.ts';
-import { CellStore } from './cell-store.ts';
+import { CellStore } from './api/cell-store.ts';
+import { expectCount } from './api/partitioned-access.ts';
+import { expectStoreOptions, type StoreOptions } from './api/store-options.ts';
+import { CounterStore, MapStore, RegisterStore, SetStore } from './api/stores.ts';
+import { TextStore } from './api/text-store.ts';
+import type { Spelling } from './broadcast/channel-encoding.ts';
+import { Channel, Publications } from './broadcast/channels.ts';
+import { DISK_MS } from './disk/disk-timeout.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
-import { DISK_MS } from './disk-in-time.ts';
-import { ExpiringStore } from './expiring-store.ts';
-import { Filling } from './filling.ts';
+import { ExpiringStore } from './expiry/expiring-store.ts';
 import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
 import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
 import type { RingView } from './partitions/ring-view.ts';
-import { Presence, Presences } from './presence.ts';
-import { Channel, Publications } from './publications.ts';
-import { Reunion } from './reunion.ts';
-import { Session } from './session.ts';
-import type { Spelling } from './spelling.ts';
-import { expectCount } from './spread.ts';
-import { expectStoreOptions, type StoreOptions } from './store-options.ts';
-import { CounterStore, MapStore, RegisterStore, SetStore } from './stores.ts';
-import { TextStore } from './text-store.ts';
+import { Presence, Presences } from './presence/presence.ts';
+import { arrive } from './recovery/bootstrap.ts';
+import { Filling } from './recovery/completeness.ts';
+import { Reunion } from './recovery/partition-healing.ts';
+import { Session } from './sessions/session.ts';
 
 export interface DataNodeConfig
   extends HostConfig,

@@ -1,8 +1,8 @@
 import type { Json } from '@quorate/patterns/crdt';
-import type { PresenceEntry } from './attendance.ts';
 import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
 import type { StorageNode } from './partitions/ring.ts';
 import type { LocalPartition, PartitionAssignment } from './partitions/ring-view.ts';
+import type { PresenceEntry } from './presence/roster.ts';
 
 /** @deprecated Use {@link StorageNode}. */
 export type Keeper = StorageNode;

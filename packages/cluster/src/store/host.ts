@@ -5,23 +5,23 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { type Members, PeerFailureDetector } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { NodeTransport } from '../transport/index.ts';
-import { Contact } from './contact.ts';
+import { Feed } from './api/feed.ts';
 import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
-import { Feed } from './feed.ts';
-import { FormerWriters } from './former-writers.ts';
-import { Writers } from './gone.ts';
 import { Heat } from './inspection/heat.ts';
 import { CoreLine, type OwnCore } from './partitions/core-line.ts';
 import { whenCountedOn } from './partitions/inheritance.ts';
 import { LOOK_MS, NOBODY_MS, type PartitionFigures, Partitions } from './partitions/partitions.ts';
-import { Records } from './records.ts';
-import { Replicator } from './replicator.ts';
-import { Standstill } from './standstill.ts';
+import { Records } from './records/records.ts';
+import { WriteTimes } from './records/write-clock.ts';
+import { Standstill } from './recovery/pause-detector.ts';
+import { Contact } from './recovery/sync-horizon.ts';
+import { Replicator } from './replication/replicator.ts';
+import { pause, within } from './replication/within.ts';
+import { WaitingWrites } from './sessions/waiting-writes.ts';
 import type { StoreHost } from './store-host.ts';
-import { WaitingWrites } from './waiting-writes.ts';
-import { pause, within } from './within.ts';
-import { WriteTimes } from './write-times.ts';
+import { FormerWriters } from './tombstones/actor-pruning.ts';
+import { Writers } from './tombstones/tombstones.ts';
 
 export interface HostConfig {
   /** What this process has on its disk, opened by the caller and closed with the node. Default: everything is in memory only. */

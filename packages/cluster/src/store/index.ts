@@ -1,10 +1,19 @@
-export type { PresenceChange, PresenceEntry } from './attendance.ts';
-export { type CellChange, type CellEdit, type CellShare, type CellStore, Cells } from './cell-store.ts';
+export { type CellChange, type CellEdit, type CellShare, type CellStore, Cells } from './api/cell-store.ts';
+export type { Store, StoreChange } from './api/store.ts';
+export type { ListOptions, ReadOptions, StoreOptions, WriteOptions } from './api/store-options.ts';
+export type {
+  CounterStore,
+  MapStore,
+  RegisterStore,
+  SetStore,
+} from './api/stores.ts';
+export type { TextStore } from './api/text-store.ts';
+export type { Channel } from './broadcast/channels.ts';
 export { DataNode, type DataNodeConfig, type StoreTypes } from './data-node.ts';
 export type { Answers, DataFigures, HeldPartition, Keeper, KeptPartition, Present, Question } from './deprecated.ts';
 export type { StoreDiskOptions } from './disk/opening.ts';
 export { StoreDisk } from './disk/store-disk.ts';
-export type { ExpiringOptions, ExpiringStore } from './expiring-store.ts';
+export type { ExpiringOptions, ExpiringStore } from './expiry/expiring-store.ts';
 export { DataClient, DataHandshakeError } from './inspection/data-client.ts';
 export type {
   DataMetrics,
@@ -23,15 +32,6 @@ export type {
 } from './inspection/questions.ts';
 export type { StorageNode } from './partitions/ring.ts';
 export type { LocalPartition, PartitionAssignment, RingView } from './partitions/ring-view.ts';
-export type { Presence } from './presence.ts';
-export type { Channel } from './publications.ts';
-export type { Session } from './session.ts';
-export type { Store, StoreChange } from './store.ts';
-export type { ListOptions, ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
-export type {
-  CounterStore,
-  MapStore,
-  RegisterStore,
-  SetStore,
-} from './stores.ts';
-export type { TextStore } from './text-store.ts';
+export type { Presence } from './presence/presence.ts';
+export type { PresenceChange, PresenceEntry } from './presence/roster.ts';
+export type { Session } from './sessions/session.ts';

@@ -1,9 +1,9 @@
-import type { Contact } from './contact.ts';
+import type { Feed } from './api/feed.ts';
 import type { DataHost } from './data-host.ts';
-import type { Feed } from './feed.ts';
 import type { Partitions } from './partitions/partitions.ts';
-import type { WaitingWrites } from './waiting-writes.ts';
-import type { WriteTimes } from './write-times.ts';
+import type { WriteTimes } from './records/write-clock.ts';
+import type { Contact } from './recovery/sync-horizon.ts';
+import type { WaitingWrites } from './sessions/waiting-writes.ts';
 
 /** What stores, presences and channels take from the process that they are in. */
 export interface StoreHost extends DataHost {

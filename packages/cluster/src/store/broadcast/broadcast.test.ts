@@ -3,7 +3,7 @@ import { NodeId } from '@quorate/patterns/consensus/raft';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
-import { SimApps } from '../apps.fixture.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { Broadcast } from './broadcast.ts';
 import { InOrder } from './in-order.ts';
 

@@ -8,7 +8,7 @@ import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
-import { expectCarriable } from '../store-options.ts';
+import { expectCarriable } from '../api/store-options.ts';
 import { InOrder } from './in-order.ts';
 import { Neighbours } from './neighbours.ts';
 import { Outbox } from './outbox.ts';

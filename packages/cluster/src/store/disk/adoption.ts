@@ -1,7 +1,7 @@
 /** What another process has left on its disk is merged as if the two had met, while it is read: there may be no memory for both. Not its shares: those are their keeper's. */
 import type { ByteReader } from '@quorate/patterns/base';
-import { readChanges } from '../codec.ts';
-import type { Records } from '../records.ts';
+import type { Records } from '../records/records.ts';
+import { readChanges } from '../replication/codec.ts';
 import { COMMON } from './common-data.ts';
 import { readInto } from './content.ts';
 import { partsInLog, type Storage } from './kept-content.ts';

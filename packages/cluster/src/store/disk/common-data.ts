@@ -1,8 +1,8 @@
 /** Of the data that all processes have, what is kept in any case. */
 import type { ByteReader } from '@quorate/patterns/base';
 import { GroupId } from '../../storage/index.ts';
-import { readChanges, writeChanges } from '../codec.ts';
-import { changeOf, type Records } from '../records.ts';
+import { changeOf, type Records } from '../records/records.ts';
+import { readChanges, writeChanges } from '../replication/codec.ts';
 import type { Content, Write } from './content.ts';
 
 export const COMMON: Pick<Content, 'group' | 'version'> = { group: GroupId.of(1), version: 1 };

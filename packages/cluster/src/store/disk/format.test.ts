@@ -3,7 +3,7 @@ import { inflateSync } from 'node:zlib';
 import { SimDisk } from '@quorate/sim/disk';
 import { expect, test } from 'vitest';
 import { testEnv } from '../../storage/storage.fixture.ts';
-import { SimApps } from '../apps.fixture.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { StoreDisk } from './store-disk.ts';
 
 /** Puts the files of a sample, deflated and in base64, into `/data/1`. */

@@ -6,7 +6,7 @@ import type { Env } from '@quorate/env';
 import type { ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { LogStore } from '../../storage/index.ts';
-import { Waiting } from '../waiting.ts';
+import { Waiting } from '../replication/waiting.ts';
 import { begun, type Content, type Write } from './content.ts';
 
 /** That a turn takes in the log besides its changes: more when it is written alone, less among many. */

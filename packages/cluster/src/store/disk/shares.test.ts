@@ -1,8 +1,8 @@
 /** What processes keep of stores with `replicas`, on their disks. */
 import type { SimNode } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 type Copy = ReturnType<SimNode['disk']['copy']>;
 

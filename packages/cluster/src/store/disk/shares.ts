@@ -6,9 +6,9 @@
  */
 import type { ByteReader } from '@quorate/patterns/base';
 import { GroupId } from '../../storage/index.ts';
-import { readChanges, writeChanges } from '../codec.ts';
 import { keyOf, type Place } from '../partitions/placement.ts';
-import { type Change, changeOf, KEEPERS, PLACEMENTS, Records } from '../records.ts';
+import { type Change, changeOf, KEEPERS, PLACEMENTS, Records } from '../records/records.ts';
+import { readChanges, writeChanges } from '../replication/codec.ts';
 import { piecesOf } from './common-data.ts';
 import type { Content, Write } from './content.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const LOG = /^\/data\/1\/log\//;
 const SNAPSHOT = /\.snapshot$/;

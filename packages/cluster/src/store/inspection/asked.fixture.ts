@@ -1,5 +1,5 @@
 /** An operator beside simulated processes. */
-import type { SimApps } from '../apps.fixture.ts';
+import type { SimApps } from '../testing/apps.fixture.ts';
 import { DataClient } from './data-client.ts';
 import type { InspectionRequest, InspectionResponses } from './questions.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const sum = (apps: SimApps, figure: 'partitionsLent' | 'keysGiven' | 'partitionDifferences'): number =>
   apps.names.reduce((all, name) => all + apps.node(name).figures[figure], 0);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { asked } from './asked.fixture.ts';
 
 /** So many reads a second of each key, for ten seconds. */

@@ -1,10 +1,10 @@
 /** What a process holds, as operators know it: by the stores and keys of their application. */
 
-import { recordOf as recordEverywhereOf } from '../expiring-everywhere.ts';
-import { countOf, keysOf, recordOf, valueOf } from '../expiring-record.ts';
-import type { States } from '../kinds.ts';
-import type { Namespace } from '../namespace.ts';
-import type { Records } from '../records.ts';
+import { countOf, keysOf, recordOf, valueOf } from '../expiry/expiring-record.ts';
+import { recordOf as recordEverywhereOf } from '../expiry/replicated-expiring-values.ts';
+import type { States } from '../records/kinds.ts';
+import type { Namespace } from '../records/namespace.ts';
+import type { Records } from '../records/records.ts';
 import type { SeenKey, SeenStore } from './questions.ts';
 import { viewOf } from './show.ts';
 

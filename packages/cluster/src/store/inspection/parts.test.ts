@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 test('of a store with replicas an operator sees what the process has that is asked', async () => {
   const apps = new SimApps('abc');

@@ -1,7 +1,7 @@
 /** What operators ask a process that shares data, and what it says: JSON, over a connection of its own to the data port. */
 import type { MemberState } from '@quorate/patterns/detection';
-import type { KindName } from '../kinds.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
+import type { KindName } from '../records/kinds.ts';
 
 /** An operator's request to a process of the shared store. */
 export type InspectionRequest =

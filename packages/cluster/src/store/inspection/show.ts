@@ -9,7 +9,7 @@ import {
   registerType,
   type States,
   setType,
-} from '../kinds.ts';
+} from '../records/kinds.ts';
 
 const decoder: TextDecoder = new TextDecoder();
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 test('an operator sees which keys hold several values, because they were set at once', async () => {
   const apps = new SimApps('ab');

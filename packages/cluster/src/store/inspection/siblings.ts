@@ -1,7 +1,7 @@
 /** Looks for keys that hold several values, set at once by processes that did not know of each other's. Little by little: there may be millions of keys, and they are looked at while others wait. */
 import { latestFirst } from '@quorate/patterns/crdt';
-import { type KindName, registerType, type States } from '../kinds.ts';
-import { KEEPERS, PLACEMENTS, type Records, TYPES } from '../records.ts';
+import { type KindName, registerType, type States } from '../records/kinds.ts';
+import { KEEPERS, PLACEMENTS, type Records, TYPES } from '../records/records.ts';
 import type { SeenSiblings } from './questions.ts';
 
 const LOOKS = 10_000;

@@ -1,7 +1,7 @@
 import { Instant } from '@quorate/patterns/base';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { pause } from '../within.ts';
+import { pause } from '../replication/within.ts';
 import type { Answer } from './line.ts';
 import { Placement } from './placement.ts';
 import { type QuorumOptions, Reads } from './reads.ts';

@@ -2,7 +2,7 @@
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 import { RetryBudget } from '@quorate/patterns/resilience';
-import { pause } from '../within.ts';
+import { pause } from '../replication/within.ts';
 
 /** So often a call is tried again whatever the budget says: it may wait for what no other call brings about. */
 const SPARING_MS = 1000;

@@ -6,7 +6,7 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { Run, Shares } from '../disk/shares.ts';
-import type { Replicator } from '../replicator.ts';
+import type { Replicator } from '../replication/replicator.ts';
 import { Heir } from './heir.ts';
 import type { Holdings } from './holdings.ts';
 import type { Line } from './line.ts';

@@ -1,7 +1,7 @@
 import { partitionOf } from '@quorate/patterns/partitioning';
 import { expect, test, vi } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { PARTITIONS } from './ring.ts';
 
 const orders = (node: DataNode) => node.store('orders', { replicas: 3 });

@@ -1,9 +1,9 @@
 /** One user sets and deletes a few keys, by way of any process, while one after another is cut off or restarts and new ones come. Each read must give what he did last. */
 import { expect } from 'vitest';
 import { CoreError } from '../../protocol/errors.ts';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
-import { Session } from '../session.ts';
+import { Session } from '../sessions/session.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const ROUNDS = 10;
 const CALLS = 25;

@@ -1,8 +1,8 @@
 /** Keys that were deleted are dropped in partitions too, and never come back. */
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
-import { Session } from '../session.ts';
+import { Session } from '../sessions/session.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { entriesAt, setAndDeleted } from './deleted-keys.fixture.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);

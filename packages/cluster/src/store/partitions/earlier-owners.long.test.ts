@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { HandOver } from './hand-over.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `key ${10 + at}`);

@@ -6,7 +6,7 @@
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
-import { within } from '../within.ts';
+import { within } from '../replication/within.ts';
 import type { Holdings } from './holdings.ts';
 import { Asked, type Line } from './line.ts';
 import type { Place } from './placement.ts';

@@ -11,11 +11,11 @@
 import type { Env } from '@quorate/env';
 import { type ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { MERKLE_HASH_BYTES, sameBytes } from '@quorate/patterns/integrity';
-import { writeBuckets, writeChanges } from '../codec.ts';
-import { partsOf, settle } from '../comparing.ts';
-import type { Entry } from '../entry.ts';
-import type { Change, Records } from '../records.ts';
-import { carryingMs } from '../store-options.ts';
+import { carryingMs } from '../api/store-options.ts';
+import type { Entry } from '../records/entry.ts';
+import type { Change, Records } from '../records/records.ts';
+import { partsOf, settle } from '../replication/anti-entropy.ts';
+import { writeBuckets, writeChanges } from '../replication/codec.ts';
 import { HandOver } from './hand-over.ts';
 import { type Holding, WHOLE } from './holding.ts';
 import { type Holdings, listedOf } from './holdings.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
+import type { StoreOptions } from '../api/store-options.ts';
 import type { DataNode } from '../data-node.ts';
-import type { StoreOptions } from '../store-options.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const KEYS = Array.from({ length: 30 }, (_, i) => `user ${i}`);
 

@@ -1,8 +1,8 @@
 /** What this process has of one partition, and how much it knows about what the others have of it. */
 import type { Share, Shares } from '../disk/shares.ts';
-import { Writers } from '../gone.ts';
-import type { KindName, States } from '../kinds.ts';
-import type { Change, Records } from '../records.ts';
+import type { KindName, States } from '../records/kinds.ts';
+import type { Change, Records } from '../records/records.ts';
+import { Writers } from '../tombstones/tombstones.ts';
 import type { Place, Placement } from './placement.ts';
 
 /** That of one that has heard all others, or has never been without what they have. */

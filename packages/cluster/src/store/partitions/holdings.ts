@@ -1,14 +1,14 @@
 /** What this process has of all partitions, and what it answers to others about them. */
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { answerMerkle, sameBytes } from '@quorate/patterns/integrity';
-import { difference, type Listed, readBuckets, readChanges, writeBuckets } from '../codec.ts';
-import { differenceFrom, Taken } from '../comparing.ts';
+import { otherType } from '../api/type-mismatch.ts';
 import type { Shares } from '../disk/shares.ts';
-import { type Entry, stateOf } from '../entry.ts';
-import { excerptOf, keysOf } from '../expiring-record.ts';
-import { KIND_NAMES, type KindName, kinds, type States } from '../kinds.ts';
-import { otherType } from '../other-type.ts';
-import type { Change, Records } from '../records.ts';
+import { excerptOf, keysOf } from '../expiry/expiring-record.ts';
+import { type Entry, stateOf } from '../records/entry.ts';
+import { KIND_NAMES, type KindName, kinds, type States } from '../records/kinds.ts';
+import type { Change, Records } from '../records/records.ts';
+import { differenceFrom, Taken } from '../replication/anti-entropy.ts';
+import { difference, type Listed, readBuckets, readChanges, writeBuckets } from '../replication/codec.ts';
 import { Holding } from './holding.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import type { News } from './news.ts';

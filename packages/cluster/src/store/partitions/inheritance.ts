@@ -1,6 +1,6 @@
 /** Processes are known by their addresses: who starts at that of one that has crashed is taken for it, and nobody else would get its share. */
 import type { DataHost } from '../data-host.ts';
-import { KEEPERS, PLACEMENTS } from '../records.ts';
+import { KEEPERS, PLACEMENTS } from '../records/records.ts';
 import { Notes } from './notes.ts';
 import type { Owners } from './placement.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 test('keys are listed while an owner has just fallen silent', async () => {
   const apps = new SimApps('abc');

@@ -1,9 +1,9 @@
 /** Which keys there are: of each partition enough owners say what they have, and where they differ the key is read. */
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
-import { recordOf, valueOf } from '../expiring-record.ts';
-import { KIND_NAMES, type KindName, kinds } from '../kinds.ts';
-import { pause, within } from '../within.ts';
+import { recordOf, valueOf } from '../expiry/expiring-record.ts';
+import { KIND_NAMES, type KindName, kinds } from '../records/kinds.ts';
+import { pause, within } from '../replication/within.ts';
 import type { EarlierOwners } from './earlier-owners.ts';
 import { Asked } from './line.ts';
 import type { Place } from './placement.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const orders = (node: DataNode, replicas: number = 3) => node.store('orders', { replicas });
 const KEYS = Array.from({ length: 100 }, (_, i) => String(i));

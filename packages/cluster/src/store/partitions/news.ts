@@ -5,9 +5,9 @@
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
 import { crc32c } from '@quorate/patterns/integrity';
-import { decoded } from '../entry.ts';
-import { namedIn } from '../expiring-record.ts';
-import type { Change } from '../records.ts';
+import { namedIn } from '../expiry/expiring-record.ts';
+import { decoded } from '../records/entry.ts';
+import type { Change } from '../records/records.ts';
 
 /** Changes that are remembered. */
 const HELD_MAX = 10_000;

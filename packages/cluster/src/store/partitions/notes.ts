@@ -1,9 +1,9 @@
 /** Small facts that all processes have, by name: registers, as those of a store, for what stores are made of. */
 import { type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { DataHost } from '../data-host.ts';
-import { stateOf } from '../entry.ts';
-import { kinds, registerType, type States } from '../kinds.ts';
-import type { Namespace } from '../namespace.ts';
+import { stateOf } from '../records/entry.ts';
+import { kinds, registerType, type States } from '../records/kinds.ts';
+import type { Namespace } from '../records/namespace.ts';
 
 export class Notes {
   readonly #host: DataHost;

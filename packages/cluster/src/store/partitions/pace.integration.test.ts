@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
-import { pause } from '../within.ts';
+import { pause } from '../replication/within.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { Pace } from './pace.ts';
 
 const MIB = 1 << 20;

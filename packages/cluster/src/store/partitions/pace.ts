@@ -5,7 +5,7 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { HandoffThrottle } from '@quorate/patterns/replication';
-import { pause } from '../within.ts';
+import { pause } from '../replication/within.ts';
 import type { Answer } from './line.ts';
 
 const MIB = 1 << 20;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode, DataNodeConfig } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const sessions = (node: DataNode) => node.store<'register', string>('sessions', { replicas: 2 });
 

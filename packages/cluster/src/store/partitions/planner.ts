@@ -6,7 +6,7 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../../membership/index.ts';
-import type { Replicator } from '../replicator.ts';
+import type { Replicator } from '../replication/replicator.ts';
 import type { Comeback } from './comeback.ts';
 import { CrashLoops } from './crash-loops.ts';
 import type { Line } from './line.ts';

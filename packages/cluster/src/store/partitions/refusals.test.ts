@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { otherType } from '../other-type.ts';
+import { otherType } from '../api/type-mismatch.ts';
 import { decodeRefusal, PROCESS_PAUSED } from './refusals.ts';
 
 test('refusals have the text that released processes expect', () => {

@@ -1,5 +1,5 @@
 /** Refusals between the replicas of a partition. On the wire, a refusal is only a text. */
-import { isOtherType } from '../other-type.ts';
+import { isOtherType } from '../api/type-mismatch.ts';
 
 /** A request that was not applied. */
 export interface Refusal {

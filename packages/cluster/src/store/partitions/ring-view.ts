@@ -1,4 +1,4 @@
-import type { Records } from '../records.ts';
+import type { Records } from '../records/records.ts';
 import type { Holdings } from './holdings.ts';
 import { majority, type Owners, type Place, type Placement } from './placement.ts';
 import type { Ring, StorageNode } from './ring.ts';

@@ -6,7 +6,7 @@ import type { Env } from '@quorate/env';
 import type { Json } from '@quorate/patterns/crdt';
 import { hashKey, PartitionTable } from '@quorate/patterns/partitioning';
 import type { DataHost } from '../data-host.ts';
-import { KEEPERS, PLACEMENTS } from '../records.ts';
+import { KEEPERS, PLACEMENTS } from '../records/records.ts';
 import type { CoreLine } from './core-line.ts';
 import { Notes } from './notes.ts';
 import { COMMITTED, keyOf, type Owners, type Place, Placement, placeOf } from './placement.ts';

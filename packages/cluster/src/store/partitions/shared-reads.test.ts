@@ -1,8 +1,8 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 import { targetOf } from './partitions.ts';
 import { Placement } from './placement.ts';
 import { Reads } from './reads.ts';

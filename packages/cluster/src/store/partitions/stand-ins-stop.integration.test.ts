@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const carts = (node: DataNode) => node.store('carts', { replicas: 3, sloppy: true });
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const visits = (node: DataNode) => node.store('visits', { type: 'counter', replicas: 3 });
 

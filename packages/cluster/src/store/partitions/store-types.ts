@@ -1,7 +1,7 @@
 /** Of which type the stores with `replicas` are. All processes are told: while a store has few keys, most of them keep nothing of it that would say so. */
 import type { DataHost } from '../data-host.ts';
-import type { KindName } from '../kinds.ts';
-import { TYPES } from '../records.ts';
+import type { KindName } from '../records/kinds.ts';
+import { TYPES } from '../records/records.ts';
 import { Notes } from './notes.ts';
 
 export class StoreTypes {

@@ -1,7 +1,7 @@
 /** Gives the memory back that values take whose time is over. Of those who keep a partition the first that is there does it, once all of them have said that nobody has put off the end. */
 import { Instant } from '@quorate/patterns/base';
-import { spentIn } from '../expiring-record.ts';
-import type { States } from '../kinds.ts';
+import { spentIn } from '../expiry/expiring-record.ts';
+import type { States } from '../records/kinds.ts';
 import type { Holding } from './holding.ts';
 import type { QuorumOptions } from './reads.ts';
 import type { Writes } from './writes.ts';

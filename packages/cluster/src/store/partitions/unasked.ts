@@ -2,8 +2,9 @@
  * An owner that has dropped a deleted key knows its writes only by the names of their writers (`../gone.ts`), and says nothing of them unless it is asked by name. So where
  * one answer names a writer that another lacks, the read begins again, and asks all about that one.
  */
-import { isNumbered } from '../gone.ts';
-import { isCausal, type KindName, type States } from '../kinds.ts';
+
+import { isCausal, type KindName, type States } from '../records/kinds.ts';
+import { isNumbered } from '../tombstones/tombstones.ts';
 import type { Target } from './holdings.ts';
 
 /** `answers`: undefined for one that had nothing. */

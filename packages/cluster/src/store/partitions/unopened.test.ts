@@ -1,7 +1,7 @@
 /** Processes that do not all open the same stores. */
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const orders = (node: DataNode) => node.store('orders', { replicas: 3 });
 const cache = (node: DataNode) => node.store('cache', { replicas: 2 });

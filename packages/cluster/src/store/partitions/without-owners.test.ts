@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../apps.fixture.ts';
 import type { DataNode } from '../data-node.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `user ${i}`);
 const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3, sloppy: true });

@@ -1,0 +1,14 @@
+import { Feed as AnyFeed } from '@quorate/patterns/channels';
+import { CoreError } from '../../protocol/errors.ts';
+
+export class Feed<T> extends AnyFeed<T> {
+  /** `what` is read, in errors. `ended` is called once. */
+  constructor(what: string, ended: () => void) {
+    const tooSlow = (heldMax: number): CoreError =>
+      new CoreError(
+        'unavailable',
+        `${what}: the buffer of ${heldMax} unread items is full: read faster, or subscribe again`,
+      );
+    super({ ended, tooSlow });
+  }
+}

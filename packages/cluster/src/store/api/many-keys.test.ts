@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest';
+import { registerType } from '../records/kinds.ts';
+import { Records } from '../records/records.ts';
+import { SimApps } from '../testing/apps.fixture.ts';
+
+const KEYS = Array.from({ length: 600 }, (_, at) => `key ${at}`);
+
+test.each(['register', 'expiring'] as const)(
+  'the process does other things during calls about many keys: %s',
+  async (type) => {
+    const apps = new SimApps('a');
+    await apps.untilAllMet();
+    const store = apps.node('a').store('many', { type });
+    const read = async (): Promise<void> => {
+      for await (const [, value] of store.scan()) expect(value).toBe(1);
+    };
+    for (const call of [
+      () => store.setMany(KEYS.map((key) => [key, 1])),
+      () => store.getMany(KEYS),
+      read,
+      () => store.deleteMany(KEYS),
+    ]) {
+      const called = apps.world.node('a').call(async ({ tasks }) => {
+        let hasTurned = false;
+        tasks.defer(() => {
+          hasTurned = true;
+        });
+        await call();
+        return hasTurned;
+      });
+      expect(await apps.world.settle(called)).toBe(true);
+    }
+  },
+);
+
+test('a large store is listed in several turns', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  const keys = Array.from({ length: 12_000 }, (_, at) => `session ${at}`);
+  const store = apps.node('a').store('sessions', { type: 'expiring' });
+  for (const value of ['x', 'y']) {
+    await apps.within('a', () => store.setMany(keys.map((key) => [key, value.repeat(100)])));
+    await apps.world.run({ forMs: 8000 });
+  }
+  const listed = apps.world.node('a').call(async ({ tasks }) => {
+    const events: unknown[] = [];
+    tasks.defer(() => events.push('turn'));
+    events.push((await store.keys()).length);
+    return events;
+  });
+  expect(await apps.world.settle(listed)).toEqual(['turn', keys.length]);
+  expect(apps.node('b').digest).toBe(apps.node('a').digest);
+});
+
+test('a tree that was brought up to date in slices is the same, whatever is written in between', () => {
+  const [sliced, whole] = [new Records(), new Records()];
+  const write = (key: string, atMs: number): void => {
+    const state = registerType.set(
+      whole.state(whole.namespace('pages', 'register'), key),
+      { atMs, value: 'x'.repeat(20_000) },
+      'a',
+    );
+    for (const records of [sliced, whole]) records.merge(records.namespace('pages', 'register'), key, state);
+  };
+  for (const atMs of [1, 2]) {
+    void sliced.tree;
+    for (const key of KEYS.slice(0, 100)) write(key, atMs);
+  }
+  let slices = 0;
+  for (const _ of sliced.slicesOfTree()) write(KEYS[10 * slices++]!, 3);
+  expect(slices).toBeGreaterThan(5);
+  expect(sliced.tree.hash(0, 0)).toEqual(whole.tree.hash(0, 0));
+});

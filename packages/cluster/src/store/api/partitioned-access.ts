@@ -1,0 +1,201 @@
+/** A store whose keys are kept by some processes each. */
+import { Instant, shownValue } from '@quorate/patterns/base';
+import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { describeReadWrite, type ReadWriteFacts, readWriteFacts } from '@quorate/patterns/quorum';
+import { CoreError } from '../../protocol/errors.ts';
+import type { Follower } from '../partitions/following.ts';
+import { type Partitions, type QuorumCall, targetOf } from '../partitions/partitions.ts';
+import { majority } from '../partitions/placement.ts';
+import { nameOf } from '../records/entry.ts';
+import { type KindName, kinds, type States } from '../records/kinds.ts';
+import type { WriteTimes } from '../records/write-clock.ts';
+import type { Sight } from '../sessions/observed-state.ts';
+import type { KeySource } from '../sessions/session-keys.ts';
+import type { StoreHost } from '../store-host.ts';
+import { deltaOf, type Edit, scopeOf, sizeOf } from './edits.ts';
+import {
+  carryingMs,
+  expectCarriable,
+  type ListOptions,
+  type ReadOptions,
+  type StoreOptions,
+  TIMEOUT_MS,
+  type WriteOptions,
+} from './store-options.ts';
+
+const REPLICAS_MAX = 100;
+const LIST_MS = 10_000;
+const SLOPPY =
+  'With sloppy, others stand in for copies that are down: then calls go on with more of them down, and a read can miss acknowledged writes.';
+
+export interface SpreadWrite<S> extends WriteOptions {
+  readonly sight: Sight | undefined;
+  /** It is written only when this says so of what is there. */
+  readonly condition?: (state: S) => boolean;
+}
+
+export class Spread<K extends KindName> {
+  readonly #partitions: Partitions;
+  readonly #host: StoreHost;
+  readonly #times: WriteTimes;
+  readonly #namespace: string;
+  readonly #kind: K;
+  readonly #replicas: number;
+  readonly #options: StoreOptions;
+
+  private constructor(host: StoreHost, namespace: string, kind: K, replicas: number, options: StoreOptions) {
+    this.#partitions = host.partitions;
+    this.#host = host;
+    this.#times = host.times;
+    this.#namespace = namespace;
+    this.#kind = kind;
+    this.#replicas = replicas;
+    this.#options = options;
+    this.#partitions.use(replicas);
+  }
+
+  /** Undefined for a store that all processes have. */
+  static of<K extends KindName>(
+    host: StoreHost,
+    namespace: string,
+    kind: K,
+    options: StoreOptions,
+  ): Spread<K> | undefined {
+    const { replicas, copies, answers, sloppy } = options;
+    if (replicas === undefined) {
+      if (answers === undefined && sloppy === undefined) return undefined;
+      throw new TypeError('answers and sloppy need the replicas option: without it every process has all keys');
+    }
+    expectCount('replicas', replicas, REPLICAS_MAX);
+    if (copies !== undefined) expectCount('copies', copies, replicas);
+    if (answers !== undefined) expectCount('answers', answers, replicas);
+    return new Spread(host, namespace, kind, replicas, options);
+  }
+
+  async read(key: string, { answers, timeoutMs, session }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
+    if (answers !== undefined) expectCount('answers', answers, this.#replicas);
+    const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
+    const call = { ...this.#call({ answers, timeoutMs }), sight };
+    const { until } = this.#partitions.settings(call);
+    const state = await this.#inTurn<States[K]>(key, timeoutMs, (begin) =>
+      this.#partitions.order.read(this.#nameOf(key), () => begin(() => this.#partitions.read(target, call, until))),
+    );
+    this.#times.saw(this.#kind, state, session);
+    return state;
+  }
+
+  /** False when its condition did not hold. */
+  async write(
+    key: string,
+    given: Edit,
+    { copies, timeoutMs, sight, condition }: SpreadWrite<States[K]>,
+  ): Promise<boolean> {
+    if (copies !== undefined) expectCount('copies', copies, this.#replicas);
+    // What is wrong with the values is told here, as for every other store, and not by another process.
+    deltaOf(this.#kind, given, kinds[this.#kind].crdt.empty as States[K], 'nobody');
+    // Their owner may change them before it is their turn.
+    const edit = { ...given, args: frozenJson(given.args, 'a value') as readonly Json[] };
+    const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
+    const sizeBytes = sizeOf(edit.args);
+    expectCarriable('a write to store', this.#namespace, sizeBytes);
+    const moreMs = carryingMs(sizeBytes);
+    const waitMs = timeoutMs ?? (moreMs === 0 ? undefined : TIMEOUT_MS + moreMs);
+    const call = { ...this.#call({ copies, timeoutMs: waitMs }), sight };
+    const settings = this.#partitions.settings(call);
+    const likeness = sight === undefined && condition === undefined ? JSON.stringify(call) : undefined;
+    const write = async (): Promise<boolean> => {
+      // What stand-ins do not find may be there.
+      const isRefuted =
+        condition !== undefined && !condition(await this.#partitions.read(target, call, settings.until));
+      if (isRefuted && (!call.isSloppy || this.#partitions.hasOwner(target))) return false;
+      await this.#partitions.write(target, edit, settings);
+      return true;
+    };
+    return this.#inTurn(key, timeoutMs, (begin) =>
+      this.#partitions.order.write(this.#nameOf(key), scopeOf(this.#kind, edit, likeness), () => begin(write)),
+    );
+  }
+
+  /** Rejects at a `timeoutMs` that is over before the call has begun: an earlier one may have a longer time. When its turn comes, it finds its time gone, and does nothing. */
+  #inTurn<T>(
+    key: string,
+    timeoutMs: number | undefined,
+    queue: (begin: (work: () => Promise<T>) => Promise<T>) => Promise<T>,
+  ): Promise<T> {
+    if (timeoutMs === undefined) return queue((work) => work());
+    return new Promise((resolve, reject) => {
+      const timer = this.#host.timers.at(Instant.add(this.#host.monotonic(), timeoutMs), () =>
+        reject(
+          new CoreError('unavailable', `"${key}": timed out while queued behind earlier calls`, { retryable: true }),
+        ),
+      );
+      const stop = (): void => timer[Symbol.dispose]();
+      const begin = (work: () => Promise<T>): Promise<T> => {
+        stop();
+        return work();
+      };
+      queue(begin).then(resolve, reject).finally(stop);
+    });
+  }
+
+  /** For one call. Where a list may miss a write, and lacks a key that a session has seen, all owners are heard. */
+  listing({ timeoutMs = LIST_MS }: ListOptions = {}): Pick<KeySource, 'list' | 'isDeleted'> {
+    let isWhole = this.#facts.readsSeeWrites;
+    return {
+      list: (missed) => {
+        isWhole ||= missed.length > 0;
+        const call = this.#call({ timeoutMs, answers: missed.length > 0 ? this.#replicas : undefined });
+        return this.#partitions.keys(this.#replicas, this.#namespace, this.#kind, call);
+      },
+      isDeleted: () => isWhole,
+    };
+  }
+
+  describe(): string[] {
+    const strict = describeReadWrite(this.#facts);
+    return this.#options.sloppy === true ? [...strict, SLOPPY] : strict;
+  }
+
+  get #facts(): ReadWriteFacts {
+    const { answers, copies } = this.#call({ timeoutMs: undefined });
+    return readWriteFacts(this.#replicas, answers, copies);
+  }
+
+  follow(follower: Follower): Disposable {
+    return this.#partitions.follow(this.#replicas, this.#namespace, follower);
+  }
+
+  #nameOf(key: string): string {
+    return nameOf({ namespace: this.#namespace, key });
+  }
+
+  /** Unless something else is said, a read hears as many as it takes to meet every write of this store. */
+  #call(given: {
+    copies?: number | undefined;
+    answers?: number | undefined;
+    timeoutMs: number | undefined;
+  }): QuorumCall {
+    const { copies = majority(this.#replicas), sloppy = false } = this.#options;
+    const { answers = this.#replicas - copies + 1 } = this.#options;
+    return {
+      copies: given.copies ?? copies,
+      answers: given.answers ?? answers,
+      isSloppy: sloppy,
+      timeoutMs: given.timeoutMs,
+    };
+  }
+}
+
+/** Of a store that says no `replicas`. */
+export function describeEverywhere(copies: number): string[] {
+  return [
+    'Every process has all keys and reads its own copy: a read can miss what another has just written, unless both use one session.',
+    `A write is acknowledged when ${copies === 1 ? 'this process has' : `${copies} processes have`} it.`,
+  ];
+}
+
+export function expectCount(name: string, count: number, max: number = Number.MAX_SAFE_INTEGER): number {
+  if (Number.isSafeInteger(count) && count >= 1 && count <= max) return count;
+  const until = max === Number.MAX_SAFE_INTEGER ? 'on' : `to ${max}`;
+  throw new TypeError(`${name} must be a whole number from 1 ${until}, not ${shownValue(count)}`);
+}

@@ -1,0 +1,120 @@
+import { objectionToNames, shownValue } from '@quorate/patterns/base';
+import { CoreError } from '../../protocol/errors.ts';
+import type { Sight } from '../sessions/observed-state.ts';
+import { Session } from '../sessions/session.ts';
+
+/** Options for reading from a store. */
+export interface ReadOptions {
+  /** With `replicas`: the read quorum, which is how many replicas must respond. Default: the store's `answers`. */
+  readonly answers?: number | undefined;
+  /** Timeout in milliseconds. Default 2,000. */
+  readonly timeoutMs?: number | undefined;
+  /** Makes the call see everything that this session has written or read of the key, waiting if necessary. */
+  readonly session?: Session | undefined;
+}
+
+/** Options for listing a store's keys. */
+export type ListOptions = Omit<ReadOptions, 'answers'>;
+
+/** Options for writing to a store. */
+export interface WriteOptions {
+  /**
+   * The write quorum: how many processes must have the write before the call resolves. Default: the store's `copies`.
+   */
+  readonly copies?: number | undefined;
+  /** Timeout in milliseconds. Default 2,000, plus 1,000 for each 2 MiB of the value. */
+  readonly timeoutMs?: number | undefined;
+  /** Makes the call see everything that this session has written or read of the key, waiting if necessary. */
+  readonly session?: Session | undefined;
+  /** Whether to wait until the write is on this process's disk, if it has one. Default: the store's `waitForDisk`. */
+  readonly waitForDisk?: boolean | undefined;
+}
+
+/** Options for opening a store. */
+export interface StoreOptions {
+  /** The write quorum. Default 1, with asynchronous replication to the others; with `replicas`, a majority of them. */
+  readonly copies?: number | undefined;
+  /**
+   * Partitions the store, keeping each key in this many processes. Use the same number everywhere. Default: all
+   * processes keep all keys.
+   */
+  readonly replicas?: number | undefined;
+  /** With `replicas`: the read quorum. Default: enough replicas to see every write that a majority has. */
+  readonly answers?: number | undefined;
+  /**
+   * With `replicas`: lets other processes stand in for unreachable replicas (a sloppy quorum). Writes then survive more
+   * failures, but reads can miss them. Default `false`.
+   */
+  readonly sloppy?: boolean | undefined;
+  /**
+   * Whether writes wait for the disk. With `false`, they are acknowledged a few milliseconds before they are durable.
+   * Default `true`.
+   */
+  readonly waitForDisk?: boolean | undefined;
+}
+
+export const TIMEOUT_MS: number = 2000;
+/** A write has a second more for so much. */
+const BYTES_PER_SECOND = 2 * 1024 * 1024;
+/** Of a change or a message. Each travels in one frame, which may have twice as much. */
+export const SIZE_BYTES_MAX: number = 256 * 1024 * 1024;
+const TIMEOUT_MAX_MS = 86_400_000;
+const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk'];
+const READ = ['answers', 'timeoutMs', 'session'];
+const WRITE = ['copies', 'timeoutMs', 'waitForDisk', 'session'];
+export const CALLS: { readonly [call in 'read' | 'list' | 'write' | 'expiring']: readonly string[] } = {
+  read: READ,
+  list: ['timeoutMs', 'session'],
+  write: WRITE,
+  expiring: [...WRITE, 'ttlMs'],
+};
+
+/** What is added to the time that a write is given, unless it says how long it waits. Whole seconds: 0 for nearly all. */
+export function carryingMs(sizeBytes: number): number {
+  return 1000 * Math.floor(sizeBytes / BYTES_PER_SECOND);
+}
+
+/** Throws `CoreError`, `request-too-large`, for what no other process would be sure to get. */
+export function expectCarriable(
+  what: 'a write to store' | 'a message of channel',
+  name: string,
+  sizeBytes: number,
+): void {
+  if (sizeBytes <= SIZE_BYTES_MAX) return;
+  const sizes = `has ${Math.ceil(sizeBytes / 2 ** 20)} MiB, and may have ${SIZE_BYTES_MAX / 2 ** 20}`;
+  throw new CoreError('request-too-large', `${what} "${name}" ${sizes}: nothing was sent; split it`);
+}
+
+/** Throws `TypeError` for an option that is misspelt. */
+export function expectStoreOptions(store: string, options: StoreOptions): void {
+  expectKnown(store, options, STORE);
+}
+
+/** The same for those of a call, and for a time or a session that is none. */
+export function expectCallOptions(store: string, options: ReadOptions | undefined, known: readonly string[]): void {
+  if (options === undefined) return;
+  expectKnown(store, options, known);
+  const { timeoutMs, session } = options;
+  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS))
+    throw new TypeError(
+      `timeoutMs must be a number of milliseconds above 0, and at most a day, not ${shownValue(timeoutMs)}`,
+    );
+  if (session !== undefined && !(session instanceof Session))
+    throw new TypeError(`session must be a session returned by node.session(token), not ${JSON.stringify(session)}`);
+}
+
+/** Of those of a read, those that are for a list of keys too. */
+export function listOptionsOf(options: ReadOptions | undefined): ListOptions | undefined {
+  return options && { timeoutMs: options.timeoutMs, session: options.session };
+}
+
+export function sightOf(options: ReadOptions | undefined, store: string, key: string): Sight | undefined {
+  return options?.session?.sight(store, key);
+}
+
+function expectKnown(store: string, options: object, known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null)
+    throw new TypeError(`store "${store}": options must be an object, not ${String(options)}`);
+  const objection = objectionToNames(Object.keys(options), known);
+  if (objection !== undefined) throw new TypeError(`store "${store}": ${objection}`);
+}

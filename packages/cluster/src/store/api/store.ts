@@ -1,0 +1,262 @@
+/** A notification that a key has changed. */
+import { wellFormedKey } from '@quorate/patterns/base';
+import { type Causal, frozenJson, type Json, type Page } from '@quorate/patterns/crdt';
+import { DISK_MS, diskInTime } from '../disk/disk-timeout.ts';
+import { stateOf } from '../records/entry.ts';
+import { isCausal, type KindName, kinds, type States } from '../records/kinds.ts';
+import type { Namespace } from '../records/namespace.ts';
+import { type ChangeListener, type Merged, PRESENCE } from '../records/records.ts';
+import type { CopyPlace } from '../replication/replicator.ts';
+import { catchUp, hasCome } from '../sessions/catch-up.ts';
+import { expectSeeable, type Sight, seenOf } from '../sessions/observed-state.ts';
+import type { FollowedKey } from '../sessions/session.ts';
+import { keysOf } from '../sessions/session-keys.ts';
+import type { StoreHost } from '../store-host.ts';
+import { authorOf, deltaOf, type Edit } from './edits.ts';
+import { describeEverywhere, expectCount, Spread } from './partitioned-access.ts';
+import {
+  CALLS,
+  carryingMs,
+  expectCallOptions,
+  expectCarriable,
+  type ListOptions,
+  type ReadOptions,
+  type StoreOptions,
+  sightOf,
+  type WriteOptions,
+} from './store-options.ts';
+
+export interface StoreChange {
+  /** The key that changed. Read it to get its value. */
+  readonly key: string;
+}
+
+/** The operations that stores of all types share. */
+export abstract class Store<K extends KindName> {
+  /** The store's name. */
+  readonly name: string;
+  protected readonly copyPlace: CopyPlace = 'anywhere';
+  readonly #host: StoreHost;
+  readonly #namespace: Namespace<K>;
+  readonly #copies: number;
+  readonly #waitForDisk: boolean;
+  /** Undefined: all processes have all. */
+  readonly #spread: Spread<K> | undefined;
+  #latest: Awaited | undefined;
+
+  constructor(host: StoreHost, name: string, kind: K, options: StoreOptions = {}) {
+    this.name = wellFormedKey(name, 'the name of a store');
+    this.#host = host;
+    if (kind === 'cells' && options.replicas !== undefined)
+      throw new TypeError(`store "${name}": values of this type are kept in all processes; remove the replicas option`);
+    this.#spread = Spread.of(host, name, kind, options);
+    this.#copies = expectCount('copies', options.copies ?? 1);
+    this.#waitForDisk = options.waitForDisk ?? true;
+    this.#namespace = host.records.namespace(name, kind);
+    // To look through all cells of a key would make each read as dear as the key is large.
+    if (kind === 'cells')
+      host.whileThere(`\0times of ${name}`, () => this.listen((_key, _before, change) => host.times.saw(kind, change)));
+  }
+
+  /** Returns the keys that have a value and start with `prefix`, sorted. */
+  async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
+    const { kind } = this.#namespace;
+    expectCallOptions(this.name, options, CALLS.list);
+    if (options?.session !== undefined) expectSeeable(this.name, kind);
+    if (this.#spread !== undefined) this.#host.expectOpen();
+    const listing = this.#spread?.listing(options) ?? {
+      list: () => this.held,
+      isDeleted: (followed: FollowedKey) => this.#isDeleted(followed),
+    };
+    const holds = async (key: string): Promise<boolean> =>
+      !kinds[kind].isNothing((await this.look(key, options)) as never);
+    return keysOf(this.#host, { store: this.name, ...listing, holds }, prefix, options);
+  }
+
+  /** Explains in sentences the guarantees and costs of this store's `replicas`, `copies` and `answers`. */
+  describe(): string[] {
+    return this.#spread?.describe() ?? describeEverywhere(this.#copies);
+  }
+
+  /** Deletes a key. A concurrent write by another process survives. */
+  async delete(key: string, options?: WriteOptions): Promise<void> {
+    await this.act(key, options, 'clear');
+  }
+
+  /**
+   * Yields each key that any process changes from now on. With `replicas`, a change can be reported more than once
+   * after a network partition.
+   */
+  changes(): AsyncIterableIterator<StoreChange> {
+    this.#host.expectOpen();
+    const feed = this.#host.feed<StoreChange>(`changes of store "${this.name}"`, () => listening[Symbol.dispose]());
+    const changed = (key: string): void => feed.push({ key }, key.length);
+    const listening =
+      this.#spread === undefined
+        ? this.listen((key, before) => (this.#holdsTheSame(key, before) ? undefined : changed(key)))
+        : this.#spread.follow({ changed, failed: (error) => feed.fail(error) });
+    return feed;
+  }
+
+  protected listen(listener: ChangeListener<K>): Disposable {
+    return this.#host.records.onChange(this.name, listener as ChangeListener);
+  }
+
+  /** The keys that hold something, of those that this process has. */
+  protected get held(): string[] {
+    return this.#namespace.keys;
+  }
+
+  protected get heldCount(): number {
+    return this.#namespace.held;
+  }
+
+  protected heldPage(place: number, count: number): Page<string> {
+    return this.#namespace.page(place, count);
+  }
+
+  /** What this process has of a key. */
+  protected state(key: string): States[K] {
+    return this.#host.records.state(this.#namespace, wellFormedKey(key, 'a key'));
+  }
+
+  /** What a key holds. */
+  protected async look(given: string, options?: ReadOptions): Promise<States[K]> {
+    const key = wellFormedKey(given, 'a key');
+    const sight = this.#sight(key, options, CALLS.read);
+    this.note('read', key);
+    if (this.#spread !== undefined) {
+      this.#host.expectOpen();
+      return this.#spread.read(key, options, sight);
+    }
+    let waiting = this.#turn('read', key, options, sight);
+    while (waiting !== undefined) {
+      await waiting;
+      // It may have changed once more.
+      waiting = sight && this.#catchUp(key, options, sight);
+    }
+    const state = this.state(key);
+    this.#host.times.saw(this.#namespace.kind, state, options?.session);
+    return state;
+  }
+
+  /** Between parts of a call about many keys. */
+  protected nextTurn(): Promise<void> {
+    return this.#host.nextTurn();
+  }
+
+  /** Counts what is done with a key: see `quorate store hot`. */
+  protected note(kind: 'read' | 'write', key: string): void {
+    this.#host.heat.note(kind, this.name, key);
+  }
+
+  /** Of a write that is made now. */
+  protected timeOf(options: WriteOptions | undefined): number {
+    return this.#host.times.ofWrite(options?.session);
+  }
+
+  /** Makes a change that has a name (see `edits.ts`), here or where the key is kept. */
+  protected async act(given: string, options: WriteOptions | undefined, name: string, ...args: Json[]): Promise<void> {
+    const { kind } = this.#namespace;
+    const key = wellFormedKey(given, 'a key');
+    const sight = this.#sight(key, options, CALLS.write);
+    let edit: Edit = { name, args, atMs: this.timeOf(options) };
+    if (this.#spread !== undefined) {
+      this.#host.expectOpen();
+      this.note('write', key);
+      return void (await this.#spread.write(key, edit, { ...options, sight }));
+    }
+    const turn = this.#turn('write', key, options, sight);
+    // Else at once, before any later call.
+    if (turn !== undefined) {
+      // Their owner may change them meanwhile.
+      edit = { ...edit, args: frozenJson(args, 'a value') as readonly Json[] };
+      await turn;
+    }
+    return this.change(key, options, (state, actor) => {
+      const change = deltaOf(kind, edit, state, authorOf(kind, actor, this.name, key));
+      return { change, merged: kinds[kind].crdt.merge(state as never, change as never) as States[K], sight };
+    });
+  }
+
+  /** Makes a change from what is here, keeps it, and tells the others; and the `sight` of a session, unless it is refused. */
+  protected async change(
+    key: string,
+    options: WriteOptions | undefined,
+    make: (
+      state: States[K],
+      actor: string,
+    ) => Pick<Merged<States[K]>, 'change' | 'merged'> & { sight?: Sight | undefined },
+  ): Promise<void> {
+    const { copies = this.#copies, timeoutMs, waitForDisk = this.#waitForDisk } = options ?? {};
+    expectCount('copies', copies);
+    this.#host.expectOpen();
+    // Who is present is on no disk.
+    if (this.name !== PRESENCE) this.#host.expectDisk();
+    this.note('write', key);
+    const before = this.state(key);
+    const { kind, name: namespace } = this.#namespace;
+    const { change, merged, sight } = make(before, this.#host.writers.of(kind, before));
+    const bytes = stateOf({ kind, state: change });
+    expectCarriable('a write to store', namespace, bytes.length);
+    sight?.saw(seenOf(kind, change));
+    this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
+    const spread = this.#host.replicator.spread(
+      { namespace, kind, key, state: bytes },
+      copies,
+      timeoutMs,
+      this.copyPlace,
+    );
+    const writing = waitForDisk ? this.#host.written() : undefined;
+    const written = writing && diskInTime(this.#host, writing, timeoutMs ?? DISK_MS + carryingMs(bytes.length));
+    await (spread && written ? this.#both(spread, written) : (spread ?? written ?? this.#breath()));
+  }
+
+  /** A loop of writes that wait for nothing would keep the process from hearing the others. */
+  #breath(): Promise<void> | undefined {
+    return this.#host.replicator.isTurnLong ? this.nextTurn() : undefined;
+  }
+
+  #sight(key: string, options: ReadOptions | undefined, known: readonly string[]): Sight | undefined {
+    expectCallOptions(this.name, options, known);
+    if (options?.session === undefined) return undefined;
+    expectSeeable(this.name, this.#namespace.kind);
+    return sightOf(options, this.name, key);
+  }
+
+  /** Only what is known of its writers has changed. */
+  #holdsTheSame(key: string, before: States[K]): boolean {
+    return (
+      isCausal(this.#namespace.kind) && (before as Causal<unknown>).store === (this.state(key) as Causal<unknown>).store
+    );
+  }
+
+  #isDeleted({ wanted, is }: FollowedKey): boolean {
+    const emptied = [...this.#namespace].find(({ key }) => is(key));
+    const here = emptied === undefined ? [] : [seenOf(this.#namespace.kind, this.state(emptied.key))];
+    return hasCome(this.#host, wanted, here);
+  }
+
+  #turn(kind: 'read' | 'write', key: string, options?: ReadOptions, sight?: Sight): Promise<unknown> | undefined {
+    const behind = sight && this.#catchUp(key, options, sight);
+    return this.#host.waitingWrites.turn(kind, { namespace: this.name, key, timeoutMs: options?.timeoutMs }, behind);
+  }
+
+  #catchUp(key: string, options: ReadOptions | undefined, sight: Sight): Promise<void> | undefined {
+    const awaited = { namespace: this.name, key, timeoutMs: options?.timeoutMs };
+    return catchUp(this.#host, awaited, sight, () => seenOf(this.#namespace.kind, this.state(key)));
+  }
+
+  /** What is changed in one turn waits for the same two. */
+  #both(spread: Promise<void>, written: Promise<void>): Promise<unknown> {
+    if (this.#latest?.spread !== spread || this.#latest.written !== written)
+      this.#latest = { spread, written, both: Promise.all([spread, written]) };
+    return this.#latest.both;
+  }
+}
+
+interface Awaited {
+  readonly spread: Promise<void>;
+  readonly written: Promise<void>;
+  readonly both: Promise<unknown>;
+}

@@ -1,0 +1,157 @@
+/** What is published goes once to every process that can be reached, and is kept nowhere. */
+import { ByteReader, BytesError, Instant, InvariantError } from '@quorate/patterns/base';
+import { frozenJson, type Json, parseFrozen } from '@quorate/patterns/crdt';
+import { CoreError } from '../../protocol/errors.ts';
+import { BULK_QUEUED_BYTES_MAX } from '../../transport/index.ts';
+import type { Feed } from '../api/feed.ts';
+import type { StoreHost } from '../store-host.ts';
+import { Broadcast, type BroadcastOptions } from './broadcast.ts';
+import { respelt, respeltMessage, SPELLINGS, type Spelling } from './channel-encoding.ts';
+
+/** Beyond the first a publisher waits; a connection would drop what is well beyond the second. */
+const QUEUED_BYTES = 4 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 48 * 1024 * 1024;
+const LOOK_MS = 2;
+
+/** `size`: about how many bytes it has. */
+type Listener = (message: Json, size: number) => void;
+
+interface Audience {
+  readonly byChannel: Map<string, Set<Listener>>;
+  readonly toAll: Set<(message: Json, channel: string) => void>;
+}
+
+const decoder = new TextDecoder();
+
+export class Publications implements Disposable {
+  readonly #host: StoreHost;
+  readonly #broadcast: Broadcast;
+  readonly #audiences: Readonly<Record<Spelling, Audience>> = {
+    text: { byChannel: new Map(), toAll: new Set() },
+    bytes: { byChannel: new Map(), toAll: new Set() },
+  };
+
+  constructor(host: StoreHost, ways: Omit<BroadcastOptions, 'deliver'>) {
+    this.#host = host;
+    this.#broadcast = new Broadcast({ ...ways, deliver: (payload) => this.#receive(payload) });
+  }
+
+  /** Throws, with nothing sent, what is too large, and what a connection would drop. */
+  publish(channel: string, message: Json, spelling: Spelling = 'text'): void {
+    this.#host.expectOpen();
+    this.#expectRoom(channel, BULK_QUEUED_BYTES_MAX, 'publish more slowly');
+    const json = JSON.stringify(message);
+    this.#broadcast.send(channel, json, SPELLINGS.indexOf(spelling));
+    this.#tell(channel, () => message, spelling, json.length);
+  }
+
+  /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
+  async publishInTurn(channel: string, message: Json): Promise<void> {
+    const over = this.#host.standstill.over();
+    if (over !== undefined) await over;
+    this.#expectRoom(channel, QUEUED_BYTES_MAX, 'await each publish');
+    this.publish(channel, message);
+    const { timers } = this.#host;
+    while (this.#broadcast.behindBytes > QUEUED_BYTES)
+      await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), resolve));
+  }
+
+  subscribe(channel: string, listener: Listener, spelling: Spelling = 'text'): Disposable {
+    const { byChannel } = this.#audiences[spelling];
+    const listeners = byChannel.get(channel) ?? new Set();
+    byChannel.set(channel, listeners);
+    listeners.add(listener);
+    return {
+      [Symbol.dispose]: () => {
+        listeners.delete(listener);
+        if (listeners.size === 0 && byChannel.get(channel) === listeners) byChannel.delete(channel);
+      },
+    };
+  }
+
+  /** To all channels. */
+  subscribeToAll(listener: (message: Json, channel: string) => void, spelling: Spelling = 'text'): Disposable {
+    const { toAll } = this.#audiences[spelling];
+    toAll.add(listener);
+    return { [Symbol.dispose]: () => void toAll.delete(listener) };
+  }
+
+  feed<T>(what: string, ended: () => void): Feed<T> {
+    this.#host.expectOpen();
+    return this.#host.feed(what, ended);
+  }
+
+  [Symbol.dispose](): void {
+    this.#broadcast[Symbol.dispose]();
+  }
+
+  #expectRoom(channel: string, behindBytesMax: number, advice: string): void {
+    if (this.#broadcast.behindBytes <= behindBytesMax) return;
+    const message = `channel "${channel}": another process is not keeping up; ${advice}`;
+    throw new CoreError('unavailable', message, { retryable: true });
+  }
+
+  #receive(payload: Uint8Array): void {
+    const reader = new ByteReader(payload);
+    try {
+      const channel = reader.text();
+      const json = reader.bytes();
+      const spelling = spellingIn(reader);
+      let message: Json | undefined;
+      const parsed = (): Json => (message ??= parseFrozen(decoder.decode(json)));
+      this.#tell(channel, parsed, spelling, payload.length);
+    } catch (error) {
+      if (!(error instanceof BytesError || error instanceof InvariantError)) throw error;
+    }
+  }
+
+  /** `published` is asked only when somebody listens. */
+  #tell(name: string, published: () => Json, from: Spelling | undefined, size: number): void {
+    for (const to of SPELLINGS) {
+      const { byChannel, toAll } = this.#audiences[to];
+      const channel = respelt(name, from, to);
+      if (toAll.size === 0 && !byChannel.has(channel)) continue;
+      const message = respeltMessage(published(), from, to);
+      for (const listener of [...(byChannel.get(channel) ?? [])]) listener(message, size);
+      for (const listener of [...toAll]) listener(message, channel);
+    }
+  }
+}
+
+/** Behind the two numbers of a publication. Earlier builds send these alone, or nothing. */
+function spellingIn(rest: ByteReader): Spelling | undefined {
+  for (let numbers = 2; numbers > 0 && rest.remaining > 0; numbers--) rest.uint();
+  return rest.remaining > 0 ? SPELLINGS[rest.u8()] : undefined;
+}
+
+/**
+ * A pub/sub channel across all processes. Messages from one publisher arrive in order. They are not stored, so a
+ * process that is unreachable misses them.
+ *
+ * @example
+ * const news = node.channel('news');
+ * await news.publish({ title: 'Hello' }); // In one process.
+ * for await (const message of news) console.log(message); // In the others.
+ */
+export class Channel<T = Json> {
+  readonly #publications: Publications;
+  /** The channel's name. */
+  readonly name: string;
+
+  constructor(publications: Publications, name: string) {
+    this.#publications = publications;
+    this.name = name;
+  }
+
+  /** Sends a JSON message to all subscribers, including those in this process. Await it to get back-pressure. */
+  async publish(message: T): Promise<void> {
+    await this.#publications.publishInTurn(this.name, frozenJson(message, 'a message'));
+  }
+
+  /** Subscribes, and yields the messages published from now on. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<T> {
+    const feed = this.#publications.feed<T>(`channel "${this.name}"`, () => listening[Symbol.dispose]());
+    const listening = this.#publications.subscribe(this.name, (message, size) => feed.push(message as T, size));
+    return feed;
+  }
+}

@@ -1,0 +1,40 @@
+/** A volume may hang instead of failing. */
+import type { Env } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
+import { CoreError } from '../../protocol/errors.ts';
+import type { DataHost } from '../data-host.ts';
+import { within } from '../replication/within.ts';
+
+/** For a write that does not say how long it waits: longer than a disk takes that is only busy. */
+export const DISK_MS = 30_000;
+
+/** What is changed in one turn shares a timer. */
+const latest = new WeakMap<Promise<void>, { readonly limitMs: number; readonly inTime: Promise<void> }>();
+
+export function diskInTime(
+  host: Pick<DataHost, 'timers' | 'monotonic'>,
+  written: Promise<void>,
+  limitMs: number,
+): Promise<void> {
+  const known = latest.get(written);
+  if (known?.limitMs === limitMs) return known.inTime;
+  const inTime = new Promise<void>((resolve, reject) => {
+    const timer = host.timers.at(Instant.add(host.monotonic(), limitMs), () => {
+      const message = `the disk of this process has not responded within ${limitMs} ms: the write is kept in memory and will replicate`;
+      reject(new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' }));
+    });
+    written.then(resolve, reject).finally(() => timer[Symbol.dispose]());
+  });
+  latest.set(written, { limitMs, inTime });
+  return inTime;
+}
+
+/** For a disk that is one copy among others: false, too, when it has not answered in time. */
+export async function isKeptWithin(
+  env: Pick<Env, 'clock' | 'timers'>,
+  forMs: number,
+  written: Promise<boolean>,
+): Promise<boolean> {
+  await within(env, forMs, written);
+  return Promise.race([written, false]);
+}

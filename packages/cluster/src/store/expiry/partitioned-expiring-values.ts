@@ -1,0 +1,77 @@
+/** Values that end by themselves, of which some processes have each. */
+import { wellFormedKey } from '@quorate/patterns/base';
+import type { Json } from '@quorate/patterns/crdt';
+import { Spread } from '../api/partitioned-access.ts';
+import {
+  type ListOptions,
+  type ReadOptions,
+  type StoreOptions,
+  sightOf,
+  type WriteOptions,
+} from '../api/store-options.ts';
+import type { Follower } from '../partitions/following.ts';
+import type { States } from '../records/kinds.ts';
+import type { KeySource } from '../sessions/session-keys.ts';
+import type { StoreHost } from '../store-host.ts';
+import { valueOf } from './expiring-record.ts';
+import type { ExpiringValues } from './expiring-values.ts';
+
+export class ExpiringSpread implements ExpiringValues {
+  readonly #host: StoreHost;
+  readonly #name: string;
+  readonly #spread: Spread<'cells'>;
+
+  constructor(host: StoreHost, name: string, options: StoreOptions) {
+    this.#host = host;
+    this.#name = name;
+    this.#spread = Spread.of(host, wellFormedKey(name, 'the name of a store'), 'cells', options)!;
+  }
+
+  async get(key: string, options?: ReadOptions): Promise<Json | undefined> {
+    this.#host.expectOpen();
+    const state = await this.#spread.read(key, options, sightOf(options, this.#name, key));
+    return valueOf(state, key, this.#host.wallMs());
+  }
+
+  async set(key: string, value: Json, endMs: number, options?: WriteOptions): Promise<void> {
+    await this.#act('set', [key, value, endMs], options);
+  }
+
+  putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
+    return this.#act('putOff', [key, endMs], options);
+  }
+
+  delete(key: string, options?: WriteOptions): Promise<boolean> {
+    return this.#act('delete', [key], options);
+  }
+
+  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'> {
+    this.#host.expectOpen();
+    return this.#spread.listing(options);
+  }
+
+  follow(follower: Follower): Disposable {
+    return this.#spread.follow(follower);
+  }
+
+  describe(): string[] {
+    return this.#spread.describe();
+  }
+
+  /** All but `set` are done only when something is there, and say whether it was. */
+  async #act(name: string, args: [key: string, ...Json[]], options?: WriteOptions): Promise<boolean> {
+    this.#host.expectOpen();
+    const [key] = args;
+    const edit = { name, args, atMs: this.#host.times.ofWrite(options?.session) };
+    const write = { ...options, sight: sightOf(options, this.#name, key) };
+    if (name === 'set') return this.#spread.write(key, edit, write);
+    let isSpent = false;
+    const condition = (state: States['cells']): boolean => {
+      if (valueOf(state, key, this.#host.wallMs()) !== undefined) return true;
+      // By the clocks of others its time may not be over.
+      isSpent = name === 'delete' && valueOf(state, key, Number.NEGATIVE_INFINITY) !== undefined;
+      return isSpent;
+    };
+    return (await this.#spread.write(key, edit, { ...write, condition })) && !isSpent;
+  }
+}

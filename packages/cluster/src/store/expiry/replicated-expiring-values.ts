@@ -1,0 +1,212 @@
+/**
+ * Values that end by themselves, in every process.
+ *
+ * Many keys share a record, under two names each: one that is gone leaves nothing behind but its place in the record's own clock, so they may come and go by the million.
+ * Its end stands beside the value, so that whoever puts it off neither brings back what others delete at the same time nor undoes what they set.
+ */
+import { Instant, wellFormedKey } from '@quorate/patterns/base';
+import type { Json } from '@quorate/patterns/crdt';
+import { sameBytes } from '@quorate/patterns/integrity';
+import { hashKey } from '@quorate/patterns/partitioning';
+import { type CellEdit, CellStore, type Cells } from '../api/cell-store.ts';
+import {
+  type ListOptions,
+  type ReadOptions,
+  type StoreOptions,
+  sightOf,
+  type WriteOptions,
+} from '../api/store-options.ts';
+import type { Follower } from '../partitions/following.ts';
+import type { States } from '../records/kinds.ts';
+import { catchUp, hasCome } from '../sessions/catch-up.ts';
+import { type Seen, seenOf } from '../sessions/observed-state.ts';
+import type { KeySource } from '../sessions/session-keys.ts';
+import type { StoreHost } from '../store-host.ts';
+import { excerptOf, isOver } from './expiring-record.ts';
+import { type ExpiringValues, NEVER } from './expiring-values.ts';
+
+/** Never changes: processes find a key by it. */
+const RECORDS = 1024;
+/** All are looked through in a minute. */
+const RECORDS_AT_ONCE = 17;
+const LOOK_MS = 1000;
+/** That are listed before the process does something else. */
+const KEYS_AT_ONCE = 5000;
+
+const VALUE = 'v';
+const END = 'e';
+const encoder: TextEncoder = new TextEncoder();
+const decoder: TextDecoder = new TextDecoder();
+
+/** Keys are counted by their own names. */
+class SharedRecords extends CellStore {
+  protected override readonly copyPlace = 'anywhere';
+
+  protected override note(): void {}
+
+  /** Which writes a record has had. */
+  seen(record: string): Seen {
+    return seenOf('cells', this.state(record));
+  }
+
+  /** What the record of a key says of that key. */
+  excerpt(key: string): States['cells'] {
+    return excerptOf(this.state(recordOf(key)), [key]);
+  }
+}
+
+export class ExpiringEverywhere implements ExpiringValues {
+  readonly #host: StoreHost;
+  readonly #cells: SharedRecords;
+
+  constructor(host: StoreHost, name: string, options?: StoreOptions) {
+    this.#host = host;
+    this.#cells = new SharedRecords(host, name, options);
+    host.whileThere(name, () => new Sweep(host, this.#cells));
+  }
+
+  get(key: string, options?: ReadOptions): Promise<Json | undefined> {
+    return this.#inSession('read', key, options, async () => {
+      const cells = this.#cells.read(recordOf(key));
+      const bytes = isOver(cells.state, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
+      return bytes && JSON.parse(decoder.decode(bytes));
+    });
+  }
+
+  set(key: string, value: Json, endMs: number, options?: WriteOptions): Promise<void> {
+    const bytes = encoder.encode(JSON.stringify(value));
+    const write = (edit: CellEdit): void => {
+      edit.set(VALUE + key, bytes);
+      edit.set(END + key, endOf(endMs));
+    };
+    return this.#inSession('write', key, options, () => this.#cells.edit(recordOf(key), write, options));
+  }
+
+  putOff(key: string, endMs: number, options?: WriteOptions): Promise<boolean> {
+    return this.#inSession('write', key, options, async () => {
+      const record = recordOf(key);
+      const cells = this.#cells.read(record);
+      if (isOver(cells.state, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
+      await this.#cells.edit(record, (edit) => edit.set(END + key, endOf(endMs)), options);
+      return true;
+    });
+  }
+
+  delete(key: string, options?: WriteOptions): Promise<boolean> {
+    const remove = (edit: CellEdit): void => {
+      edit.remove(VALUE + key);
+      edit.remove(END + key);
+    };
+    return this.#inSession('write', key, options, async () => {
+      const record = recordOf(key);
+      const cells = this.#cells.read(record);
+      const isKept = cells.has(VALUE + key);
+      const wasThere = isKept && !isOver(cells.state, key, this.#host.wallMs());
+      // It may be gone by a deletion that too few have: said again, that must not succeed by this process alone.
+      await this.#cells.edit(record, isKept ? remove : () => {}, options);
+      return wasThere;
+    });
+  }
+
+  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'> {
+    return {
+      // For a session at one go: what arrived in between would be taken for deleted.
+      list: () => this.#keys(options?.session === undefined ? KEYS_AT_ONCE : Number.POSITIVE_INFINITY),
+      isDeleted: ({ hash, wanted }) => hasCome(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
+    };
+  }
+
+  follow({ changed }: Follower): Disposable {
+    return this.#cells.onChange((record, { before, names }) => {
+      const after = this.#cells.read(record);
+      const touched = names ?? [...before.names, ...after.names].filter((name) => !isSame(before, after, name));
+      for (const key of new Set(touched.map((name) => name.slice(1)))) changed(key);
+    });
+  }
+
+  describe(): string[] {
+    return this.#cells.describe();
+  }
+
+  /** Of `records`, after those `found`; in another turn from `atOnce` more on. */
+  #keys(atOnce: number, records: string[] = this.#cells.names, found: string[] = []): string[] | Promise<string[]> {
+    const [nowMs, enough] = [this.#host.wallMs(), found.length + atOnce];
+    for (const [at, record] of records.entries()) {
+      if (found.length >= enough) return this.#host.nextTurn().then(() => this.#keys(atOnce, records.slice(at), found));
+      const cells = this.#cells.read(record);
+      for (const name of cells.names)
+        if (name.startsWith(VALUE) && !isOver(cells.state, name.slice(1), nowMs)) found.push(name.slice(1));
+    }
+    return found;
+  }
+
+  /** `call` reads and changes the key before it first waits. */
+  async #inSession<T>(
+    kind: 'read' | 'write',
+    key: string,
+    options: ReadOptions | undefined,
+    call: () => Promise<T>,
+  ): Promise<T> {
+    const { name: namespace } = this.#cells;
+    const sight = sightOf(options, namespace, key);
+    const seen = (): Seen => seenOf('cells', this.#cells.excerpt(key));
+    const awaited = { namespace, key, timeoutMs: options?.timeoutMs };
+    const behind = sight && catchUp(this.#host, { ...awaited, record: recordOf(key) }, sight, seen);
+    const turn = this.#host.waitingWrites.turn(kind, awaited, behind);
+    if (turn !== undefined) await turn;
+    if (sight === undefined) return call();
+    const done = call();
+    sight.saw(seen());
+    this.#host.times.saw('cells', this.#cells.excerpt(key), options?.session);
+    return done;
+  }
+}
+
+function isSame(before: Cells, after: Cells, name: string): boolean {
+  const [was, is] = [before.get(name), after.get(name)];
+  return was === undefined || is === undefined ? was === is : sameBytes(was, is);
+}
+
+const endOf = (endMs: number): Uint8Array => (endMs === NEVER ? new Uint8Array(0) : encoder.encode(String(endMs)));
+
+/** Gives the memory back that ended values take. Every process does it at its own times, and they do not disturb each other. */
+class Sweep implements Disposable {
+  readonly #host: StoreHost;
+  readonly #cells: CellStore;
+  #next: number;
+  #timer: Disposable;
+
+  constructor(host: StoreHost, cells: CellStore) {
+    this.#host = host;
+    this.#cells = cells;
+    // Not always at the first: a program may never run for a whole round.
+    this.#next = Math.floor(host.wallMs() / LOOK_MS) * RECORDS_AT_ONCE;
+    host.contact.heardUntilMs();
+    this.#timer = this.#later();
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
+  }
+
+  #later(): Disposable {
+    return this.#host.timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), () => {
+      const untilMs = this.#host.contact.heardUntilMs();
+      for (let i = 0; i < RECORDS_AT_ONCE; i++) this.#look(String(this.#next++ % RECORDS), untilMs);
+      this.#timer = this.#later();
+    });
+  }
+
+  #look(record: string, untilMs: number): void {
+    const cells = this.#cells.read(record);
+    const over = cells.names.filter((name) => isOver(cells.state, name.slice(1), untilMs));
+    if (over.length === 0) return;
+    const edited = this.#cells.edit(record, (edit) => {
+      for (const name of over) edit.remove(name);
+    });
+    // Whoever cannot be reached does it by himself.
+    edited.catch(() => {});
+  }
+}
+
+export const recordOf = (key: string): string => String(hashKey(wellFormedKey(key, 'a key')) % RECORDS);

@@ -1,0 +1,96 @@
+/** Whose data is on its way here; and after a cut, on either side of it, whether the other side may have acknowledged writes that have not come yet. */
+import type { Env } from '@quorate/env';
+import type { NodeId } from '@quorate/patterns/consensus/raft';
+import type { Members, MemberView } from '../../membership/index.ts';
+
+/** One that has gone since then may have had the second copy of such a write. */
+const LATELY_MS = 15 * 60_000;
+/** For a connection that breaks before the data has come. */
+const AGAIN_MS = 5000;
+/** Between the end of a connection and the news that its process has left. */
+const FAREWELL_MS = 2000;
+
+interface Heard {
+  readonly peer: NodeId;
+  readonly epoch: number | undefined;
+  /** By the wall clock. */
+  untilMs: number;
+}
+
+export class Reunion {
+  readonly #clock: Env['clock'];
+  readonly #members: Members;
+  readonly #idOf: (member: string) => NodeId;
+  readonly #heard: ReadonlySet<NodeId>;
+  /** The run of each that was heard last. */
+  readonly #runs: Map<string, Heard> = new Map();
+  /** Connected and not heard yet, and until when that counts. */
+  readonly #awaited: Map<NodeId, number> = new Map();
+  #isOpen: boolean | undefined;
+
+  constructor(clock: Env['clock'], members: Members, idOf: (member: string) => NodeId, heard: ReadonlySet<NodeId>) {
+    this.#clock = clock;
+    this.#members = members;
+    this.#idOf = idOf;
+    this.#heard = heard;
+  }
+
+  get awaitsData(): boolean {
+    for (const [peer, until] of this.#awaited) {
+      if (until > this.#clock.monotonic()) continue;
+      this.#awaited.delete(peer);
+      this.#isOpen = undefined;
+    }
+    return this.#awaited.size > 0;
+  }
+
+  get isOpen(): boolean {
+    this.#isOpen ??= this.#judge();
+    return this.#isOpen;
+  }
+
+  noteConnection(peer: NodeId, isReachable: boolean): void {
+    if (isReachable) this.#awaited.set(peer, Number.POSITIVE_INFINITY);
+    else if (this.awaitsData && this.#awaited.has(peer)) this.#awaited.set(peer, this.#clock.monotonic() + AGAIN_MS);
+    this.noteChange();
+  }
+
+  noteHeard(): void {
+    for (const peer of this.#awaited.keys()) if (this.#heard.has(peer)) this.#awaited.delete(peer);
+    this.noteChange();
+    for (const member of this.#members.others) {
+      const peer = this.#idOf(member);
+      const run = { peer, epoch: this.#members.epochOf(member), untilMs: Number.POSITIVE_INFINITY };
+      if (this.#heard.has(peer)) this.#runs.set(member, run);
+    }
+  }
+
+  /** Of a member. */
+  noteChange(): void {
+    this.#isOpen = undefined;
+    for (const [member, run] of this.#runs)
+      if (this.#members.epochOf(member) === undefined) this.#runs.delete(member);
+      else if (!this.#heard.has(run.peer)) run.untilMs = Math.min(run.untilMs, this.#clock.wall());
+  }
+
+  /** A write takes two. Where all of them have only just started, or only newcomers are awaited, it is a deployment and no cut. */
+  #judge(): boolean {
+    const { all, others, epoch, self } = this.#members;
+    // The connection may be there before the news that it is alive.
+    const isThere = (member: string): boolean => others.has(member) || this.#awaited.has(this.#idOf(member));
+    const hasRunOn = ({ member, state }: MemberView): boolean =>
+      isThere(member) && (state.epoch === this.#runs.get(member)?.epoch || state.epoch < epoch);
+    const comesBack = ({ member, state }: MemberView): boolean =>
+      this.#awaited.has(this.#idOf(member)) && (this.#runs.has(member) || state.epoch < epoch);
+    const unheard = all
+      .filter(({ member }) => member !== self && !this.#heard.has(this.#idOf(member)))
+      .filter((each) => isThere(each.member) || this.#hasGoneUnseen(each));
+    return unheard.length > 1 && unheard.some(hasRunOn) && unheard.some(comesBack);
+  }
+
+  /** One that was heard until it left was not on the other side. */
+  #hasGoneUnseen({ member, state, sinceMs }: MemberView): boolean {
+    if (this.#clock.wall() - sinceMs >= LATELY_MS) return false;
+    return state.rank !== 'left' || sinceMs - (this.#runs.get(member)?.untilMs ?? sinceMs) > FAREWELL_MS;
+  }
+}

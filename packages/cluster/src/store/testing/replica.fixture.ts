@@ -1,0 +1,60 @@
+/** Records that compare with others at once, without a network. */
+import { ByteReader } from '@quorate/patterns/base';
+import { answerMerkle } from '@quorate/patterns/integrity';
+import { deltaOf } from '../api/edits.ts';
+import { stateOf } from '../records/entry.ts';
+import type { KindName } from '../records/kinds.ts';
+import { type Change, changeOf, Records, type RecordsOptions } from '../records/records.ts';
+import { differenceFrom, settle, Taken } from '../replication/anti-entropy.ts';
+import { difference, Question, readChanges } from '../replication/codec.ts';
+import { Writers } from '../tombstones/tombstones.ts';
+
+export class Replica {
+  readonly run: string;
+  readonly records: Records;
+  /** Changes that have come, new or not. */
+  received = 0;
+  readonly #writers: Writers;
+
+  constructor(run: string, options?: RecordsOptions) {
+    this.run = run;
+    this.records = new Records(options);
+    this.#writers = new Writers(run);
+  }
+
+  get digest(): string {
+    return this.records.tree.hash(0, 0).join();
+  }
+
+  /** As a snapshot has it. */
+  get all(): Change[] {
+    return [...this.records.namespaces].flatMap((namespace) => [...namespace].map(changeOf));
+  }
+
+  /** In the store that is called like its kind. */
+  edit(kind: KindName, key: string, name: string, ...args: (string | number)[]): Change {
+    const namespace = this.records.namespace(kind, kind);
+    const before = this.records.state(namespace, key);
+    const state = deltaOf(kind, { name, args, atMs: 1 }, before, this.#writers.of(kind, before));
+    this.records.merge(namespace, key, state);
+    return { namespace: kind, kind, key, state: stateOf({ kind, state }) };
+  }
+
+  take(changes: readonly Change[]): number {
+    this.received += changes.length;
+    return changes.filter((change) => this.records.receive(change)).length > 0 ? Taken.new : Taken.known;
+  }
+
+  /** `meanwhile` is called with each question. */
+  async compareWith(other: Replica, meanwhile: () => void = () => {}): Promise<void> {
+    const ask = async (question: number, payload: Uint8Array): Promise<Uint8Array> => {
+      meanwhile();
+      if (question === Question.hashes) return answerMerkle(other.records.tree, payload);
+      if (question === Question.buckets) return difference(differenceFrom(other.records, new ByteReader(payload)));
+      return Uint8Array.of(other.take(readChanges(new ByteReader(payload))));
+    };
+    await settle(this.records, { name: other.run, ask }, (changes) => this.take(changes), 8);
+    other.take(this.records.takeCorrections());
+    this.take(other.records.takeCorrections());
+  }
+}
