@@ -79,3 +79,15 @@ test("a response is delivered in order with its server's earlier and later event
   staying.serverSideEmit('speak', () => heard.push('answer'));
   await expect.poll(() => heard, { timeout: 20_000 }).toEqual([1, 2, 3, 4, 5, 'answer', 6]);
 });
+
+test('a script that emits and stops before it joins the presence room is not waited for', async () => {
+  const { node, staying } = await twoServers();
+  const script = await startNode({ core: false, port: 0, seeds: [node.address] });
+  await script.ready({ members: 2 });
+  const received = once(staying.of('/'), 'news');
+  new Server({ adapter: socketIoAdapter(script) as never }).serverSideEmit('news');
+  await script.stop();
+  await received;
+  // The base class would drop the script after its heartbeat timeout, which is longer than that of `fetchSockets`.
+  expect(await staying.fetchSockets()).toHaveLength(1);
+});

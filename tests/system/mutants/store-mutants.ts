@@ -166,8 +166,8 @@ export const storeMutants: readonly StoreMutant[] = [
   {
     name: 'a write is acknowledged before another process has it',
     file: 'cluster/dist/store/replication/batch.js',
-    find: 'if (this.taken >= wanted)',
-    replace: 'if (this.taken >= 0)',
+    find: 'this.acks >= acks &&',
+    replace: 'this.acks >= 0 &&',
     run: { ...byAll, onDisk: false, faults: ['partition', 'kill'] },
     checks: lost,
   },

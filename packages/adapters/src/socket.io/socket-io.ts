@@ -78,6 +78,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #listening: Set<AsyncIterator<unknown>> = new Set();
   /** Ids of the servers in the presence room. */
   readonly #presentServers: Set<string> = new Set();
+  /** Servers that were counted at the last refresh although they were not in the presence room. */
+  #unannounced: ReadonlySet<string> = new Set();
   /** Servers that recently announced their shutdown. A stale presence update must not add them back. */
   readonly #closed: Set<string> = new Set();
   readonly #refreshTimer: ReturnType<typeof setInterval>;
@@ -113,7 +115,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   #asked: Promise<void> | undefined;
 
   constructor(namespace: Namespace, shared: SharedChannels, { key = 'socket.io', ...options }: SocketIoOptions) {
-    const refreshTimer = setInterval(() => this.#refreshHeartbeats(), REFRESH_MS).unref();
+    const refreshTimer = setInterval(() => this.#refreshServers(), REFRESH_MS).unref();
     // Drop undefined options, which would override the defaults of the base class.
     super(namespace, Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)));
     // Missed messages are not replayed. With `connectionStateRecovery`, this private method would add a meaningless
@@ -240,9 +242,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     this.#wasLocalRequest = false;
     if (isHere) return 1;
     await this.#discovering;
-    // `nodesMap` is the base class's private list of the servers that it counts.
-    const others = Reflect.get(this, 'nodesMap') as ReadonlyMap<string, number> | undefined;
-    if (request && others) this.#ackTracker.begin(request.id, others.keys(), request.timeoutMs);
+    if (request) this.#ackTracker.begin(request.id, this.#countedServers, request.timeoutMs);
     return super.serverCount();
   }
 
@@ -302,6 +302,11 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       if (this.#ackTracker.record(response.data.requestId, response.uid))
         this.#unlessTooDeep(() => this.onResponse(response));
     });
+  }
+
+  /** The servers that requests wait for. Reads a private field of the base class. */
+  get #countedServers(): string[] {
+    return [...((Reflect.get(this, 'nodesMap') as ReadonlyMap<string, number> | undefined)?.keys() ?? [])];
   }
 
   /** True while requests are waiting for responses. Reads private fields of the base class. */
@@ -377,9 +382,15 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   /**
    * Refreshes the heartbeat of every server in the presence room. After a process pause or a Redis outage, the base
    * class would otherwise time out all other servers and answer requests alone.
+   *
+   * Also removes servers that have been missing from the room for two refreshes. The base class counts the sender of
+   * any message, including a script that stopped before it joined the room and so never leaves it.
    */
-  #refreshHeartbeats(): void {
+  #refreshServers(): void {
     for (const uid of this.#presentServers) this.#addServer(uid);
+    const unannounced = this.#countedServers.filter((uid) => !this.#presentServers.has(uid));
+    for (const uid of unannounced) if (this.#unannounced.has(uid)) this.#removeServer(uid);
+    this.#unannounced = new Set(unannounced);
   }
 
   /**

@@ -118,6 +118,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );
+    if (seal === undefined && given.cluster === undefined && given.seeds === undefined) warnOfLocalPeers(env.log, node);
     if (disk === undefined) return sharing(node, env);
     const later = directories.slice(0, directories.indexOf(disk.path));
     const peers = { cluster, isExpected: given.seeds === undefined ? ports.length > 1 : seeds.length > 0 };
@@ -141,6 +142,19 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
         : 'each process on a machine needs its own port; omit port to pick a free one';
     throw new NetError('address-in-use', `${error.message}; ${advice}`, { cause: error });
   }
+}
+
+/**
+ * With the default name, ports and seeds, nothing distinguishes another process of this application from an unrelated
+ * one. The default name cannot change, because existing data directories and running processes depend on it.
+ */
+export function warnOfLocalPeers(log: Pick<Env['log'], 'warn'>, { address, members }: Pick<DataNode, 'address' | 'members'>): void {
+  const peers = members.filter((member) => member !== address);
+  if (peers.length === 0) return;
+  log.warn(
+    "cluster is not set, so this process now shares its data with every process on this machine that does not set it either, including other applications: give each application its own cluster name, or set cluster: 'quorate' to keep existing data",
+    { peers: peers.join() },
+  );
 }
 
 /**

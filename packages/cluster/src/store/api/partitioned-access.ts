@@ -187,9 +187,11 @@ export class Spread<K extends KindName> {
 }
 
 /** Of a store that says no `replicas`. */
-export function describeEverywhere(copies: number): string[] {
+export function describeEverywhere(copies: number, waitForPeers: boolean): string[] {
   return [
-    'Every process has all keys and reads its own copy: a read can miss what another has just written, unless both use one session.',
+    waitForPeers
+      ? 'Every process has all keys and reads its own copy. A write waits for every connected process that responds in time, so later reads there see it.'
+      : 'Every process has all keys and reads its own copy: a read can miss what another has just written, unless both use one session.',
     `A write is acknowledged when ${copies === 1 ? 'this process has' : `${copies} processes have`} it.`,
   ];
 }

@@ -28,6 +28,8 @@ export interface WriteOptions {
   readonly session?: Session | undefined;
   /** Whether to wait until the write is on this process's disk, if it has one. Default: the store's `waitForDisk`. */
   readonly waitForDisk?: boolean | undefined;
+  /** Whether to wait until every connected process has the write. Default: the store's `waitForPeers`. */
+  readonly waitForPeers?: boolean | undefined;
 }
 
 /** Options for opening a store. */
@@ -51,6 +53,12 @@ export interface StoreOptions {
    * Default `true`.
    */
   readonly waitForDisk?: boolean | undefined;
+  /**
+   * Whether writes wait until every connected process has them, so that the next read sees them in any process. A
+   * process that does not respond within `timeoutMs` is skipped, and the write still succeeds. Has no effect with
+   * `replicas`. Default `true` for `expiring` stores, and `false` for the others.
+   */
+  readonly waitForPeers?: boolean | undefined;
 }
 
 export const TIMEOUT_MS: number = 2000;
@@ -59,9 +67,9 @@ const BYTES_PER_SECOND = 2 * 1024 * 1024;
 /** Of a change or a message. Each travels in one frame, which may have twice as much. */
 export const SIZE_BYTES_MAX: number = 256 * 1024 * 1024;
 const TIMEOUT_MAX_MS = 86_400_000;
-const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk'];
+const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk', 'waitForPeers'];
 const READ = ['answers', 'timeoutMs', 'session'];
-const WRITE = ['copies', 'timeoutMs', 'waitForDisk', 'session'];
+const WRITE = ['copies', 'timeoutMs', 'waitForDisk', 'waitForPeers', 'session'];
 export const CALLS: { readonly [call in 'read' | 'list' | 'write' | 'expiring']: readonly string[] } = {
   read: READ,
   list: ['timeoutMs', 'session'],

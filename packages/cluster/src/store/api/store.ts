@@ -40,6 +40,7 @@ export abstract class Store<K extends KindName> {
   readonly #namespace: Namespace<K>;
   readonly #copies: number;
   readonly #waitForDisk: boolean;
+  readonly #waitForPeers: boolean;
   /** Undefined: all processes have all. */
   readonly #spread: Spread<K> | undefined;
   #latest: Awaited | undefined;
@@ -52,6 +53,7 @@ export abstract class Store<K extends KindName> {
     this.#spread = Spread.of(host, name, kind, options);
     this.#copies = expectCount('copies', options.copies ?? 1);
     this.#waitForDisk = options.waitForDisk ?? true;
+    this.#waitForPeers = options.waitForPeers ?? false;
     this.#namespace = host.records.namespace(name, kind);
     // To look through all cells of a key would make each read as dear as the key is large.
     if (kind === 'cells')
@@ -75,7 +77,7 @@ export abstract class Store<K extends KindName> {
 
   /** Explains in sentences the guarantees and costs of this store's `replicas`, `copies` and `answers`. */
   describe(): string[] {
-    return this.#spread?.describe() ?? describeEverywhere(this.#copies);
+    return this.#spread?.describe() ?? describeEverywhere(this.#copies, this.#waitForPeers);
   }
 
   /** Deletes a key. A concurrent write by another process survives. */
@@ -189,6 +191,7 @@ export abstract class Store<K extends KindName> {
     ) => Pick<Merged<States[K]>, 'change' | 'merged'> & { sight?: Sight | undefined },
   ): Promise<void> {
     const { copies = this.#copies, timeoutMs, waitForDisk = this.#waitForDisk } = options ?? {};
+    const waitForPeers = (options?.waitForPeers ?? this.#waitForPeers) && this.#host.replicator.reachable.size > 0;
     expectCount('copies', copies);
     this.#host.expectOpen();
     // Who is present is on no disk.
@@ -203,7 +206,7 @@ export abstract class Store<K extends KindName> {
     this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
     const spread = this.#host.replicator.spread(
       { namespace, kind, key, state: bytes },
-      copies,
+      { copies, waitForPeers },
       timeoutMs,
       this.copyPlace,
     );

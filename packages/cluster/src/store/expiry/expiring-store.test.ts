@@ -187,3 +187,28 @@ test('with replicas, too, what has ended gives its memory back, and what was put
   expect(sum()).toBe(2);
   expect(await apps.within('c', (node) => spread(node).get('key 7'))).toBe(7);
 });
+
+test('every connected process sees a set or delete as soon as it resolves', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  const counts = (): number[] => apps.names.map((name) => apps.node(name).figures.keys);
+  await apps.within('a', (node) => sessions(node).set('ann', 1));
+  expect(counts()).toEqual([1, 1, 1]);
+  await apps.within('a', (node) => sessions(node).delete('ann'));
+  expect(counts()).toEqual([0, 0, 0]);
+  await apps.within('a', (node) => sessions(node).set('ben', 1, { waitForPeers: false }));
+  expect(counts()).toEqual([1, 0, 0]);
+});
+
+test('a process that does not respond delays one write, and fails none', async () => {
+  const apps = new SimApps('abc');
+  await apps.untilAllMet();
+  using _cut = apps.world.net.partition(['a', 'b'], ['c']);
+  const timeOfSet = async (): Promise<number> => {
+    const since = apps.world.nowMs;
+    await apps.within('a', (node) => sessions(node).set('ann', 1, { timeoutMs: 500 }));
+    return apps.world.nowMs - since;
+  };
+  expect(await timeOfSet()).toBeGreaterThanOrEqual(500);
+  expect(await timeOfSet()).toBeLessThan(100);
+});

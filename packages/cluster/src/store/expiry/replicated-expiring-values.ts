@@ -61,7 +61,7 @@ export class ExpiringEverywhere implements ExpiringValues {
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     this.#host = host;
-    this.#cells = new SharedRecords(host, name, options);
+    this.#cells = new SharedRecords(host, name, { ...options, waitForPeers: options?.waitForPeers ?? true });
     host.whileThere(name, () => new Sweep(host, this.#cells));
   }
 
@@ -201,9 +201,10 @@ class Sweep implements Disposable {
     const cells = this.#cells.read(record);
     const over = cells.names.filter((name) => isOver(cells.state, name.slice(1), untilMs));
     if (over.length === 0) return;
-    const edited = this.#cells.edit(record, (edit) => {
+    const remove = (edit: CellEdit): void => {
       for (const name of over) edit.remove(name);
-    });
+    };
+    const edited = this.#cells.edit(record, remove, { waitForPeers: false });
     // Whoever cannot be reached does it by himself.
     edited.catch(() => {});
   }

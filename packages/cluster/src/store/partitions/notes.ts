@@ -41,6 +41,6 @@ export class Notes {
     const { name: namespace, kind } = this.#space;
     const delta = make(records.state(this.#space, key));
     records.merge(this.#space, key, delta);
-    void replicator.spread({ namespace, kind, key, state: stateOf({ kind, state: delta }) }, 1, 1);
+    void replicator.spread({ namespace, kind, key, state: stateOf({ kind, state: delta }) }, { copies: 1 }, 1);
   }
 }

@@ -3,61 +3,83 @@ import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 import type { Change } from '../records/records.ts';
 import { Waiting } from './waiting.ts';
 
-/** Changes that travel together, and those who wait until enough others have them. */
+/** What a write waits for before it resolves. */
+export interface WriteConcern {
+  /** The write quorum, including this process. The write rejects if it is not reached. */
+  readonly copies: number;
+  /** Whether to wait, in addition, until every connected process has responded or timed out. */
+  readonly waitForPeers?: boolean | undefined;
+}
+
+interface Waiter {
+  /** The number of peers that must acknowledge the batch. */
+  readonly acks: number;
+  readonly waitForPeers: boolean;
+  readonly outcome: Waiting;
+}
+
+/** Changes that are replicated in one message, and the writes that wait for its acknowledgements. */
 export class Batch {
-  /** Undefined: as long as its size takes. */
+  /** Undefined means a default that grows with the size of the batch. */
   readonly timeoutMs: number | undefined;
   readonly changes: Change[] = [];
   sizeBytes = 0;
-  /** Only those count who have it on a disk. */
+  /** Whether only peers with a disk count towards the quorum. */
   needsDisks = false;
-  /** So many others have it. */
-  taken = 0;
-  /** To so many it was sent. */
-  #others = 0;
-  /** By how many others must have it. */
-  readonly #waiting: Map<number, Waiting> = new Map();
+  /** The number of peers that have acknowledged the batch. */
+  acks = 0;
+  #recipients = 0;
+  /** Writes with the same concern share one waiter. */
+  #waiters: Waiter[] = [];
 
   constructor(timeoutMs: number | undefined) {
     this.timeoutMs = timeoutMs;
   }
 
   get isAwaited(): boolean {
-    return this.#waiting.size > 0;
+    return this.#waiters.length > 0;
   }
 
-  /** Resolves when `wanted` others have it; undefined for none. */
-  add(change: Change, wanted: number): Promise<void> | undefined {
+  /** Adds a change. Resolves when its write concern is met, or returns undefined if there is nothing to wait for. */
+  add(change: Change, { copies, waitForPeers = false }: WriteConcern): Promise<void> | undefined {
     this.changes.push(change);
     this.sizeBytes += change.state.length;
-    if (wanted === 0) return undefined;
-    const waiting = this.#waiting.get(wanted) ?? new Waiting();
-    this.#waiting.set(wanted, waiting);
-    return waiting.done;
-  }
-
-  sentTo(others: number): void {
-    this.#others = others;
-    this.judge(others);
-  }
-
-  /** `asked`: so many may still answer. */
-  judge(asked: number): void {
-    for (const [wanted, waiting] of this.#waiting) {
-      if (this.taken >= wanted) waiting.resolve();
-      else if (this.taken + asked < wanted) waiting.reject(this.#tooFew(wanted));
-      else continue;
-      this.#waiting.delete(wanted);
+    const acks = copies - 1;
+    if (acks === 0 && !waitForPeers) return undefined;
+    let waiter = this.#waiters.find((each) => each.acks === acks && each.waitForPeers === waitForPeers);
+    if (waiter === undefined) {
+      waiter = { acks, waitForPeers, outcome: new Waiting() };
+      this.#waiters.push(waiter);
     }
+    return waiter.outcome.done;
   }
 
-  #tooFew(wanted: number): CoreError {
-    const there = this.#others + 1;
-    // One that is alone and wants a second is cut off sooner than mistaken.
+  /** Records that the batch was sent. `responsive` is as for {@link settle}. */
+  sentTo(recipients: number, responsive: number = recipients): void {
+    this.#recipients = recipients;
+    this.settle(recipients, responsive);
+  }
+
+  /**
+   * Settles the writes whose outcome is now known. `pending` peers have not responded yet, and `responsive` of those
+   * are worth waiting for because their previous request did not time out.
+   */
+  settle(pending: number, responsive: number = pending): void {
+    this.#waiters = this.#waiters.filter(({ acks, waitForPeers, outcome }) => {
+      if (this.acks + pending < acks) outcome.reject(this.#quorumError(acks));
+      else if (this.acks >= acks && !(waitForPeers && responsive > 0)) outcome.resolve();
+      else return true;
+      return false;
+    });
+  }
+
+  #quorumError(acks: number): CoreError {
+    const connected = this.#recipients + 1;
+    // A lone process that asks for two copies is more likely partitioned than misconfigured.
     const message =
-      wanted > Math.max(1, this.#others)
-        ? `copies: ${wanted + 1} needs as many processes, and ${there === 1 ? 'this one is alone' : `only ${there} are connected`}: the write is kept and will replicate later; start more processes, or set fewer copies`
-        : `${this.taken + 1} of ${wanted + 1} ${RETRY_HINTS['too-few-replicas']}: the write is kept and will replicate when others are reachable`;
+      acks > Math.max(1, this.#recipients)
+        ? `copies: ${acks + 1} needs as many processes, and ${connected === 1 ? 'this one is alone' : `only ${connected} are connected`}: the write is kept and will replicate later; start more processes, or set fewer copies`
+        : `${this.acks + 1} of ${acks + 1} ${RETRY_HINTS['too-few-replicas']}: the write is kept and will replicate when others are reachable`;
     return new CoreError('unavailable', message, { retryable: true, outcome: 'unknown' });
   }
 }

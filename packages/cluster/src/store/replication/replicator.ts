@@ -12,7 +12,7 @@ import type { Change, Records } from '../records/records.ts';
 import type { Standstill } from '../recovery/pause-detector.ts';
 import type { Contact } from '../recovery/sync-horizon.ts';
 import { differenceFrom, settle, Taken } from './anti-entropy.ts';
-import { Batch } from './batch.ts';
+import { Batch, type WriteConcern } from './batch.ts';
 import {
   difference,
   Question,
@@ -77,6 +77,8 @@ export class Replicator implements Disposable {
   readonly #refusing: Set<NodeId> = new Set();
   /** By store, when it was last said that its changes are refused here. */
   readonly #complaints: Map<string, number> = new Map();
+  /** Peers whose last batch timed out. `waitForPeers` skips them, so that one stuck peer does not slow every write. */
+  readonly #lagging: Set<NodeId> = new Set();
   readonly #hearing: Set<() => void> = new Set();
   readonly #started: Disposable;
   readonly counts: ReplicationCounts = { changesSent: 0, changesReceived: 0, comparisons: 0, differences: 0 };
@@ -102,6 +104,7 @@ export class Replicator implements Disposable {
     this.#started = transport.onReachable((peer, isReachable) => {
       this.#heard.delete(peer);
       this.#refusing.delete(peer);
+      this.#lagging.delete(peer);
       if (!isReachable) return void this.#reachable.delete(peer);
       this.#reachable.add(peer);
       // One of the two is enough.
@@ -137,7 +140,7 @@ export class Replicator implements Disposable {
    */
   spread(
     change: Change,
-    copies: number,
+    concern: WriteConcern,
     timeoutMs: number | undefined,
     where: CopyPlace = 'anywhere',
   ): Promise<void> | undefined {
@@ -148,8 +151,8 @@ export class Replicator implements Disposable {
       this.#batchSince = this.#options.env.clock.monotonic();
       this.#options.env.tasks.defer(() => this.#send());
     }
-    this.#batch.needsDisks ||= where === 'on disks' && copies > 1 && this.#options.hasDisk === true;
-    const copied = this.#batch.add(change, copies - 1);
+    this.#batch.needsDisks ||= where === 'on disks' && concern.copies > 1 && this.#options.hasDisk === true;
+    const copied = this.#batch.add(change, concern);
     if (copied !== undefined && !this.#awaited.has(copied)) {
       const forget = (): boolean => this.#awaited.delete(copied);
       this.#awaited.add(copied);
@@ -239,17 +242,22 @@ export class Replicator implements Disposable {
     if (isAwaited) writer.u8(Question.changes);
     writeChanges(batch.changes, writer);
     const payload = writer.take();
-    batch.sentTo(this.#reachable.size);
     let asked = this.#reachable.size;
+    let responsive = asked - this.#lagging.size;
+    batch.sentTo(asked, responsive);
     this.counts.changesSent += batch.changes.length * asked;
     for (const peer of this.#reachable) {
       const timeoutMs = batch.timeoutMs ?? TIMEOUT_MS + carryingMs(payload.length + transport.queuedBytes(peer));
+      const isResponsive = !this.#lagging.has(peer);
       if (!isAwaited) transport.send(peer, Channels.store, 'bulk', payload);
       else
         transport.request(peer, Channels.store, payload, timeoutMs, (_error, reply) => {
           asked -= 1;
-          if (reply !== undefined && counts(reply)) batch.taken += 1;
-          batch.judge(asked);
+          if (isResponsive) responsive -= 1;
+          if (reply !== undefined) this.#lagging.delete(peer);
+          else if (this.#reachable.has(peer)) this.#lagging.add(peer);
+          if (reply !== undefined && counts(reply)) batch.acks += 1;
+          batch.settle(asked, responsive);
         });
     }
   }
@@ -276,7 +284,7 @@ export class Replicator implements Disposable {
         this.#complain(change, error.message);
       }
     const corrections = records.takeCorrections();
-    for (const correction of corrections) void this.spread(correction, 1, ASK_MS);
+    for (const correction of corrections) void this.spread(correction, { copies: 1 }, ASK_MS);
     // Before whatever ends the comparison.
     if (corrections.length > 0) this.#send();
     return taken;

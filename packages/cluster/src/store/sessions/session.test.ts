@@ -149,7 +149,7 @@ test('options that are misspelt or make no sense are refused by name', async () 
 });
 
 describe.each(['register', 'expiring'] as const)('a write to a %s store that has not arrived yet', (type) => {
-  const names = (node: DataNode) => node.store('names', { type });
+  const names = (node: DataNode) => node.store('names', { type, waitForPeers: false });
   const others = Array.from({ length: 20 }, (_, at) => `other ${at}`);
 
   /** What `code` gives in another process, with the session of that write. */

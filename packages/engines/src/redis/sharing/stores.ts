@@ -78,7 +78,7 @@ local time = redis.call('time')
 return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(time[2] / 1000)), '+inf')`);
 
 /** With those that mean something only in the processes themselves. */
-const OPTIONS = ['timeoutMs', 'session', 'copies', 'answers', 'waitForDisk'];
+const OPTIONS = ['timeoutMs', 'session', 'copies', 'answers', 'waitForDisk', 'waitForPeers'];
 const warned = new WeakSet<Writer>();
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
