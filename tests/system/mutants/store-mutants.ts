@@ -214,7 +214,7 @@ export const storeMutants: readonly StoreMutant[] = [
   {
     name: 'the owner that applies a write does not record it in the session',
     file: 'cluster/dist/store/partitions/writes.js',
-    find: 'settings.sight?.saw(seenOf(kind, delta));',
+    find: 'settings.sight?.saw(observedStateOf(kind, delta));',
     replace: '',
     run: { ...bySome, faults: ['partition'] },
     checks: ['token'],

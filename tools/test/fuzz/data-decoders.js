@@ -83,8 +83,8 @@ export const DATA = {
   },
   'store sizes': {
     errors: ['BytesError'],
-    samples: [codec.stockAnswer({ keys: 300, bytes: 70_000, isWhole: true })],
-    decode: codec.readStock,
+    samples: [codec.sizeResponse({ keys: 300, bytes: 70_000, isWhole: true })],
+    decode: codec.readDataSize,
   },
   'store refusals': {
     errors: [],

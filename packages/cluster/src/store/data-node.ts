@@ -13,8 +13,8 @@ import { expectStoreOptions, type StoreOptions } from './api/store-options.ts';
 import { CounterStore, MapStore, RegisterStore, SetStore } from './api/stores.ts';
 import { TextStore } from './api/text-store.ts';
 import type { Spelling } from './broadcast/channel-encoding.ts';
-import { Channel, Publications } from './broadcast/channels.ts';
-import { DISK_MS } from './disk/disk-timeout.ts';
+import { Channel, PubSub } from './broadcast/channels.ts';
+import { DISK_TIMEOUT_MS } from './disk/disk-timeout.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { ExpiringStore } from './expiry/expiring-store.ts';
 import { Host, type HostConfig } from './host.ts';
@@ -73,7 +73,7 @@ export class DataNode implements AsyncDisposable {
   readonly #members: Members;
   readonly #host: Host;
   readonly #presences: Presences;
-  readonly #publications: Publications;
+  readonly #publications: PubSub;
   readonly #clusterId: number;
   readonly #disk: StoreDisk | undefined;
   readonly #inspector: Inspector;
@@ -91,7 +91,7 @@ export class DataNode implements AsyncDisposable {
     this.#disk = config.disk;
     this.#host = new Host(env, transport, members, (member) => this.#idOf(member), config);
     this.#presences = new Presences(this.#host, members);
-    this.#publications = new Publications(this.#host, { env, transport, others: () => members.others.size });
+    this.#publications = new PubSub(this.#host, { env, transport, others: () => members.others.size });
     const { replicator } = this.#host;
     const isHeard = (member: string): boolean => member === members.self || replicator.heard.has(this.#idOf(member));
     this.#inspector = new Inspector({
@@ -166,7 +166,7 @@ export class DataNode implements AsyncDisposable {
 
   /** Whether a disk write has been pending for longer than the write timeout, without failing. */
   get isDiskSilent(): boolean {
-    return (this.#disk?.waitingMs ?? 0) >= DISK_MS;
+    return (this.#disk?.waitingMs ?? 0) >= DISK_TIMEOUT_MS;
   }
 
   /** This process's `host:port`, which is also its name among the members. */

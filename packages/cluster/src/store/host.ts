@@ -13,7 +13,7 @@ import { CoreLine, type OwnCore } from './partitions/core-line.ts';
 import { whenCountedOn } from './partitions/inheritance.ts';
 import { LOOK_MS, NOBODY_MS, type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { Records } from './records/records.ts';
-import { WriteTimes } from './records/write-clock.ts';
+import { WriteClock } from './records/write-clock.ts';
 import { Standstill } from './recovery/pause-detector.ts';
 import { Contact } from './recovery/sync-horizon.ts';
 import { Replicator } from './replication/replicator.ts';
@@ -47,7 +47,7 @@ export class Host implements StoreHost {
   readonly records: Records;
   readonly replicator: Replicator;
   readonly heat: Heat;
-  readonly times: WriteTimes;
+  readonly times: WriteClock;
   readonly suspicions: PeerFailureDetector;
   readonly standstill: Standstill;
   readonly contact: Contact;
@@ -87,7 +87,7 @@ export class Host implements StoreHost {
     this.shares = disk?.shares ?? new Shares(this.records);
     const random = env.random.stream('store/actor');
     this.actor = random.uint32().toString(36) + random.uint32().toString(36);
-    this.times = new WriteTimes(env, this.actor);
+    this.times = new WriteClock(env, this.actor);
     this.writers = new Writers(this.actor);
     this.replicator = new Replicator({
       env,

@@ -148,7 +148,10 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
  * With the default name, ports and seeds, nothing distinguishes another process of this application from an unrelated
  * one. The default name cannot change, because existing data directories and running processes depend on it.
  */
-export function warnOfLocalPeers(log: Pick<Env['log'], 'warn'>, { address, members }: Pick<DataNode, 'address' | 'members'>): void {
+export function warnOfLocalPeers(
+  log: Pick<Env['log'], 'warn'>,
+  { address, members }: Pick<DataNode, 'address' | 'members'>,
+): void {
   const peers = members.filter((member) => member !== address);
   if (peers.length === 0) return;
   log.warn(

@@ -1,14 +1,14 @@
 /** Bytes as a text that JSON can hold, in browsers and on Node.js. */
 const CHUNK = 8192;
 
-export function textOfBytes(bytes: Uint8Array): string {
+export function toBase64(bytes: Uint8Array): string {
   let characters = '';
   for (let at = 0; at < bytes.length; at += CHUNK)
     characters += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + CHUNK));
   return btoa(characters);
 }
 
-export function bytesOfText(text: string): Uint8Array {
+export function fromBase64(text: string): Uint8Array {
   const characters = atob(text);
   const bytes = new Uint8Array(characters.length);
   for (let at = 0; at < bytes.length; at++) bytes[at] = characters.charCodeAt(at);

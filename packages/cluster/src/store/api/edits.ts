@@ -10,10 +10,10 @@ import {
   text,
 } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { drop, put, putOff, spentIn } from '../expiry/expiring-record.ts';
+import { drop, expiredKeysIn, put, putOff } from '../expiry/expiring-record.ts';
 import type { Scope } from '../partitions/key-order.ts';
 import { counterType, type KindName, kinds, mapType, registerType, type States, setType } from '../records/kinds.ts';
-import { bytesOfText } from './base64.ts';
+import { fromBase64 } from './base64.ts';
 
 export interface Edit {
   readonly name: string;
@@ -87,7 +87,7 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
     /** Of these keys those whose time is over. */
     sweep: {
       replaces: true,
-      make: (state, _actor, atMs, ...keys) => drop(state, spentIn(state, atMs, keys as string[])),
+      make: (state, _actor, atMs, ...keys) => drop(state, expiredKeysIn(state, atMs, keys as string[])),
     },
   },
 };
@@ -102,7 +102,7 @@ function counted(count: PnCounter, actor: string, by: number): PnCounter {
 
 function receivedText(bytes: string): TextState {
   try {
-    return decodeCrdt(text, bytesOfText(bytes));
+    return decodeCrdt(text, fromBase64(bytes));
   } catch (error) {
     throw new TypeError('these bytes did not come from `changes` or `save` of a sharedText', { cause: error });
   }

@@ -8,18 +8,18 @@ import { type Partitions, type QuorumCall, targetOf } from '../partitions/partit
 import { majority } from '../partitions/placement.ts';
 import { nameOf } from '../records/entry.ts';
 import { type KindName, kinds, type States } from '../records/kinds.ts';
-import type { WriteTimes } from '../records/write-clock.ts';
-import type { Sight } from '../sessions/observed-state.ts';
+import type { WriteClock } from '../records/write-clock.ts';
+import type { SessionGuard } from '../sessions/observed-state.ts';
 import type { KeySource } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
 import { deltaOf, type Edit, scopeOf, sizeOf } from './edits.ts';
 import {
-  carryingMs,
-  expectCarriable,
+  expectSizeWithinLimit,
   type ListOptions,
   type ReadOptions,
   type StoreOptions,
   TIMEOUT_MS,
+  transferTimeMs,
   type WriteOptions,
 } from './store-options.ts';
 
@@ -28,16 +28,16 @@ const LIST_MS = 10_000;
 const SLOPPY =
   'With sloppy, others stand in for copies that are down: then calls go on with more of them down, and a read can miss acknowledged writes.';
 
-export interface SpreadWrite<S> extends WriteOptions {
-  readonly sight: Sight | undefined;
+export interface PartitionedWrite<S> extends WriteOptions {
+  readonly sight: SessionGuard | undefined;
   /** It is written only when this says so of what is there. */
   readonly condition?: (state: S) => boolean;
 }
 
-export class Spread<K extends KindName> {
+export class PartitionedAccess<K extends KindName> {
   readonly #partitions: Partitions;
   readonly #host: StoreHost;
-  readonly #times: WriteTimes;
+  readonly #times: WriteClock;
   readonly #namespace: string;
   readonly #kind: K;
   readonly #replicas: number;
@@ -60,7 +60,7 @@ export class Spread<K extends KindName> {
     namespace: string,
     kind: K,
     options: StoreOptions,
-  ): Spread<K> | undefined {
+  ): PartitionedAccess<K> | undefined {
     const { replicas, copies, answers, sloppy } = options;
     if (replicas === undefined) {
       if (answers === undefined && sloppy === undefined) return undefined;
@@ -69,10 +69,10 @@ export class Spread<K extends KindName> {
     expectCount('replicas', replicas, REPLICAS_MAX);
     if (copies !== undefined) expectCount('copies', copies, replicas);
     if (answers !== undefined) expectCount('answers', answers, replicas);
-    return new Spread(host, namespace, kind, replicas, options);
+    return new PartitionedAccess(host, namespace, kind, replicas, options);
   }
 
-  async read(key: string, { answers, timeoutMs, session }: ReadOptions = {}, sight?: Sight): Promise<States[K]> {
+  async read(key: string, { answers, timeoutMs, session }: ReadOptions = {}, sight?: SessionGuard): Promise<States[K]> {
     if (answers !== undefined) expectCount('answers', answers, this.#replicas);
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
     const call = { ...this.#call({ answers, timeoutMs }), sight };
@@ -88,7 +88,7 @@ export class Spread<K extends KindName> {
   async write(
     key: string,
     given: Edit,
-    { copies, timeoutMs, sight, condition }: SpreadWrite<States[K]>,
+    { copies, timeoutMs, sight, condition }: PartitionedWrite<States[K]>,
   ): Promise<boolean> {
     if (copies !== undefined) expectCount('copies', copies, this.#replicas);
     // What is wrong with the values is told here, as for every other store, and not by another process.
@@ -97,8 +97,8 @@ export class Spread<K extends KindName> {
     const edit = { ...given, args: frozenJson(given.args, 'a value') as readonly Json[] };
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
     const sizeBytes = sizeOf(edit.args);
-    expectCarriable('a write to store', this.#namespace, sizeBytes);
-    const moreMs = carryingMs(sizeBytes);
+    expectSizeWithinLimit('a write to store', this.#namespace, sizeBytes);
+    const moreMs = transferTimeMs(sizeBytes);
     const waitMs = timeoutMs ?? (moreMs === 0 ? undefined : TIMEOUT_MS + moreMs);
     const call = { ...this.#call({ copies, timeoutMs: waitMs }), sight };
     const settings = this.#partitions.settings(call);
@@ -187,7 +187,7 @@ export class Spread<K extends KindName> {
 }
 
 /** Of a store that says no `replicas`. */
-export function describeEverywhere(copies: number, waitForPeers: boolean): string[] {
+export function describeFullReplication(copies: number, waitForPeers: boolean): string[] {
   return [
     waitForPeers
       ? 'Every process has all keys and reads its own copy. A write waits for every connected process that responds in time, so later reads there see it.'

@@ -1,6 +1,6 @@
 import { objectionToNames, shownValue } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
-import type { Sight } from '../sessions/observed-state.ts';
+import type { SessionGuard } from '../sessions/observed-state.ts';
 import { Session } from '../sessions/session.ts';
 
 /** Options for reading from a store. */
@@ -78,12 +78,12 @@ export const CALLS: { readonly [call in 'read' | 'list' | 'write' | 'expiring']:
 };
 
 /** What is added to the time that a write is given, unless it says how long it waits. Whole seconds: 0 for nearly all. */
-export function carryingMs(sizeBytes: number): number {
+export function transferTimeMs(sizeBytes: number): number {
   return 1000 * Math.floor(sizeBytes / BYTES_PER_SECOND);
 }
 
 /** Throws `CoreError`, `request-too-large`, for what no other process would be sure to get. */
-export function expectCarriable(
+export function expectSizeWithinLimit(
   what: 'a write to store' | 'a message of channel',
   name: string,
   sizeBytes: number,
@@ -116,7 +116,7 @@ export function listOptionsOf(options: ReadOptions | undefined): ListOptions | u
   return options && { timeoutMs: options.timeoutMs, session: options.session };
 }
 
-export function sightOf(options: ReadOptions | undefined, store: string, key: string): Sight | undefined {
+export function sessionGuardOf(options: ReadOptions | undefined, store: string, key: string): SessionGuard | undefined {
   return options?.session?.sight(store, key);
 }
 

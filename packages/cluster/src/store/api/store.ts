@@ -1,28 +1,28 @@
 /** A notification that a key has changed. */
 import { wellFormedKey } from '@quorate/patterns/base';
 import { type Causal, frozenJson, type Json, type Page } from '@quorate/patterns/crdt';
-import { DISK_MS, diskInTime } from '../disk/disk-timeout.ts';
-import { stateOf } from '../records/entry.ts';
+import { DISK_TIMEOUT_MS, withDiskTimeout } from '../disk/disk-timeout.ts';
+import { encodeState } from '../records/entry.ts';
 import { isCausal, type KindName, kinds, type States } from '../records/kinds.ts';
 import type { Namespace } from '../records/namespace.ts';
 import { type ChangeListener, type Merged, PRESENCE } from '../records/records.ts';
 import type { CopyPlace } from '../replication/replicator.ts';
-import { catchUp, hasCome } from '../sessions/catch-up.ts';
-import { expectSeeable, type Sight, seenOf } from '../sessions/observed-state.ts';
+import { catchUp, hasReceived } from '../sessions/catch-up.ts';
+import { expectSessionSupport, observedStateOf, type SessionGuard } from '../sessions/observed-state.ts';
 import type { FollowedKey } from '../sessions/session.ts';
 import { keysOf } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
 import { authorOf, deltaOf, type Edit } from './edits.ts';
-import { describeEverywhere, expectCount, Spread } from './partitioned-access.ts';
+import { describeFullReplication, expectCount, PartitionedAccess } from './partitioned-access.ts';
 import {
   CALLS,
-  carryingMs,
   expectCallOptions,
-  expectCarriable,
+  expectSizeWithinLimit,
   type ListOptions,
   type ReadOptions,
   type StoreOptions,
-  sightOf,
+  sessionGuardOf,
+  transferTimeMs,
   type WriteOptions,
 } from './store-options.ts';
 
@@ -42,7 +42,7 @@ export abstract class Store<K extends KindName> {
   readonly #waitForDisk: boolean;
   readonly #waitForPeers: boolean;
   /** Undefined: all processes have all. */
-  readonly #spread: Spread<K> | undefined;
+  readonly #spread: PartitionedAccess<K> | undefined;
   #latest: Awaited | undefined;
 
   constructor(host: StoreHost, name: string, kind: K, options: StoreOptions = {}) {
@@ -50,7 +50,7 @@ export abstract class Store<K extends KindName> {
     this.#host = host;
     if (kind === 'cells' && options.replicas !== undefined)
       throw new TypeError(`store "${name}": values of this type are kept in all processes; remove the replicas option`);
-    this.#spread = Spread.of(host, name, kind, options);
+    this.#spread = PartitionedAccess.of(host, name, kind, options);
     this.#copies = expectCount('copies', options.copies ?? 1);
     this.#waitForDisk = options.waitForDisk ?? true;
     this.#waitForPeers = options.waitForPeers ?? false;
@@ -64,7 +64,7 @@ export abstract class Store<K extends KindName> {
   async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
     const { kind } = this.#namespace;
     expectCallOptions(this.name, options, CALLS.list);
-    if (options?.session !== undefined) expectSeeable(this.name, kind);
+    if (options?.session !== undefined) expectSessionSupport(this.name, kind);
     if (this.#spread !== undefined) this.#host.expectOpen();
     const listing = this.#spread?.listing(options) ?? {
       list: () => this.held,
@@ -77,7 +77,7 @@ export abstract class Store<K extends KindName> {
 
   /** Explains in sentences the guarantees and costs of this store's `replicas`, `copies` and `answers`. */
   describe(): string[] {
-    return this.#spread?.describe() ?? describeEverywhere(this.#copies, this.#waitForPeers);
+    return this.#spread?.describe() ?? describeFullReplication(this.#copies, this.#waitForPeers);
   }
 
   /** Deletes a key. A concurrent write by another process survives. */
@@ -188,7 +188,7 @@ export abstract class Store<K extends KindName> {
     make: (
       state: States[K],
       actor: string,
-    ) => Pick<Merged<States[K]>, 'change' | 'merged'> & { sight?: Sight | undefined },
+    ) => Pick<Merged<States[K]>, 'change' | 'merged'> & { sight?: SessionGuard | undefined },
   ): Promise<void> {
     const { copies = this.#copies, timeoutMs, waitForDisk = this.#waitForDisk } = options ?? {};
     const waitForPeers = (options?.waitForPeers ?? this.#waitForPeers) && this.#host.replicator.reachable.size > 0;
@@ -200,9 +200,9 @@ export abstract class Store<K extends KindName> {
     const before = this.state(key);
     const { kind, name: namespace } = this.#namespace;
     const { change, merged, sight } = make(before, this.#host.writers.of(kind, before));
-    const bytes = stateOf({ kind, state: change });
-    expectCarriable('a write to store', namespace, bytes.length);
-    sight?.saw(seenOf(kind, change));
+    const bytes = encodeState({ kind, state: change });
+    expectSizeWithinLimit('a write to store', namespace, bytes.length);
+    sight?.saw(observedStateOf(kind, change));
     this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
     const spread = this.#host.replicator.spread(
       { namespace, kind, key, state: bytes },
@@ -211,7 +211,8 @@ export abstract class Store<K extends KindName> {
       this.copyPlace,
     );
     const writing = waitForDisk ? this.#host.written() : undefined;
-    const written = writing && diskInTime(this.#host, writing, timeoutMs ?? DISK_MS + carryingMs(bytes.length));
+    const written =
+      writing && withDiskTimeout(this.#host, writing, timeoutMs ?? DISK_TIMEOUT_MS + transferTimeMs(bytes.length));
     await (spread && written ? this.#both(spread, written) : (spread ?? written ?? this.#breath()));
   }
 
@@ -220,11 +221,11 @@ export abstract class Store<K extends KindName> {
     return this.#host.replicator.isTurnLong ? this.nextTurn() : undefined;
   }
 
-  #sight(key: string, options: ReadOptions | undefined, known: readonly string[]): Sight | undefined {
+  #sight(key: string, options: ReadOptions | undefined, known: readonly string[]): SessionGuard | undefined {
     expectCallOptions(this.name, options, known);
     if (options?.session === undefined) return undefined;
-    expectSeeable(this.name, this.#namespace.kind);
-    return sightOf(options, this.name, key);
+    expectSessionSupport(this.name, this.#namespace.kind);
+    return sessionGuardOf(options, this.name, key);
   }
 
   /** Only what is known of its writers has changed. */
@@ -236,18 +237,23 @@ export abstract class Store<K extends KindName> {
 
   #isDeleted({ wanted, is }: FollowedKey): boolean {
     const emptied = [...this.#namespace].find(({ key }) => is(key));
-    const here = emptied === undefined ? [] : [seenOf(this.#namespace.kind, this.state(emptied.key))];
-    return hasCome(this.#host, wanted, here);
+    const here = emptied === undefined ? [] : [observedStateOf(this.#namespace.kind, this.state(emptied.key))];
+    return hasReceived(this.#host, wanted, here);
   }
 
-  #turn(kind: 'read' | 'write', key: string, options?: ReadOptions, sight?: Sight): Promise<unknown> | undefined {
+  #turn(
+    kind: 'read' | 'write',
+    key: string,
+    options?: ReadOptions,
+    sight?: SessionGuard,
+  ): Promise<unknown> | undefined {
     const behind = sight && this.#catchUp(key, options, sight);
     return this.#host.waitingWrites.turn(kind, { namespace: this.name, key, timeoutMs: options?.timeoutMs }, behind);
   }
 
-  #catchUp(key: string, options: ReadOptions | undefined, sight: Sight): Promise<void> | undefined {
+  #catchUp(key: string, options: ReadOptions | undefined, sight: SessionGuard): Promise<void> | undefined {
     const awaited = { namespace: this.name, key, timeoutMs: options?.timeoutMs };
-    return catchUp(this.#host, awaited, sight, () => seenOf(this.#namespace.kind, this.state(key)));
+    return catchUp(this.#host, awaited, sight, () => observedStateOf(this.#namespace.kind, this.state(key)));
   }
 
   /** What is changed in one turn waits for the same two. */

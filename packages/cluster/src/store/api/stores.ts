@@ -4,7 +4,7 @@ import { shownValue } from '@quorate/patterns/base';
 import { setMany } from '@quorate/patterns/channels';
 import { type Json, latestFirst, pnCounter } from '@quorate/patterns/crdt';
 import { counterType, mapType, registerType, setType } from '../records/kinds.ts';
-import { aboutMany } from '../sessions/session.ts';
+import { withBulkSession } from '../sessions/session.ts';
 import type { StoreHost } from '../store-host.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
@@ -39,7 +39,7 @@ export class RegisterStore<T = Json> extends ValueStore<'register', T | undefine
 
   /** Sets several values, not atomically. After a rejection with outcome `unknown`, some may have been written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: WriteOptions): Promise<void> {
-    return aboutMany(options, () =>
+    return withBulkSession(options, () =>
       setMany(
         entries,
         (key, value) => this.set(key, value, options),

@@ -1,7 +1,7 @@
 import { isBytes, shownValue } from '@quorate/patterns/base';
 import { encodeCrdt, text } from '@quorate/patterns/crdt';
 import type { StoreHost } from '../store-host.ts';
-import { textOfBytes } from './base64.ts';
+import { toBase64 } from './base64.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
 
@@ -50,6 +50,6 @@ export class TextStore extends ValueStore<'text', string> {
       throw new TypeError(
         `merge takes the bytes returned by \`changes\` or \`save\` of a sharedText, not ${shownValue(received)}`,
       );
-    await this.act(key, options, 'merge', textOfBytes(received));
+    await this.act(key, options, 'merge', toBase64(received));
   }
 }

@@ -14,9 +14,9 @@ const prefix = (store: string, held: string): string => `store "${store}" holds 
 
 const PATTERN = new RegExp(`^${prefix('.*', '\\w+')}`, 's');
 
-export function otherType(store: string, held: KindName, asked: KindName): string {
+export function typeMismatchText(store: string, held: KindName, asked: KindName): string {
   return `${prefix(store, typeOf(held))}${typeOf(asked)}: give the new one another name`;
 }
 
-/** Whether a refusal from another process is the text of {@link otherType}. */
-export const isOtherType = (why: string): boolean => PATTERN.test(why);
+/** Whether a refusal from another process is the text of {@link typeMismatchText}. */
+export const isTypeMismatch = (why: string): boolean => PATTERN.test(why);

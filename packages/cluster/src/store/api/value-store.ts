@@ -1,6 +1,6 @@
 import { deleteMany, getMany, scan } from '@quorate/patterns/channels';
 import type { KindName } from '../records/kinds.ts';
-import { aboutMany } from '../sessions/session.ts';
+import { withBulkSession } from '../sessions/session.ts';
 import { Store } from './store.ts';
 import { listOptionsOf, type ReadOptions, type WriteOptions } from './store-options.ts';
 
@@ -11,7 +11,7 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
 
   /** Returns the values of several keys, in the order given. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<V[]> {
-    return aboutMany(options, () =>
+    return withBulkSession(options, () =>
       getMany(
         keys,
         (key) => this.get(key, options),
@@ -31,7 +31,7 @@ export abstract class ValueStore<K extends KindName, V> extends Store<K> {
 
   /** Deletes several keys, not atomically. After a rejection with outcome `unknown`, some may have been deleted. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
-    return aboutMany(options, () =>
+    return withBulkSession(options, () =>
       deleteMany(
         keys,
         (key) => this.delete(key, options),

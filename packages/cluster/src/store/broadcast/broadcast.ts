@@ -8,7 +8,7 @@ import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
-import { expectCarriable } from '../api/store-options.ts';
+import { expectSizeWithinLimit } from '../api/store-options.ts';
 import { InOrder } from './in-order.ts';
 import { Neighbours } from './neighbours.ts';
 import { Outbox } from './outbox.ts';
@@ -99,7 +99,7 @@ export class Broadcast implements Disposable {
     writer.uint(this.#lastByTree);
     writer.u8(spelling);
     const payload = writer.take();
-    expectCarriable('a message of channel', channel, payload.length);
+    expectSizeWithinLimit('a message of channel', channel, payload.length);
     this.#published = number;
     const isLarge = payload.length > TREE_BYTES_MAX;
     const pays = this.#peers.size >= TREE_PEERS_MIN && payload.length >= TREE_BYTES_MIN && !isLarge;

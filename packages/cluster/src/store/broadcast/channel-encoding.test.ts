@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
-import { respelt } from './channel-encoding.ts';
+import { transcode } from './channel-encoding.ts';
 
 const utf8 = (text: string): string => String.fromCharCode(...new TextEncoder().encode(text));
 
@@ -24,7 +24,7 @@ test.each(['a', 'b'])('what a publishes as text, %s hears in bytes as UTF-8, and
 });
 
 test('what an earlier build has published stays as it is, unless bytes cannot hold it', () => {
-  expect(respelt('thé', undefined, 'text')).toBe('thé');
-  expect(respelt(utf8('thé'), undefined, 'bytes')).toBe(utf8('thé'));
-  expect(respelt('茶', undefined, 'bytes')).toBe(utf8('茶'));
+  expect(transcode('thé', undefined, 'text')).toBe('thé');
+  expect(transcode(utf8('thé'), undefined, 'bytes')).toBe(utf8('thé'));
+  expect(transcode('茶', undefined, 'bytes')).toBe(utf8('茶'));
 });

@@ -11,7 +11,7 @@ const BEYOND_ASCII = /[^\0-\x7f]/;
 const BEYOND_BYTES = /[^\0-\xff]/;
 
 /** `from` is undefined for what an earlier build has published, which does not say. Bytes that are no UTF-8 become U+FFFD in text. */
-export function respelt(text: string, from: Spelling | undefined, to: Spelling): string {
+export function transcode(text: string, from: Spelling | undefined, to: Spelling): string {
   if (from === to || !BEYOND_ASCII.test(text)) return text;
   if (to === 'bytes')
     return from === 'text' || BEYOND_BYTES.test(text) ? binaryFromBytes(new TextEncoder().encode(text)) : text;
@@ -19,7 +19,7 @@ export function respelt(text: string, from: Spelling | undefined, to: Spelling):
 }
 
 /** Who hears bytes gets the JSON of what is no text. */
-export function respeltMessage(message: Json, from: Spelling | undefined, to: Spelling): Json {
-  if (typeof message === 'string') return respelt(message, from, to);
-  return to === 'text' ? message : respelt(JSON.stringify(message), 'text', to);
+export function transcodeMessage(message: Json, from: Spelling | undefined, to: Spelling): Json {
+  if (typeof message === 'string') return transcode(message, from, to);
+  return to === 'text' ? message : transcode(JSON.stringify(message), 'text', to);
 }

@@ -6,7 +6,7 @@ import { BULK_QUEUED_BYTES_MAX } from '../../transport/index.ts';
 import type { Feed } from '../api/feed.ts';
 import type { StoreHost } from '../store-host.ts';
 import { Broadcast, type BroadcastOptions } from './broadcast.ts';
-import { respelt, respeltMessage, SPELLINGS, type Spelling } from './channel-encoding.ts';
+import { SPELLINGS, type Spelling, transcode, transcodeMessage } from './channel-encoding.ts';
 
 /** Beyond the first a publisher waits; a connection would drop what is well beyond the second. */
 const QUEUED_BYTES = 4 * 1024 * 1024;
@@ -23,7 +23,7 @@ interface Audience {
 
 const decoder = new TextDecoder();
 
-export class Publications implements Disposable {
+export class PubSub implements Disposable {
   readonly #host: StoreHost;
   readonly #broadcast: Broadcast;
   readonly #audiences: Readonly<Record<Spelling, Audience>> = {
@@ -109,9 +109,9 @@ export class Publications implements Disposable {
   #tell(name: string, published: () => Json, from: Spelling | undefined, size: number): void {
     for (const to of SPELLINGS) {
       const { byChannel, toAll } = this.#audiences[to];
-      const channel = respelt(name, from, to);
+      const channel = transcode(name, from, to);
       if (toAll.size === 0 && !byChannel.has(channel)) continue;
-      const message = respeltMessage(published(), from, to);
+      const message = transcodeMessage(published(), from, to);
       for (const listener of [...(byChannel.get(channel) ?? [])]) listener(message, size);
       for (const listener of [...toAll]) listener(message, channel);
     }
@@ -134,11 +134,11 @@ function spellingIn(rest: ByteReader): Spelling | undefined {
  * for await (const message of news) console.log(message); // In the others.
  */
 export class Channel<T = Json> {
-  readonly #publications: Publications;
+  readonly #publications: PubSub;
   /** The channel's name. */
   readonly name: string;
 
-  constructor(publications: Publications, name: string) {
+  constructor(publications: PubSub, name: string) {
     this.#publications = publications;
     this.name = name;
   }

@@ -28,7 +28,7 @@ export async function* adoption(own: Records, left: Storage): AsyncGenerator<voi
     keys = 0;
     return true;
   };
-  for await (const part of partsOf(left)) {
+  for await (const part of messagesOf(left)) {
     readInto({ ...COMMON, read }, part);
     if (hasSlice()) yield;
   }
@@ -40,7 +40,7 @@ export async function* adoption(own: Records, left: Storage): AsyncGenerator<voi
   if (others.size > 0) throw new TypeError(`${[...others].join(', ')}: stored there with another type`);
 }
 
-async function* partsOf({ snapshots, log }: Storage): AsyncGenerator<Uint8Array> {
+async function* messagesOf({ snapshots, log }: Storage): AsyncGenerator<Uint8Array> {
   const reader = await snapshots.open(COMMON.group);
   try {
     if (reader !== undefined) yield* partsIn(reader);

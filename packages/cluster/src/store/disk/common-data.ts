@@ -7,7 +7,7 @@ import type { Content, Write } from './content.ts';
 
 export const COMMON: Pick<Content, 'group' | 'version'> = { group: GroupId.of(1), version: 1 };
 
-export class CommonData implements Content {
+export class ReplicatedData implements Content {
   readonly group: GroupId = COMMON.group;
   readonly version: number = COMMON.version;
   readonly #records: Records;

@@ -6,12 +6,12 @@ import type { DataHost } from '../data-host.ts';
 import { within } from '../replication/within.ts';
 
 /** For a write that does not say how long it waits: longer than a disk takes that is only busy. */
-export const DISK_MS = 30_000;
+export const DISK_TIMEOUT_MS = 30_000;
 
 /** What is changed in one turn shares a timer. */
 const latest = new WeakMap<Promise<void>, { readonly limitMs: number; readonly inTime: Promise<void> }>();
 
-export function diskInTime(
+export function withDiskTimeout(
   host: Pick<DataHost, 'timers' | 'monotonic'>,
   written: Promise<void>,
   limitMs: number,
@@ -30,7 +30,7 @@ export function diskInTime(
 }
 
 /** For a disk that is one copy among others: false, too, when it has not answered in time. */
-export async function isKeptWithin(
+export async function isDurableWithin(
   env: Pick<Env, 'clock' | 'timers'>,
   forMs: number,
   written: Promise<boolean>,

@@ -6,7 +6,7 @@ import type { Env } from '@quorate/env';
 import type { ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { LogStore } from '../../storage/index.ts';
-import { Waiting } from '../replication/waiting.ts';
+import { Deferred } from '../replication/waiting.ts';
 import { begun, type Content, type Write } from './content.ts';
 
 /** That a turn takes in the log besides its changes: more when it is written alone, less among many. */
@@ -17,7 +17,7 @@ interface Turn {
   readonly index: number;
   readonly since: Instant;
   readonly writer: ByteWriter;
-  waiting: Waiting | undefined;
+  waiting: Deferred | undefined;
 }
 
 export class Journal {
@@ -69,7 +69,7 @@ export class Journal {
     const turn = this.#turn ?? this.#leaving.at(-1);
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (turn === undefined) return undefined;
-    turn.waiting ??= new Waiting();
+    turn.waiting ??= new Deferred();
     return turn.waiting.done;
   }
 

@@ -19,7 +19,7 @@ export interface Storage {
 /** A snapshot says who the members of its group are; this one has none. */
 const NOBODY = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 
-export class KeptContent {
+export class DurableContent {
   readonly #env: KeptEnv;
   readonly #storage: Storage;
   readonly #content: Content;
@@ -36,8 +36,8 @@ export class KeptContent {
   }
 
   /** Reads what is there into `content`. Rejects with `BytesError`, or `TypeError`, for what cannot be understood. */
-  static async open(env: KeptEnv, storage: Storage, content: Content): Promise<KeptContent> {
-    const kept = new KeptContent(env, storage, content);
+  static async open(env: KeptEnv, storage: Storage, content: Content): Promise<DurableContent> {
+    const kept = new DurableContent(env, storage, content);
     await kept.#load();
     return kept;
   }

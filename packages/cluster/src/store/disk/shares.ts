@@ -50,7 +50,7 @@ export interface Run {
 }
 
 /** Where changes are kept. */
-export interface Keeping {
+export interface ShareJournal {
   keep(write: Write): void;
   written(): Promise<void> | undefined;
 }
@@ -61,7 +61,7 @@ export class Shares implements Content {
   readonly #common: Records;
   readonly #shares: Map<string, Share> = new Map();
   #run: Run | undefined;
-  #kept: Keeping | undefined;
+  #kept: ShareJournal | undefined;
 
   /** `common`: what all processes have. */
   constructor(common: Records) {
@@ -83,7 +83,7 @@ export class Shares implements Content {
   }
 
   /** From now on all is kept there; nowhere when undefined. */
-  keepIn(kept: Keeping | undefined): void {
+  keepIn(kept: ShareJournal | undefined): void {
     this.#kept = kept;
   }
 

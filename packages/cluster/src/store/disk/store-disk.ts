@@ -11,9 +11,9 @@ import { hasBegun, readDataDirectoryOwner } from '../../storage/index.ts';
 import { type Change, PRESENCE, Records } from '../records/records.ts';
 import { writeChanges } from '../replication/codec.ts';
 import { adoption } from './adoption.ts';
-import { CommonData } from './common-data.ts';
+import { ReplicatedData } from './common-data.ts';
 import type { Write } from './content.ts';
-import { KeptContent } from './kept-content.ts';
+import { DurableContent } from './kept-content.ts';
 import { noteLoss, readLoss, settleLoss } from './loss.ts';
 import {
   closeStorage,
@@ -33,8 +33,8 @@ export class StoreDisk implements AsyncDisposable {
   readonly #env: DiskEnv;
   readonly #opened: Opened;
   readonly #logBytesMin: number;
-  #common!: KeptContent;
-  #keptShares!: KeptContent;
+  #common!: DurableContent;
+  #keptShares!: DurableContent;
   #forgotten: string | undefined;
   /** The last change of the note that says so. */
   #noting: Promise<void> | undefined;
@@ -168,9 +168,9 @@ export class StoreDisk implements AsyncDisposable {
 
   async #load(): Promise<void> {
     const { path } = this.#opened.directory;
-    const common = new CommonData(this.records, (name) => name !== PRESENCE && !isAboutShares(name));
-    this.#common = await KeptContent.open(this.#env, this.#opened, common);
-    this.#keptShares = await KeptContent.open(this.#env, this.#opened, this.shares);
+    const common = new ReplicatedData(this.records, (name) => name !== PRESENCE && !isAboutShares(name));
+    this.#common = await DurableContent.open(this.#env, this.#opened, common);
+    this.#keptShares = await DurableContent.open(this.#env, this.#opened, this.shares);
     const { loss } = this.#common;
     if (loss !== undefined) {
       this.#env.log.error('data on the disk is lost: it will be copied again from a process that has it', {
@@ -206,7 +206,7 @@ export class StoreDisk implements AsyncDisposable {
   /** Both at once: they have one log, and its oldest part goes when neither needs it. */
   #cutWhenLong(): void {
     const kept = [this.#common, this.#keptShares];
-    const sum = (of: (each: KeptContent) => number): number => kept.reduce((total, each) => total + of(each), 0);
+    const sum = (of: (each: DurableContent) => number): number => kept.reduce((total, each) => total + of(each), 0);
     const leastBytes = Math.max(
       this.#logBytesMin,
       sum(({ snapshotBytes }) => snapshotBytes),

@@ -19,7 +19,7 @@ const decoder: TextDecoder = new TextDecoder();
 export const recordOf = (key: string): string => String(hashKey(key) % RECORDS);
 
 export function valueOf(state: State, key: string, nowMs: number): Json | undefined {
-  const bytes = isOver(state, key, nowMs) ? undefined : cellOf(state, VALUE + key);
+  const bytes = isExpired(state, key, nowMs) ? undefined : cellOf(state, VALUE + key);
   return bytes && JSON.parse(decoder.decode(bytes));
 }
 
@@ -27,15 +27,15 @@ export function valueOf(state: State, key: string, nowMs: number): Json | undefi
 export function keysOf(state: State, nowMs: number): [key: string, isHeld: boolean][] {
   return cellsType
     .keys(state)
-    .flatMap((name) => (name.startsWith(VALUE) ? [[name.slice(1), !isOver(state, name.slice(1), nowMs)]] : []));
+    .flatMap((name) => (name.startsWith(VALUE) ? [[name.slice(1), !isExpired(state, name.slice(1), nowMs)]] : []));
 }
 
 /** How many those are, about. O(1). */
 export const countOf = ({ store }: State): number => Math.floor(store.entries.size / 2);
 
 /** Keys that only take up room: their time is over, or one process has put off their end while another has deleted them. */
-export function spentIn(state: State, nowMs: number, keys: Iterable<string> = allIn(state)): string[] {
-  return [...keys].filter((key) => isOver(state, key, nowMs) || cellOf(state, VALUE + key) === undefined);
+export function expiredKeysIn(state: State, nowMs: number, keys: Iterable<string> = allIn(state)): string[] {
+  return [...keys].filter((key) => isExpired(state, key, nowMs) || cellOf(state, VALUE + key) === undefined);
 }
 
 /** Delta. `endMs`: by the wall clock; 0 for never. */
@@ -85,7 +85,7 @@ function write(state: State, actor: string, atMs: number, name: string, value: U
 }
 
 /** Of ends that were given at once, the furthest counts; none that was given before the value was set. */
-export function isOver(state: State, key: string, nowMs: number): boolean {
+export function isExpired(state: State, key: string, nowMs: number): boolean {
   const hasPassed = (end: Uint8Array): boolean => end.length > 0 && Number(decoder.decode(end)) <= nowMs;
   const ends = cellsOf(state, END + key);
   if (ends.length === 0 || !hasPassed(latestFirst(ends)[0]!)) return false;

@@ -12,12 +12,12 @@ import {
   type StoreOptions,
   type WriteOptions,
 } from '../api/store-options.ts';
-import { aboutMany } from '../sessions/session.ts';
+import { withBulkSession } from '../sessions/session.ts';
 import { keysOf } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
-import { ExpiringSpread } from './partitioned-expiring-values.ts';
-import { ExpiringEverywhere } from './replicated-expiring-values.ts';
+import { PartitionedExpiringValues } from './partitioned-expiring-values.ts';
+import { ReplicatedExpiringValues } from './replicated-expiring-values.ts';
 
 export interface ExpiringOptions extends WriteOptions {
   /** The time to live in milliseconds, from now. Default: the value never expires. */
@@ -42,8 +42,8 @@ export class ExpiringStore<T = Json> {
     this.#host = host;
     this.#values =
       options?.replicas === undefined
-        ? new ExpiringEverywhere(host, name, options)
-        : new ExpiringSpread(host, name, options);
+        ? new ReplicatedExpiringValues(host, name, options)
+        : new PartitionedExpiringValues(host, name, options);
   }
 
   /** Returns the value, or `undefined` if the key is missing or has expired. */
@@ -104,7 +104,7 @@ export class ExpiringStore<T = Json> {
 
   /** Returns the values of several keys, in the order given. */
   getMany(keys: Iterable<string>, options?: ReadOptions): Promise<(T | undefined)[]> {
-    return aboutMany(options, () =>
+    return withBulkSession(options, () =>
       getMany(
         keys,
         (key) => this.get(key, options),
@@ -124,7 +124,7 @@ export class ExpiringStore<T = Json> {
 
   /** Sets several values, not atomically. After a rejection with outcome `unknown`, some may have been written. */
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiringOptions): Promise<void> {
-    return aboutMany(options, () =>
+    return withBulkSession(options, () =>
       setMany(
         entries,
         (key, value) => this.set(key, value, options),
@@ -135,7 +135,7 @@ export class ExpiringStore<T = Json> {
 
   /** Deletes several keys, not atomically. After a rejection with outcome `unknown`, some may have been deleted. */
   deleteMany(keys: Iterable<string>, options?: WriteOptions): Promise<void> {
-    return aboutMany(options, () =>
+    return withBulkSession(options, () =>
       deleteMany(
         keys,
         (key) => this.delete(key, options),

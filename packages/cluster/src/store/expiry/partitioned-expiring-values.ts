@@ -1,12 +1,12 @@
 /** Values that end by themselves, of which some processes have each. */
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
-import { Spread } from '../api/partitioned-access.ts';
+import { PartitionedAccess } from '../api/partitioned-access.ts';
 import {
   type ListOptions,
   type ReadOptions,
   type StoreOptions,
-  sightOf,
+  sessionGuardOf,
   type WriteOptions,
 } from '../api/store-options.ts';
 import type { Follower } from '../partitions/following.ts';
@@ -16,20 +16,20 @@ import type { StoreHost } from '../store-host.ts';
 import { valueOf } from './expiring-record.ts';
 import type { ExpiringValues } from './expiring-values.ts';
 
-export class ExpiringSpread implements ExpiringValues {
+export class PartitionedExpiringValues implements ExpiringValues {
   readonly #host: StoreHost;
   readonly #name: string;
-  readonly #spread: Spread<'cells'>;
+  readonly #spread: PartitionedAccess<'cells'>;
 
   constructor(host: StoreHost, name: string, options: StoreOptions) {
     this.#host = host;
     this.#name = name;
-    this.#spread = Spread.of(host, wellFormedKey(name, 'the name of a store'), 'cells', options)!;
+    this.#spread = PartitionedAccess.of(host, wellFormedKey(name, 'the name of a store'), 'cells', options)!;
   }
 
   async get(key: string, options?: ReadOptions): Promise<Json | undefined> {
     this.#host.expectOpen();
-    const state = await this.#spread.read(key, options, sightOf(options, this.#name, key));
+    const state = await this.#spread.read(key, options, sessionGuardOf(options, this.#name, key));
     return valueOf(state, key, this.#host.wallMs());
   }
 
@@ -63,7 +63,7 @@ export class ExpiringSpread implements ExpiringValues {
     this.#host.expectOpen();
     const [key] = args;
     const edit = { name, args, atMs: this.#host.times.ofWrite(options?.session) };
-    const write = { ...options, sight: sightOf(options, this.#name, key) };
+    const write = { ...options, sight: sessionGuardOf(options, this.#name, key) };
     if (name === 'set') return this.#spread.write(key, edit, write);
     let isSpent = false;
     const condition = (state: States['cells']): boolean => {

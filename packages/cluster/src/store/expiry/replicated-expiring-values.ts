@@ -13,16 +13,16 @@ import {
   type ListOptions,
   type ReadOptions,
   type StoreOptions,
-  sightOf,
+  sessionGuardOf,
   type WriteOptions,
 } from '../api/store-options.ts';
 import type { Follower } from '../partitions/following.ts';
 import type { States } from '../records/kinds.ts';
-import { catchUp, hasCome } from '../sessions/catch-up.ts';
-import { type Seen, seenOf } from '../sessions/observed-state.ts';
+import { catchUp, hasReceived } from '../sessions/catch-up.ts';
+import { type ObservedState, observedStateOf } from '../sessions/observed-state.ts';
 import type { KeySource } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
-import { excerptOf, isOver } from './expiring-record.ts';
+import { excerptOf, isExpired } from './expiring-record.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
 
 /** Never changes: processes find a key by it. */
@@ -45,8 +45,8 @@ class SharedRecords extends CellStore {
   protected override note(): void {}
 
   /** Which writes a record has had. */
-  seen(record: string): Seen {
-    return seenOf('cells', this.state(record));
+  seen(record: string): ObservedState {
+    return observedStateOf('cells', this.state(record));
   }
 
   /** What the record of a key says of that key. */
@@ -55,7 +55,7 @@ class SharedRecords extends CellStore {
   }
 }
 
-export class ExpiringEverywhere implements ExpiringValues {
+export class ReplicatedExpiringValues implements ExpiringValues {
   readonly #host: StoreHost;
   readonly #cells: SharedRecords;
 
@@ -68,7 +68,7 @@ export class ExpiringEverywhere implements ExpiringValues {
   get(key: string, options?: ReadOptions): Promise<Json | undefined> {
     return this.#inSession('read', key, options, async () => {
       const cells = this.#cells.read(recordOf(key));
-      const bytes = isOver(cells.state, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
+      const bytes = isExpired(cells.state, key, this.#host.wallMs()) ? undefined : cells.get(VALUE + key);
       return bytes && JSON.parse(decoder.decode(bytes));
     });
   }
@@ -86,7 +86,7 @@ export class ExpiringEverywhere implements ExpiringValues {
     return this.#inSession('write', key, options, async () => {
       const record = recordOf(key);
       const cells = this.#cells.read(record);
-      if (isOver(cells.state, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
+      if (isExpired(cells.state, key, this.#host.wallMs()) || !cells.has(VALUE + key)) return false;
       await this.#cells.edit(record, (edit) => edit.set(END + key, endOf(endMs)), options);
       return true;
     });
@@ -101,7 +101,7 @@ export class ExpiringEverywhere implements ExpiringValues {
       const record = recordOf(key);
       const cells = this.#cells.read(record);
       const isKept = cells.has(VALUE + key);
-      const wasThere = isKept && !isOver(cells.state, key, this.#host.wallMs());
+      const wasThere = isKept && !isExpired(cells.state, key, this.#host.wallMs());
       // It may be gone by a deletion that too few have: said again, that must not succeed by this process alone.
       await this.#cells.edit(record, isKept ? remove : () => {}, options);
       return wasThere;
@@ -112,7 +112,7 @@ export class ExpiringEverywhere implements ExpiringValues {
     return {
       // For a session at one go: what arrived in between would be taken for deleted.
       list: () => this.#keys(options?.session === undefined ? KEYS_AT_ONCE : Number.POSITIVE_INFINITY),
-      isDeleted: ({ hash, wanted }) => hasCome(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
+      isDeleted: ({ hash, wanted }) => hasReceived(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
     };
   }
 
@@ -135,7 +135,7 @@ export class ExpiringEverywhere implements ExpiringValues {
       if (found.length >= enough) return this.#host.nextTurn().then(() => this.#keys(atOnce, records.slice(at), found));
       const cells = this.#cells.read(record);
       for (const name of cells.names)
-        if (name.startsWith(VALUE) && !isOver(cells.state, name.slice(1), nowMs)) found.push(name.slice(1));
+        if (name.startsWith(VALUE) && !isExpired(cells.state, name.slice(1), nowMs)) found.push(name.slice(1));
     }
     return found;
   }
@@ -148,8 +148,8 @@ export class ExpiringEverywhere implements ExpiringValues {
     call: () => Promise<T>,
   ): Promise<T> {
     const { name: namespace } = this.#cells;
-    const sight = sightOf(options, namespace, key);
-    const seen = (): Seen => seenOf('cells', this.#cells.excerpt(key));
+    const sight = sessionGuardOf(options, namespace, key);
+    const seen = (): ObservedState => observedStateOf('cells', this.#cells.excerpt(key));
     const awaited = { namespace, key, timeoutMs: options?.timeoutMs };
     const behind = sight && catchUp(this.#host, { ...awaited, record: recordOf(key) }, sight, seen);
     const turn = this.#host.waitingWrites.turn(kind, awaited, behind);
@@ -199,7 +199,7 @@ class Sweep implements Disposable {
 
   #look(record: string, untilMs: number): void {
     const cells = this.#cells.read(record);
-    const over = cells.names.filter((name) => isOver(cells.state, name.slice(1), untilMs));
+    const over = cells.names.filter((name) => isExpired(cells.state, name.slice(1), untilMs));
     if (over.length === 0) return;
     const remove = (edit: CellEdit): void => {
       for (const name of over) edit.remove(name);

@@ -87,7 +87,7 @@ export class Comeback {
     this.#vouch();
     if (!this.#isBack || !shares.isKept) return;
     this.#renaming?.look(others);
-    if (this.#before !== undefined && this.#renaming?.isOver) {
+    if (this.#before !== undefined && this.#renaming?.isExpired) {
       this.#before = undefined;
       ring.say({ before: undefined });
     }

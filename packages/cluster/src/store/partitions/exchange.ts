@@ -11,10 +11,10 @@
 import type { Env } from '@quorate/env';
 import { type ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { MERKLE_HASH_BYTES, sameBytes } from '@quorate/patterns/integrity';
-import { carryingMs } from '../api/store-options.ts';
+import { transferTimeMs } from '../api/store-options.ts';
 import type { Entry } from '../records/entry.ts';
 import type { Change, Records } from '../records/records.ts';
-import { partsOf, settle } from '../replication/anti-entropy.ts';
+import { messagesOf, settle } from '../replication/anti-entropy.ts';
 import { writeBuckets, writeChanges } from '../replication/codec.ts';
 import { HandOver } from './hand-over.ts';
 import { type Holding, WHOLE } from './holding.ts';
@@ -273,7 +273,7 @@ export class Exchange implements Disposable {
         writer,
       );
       const wanted = listedOf(await this.#ask(owner, Asked.offer, place, writer.take()));
-      for (const part of partsOf(wanted.flatMap((name) => records.find(name) ?? []))) {
+      for (const part of messagesOf(wanted.flatMap((name) => records.find(name) ?? []))) {
         const given = new ByteWriter(1024);
         writeChanges(part, given);
         await this.#ask(owner, Asked.changes, place, given.take());
@@ -284,7 +284,7 @@ export class Exchange implements Disposable {
 
   async #ask(member: string, asked: number, place: Place, body: Uint8Array): Promise<Uint8Array> {
     const { line, pace } = this.#options;
-    const timeoutMs = ASK_MS + carryingMs(body.length);
+    const timeoutMs = ASK_MS + transferTimeMs(body.length);
     const answer = await pace.ask(member, body.length, () => line.ask(member, asked, place, body, timeoutMs, true));
     if (answer.kind === 'done') return answer.body;
     throw new Interrupted(answer.kind === 'moved' ? 'the partition is moving' : answer.why);

@@ -1,14 +1,14 @@
 /** What this process has of all partitions, and what it answers to others about them. */
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { answerMerkle, sameBytes } from '@quorate/patterns/integrity';
-import { otherType } from '../api/type-mismatch.ts';
+import { typeMismatchText } from '../api/type-mismatch.ts';
 import type { Shares } from '../disk/shares.ts';
 import { excerptOf, keysOf } from '../expiry/expiring-record.ts';
-import { type Entry, stateOf } from '../records/entry.ts';
+import { type Entry, encodeState } from '../records/entry.ts';
 import { KIND_NAMES, type KindName, kinds, type States } from '../records/kinds.ts';
 import type { Change, Records } from '../records/records.ts';
-import { differenceFrom, Taken } from '../replication/anti-entropy.ts';
-import { difference, type Listed, readBuckets, readChanges, writeBuckets } from '../replication/codec.ts';
+import { diffBuckets, MergeResult } from '../replication/anti-entropy.ts';
+import { difference, type KeyDigest, readBuckets, readChanges, writeBuckets } from '../replication/codec.ts';
 import { Holding } from './holding.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import type { News } from './news.ts';
@@ -101,13 +101,13 @@ export class Holdings {
 
   /** One that cannot be taken holds up no other. `corrections`: gets what their sender seems to lack. */
   take(holding: Holding, changes: readonly Change[], corrections: Change[] = []): number {
-    let taken: number = Taken.known;
+    let taken: number = MergeResult.known;
     for (const change of changes)
       try {
-        if (holding.receive(change) && taken === Taken.known) taken = Taken.new;
+        if (holding.receive(change) && taken === MergeResult.known) taken = MergeResult.new;
       } catch (error) {
         if (!(error instanceof TypeError)) throw error;
-        taken = Taken.refused;
+        taken = MergeResult.refused;
         this.#options.warn('a replicated change was rejected', { key: change.key, reason: error.message });
       }
     for (const correction of holding.records.takeCorrections()) corrections.push(correction);
@@ -126,7 +126,7 @@ export class Holdings {
     const held = others.flatMap(({ records }) => records.kindOf(namespace) ?? []);
     const kinds = [...held, ...types.of(place.replicas, namespace)];
     if (kinds.length > 0 && !kinds.includes(kind))
-      return { kind: 'refused', reason: 'other-type', why: otherType(namespace, kinds[0]!, kind) };
+      return { kind: 'refused', reason: 'other-type', why: typeMismatchText(namespace, kinds[0]!, kind) };
     types.note(place.replicas, namespace, kind);
     return undefined;
   }
@@ -142,10 +142,10 @@ export class Holdings {
     const entry = records?.find({ namespace, key });
     if (within === undefined && records?.mayBeGone(kind) === true) {
       const state = records.gone.applyTo(kind, entry?.state ?? (kinds[kind].crdt.empty as never), target.besides);
-      return (state as States['set']).context.actors.length === 0 ? new Uint8Array(0) : stateOf({ kind, state });
+      return (state as States['set']).context.actors.length === 0 ? new Uint8Array(0) : encodeState({ kind, state });
     }
     if (entry === undefined) return new Uint8Array(0);
-    return within === undefined ? entry.encoded : stateOf({ kind, state: excerptOf(entry.state as never, within) });
+    return within === undefined ? entry.encoded : encodeState({ kind, state: excerptOf(entry.state as never, within) });
   }
 
   /** Where the asker learns that this process has something, that is on the disk first. */
@@ -169,7 +169,7 @@ export class Holdings {
       case Asked.hashes:
         return answerMerkle(holding.records.tree, body.rest());
       case Asked.buckets:
-        return difference(differenceFrom(holding.records, body));
+        return difference(diffBuckets(holding.records, body));
       case Asked.level:
         return Uint8Array.of(holding.level);
       case Asked.keys:
@@ -204,7 +204,7 @@ export class Holdings {
   #given(holding: Holding, changes: readonly Change[]): Uint8Array {
     const taken = this.take(holding, changes);
     // Many at once are what was there before.
-    if (taken === Taken.new && changes.length === 1) {
+    if (taken === MergeResult.new && changes.length === 1) {
       this.#options.pace.served();
       this.#options.news.note(holding.place.replicas, changes[0]!);
     }
@@ -233,7 +233,9 @@ export class Holdings {
 
   #objection({ place, namespace, kind }: Omit<Target, 'key'>): Refusal | undefined {
     const held = this.at(place)?.records.kindOf(namespace) ?? kind;
-    return held === kind ? undefined : { kind: 'refused', reason: 'other-type', why: otherType(namespace, held, kind) };
+    return held === kind
+      ? undefined
+      : { kind: 'refused', reason: 'other-type', why: typeMismatchText(namespace, held, kind) };
   }
 
   #keys(holding: Holding, body: ByteReader): Uint8Array | Refusal {
@@ -257,7 +259,7 @@ export class Holdings {
     return writer.take();
   }
 
-  #lacking(holding: Holding, listed: readonly Listed[]): Uint8Array {
+  #lacking(holding: Holding, listed: readonly KeyDigest[]): Uint8Array {
     void holding.records.tree;
     const wanted = listed.filter(({ fingerprint, ...name }) => {
       const entry = holding.records.find(name);
@@ -302,6 +304,6 @@ function readTexts(reader: ByteReader): string[] {
   return Array.from({ length: reader.count() }, () => reader.text());
 }
 
-export function listedOf(bytes: Uint8Array): readonly Listed[] {
+export function listedOf(bytes: Uint8Array): readonly KeyDigest[] {
   return readBuckets(new ByteReader(bytes)).listed;
 }

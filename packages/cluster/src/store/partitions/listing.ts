@@ -16,7 +16,7 @@ const AT_ONCE = 16;
 const AGAIN_MS = 100;
 
 /** Whether it holds something, as far as one owner knows. */
-type Listed = ReadonlyMap<string, boolean>;
+type KeyDigest = ReadonlyMap<string, boolean>;
 
 export class Listing {
   readonly #options: QuorumOptions;
@@ -52,7 +52,7 @@ export class Listing {
   }
 
   /** What so many owners say, and before them earlier ones. */
-  async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<Listed[]> {
+  async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyDigest[]> {
     const { env, ring, line, gatheringUntil } = this.#options;
     for (;;) {
       const earlier = ring.earlier(place);
@@ -94,9 +94,9 @@ export class Listing {
   async #inTurn(
     owners: readonly string[],
     answers: number,
-    ask: (owner: string) => Promise<Listed | undefined>,
-  ): Promise<Listed[]> {
-    const lists: Listed[] = [];
+    ask: (owner: string) => Promise<KeyDigest | undefined>,
+  ): Promise<KeyDigest[]> {
+    const lists: KeyDigest[] = [];
     const open = new Set<Promise<void>>();
     for (const owner of owners) {
       if (lists.length >= answers) break;
@@ -123,7 +123,12 @@ export class Listing {
     return valueOf(await this.#reads.read(target, settings), key, this.#options.env.clock.wall()) !== undefined;
   }
 
-  async #ofOwner(owner: string, place: Place, body: Uint8Array, { until }: ReadSettings): Promise<Listed | undefined> {
+  async #ofOwner(
+    owner: string,
+    place: Place,
+    body: Uint8Array,
+    { until }: ReadSettings,
+  ): Promise<KeyDigest | undefined> {
     const bytes = await this.#ask(owner, { asked: Asked.keys, place, body }, until);
     return bytes && read(bytes);
   }
@@ -133,7 +138,7 @@ export class Listing {
     place: Place,
     body: Uint8Array,
     { until }: ReadSettings,
-  ): Promise<Listed | undefined> {
+  ): Promise<KeyDigest | undefined> {
     const bytes = await this.#ask(
       member,
       { asked: Asked.owed, place, body: Uint8Array.of(Asked.keys, ...body) },
@@ -165,7 +170,7 @@ export class Listing {
   }
 }
 
-function read(bytes: Uint8Array): Listed {
+function read(bytes: Uint8Array): KeyDigest {
   const reader = new ByteReader(bytes);
   return new Map(Array.from({ length: reader.count(2) }, () => [reader.text(), reader.boolean()]));
 }

@@ -1,7 +1,7 @@
 /** Small facts that all processes have, by name: registers, as those of a store, for what stores are made of. */
 import { type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { DataHost } from '../data-host.ts';
-import { stateOf } from '../records/entry.ts';
+import { encodeState } from '../records/entry.ts';
 import { kinds, registerType, type States } from '../records/kinds.ts';
 import type { Namespace } from '../records/namespace.ts';
 
@@ -41,6 +41,6 @@ export class Notes {
     const { name: namespace, kind } = this.#space;
     const delta = make(records.state(this.#space, key));
     records.merge(this.#space, key, delta);
-    void replicator.spread({ namespace, kind, key, state: stateOf({ kind, state: delta }) }, { copies: 1 }, 1);
+    void replicator.spread({ namespace, kind, key, state: encodeState({ kind, state: delta }) }, { copies: 1 }, 1);
   }
 }

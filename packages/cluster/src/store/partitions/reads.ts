@@ -5,13 +5,13 @@ import { decodeCrdt } from '@quorate/patterns/crdt';
 import { readWriteFacts } from '@quorate/patterns/quorum';
 import { mergingVersions, ReadRepair, type ReadRepairInput } from '@quorate/patterns/replication';
 import { CoreError } from '../../protocol/errors.ts';
-import { isKeptWithin } from '../disk/disk-timeout.ts';
+import { isDurableWithin } from '../disk/disk-timeout.ts';
 import { correctionOf } from '../expiry/expiring-record.ts';
-import { stateOf } from '../records/entry.ts';
+import { encodeState } from '../records/entry.ts';
 import { type KindName, kinds, type States } from '../records/kinds.ts';
 import { writeChanges } from '../replication/codec.ts';
 import { pause, within } from '../replication/within.ts';
-import { BEHIND, type Sight, seenOf } from '../sessions/observed-state.ts';
+import { observedStateOf, SESSION_AHEAD, type SessionGuard } from '../sessions/observed-state.ts';
 import { Attempts } from './attempts.ts';
 import type { EarlierOwners } from './earlier-owners.ts';
 import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from './holdings.ts';
@@ -39,7 +39,7 @@ export interface ReadSettings {
   readonly isSloppy: boolean;
   readonly until: Instant;
   /** Of a call that has a session. */
-  readonly sight?: Sight | undefined;
+  readonly sight?: SessionGuard | undefined;
 }
 
 /** A read that waits notices so soon that its process has stopped. */
@@ -177,8 +177,8 @@ export class Reads {
     const resultOf = (ofOwners: States[K] | undefined): Read<States[K]> => {
       const empty = kinds[target.kind].crdt.empty as States[K];
       const state = earlier.reduce<States[K] | undefined>((a, b) => (a === undefined ? b : merge(a, b)), ofOwners);
-      if (sight?.accepts(seenOf(target.kind, state ?? empty)) === false)
-        return { why: BEHIND, isLasting: false, isBehindSession: true };
+      if (sight?.accepts(observedStateOf(target.kind, state ?? empty)) === false)
+        return { why: SESSION_AHEAD, isLasting: false, isBehindSession: true };
       return { state: state === undefined ? empty : complete(state, [...answered, ...earlier]) };
     };
     const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };
@@ -296,11 +296,11 @@ export class Reads {
     timeoutMs: number,
   ): Promise<ReadRepairInput<string, States[K]>> {
     const { line, holdings } = this.#options;
-    const changes = [{ namespace, kind, key, state: stateOf({ kind, state }) }];
+    const changes = [{ namespace, kind, key, state: encodeState({ kind, state }) }];
     if (member === line.self) {
       holdings.take(holdings.hold(place), changes);
       const written = holdings.written();
-      if (written && !(await isKeptWithin(this.#options.env, timeoutMs, written)))
+      if (written && !(await isDurableWithin(this.#options.env, timeoutMs, written)))
         return { kind: 'error', from: member };
     } else {
       const writer = new ByteWriter(256);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { otherType } from '../api/type-mismatch.ts';
+import { typeMismatchText } from '../api/type-mismatch.ts';
 import { decodeRefusal, PROCESS_PAUSED } from './refusals.ts';
 
 test('refusals have the text that released processes expect', () => {
   expect(PROCESS_PAUSED).toBe('the process that was to write it has stood still');
-  expect(otherType('carts', 'set', 'cells')).toMatch(/^store "carts" holds values of type set, not expiring/);
+  expect(typeMismatchText('carts', 'set', 'cells')).toMatch(/^store "carts" holds values of type set, not expiring/);
 });
 
 test.each([

@@ -1,5 +1,5 @@
 /** Refusals between the replicas of a partition. On the wire, a refusal is only a text. */
-import { isOtherType } from '../api/type-mismatch.ts';
+import { isTypeMismatch } from '../api/type-mismatch.ts';
 
 /** A request that was not applied. */
 export interface Refusal {
@@ -21,7 +21,7 @@ export const PROCESS_PAUSED = 'the process that was to write it has stood still'
 /** Decodes the text of a refusal from another process. */
 export function decodeRefusal(why: string): Refusal {
   if (why === PROCESS_PAUSED) return { kind: 'refused', why, reason: 'process-paused' };
-  return isOtherType(why) ? { kind: 'refused', why, reason: 'other-type' } : { kind: 'refused', why };
+  return isTypeMismatch(why) ? { kind: 'refused', why, reason: 'other-type' } : { kind: 'refused', why };
 }
 
 /** Throws a `TypeError` if a replica refused a request because of the store's type. */

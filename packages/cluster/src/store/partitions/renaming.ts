@@ -57,13 +57,13 @@ export class Renaming {
     this.#until = Instant.add(options.env.clock.monotonic(), RENAMING_MS);
   }
 
-  get isOver(): boolean {
+  get isExpired(): boolean {
     return !this.#isUnderWay && this.#options.env.clock.monotonic() >= this.#until;
   }
 
   /** Again and again: of owners that change a placement at once only one has its way. */
   look(others: Others): void {
-    if (this.isOver) return;
+    if (this.isExpired) return;
     const { ring, line } = this.#options;
     const formerly = this.#formerly;
     const isThere = others.present.has(formerly);

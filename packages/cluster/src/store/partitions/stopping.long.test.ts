@@ -9,10 +9,10 @@ test.each([1n, 2n, 3n])('an owner that stops in order fails no write of those th
   await apps.untilAllMet();
   for (const name of apps.names) await apps.within(name, async (node) => void visits(node));
   await apps.world.run({ forMs: 15_000 });
-  const outcomes = { done: 0, failed: [] as unknown[], isOver: false };
+  const outcomes = { done: 0, failed: [] as unknown[], isExpired: false };
   for (let writer = 0; writer < 16; writer++)
     apps.begin('a', async (node) => {
-      for (let round = 0; !outcomes.isOver; round++)
+      for (let round = 0; !outcomes.isExpired; round++)
         await visits(node)
           .add(`${writer}-${round % 20}`)
           .then(
@@ -24,7 +24,7 @@ test.each([1n, 2n, 3n])('an owner that stops in order fails no write of those th
   await apps.within('b', (node) => node.stop());
   const before = outcomes.done;
   await apps.world.run({ forMs: 100 });
-  outcomes.isOver = true;
+  outcomes.isExpired = true;
   await apps.world.run({ forMs: 3000 });
   expect(outcomes.failed).toEqual([]);
   expect(outcomes.done).toBeGreaterThan(before);

@@ -1,6 +1,6 @@
 /** Gives the memory back that values take whose time is over. Of those who keep a partition the first that is there does it, once all of them have said that nobody has put off the end. */
 import { Instant } from '@quorate/patterns/base';
-import { spentIn } from '../expiry/expiring-record.ts';
+import { expiredKeysIn } from '../expiry/expiring-record.ts';
 import type { States } from '../records/kinds.ts';
 import type { Holding } from './holding.ts';
 import type { QuorumOptions } from './reads.ts';
@@ -50,7 +50,7 @@ export class Sweep implements Disposable {
       if (entries.kind !== 'cells') continue;
       for (const { namespace, kind, key, state } of [...entries].filter(({ isHeld }) => isHeld)) {
         const nowMs = Math.floor(env.clock.wall());
-        const spent = spentIn(state as unknown as States['cells'], nowMs);
+        const spent = expiredKeysIn(state as unknown as States['cells'], nowMs);
         if (spent.length === 0) continue;
         const until = Instant.add(env.clock.monotonic(), WRITE_MS);
         const settings = { copies: 1, answers: owners.length, isSloppy: false, until };

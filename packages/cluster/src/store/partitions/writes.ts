@@ -10,16 +10,16 @@ import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 import { authorOf, deltaOf, type Edit, isReplacing, keysIn, needsState } from '../api/edits.ts';
-import { carryingMs } from '../api/store-options.ts';
-import { isKeptWithin } from '../disk/disk-timeout.ts';
-import { stateOf } from '../records/entry.ts';
+import { transferTimeMs } from '../api/store-options.ts';
+import { isDurableWithin } from '../disk/disk-timeout.ts';
+import { encodeState } from '../records/entry.ts';
 import type { KindName } from '../records/kinds.ts';
 import type { Change } from '../records/records.ts';
 import type { Standstill } from '../recovery/pause-detector.ts';
-import { Taken } from '../replication/anti-entropy.ts';
+import { MergeResult } from '../replication/anti-entropy.ts';
 import { writeChanges } from '../replication/codec.ts';
 import { pause, within } from '../replication/within.ts';
-import { Sight, seenOf } from '../sessions/observed-state.ts';
+import { observedStateOf, SessionGuard } from '../sessions/observed-state.ts';
 import { nameOf, readTarget, type Target, writeTarget } from './holdings.ts';
 import { type Answer, Asked, type Question } from './line.ts';
 import { byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped, unplaced } from './reads.ts';
@@ -80,7 +80,7 @@ export class Writes {
     let seen = body.remaining === 0 ? undefined : decodeCrdt(enableWinsFlag, body.rest());
     const sight =
       seen &&
-      new Sight(seen, (more) => {
+      new SessionGuard(seen, (more) => {
         seen = enableWinsFlag.merge(seen!, more);
       });
     const until = Instant.add(env.clock.monotonic(), leftMs);
@@ -196,13 +196,13 @@ export class Writes {
     holding.records.takeCorrections();
     const state = holding.records.state(space, key);
     const delta = deltaOf(kind, edit, state, authorOf(kind, holding.writerOf(kind, state), namespace, key));
-    const change = { namespace, kind, key, state: stateOf({ kind, state: delta }) };
+    const change = { namespace, kind, key, state: encodeState({ kind, state: delta }) };
     if (holding.records.merge(space, key, delta, change.state)) {
       holding.version += 1;
       news.note(place.replicas, change);
     }
     await this.#spread(target, change, settings);
-    settings.sight?.saw(seenOf(kind, delta));
+    settings.sight?.saw(observedStateOf(kind, delta));
   }
 
   /** Gives a change to all who must have it. Resolves when enough have taken it. */
@@ -213,7 +213,7 @@ export class Writes {
     writeChanges([change], writer);
     const payload = writer.take();
     const { attempts } = this.#reads;
-    const patienceMs = PATIENCE_MS + carryingMs(payload.length);
+    const patienceMs = PATIENCE_MS + transferTimeMs(payload.length);
     const written = holdings.written();
     const has = new Set(written === undefined ? [line.self] : []);
     const asked = new Set([line.self]);
@@ -222,7 +222,7 @@ export class Writes {
       let waiting = 0;
       const keep = async (onDisk: Promise<boolean>): Promise<void> => {
         waiting += 1;
-        const isKept = await isKeptWithin(env, Math.max(1, until - env.clock.monotonic()), onDisk);
+        const isKept = await isDurableWithin(env, Math.max(1, until - env.clock.monotonic()), onDisk);
         waiting -= 1;
         (isKept ? has : failed).add(line.self);
         look();
@@ -250,7 +250,7 @@ export class Writes {
         patience?.[Symbol.dispose]();
         failed.delete(member);
         waiting -= 1;
-        if (answer.kind === 'done' && answer.body[0] !== Taken.refused) has.add(member);
+        if (answer.kind === 'done' && answer.body[0] !== MergeResult.refused) has.add(member);
         else if (answer.kind === 'moved') asked.delete(member);
         else failed.add(member);
         look();

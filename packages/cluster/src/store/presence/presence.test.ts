@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
-import { Attendance } from './roster.ts';
+import { Roster } from './roster.ts';
 
 test('a crowd costs a loop nothing when another process comes, and is gone when its own has stopped', async () => {
   const apps = new SimApps('ab');
@@ -13,7 +13,7 @@ test('a crowd costs a loop nothing when another process comes, and is gone when 
     Promise.all(Array.from({ length: 2100 }, (_, i) => node.presence('hall').join(`${i}`))),
   );
   await apps.world.run({ forMs: 1000 });
-  using note = vi.spyOn(Attendance.prototype, 'note');
+  using note = vi.spyOn(Roster.prototype, 'note');
   await apps.add('c');
   expect([present, note.mock.calls.length]).toEqual([2100, 0]);
   await apps.within('a', (node) => node.stop());

@@ -10,7 +10,7 @@ import { MapStore } from '../api/stores.ts';
 import { mapType, registerType, type States } from '../records/kinds.ts';
 import { PRESENCE } from '../records/records.ts';
 import type { StoreHost } from '../store-host.ts';
-import { Attendance, type Kept, type PresenceChange, type PresenceEntry } from './roster.ts';
+import { type Kept, type PresenceChange, type PresenceEntry, Roster } from './roster.ts';
 
 /** Entries of a process that has been gone for so long are taken away. Should it come back, it makes them anew. */
 const FORGET_MS = 600_000;
@@ -181,11 +181,11 @@ export class Presences {
     return atMs;
   }
 
-  #attendance(): Attendance {
-    return new Attendance(({ member, run }) => this.#members.isThere(member, run));
+  #attendance(): Roster {
+    return new Roster(({ member, run }) => this.#members.isThere(member, run));
   }
 
-  #look(room: string, attendance: Attendance, names: readonly string[]): void {
+  #look(room: string, attendance: Roster, names: readonly string[]): void {
     for (const name of new Set(names)) {
       const kept = this.#rooms.entry(room, name);
       attendance.note(name, kept);

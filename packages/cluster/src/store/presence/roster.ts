@@ -31,7 +31,7 @@ export interface PresenceChange<T = Json> {
   readonly changed: readonly PresenceEntry<T>[];
 }
 
-export class Attendance {
+export class Roster {
   readonly #counts: (kept: Kept) => boolean;
   /** By id, then by name. */
   readonly #entries: Map<string, Map<string, Kept>> = new Map();

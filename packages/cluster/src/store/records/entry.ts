@@ -23,7 +23,7 @@ export interface Entry<K extends KindName = KindName> extends RecordName {
   readonly isHeld: boolean;
 }
 
-export class OpenEntry<K extends KindName = KindName> implements Entry<K> {
+export class DecodedEntry<K extends KindName = KindName> implements Entry<K> {
   readonly namespace: string;
   readonly key: string;
   readonly kind: K;
@@ -40,7 +40,7 @@ export class OpenEntry<K extends KindName = KindName> implements Entry<K> {
   /** Whether it stands in line to be packed. */
   isInLine = false;
 
-  constructor(namespace: string, kind: K, key: string, { hash, bucket }: Pick<OpenEntry, 'hash' | 'bucket'>) {
+  constructor(namespace: string, kind: K, key: string, { hash, bucket }: Pick<DecodedEntry, 'hash' | 'bucket'>) {
     this.namespace = namespace;
     this.kind = kind;
     this.key = key;
@@ -50,7 +50,7 @@ export class OpenEntry<K extends KindName = KindName> implements Entry<K> {
   }
 
   get encoded(): Uint8Array {
-    return stateOf(this);
+    return encodeState(this);
   }
 
   get isHeld(): boolean {
@@ -77,7 +77,7 @@ const SMALL_BYTES = 1024;
 const writer: ByteWriter = new ByteWriter(SMALL_BYTES);
 
 /** `encoded`: that of the entry, of which its fingerprint was taken. Good until the next call. */
-export function pack({ isHeld, fingerprint }: OpenEntry, encoded: Uint8Array): Packed {
+export function pack({ isHeld, fingerprint }: DecodedEntry, encoded: Uint8Array): Packed {
   writer.boolean(isHeld);
   writer.raw(fingerprint!);
   writer.raw(encoded);
@@ -127,7 +127,7 @@ export function fingerprintOf({ namespace, key }: RecordName, encoded: Uint8Arra
 let states: StateWriter = new StateWriter();
 const SHARED_BYTES_MAX = 65_536;
 
-export function stateOf<K extends KindName>({ kind, state }: Pick<Entry<K>, 'kind' | 'state'>): Uint8Array {
+export function encodeState<K extends KindName>({ kind, state }: Pick<Entry<K>, 'kind' | 'state'>): Uint8Array {
   // One that could not be written has left its beginning.
   states.reset();
   writeCrdt(kinds[kind].crdt as never, state as never, states);

@@ -2,9 +2,9 @@
 import { ByteWriter } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { type Entry, isHeldIn, OpenEntry, type Packed, PackedEntry } from './entry.ts';
+import { DecodedEntry, type Entry, isHeldIn, type Packed, PackedEntry } from './entry.ts';
 import type { KindName } from './kinds.ts';
-import { Shelf } from './packed-hash-map.ts';
+import { PackedHashMap } from './packed-hash-map.ts';
 
 const HASHES = 2 ** 32;
 /** A shelf for each would cost more than a few keys do; one for all would hold up everybody when it grows. */
@@ -14,7 +14,7 @@ export class Namespace<K extends KindName = KindName> {
   readonly name: string;
   readonly kind: K;
   /** Those that are used often, are large, or have several values. */
-  readonly open: Map<string, OpenEntry<K>> = new Map();
+  readonly open: Map<string, DecodedEntry<K>> = new Map();
   /** Keys that hold something. */
   held = 0;
   /** Those, and the ones of which only what was removed is left. */
@@ -23,9 +23,9 @@ export class Namespace<K extends KindName = KindName> {
   /** Hashes of one bucket. */
   readonly #width: number;
   /** The open ones again. */
-  readonly #buckets: Map<number, Set<OpenEntry<K>>> = new Map();
+  readonly #buckets: Map<number, Set<DecodedEntry<K>>> = new Map();
   /** All others. */
-  readonly #shelves: Map<number, Shelf> = new Map();
+  readonly #shelves: Map<number, PackedHashMap> = new Map();
 
   constructor(name: string, kind: K, buckets: number) {
     this.name = name;
@@ -83,19 +83,19 @@ export class Namespace<K extends KindName = KindName> {
   }
 
   /** Of a key that is not open; it stays packed until it is told to `keepOpen`. Undefined when there has never been one. */
-  unpack(key: string): OpenEntry<K> | undefined {
+  unpack(key: string): DecodedEntry<K> | undefined {
     const hash = this.#hashOf(key);
     const packed = this.#packed(hash, key);
     return packed && this.#entryOf(hash, key).unpack(packed);
   }
 
   /** Of a key that there has never been. It must be packed or kept open. */
-  add(key: string): OpenEntry<K> {
+  add(key: string): DecodedEntry<K> {
     this.size += 1;
     return this.#entryOf(this.#hashOf(key), key);
   }
 
-  keepOpen(entry: OpenEntry<K>): void {
+  keepOpen(entry: DecodedEntry<K>): void {
     const { bucket, hash, key } = entry;
     const number = shelfOf(bucket);
     const shelf = this.#shelves.get(number);
@@ -106,20 +106,20 @@ export class Namespace<K extends KindName = KindName> {
     entry.isOpen = true;
   }
 
-  pack(entry: OpenEntry<K>, packed: Packed): void {
+  pack(entry: DecodedEntry<K>, packed: Packed): void {
     const number = shelfOf(entry.bucket);
     if (entry.isOpen) this.#close(entry);
-    if (!this.#shelves.has(number)) this.#shelves.set(number, new Shelf());
+    if (!this.#shelves.has(number)) this.#shelves.set(number, new PackedHashMap());
     this.#shelves.get(number)!.set(entry.hash, entry.key, packed);
   }
 
   /** One that is open. */
-  drop(entry: OpenEntry<K>): void {
+  drop(entry: DecodedEntry<K>): void {
     this.#close(entry);
     this.size -= 1;
   }
 
-  #close(entry: OpenEntry<K>): void {
+  #close(entry: DecodedEntry<K>): void {
     const others = this.#buckets.get(entry.bucket)!;
     this.open.delete(entry.key);
     others.delete(entry);
@@ -140,7 +140,7 @@ export class Namespace<K extends KindName = KindName> {
     return [...open, ...this.#shelvedIn(bucket).filter(({ bytes }) => isHeldIn(bytes))];
   }
 
-  #shelvedIn(bucket: number): ReturnType<Shelf['between']> {
+  #shelvedIn(bucket: number): ReturnType<PackedHashMap['between']> {
     return this.#shelves.get(shelfOf(bucket))?.between(bucket * this.#width, (bucket + 1) * this.#width) ?? [];
   }
 
@@ -148,8 +148,8 @@ export class Namespace<K extends KindName = KindName> {
     return this.#shelves.get(shelfOf(this.#bucketOf(hash)))?.get(hash, key);
   }
 
-  #entryOf(hash: number, key: string): OpenEntry<K> {
-    return new OpenEntry(this.name, this.kind, key, { hash, bucket: this.#bucketOf(hash) });
+  #entryOf(hash: number, key: string): DecodedEntry<K> {
+    return new DecodedEntry(this.name, this.kind, key, { hash, bucket: this.#bucketOf(hash) });
   }
 
   #hashOf(key: string): number {

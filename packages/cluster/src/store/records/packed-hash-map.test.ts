@@ -1,6 +1,6 @@
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { expect, test } from 'vitest';
-import { Shelf } from './packed-hash-map.ts';
+import { PackedHashMap } from './packed-hash-map.ts';
 
 test.each([1n, 2n, 3n])(
   'a shelf is a map, also of keys with equal hashes, as it grows and shrinks: seed %s',
@@ -11,7 +11,7 @@ test.each([1n, 2n, 3n])(
       // Around the end of the table.
       hash: (Math.floor(random.float() * 40) - 20) >>> 0,
     }));
-    const [shelf, model] = [new Shelf(), new Map<string, string>()];
+    const [shelf, model] = [new PackedHashMap(), new Map<string, string>()];
     for (let step = 0; step < 2000; step++) {
       const { key, hash } = random.pick(keys);
       if (random.chance(step % 1000 < 400 ? 0.1 : 0.97)) {

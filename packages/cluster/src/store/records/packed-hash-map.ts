@@ -16,7 +16,7 @@ const USED_MIN = 0.25;
 
 const writer: ByteWriter = new ByteWriter(2048);
 
-export interface Shelved {
+export interface PackedRecord {
   readonly hash: number;
   readonly key: string;
   /** A view, that is good until the shelf changes. */
@@ -24,7 +24,7 @@ export interface Shelved {
 }
 
 /** Each `hash` is that of the key, from 0 to 2^32 − 1. */
-export class Shelf {
+export class PackedHashMap {
   size = 0;
   #table: Uint32Array = new Uint32Array(SLOTS_MIN * SLOT);
   /** For each record its length, its key and its bytes. */
@@ -70,9 +70,9 @@ export class Shelf {
   }
 
   /** Those whose hash is at least `from` and less than `to`, in no order that means anything. */
-  between(from: number, to: number): Shelved[] {
+  between(from: number, to: number): PackedRecord[] {
     const table = this.#table;
-    const found: Shelved[] = [];
+    const found: PackedRecord[] = [];
     for (let slot = 0; slot < table.length; slot += SLOT) {
       const hash = table[slot]!;
       if (hash < from || hash >= to || table[slot + 1] === 0) continue;

@@ -1,6 +1,6 @@
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { expect, test } from 'vitest';
-import { stateOf } from './entry.ts';
+import { encodeState } from './entry.ts';
 import { counterType, kinds, registerType, setType } from './kinds.ts';
 import { type Change, changeOf, Records } from './records.ts';
 
@@ -8,11 +8,11 @@ const KEYS = ['ann', 'ben', 'cem'];
 const set = (records: Records, key: string, actor: string): Change => {
   const space = records.namespace('names', 'register');
   const state = registerType.set(records.state(space, key), { atMs: 1, value: actor }, actor);
-  return { namespace: 'names', kind: 'register', key, state: stateOf({ kind: 'register', state }) };
+  return { namespace: 'names', kind: 'register', key, state: encodeState({ kind: 'register', state }) };
 };
 const clear = (records: Records, key: string): Change => {
   const state = registerType.clear(records.state(records.namespace('names', 'register'), key));
-  return { namespace: 'names', kind: 'register', key, state: stateOf({ kind: 'register', state }) };
+  return { namespace: 'names', kind: 'register', key, state: encodeState({ kind: 'register', state }) };
 };
 
 test('a write that a removal has seen does not bring the key back, however late it comes', () => {
@@ -57,7 +57,7 @@ test('what is packed differs in nothing from what stays open, whenever it is pac
         : name === 'set'
           ? setType.add(before, `${step % 3}`, actor)
           : counterType.update(before, actor, (count) => ({ ...count }));
-    const change = { namespace: name, kind: name, key, state: stateOf({ kind: name, state: state as never }) };
+    const change = { namespace: name, kind: name, key, state: encodeState({ kind: name, state: state as never }) };
     const changes = [change, ...(random.chance(0.2) ? late.splice(0) : [])];
     if (random.chance(0.2)) late.push(change);
     for (const each of changes) expect(often.receive(each)).toBe(seldom.receive(each));

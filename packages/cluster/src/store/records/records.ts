@@ -8,10 +8,19 @@
 import { listOf } from '@quorate/patterns/crdt';
 import { MerkleTree, SHA256 } from '@quorate/patterns/integrity';
 import type { DotContext } from '@quorate/patterns/time';
-import { otherType } from '../api/type-mismatch.ts';
+import { typeMismatchText } from '../api/type-mismatch.ts';
 import type { Marks } from '../tombstones/tombstone-page.ts';
 import { Gone, marksOf, mayBeMarked, writersOf } from '../tombstones/tombstones.ts';
-import { decoded, type Entry, fingerprintOf, nameOf, type OpenEntry, pack, type RecordName, stateOf } from './entry.ts';
+import {
+  type DecodedEntry,
+  decoded,
+  type Entry,
+  encodeState,
+  fingerprintOf,
+  nameOf,
+  pack,
+  type RecordName,
+} from './entry.ts';
 import { isCausal, type KindName, kinds, type States } from './kinds.ts';
 import { Namespace } from './namespace.ts';
 
@@ -72,13 +81,13 @@ export class Records {
   /** By namespace. Who comes or goes makes a new list: the one that is being told is not to change. */
   readonly #listeners: Map<string, readonly ChangeListener[]> = new Map();
   /** That the tree does not have as they are. */
-  readonly #stale: Set<OpenEntry> = new Set();
+  readonly #stale: Set<DecodedEntry> = new Set();
   /** To be packed, the first ones first. */
-  readonly #line: OpenEntry[] = [];
+  readonly #line: DecodedEntry[] = [];
   /** Hashes of packed keys that were used lately. Undefined while there has been room for all. */
   #lately: Int32Array | undefined;
   /** The last packed key that was used: one call looks at it several times. */
-  #passing: { readonly entry: OpenEntry; isWritten: boolean } | undefined;
+  #passing: { readonly entry: DecodedEntry; isWritten: boolean } | undefined;
   readonly #emptied: RecordName[] = [];
   /** Of which another process has shown that it lacks them, by namespace and key. */
   readonly #corrections: Map<string, Omit<Change, 'state'>> = new Map();
@@ -102,7 +111,7 @@ export class Records {
       this.#namespaces.set(name, made as unknown as Namespace);
       return made;
     }
-    if (found.kind !== kind) throw new TypeError(otherType(name, found.kind, kind));
+    if (found.kind !== kind) throw new TypeError(typeMismatchText(name, found.kind, kind));
     return found as unknown as Namespace<K>;
   }
 
@@ -145,7 +154,7 @@ export class Records {
     else this.#putBack(entry);
     const { name, kind } = namespace;
     if (writersOf(entry).length > writersOf({ kind, state: before }).length) this.onWriter?.(entry);
-    this.keep?.({ namespace: name, kind, key, state: bytes ?? stateOf({ kind, state: change }) });
+    this.keep?.({ namespace: name, kind, key, state: bytes ?? encodeState({ kind, state: change }) });
     for (const listener of this.#listeners.get(namespace.name) ?? []) listener(key, before, change);
     if (isNothing(merged as never) && this.#emptied.push({ namespace: name, key }) > EMPTIED_MAX) this.#dropEmptied();
     return true;
@@ -190,7 +199,7 @@ export class Records {
     const corrections = [...this.#corrections.values()];
     this.#corrections.clear();
     return corrections.map(({ namespace, kind, key }) => {
-      const state = stateOf({ kind, state: this.state(this.namespace(namespace, kind), key) });
+      const state = encodeState({ kind, state: this.state(this.namespace(namespace, kind), key) });
       return { namespace, kind, key, state };
     });
   }
@@ -232,7 +241,7 @@ export class Records {
     }
   }
 
-  #bringUp(entry: OpenEntry): void {
+  #bringUp(entry: DecodedEntry): void {
     if (entry.isHeld) this.#refresh(entry, entry.encoded);
     else this.#pack(entry);
     if (entry.isOpen && !entry.isInLine && mayBePacked(entry)) this.#putInLine(entry);
@@ -303,9 +312,9 @@ export class Records {
   }
 
   /** Undefined when there has never been such a key. */
-  #entry<K extends KindName>(namespace: Namespace<K>, key: string): OpenEntry<K> | undefined {
+  #entry<K extends KindName>(namespace: Namespace<K>, key: string): DecodedEntry<K> | undefined {
     const last = this.#passing?.entry;
-    if (last?.key === key && last.namespace === namespace.name) return last as OpenEntry<K>;
+    if (last?.key === key && last.namespace === namespace.name) return last as DecodedEntry<K>;
     const open = namespace.open.get(key);
     if (open !== undefined || namespace.open.size === namespace.size) return open;
     const unpacked = namespace.unpack(key);
@@ -313,7 +322,7 @@ export class Records {
   }
 
   /** To open every key that is used once in a long while would cost more than all else: the collector copies it twice before it is packed again. */
-  #admit<E extends OpenEntry>(entry: E): E {
+  #admit<E extends DecodedEntry>(entry: E): E {
     const lately = this.#lately;
     if (lately === undefined || lately[entry.hash % lately.length] === (entry.hash | 0)) this.#open(entry);
     else {
@@ -324,7 +333,7 @@ export class Records {
   }
 
   /** The one that is passing has changed. */
-  #putBack(entry: OpenEntry): void {
+  #putBack(entry: DecodedEntry): void {
     const passing = this.#passing!;
     if (!passing.isWritten && entry.isHeld) {
       const { encoded } = entry;
@@ -336,14 +345,14 @@ export class Records {
     this.#stale.add(entry);
   }
 
-  #open(entry: OpenEntry): void {
+  #open(entry: DecodedEntry): void {
     if (this.#passing?.entry === entry) this.#passing = undefined;
     this.#namespaces.get(entry.namespace)!.keepOpen(entry);
     this.#putInLine(entry);
   }
 
   /** Others make room for it: it stays open until the next one comes, at least. */
-  #putInLine(entry: OpenEntry): void {
+  #putInLine(entry: DecodedEntry): void {
     if (this.#line.length >= this.#openMax)
       for (const first of this.#line.splice(0, Math.ceil(this.#openMax * PACKED_SHARE))) {
         first.isInLine = false;
@@ -356,13 +365,13 @@ export class Records {
   }
 
   /** Unless it turns out that it may not be. */
-  #pack(entry: OpenEntry): void {
+  #pack(entry: DecodedEntry): void {
     const { encoded } = entry;
     if (this.#stale.has(entry)) this.#refresh(entry, encoded);
     if (mayBePacked(entry)) this.#namespaces.get(entry.namespace)!.pack(entry, pack(entry, encoded));
   }
 
-  #refresh(entry: OpenEntry, encoded: Uint8Array): void {
+  #refresh(entry: DecodedEntry, encoded: Uint8Array): void {
     this.#stale.delete(entry);
     this.#bytes += encoded.length - entry.bytes;
     entry.bytes = encoded.length;
@@ -376,7 +385,7 @@ export class Records {
 }
 
 /** Those with several values stay open, so that an operator who asks for them need not wait until all others are unpacked. */
-function mayBePacked({ bytes, hasSiblings }: OpenEntry): boolean {
+function mayBePacked({ bytes, hasSiblings }: DecodedEntry): boolean {
   return bytes <= PACKED_BYTES_MAX && !hasSiblings;
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { DataNode } from '../data-node.ts';
 import { Session } from '../sessions/session.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
-import { WriteTimes } from './write-clock.ts';
+import { WriteClock } from './write-clock.ts';
 
 /** `a`, whose clock is ahead, sets a key that `b` does not hear of, and then `b` does. Which of the two counts in the end. */
 async function winner(aheadMs: number, type: 'register' | 'expiring', learns: 'nothing' | 'by token' | 'by reading') {
@@ -38,10 +38,10 @@ test.each(['register', 'expiring'] as const)(
   },
 );
 
-function clockAt(wall: { ms: number }): { times: WriteTimes; warnings: string[] } {
+function clockAt(wall: { ms: number }): { times: WriteClock; warnings: string[] } {
   const warnings: string[] = [];
   const env = { clock: { wall: () => wall.ms }, log: { warn: (what: string) => warnings.push(what) } };
-  return { times: new WriteTimes(env as unknown as Env, 'self'), warnings };
+  return { times: new WriteClock(env as unknown as Env, 'self'), warnings };
 }
 
 test('a clock that is more than ten seconds ahead drags nobody along, and is complained of once', () => {

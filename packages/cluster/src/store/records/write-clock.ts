@@ -15,7 +15,7 @@ const STEPS_PER_MS = 256;
 const AHEAD_MAX_MS = 10_000;
 const COMPLAIN_MS = 60_000;
 
-export class WriteTimes {
+export class WriteClock {
   readonly #actor: string;
   readonly #wallMs: () => number;
   readonly #log: Env['log'];

@@ -8,7 +8,7 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { NodeTransport } from '../../transport/index.ts';
 import type { DataHost } from '../data-host.ts';
 import type { StoreDisk } from '../disk/store-disk.ts';
-import type { Stock } from '../replication/codec.ts';
+import type { DataSize } from '../replication/codec.ts';
 
 /** So much comes in a moment. */
 const FEW_KEYS = 100;
@@ -16,7 +16,7 @@ const FEW_BYTES = 256 * 1024;
 /** One that was being filled itself may be whole by then. */
 const AGAIN_MS = 1000;
 
-type Size = Pick<Stock, 'keys' | 'bytes'>;
+type Size = Pick<DataSize, 'keys' | 'bytes'>;
 
 const NOTHING: Size = { keys: 0, bytes: 0 };
 const exceeds = (one: Size, other: Size): boolean =>
@@ -75,7 +75,7 @@ export class Filling implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  get #stock(): Stock {
+  get #stock(): DataSize {
     const { records } = this.#host;
     const keys = [...records.namespaces].reduce((sum, { size }) => sum + size, 0);
     if (keys <= FEW_KEYS) records.measure();
@@ -89,7 +89,7 @@ export class Filling implements Disposable {
     const own = this.#stock;
     // It has got that by serving.
     if (own.isWhole && !this.#wasDamaged) return this.#settle();
-    const told = await replicator.stockOf(peer);
+    const told = await replicator.dataSizeOf(peer);
     if (!replicator.reachable.has(peer)) return;
     // An earlier build says nothing.
     if (told?.isWhole !== false) this.#whole.add(peer);

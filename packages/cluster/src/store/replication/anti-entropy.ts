@@ -6,7 +6,7 @@ import { type Entry, nameOf, type RecordName } from '../records/entry.ts';
 import { type Change, changeOf, type Records } from '../records/records.ts';
 import {
   type Difference,
-  type Listed,
+  type KeyDigest,
   Question,
   readBuckets,
   readDifference,
@@ -23,10 +23,10 @@ const STRETCHES = 16;
 const HEAVY_BYTES = 2048;
 
 /** What comes of changes that were sent to somebody, as one byte. */
-export const Taken = { refused: 0, known: 1, new: 2 } as const;
+export const MergeResult = { refused: 0, known: 1, new: 2 } as const;
 
 /** The other one. */
-export interface Counterpart {
+export interface SyncPeer {
   /** Tells this comparison from those with others. */
   readonly name?: string;
   ask(question: number, payload: Uint8Array): Promise<Uint8Array>;
@@ -40,7 +40,7 @@ export interface Counterpart {
  */
 export async function settle(
   records: Records,
-  other: Counterpart,
+  other: SyncPeer,
   take: (changes: readonly Change[]) => number,
   bucketsMax: number,
 ): Promise<boolean> {
@@ -52,7 +52,7 @@ export async function settle(
     const writer = new ByteWriter(1024);
     writeBuckets(buckets, listedIn(records, buckets), writer);
     const { changes, wanted, answered } = readDifference(await other.ask(Question.buckets, writer.take()));
-    if (take(changes) === Taken.new) isNew = true;
+    if (take(changes) === MergeResult.new) isNew = true;
     if (await give(records, wanted, other)) isNew = true;
     return buckets[Math.max(1, answered)] ?? next;
   };
@@ -83,14 +83,14 @@ interface Found {
 }
 
 /** Most of those that differ while keys are written do so only for a change that is on its way. One that was equal at either look lacks nothing of what was there before both. */
-async function differing(records: Records, other: Counterpart, stretch: Stretch): Promise<Found> {
+async function differing(records: Records, other: SyncPeer, stretch: Stretch): Promise<Found> {
   const first = await look(records, other, stretch);
   if (first.buckets.length === 0 || records.bytes < records.buckets * HEAVY_BYTES) return first;
   const second = await look(records, other, { ...stretch, to: first.next });
   return { buckets: second.buckets.filter((bucket) => first.buckets.includes(bucket)), next: second.next };
 }
 
-async function look(records: Records, other: Counterpart, { from, to, bucketsMax }: Stretch): Promise<Found> {
+async function look(records: Records, other: SyncPeer, { from, to, bucketsMax }: Stretch): Promise<Found> {
   const diff = new MerkleDiff(records.tree, { bucketsMax, from });
   for (let question = diff.question; question !== undefined; question = diff.question) {
     const answer = await other.ask(Question.hashes, question);
@@ -101,20 +101,20 @@ async function look(records: Records, other: Counterpart, { from, to, bucketsMax
 }
 
 /** Whether any was new there. */
-async function give(records: Records, wanted: readonly RecordName[], other: Counterpart): Promise<boolean> {
+async function give(records: Records, wanted: readonly RecordName[], other: SyncPeer): Promise<boolean> {
   let isNew = false;
-  for (const part of partsOf(wanted.flatMap((name) => records.find(name) ?? []))) {
+  for (const part of messagesOf(wanted.flatMap((name) => records.find(name) ?? []))) {
     const given = new ByteWriter(1024);
     writeChanges(part, given);
     const [taken] = await other.ask(Question.changes, given.take());
-    if (taken === Taken.refused) other.refused?.();
-    isNew ||= taken === Taken.new;
+    if (taken === MergeResult.refused) other.refused?.();
+    isNew ||= taken === MergeResult.new;
   }
   return isNew;
 }
 
 /** The answer to `Question.buckets`. */
-export function differenceFrom(records: Records, reader: ByteReader): Difference {
+export function diffBuckets(records: Records, reader: ByteReader): Difference {
   const { buckets, listed } = readBuckets(reader);
   void records.tree;
   const theirs = new Map(listed.map((each) => [nameOf(each), each]));
@@ -138,7 +138,7 @@ export function differenceFrom(records: Records, reader: ByteReader): Difference
 }
 
 /** States in messages of a size that does not hold up others. */
-export function* partsOf(entries: Iterable<Entry>): Generator<Change[]> {
+export function* messagesOf(entries: Iterable<Entry>): Generator<Change[]> {
   let part: Change[] = [];
   let bytes = 0;
   for (const entry of entries) {
@@ -155,7 +155,7 @@ export function* partsOf(entries: Iterable<Entry>): Generator<Change[]> {
 }
 
 /** What is in some buckets. The tree must be up to date. */
-function listedIn(records: Records, buckets: readonly number[]): Listed[] {
+function listedIn(records: Records, buckets: readonly number[]): KeyDigest[] {
   void records.tree;
   return buckets.flatMap((bucket) =>
     [...records.bucket(bucket)].map(({ namespace, key, fingerprint }) => ({

@@ -1,7 +1,7 @@
 import { CoreError } from '../../protocol/errors.ts';
 import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 import type { Change } from '../records/records.ts';
-import { Waiting } from './waiting.ts';
+import { Deferred } from './waiting.ts';
 
 /** What a write waits for before it resolves. */
 export interface WriteConcern {
@@ -15,7 +15,7 @@ interface Waiter {
   /** The number of peers that must acknowledge the batch. */
   readonly acks: number;
   readonly waitForPeers: boolean;
-  readonly outcome: Waiting;
+  readonly outcome: Deferred;
 }
 
 /** Changes that are replicated in one message, and the writes that wait for its acknowledgements. */
@@ -48,7 +48,7 @@ export class Batch {
     if (acks === 0 && !waitForPeers) return undefined;
     let waiter = this.#waiters.find((each) => each.acks === acks && each.waitForPeers === waitForPeers);
     if (waiter === undefined) {
-      waiter = { acks, waitForPeers, outcome: new Waiting() };
+      waiter = { acks, waitForPeers, outcome: new Deferred() };
       this.#waiters.push(waiter);
     }
     return waiter.outcome.done;

@@ -18,7 +18,7 @@ export const Question = {
 } as const;
 
 /** A key, and the fingerprint of its state. */
-export interface Listed extends RecordName {
+export interface KeyDigest extends RecordName {
   readonly fingerprint: Uint8Array;
 }
 
@@ -30,16 +30,16 @@ export interface Difference {
 }
 
 /** How much a process has. It is asked by no changes and a byte behind them, and answers behind its acknowledgement: earlier builds look at neither. */
-export interface Stock {
+export interface DataSize {
   readonly keys: number;
   readonly bytes: number;
   /** As far as it knows, nobody has much more. */
   readonly isWhole: boolean;
 }
 
-export const STOCK_ASKED: Uint8Array = Uint8Array.of(0, 1);
+export const SIZE_REQUEST: Uint8Array = Uint8Array.of(0, 1);
 
-export function stockAnswer({ keys, bytes, isWhole }: Stock): Uint8Array {
+export function sizeResponse({ keys, bytes, isWhole }: DataSize): Uint8Array {
   const writer = new ByteWriter(24);
   writer.raw(new Uint8Array(ACKNOWLEDGEMENT_BYTES));
   writer.uint(keys);
@@ -49,7 +49,7 @@ export function stockAnswer({ keys, bytes, isWhole }: Stock): Uint8Array {
 }
 
 /** Undefined for a bare acknowledgement. */
-export function readStock(answer: Uint8Array): Stock | undefined {
+export function readDataSize(answer: Uint8Array): DataSize | undefined {
   if (answer.length <= ACKNOWLEDGEMENT_BYTES) return undefined;
   const reader = new ByteReader(answer.subarray(ACKNOWLEDGEMENT_BYTES));
   return { keys: reader.uint(), bytes: reader.uint(), isWhole: reader.boolean() };
@@ -76,7 +76,7 @@ export function readChanges(reader: ByteReader): Change[] {
   });
 }
 
-export function writeBuckets(buckets: readonly number[], listed: readonly Listed[], writer: ByteWriter): void {
+export function writeBuckets(buckets: readonly number[], listed: readonly KeyDigest[], writer: ByteWriter): void {
   writer.uint(buckets.length);
   for (const bucket of buckets) writer.uint(bucket);
   writer.uint(listed.length);
@@ -87,7 +87,7 @@ export function writeBuckets(buckets: readonly number[], listed: readonly Listed
   }
 }
 
-export function readBuckets(reader: ByteReader): { readonly buckets: number[]; readonly listed: Listed[] } {
+export function readBuckets(reader: ByteReader): { readonly buckets: number[]; readonly listed: KeyDigest[] } {
   const buckets = Array.from({ length: reader.count() }, () => reader.uint());
   const listed = Array.from({ length: reader.count(2 + MERKLE_HASH_BYTES) }, () => ({
     namespace: reader.text(),

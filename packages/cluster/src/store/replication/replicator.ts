@@ -7,20 +7,20 @@ import { ByteReader, BytesError, ByteWriter, Instant, randomBelow, reasonOf } fr
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { answerMerkle } from '@quorate/patterns/integrity';
 import { Channels, type PeerTransport } from '../../transport/index.ts';
-import { carryingMs, SIZE_BYTES_MAX, TIMEOUT_MS } from '../api/store-options.ts';
+import { SIZE_BYTES_MAX, TIMEOUT_MS, transferTimeMs } from '../api/store-options.ts';
 import type { Change, Records } from '../records/records.ts';
 import type { Standstill } from '../recovery/pause-detector.ts';
 import type { Contact } from '../recovery/sync-horizon.ts';
-import { differenceFrom, settle, Taken } from './anti-entropy.ts';
+import { diffBuckets, MergeResult, settle } from './anti-entropy.ts';
 import { Batch, type WriteConcern } from './batch.ts';
 import {
+  type DataSize,
   difference,
   Question,
   readChanges,
-  readStock,
-  STOCK_ASKED,
-  type Stock,
-  stockAnswer,
+  readDataSize,
+  SIZE_REQUEST,
+  sizeResponse,
   writeChanges,
 } from './codec.ts';
 import { within } from './within.ts';
@@ -93,8 +93,8 @@ export class Replicator implements Disposable {
   #closed = false;
   /** Under way, or ended well: this process is not to be counted on. */
   drains = 0;
-  /** What this process answers to `stockOf`. */
-  stock: (() => Stock) | undefined;
+  /** What this process answers to `dataSizeOf`. */
+  stock: (() => DataSize) | undefined;
 
   constructor(options: ReplicatorOptions) {
     this.#options = options;
@@ -194,9 +194,9 @@ export class Replicator implements Disposable {
   }
 
   /** Undefined when it does not say. */
-  stockOf(peer: NodeId): Promise<Stock | undefined> {
-    return this.#ask(peer, Question.changes, STOCK_ASKED)
-      .then(readStock)
+  dataSizeOf(peer: NodeId): Promise<DataSize | undefined> {
+    return this.#ask(peer, Question.changes, SIZE_REQUEST)
+      .then(readDataSize)
       .catch(() => undefined);
   }
 
@@ -237,7 +237,7 @@ export class Replicator implements Disposable {
     const { transport } = this.#options;
     const { isAwaited } = batch;
     const counts = ([taken, how]: Uint8Array): boolean =>
-      taken !== Taken.refused && !(how === IN_MEMORY && batch.needsDisks);
+      taken !== MergeResult.refused && !(how === IN_MEMORY && batch.needsDisks);
     const writer = new ByteWriter(1024);
     if (isAwaited) writer.u8(Question.changes);
     writeChanges(batch.changes, writer);
@@ -247,7 +247,7 @@ export class Replicator implements Disposable {
     batch.sentTo(asked, responsive);
     this.counts.changesSent += batch.changes.length * asked;
     for (const peer of this.#reachable) {
-      const timeoutMs = batch.timeoutMs ?? TIMEOUT_MS + carryingMs(payload.length + transport.queuedBytes(peer));
+      const timeoutMs = batch.timeoutMs ?? TIMEOUT_MS + transferTimeMs(payload.length + transport.queuedBytes(peer));
       const isResponsive = !this.#lagging.has(peer);
       if (!isAwaited) transport.send(peer, Channels.store, 'bulk', payload);
       else
@@ -273,14 +273,14 @@ export class Replicator implements Disposable {
   /** One that cannot be taken holds up no other. */
   #take(changes: readonly Change[]): number {
     const { records } = this.#options;
-    let taken: number = Taken.known;
+    let taken: number = MergeResult.known;
     this.counts.changesReceived += changes.length;
     for (const change of changes)
       try {
-        if (records.receive(change) && taken === Taken.known) taken = Taken.new;
+        if (records.receive(change) && taken === MergeResult.known) taken = MergeResult.new;
       } catch (error) {
         if (!(error instanceof TypeError)) throw error;
-        taken = Taken.refused;
+        taken = MergeResult.refused;
         this.#complain(change, error.message);
       }
     const corrections = records.takeCorrections();
@@ -323,12 +323,12 @@ export class Replicator implements Disposable {
           const changes = readChanges(reader);
           const taken = this.#take(changes);
           const stock = reader.remaining > 0 ? this.stock?.() : undefined;
-          return stock === undefined ? this.#acknowledge(changes, taken, reply) : reply(stockAnswer(stock));
+          return stock === undefined ? this.#acknowledge(changes, taken, reply) : reply(sizeResponse(stock));
         }
         case Question.hashes:
           return reply(answerMerkle(this.#options.records.tree, reader.rest()));
         case Question.buckets:
-          return reply(difference(differenceFrom(this.#options.records, reader)));
+          return reply(difference(diffBuckets(this.#options.records, reader)));
         case Question.settled:
           reply(this.#doubt());
           this.#shareDoubt(reader);
@@ -427,7 +427,7 @@ export class Replicator implements Disposable {
         peer,
         Channels.store,
         asked,
-        ASK_MS + carryingMs(asked.length),
+        ASK_MS + transferTimeMs(asked.length),
         (error, reply) => (reply === undefined ? reject(error) : resolve(reply)),
         true,
       ),

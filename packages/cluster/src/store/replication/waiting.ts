@@ -1,5 +1,5 @@
 /** One promise for all who wait for the same. */
-export class Waiting {
+export class Deferred {
   readonly done: Promise<void>;
   resolve: () => void = () => {};
   reject: (reason: Error) => void = () => {};

@@ -4,11 +4,15 @@ import { TIMEOUT_MS } from '../api/store-options.ts';
 import type { DataHost } from '../data-host.ts';
 import { GONE } from '../records/records.ts';
 import type { StoreHost } from '../store-host.ts';
-import { BEHIND, type Seen, type Sight } from './observed-state.ts';
+import { type ObservedState, SESSION_AHEAD, type SessionGuard } from './observed-state.ts';
 import type { AwaitedKey } from './waiting-writes.ts';
 
 /** Whether all those writes have come here, to one of these states or to a key that is dropped. */
-export function hasCome({ records }: DataHost, { context: wanted }: Seen, here: readonly Seen[]): boolean {
+export function hasReceived(
+  { records }: DataHost,
+  { context: wanted }: ObservedState,
+  here: readonly ObservedState[],
+): boolean {
   return here.reduce((all, { context }) => all.merge(context), records.gone.of(wanted.actors)).includes(wanted);
 }
 
@@ -16,8 +20,8 @@ export function hasCome({ records }: DataHost, { context: wanted }: Seen, here: 
 export function catchUp(
   host: StoreHost,
   { namespace, key, record = key, timeoutMs = TIMEOUT_MS }: AwaitedKey,
-  sight: Sight,
-  here: () => Seen,
+  sight: SessionGuard,
+  here: () => ObservedState,
 ): Promise<void> | undefined {
   const { records } = host;
   const isEnough = (): boolean => {
@@ -41,7 +45,7 @@ export function catchUp(
       records.onChange(GONE, () => look()),
       host.timers.at(Instant.add(host.monotonic(), timeoutMs), () => {
         end();
-        reject(new CoreError('unavailable', `"${key}" cannot be read: ${BEHIND}`, { retryable: true }));
+        reject(new CoreError('unavailable', `"${key}" cannot be read: ${SESSION_AHEAD}`, { retryable: true }));
       }),
     ];
   });

@@ -6,10 +6,10 @@ import { type CausalType, dotsOf, type EnableWinsFlag, enableWinsFlag } from '@q
 import type { Dot } from '@quorate/patterns/time';
 import { isCausal, type KindName, kinds, type States } from '../records/kinds.ts';
 
-export type Seen = EnableWinsFlag;
+export type ObservedState = EnableWinsFlag;
 
 /** A text is no store of dots. */
-export function expectSeeable(store: string, kind: KindName): void {
+export function expectSessionSupport(store: string, kind: KindName): void {
   if (!isCausal(kind))
     throw new TypeError(
       `store "${store}": sessions do not support text stores; pass the result of \`save\` to \`merge\` instead`,
@@ -17,7 +17,7 @@ export function expectSeeable(store: string, kind: KindName): void {
 }
 
 /** Of a state or a change. O(what it holds). */
-export function seenOf<K extends KindName>(kind: K, state: States[K]): Seen {
+export function observedStateOf<K extends KindName>(kind: K, state: States[K]): ObservedState {
   const { store, context } = state as States['set'];
   const dots: (Dot & { readonly value: true })[] = [];
   (kinds[kind].crdt as unknown as CausalType<typeof store>).store.forEachDot(store, ({ actor, counter }) => {
@@ -28,21 +28,21 @@ export function seenOf<K extends KindName>(kind: K, state: States[K]): Seen {
 }
 
 /** One call of a session about one key: what it must not fall behind, and who hears what it comes to see. */
-export class Sight {
-  readonly wanted: Seen;
-  readonly saw: (seen: Seen) => void;
+export class SessionGuard {
+  readonly wanted: ObservedState;
+  readonly saw: (seen: ObservedState) => void;
 
-  constructor(wanted: Seen, saw: (seen: Seen) => void) {
+  constructor(wanted: ObservedState, saw: (seen: ObservedState) => void) {
     this.wanted = wanted;
     this.saw = saw;
   }
 
   /** Whether that has all that is wanted; then it counts as seen. */
-  accepts(seen: Seen): boolean {
+  accepts(seen: ObservedState): boolean {
     if (enableWinsFlag.merge(seen, this.wanted) !== seen) return false;
     this.saw(seen);
     return true;
   }
 }
 
-export const BEHIND = 'its session has seen a newer version than any reachable process has';
+export const SESSION_AHEAD = 'its session has seen a newer version than any reachable process has';

@@ -6,7 +6,7 @@ import { Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import { type ListOptions, TIMEOUT_MS } from '../api/store-options.ts';
 import type { DataHost } from '../data-host.ts';
-import { BEHIND } from './observed-state.ts';
+import { SESSION_AHEAD } from './observed-state.ts';
 import type { FollowedKey } from './session.ts';
 
 const WAIT_MS = 10;
@@ -54,7 +54,7 @@ export async function keysOf(
     }
     const now = host.monotonic();
     if (now >= until)
-      throw new CoreError('unavailable', `the keys of store "${source.store}" cannot be listed: ${BEHIND}`, {
+      throw new CoreError('unavailable', `the keys of store "${source.store}" cannot be listed: ${SESSION_AHEAD}`, {
         retryable: true,
       });
     await new Promise<void>((resolve) => host.timers.at(Instant.of(Math.min(until, now + waitMs)), resolve));

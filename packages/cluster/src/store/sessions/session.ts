@@ -2,9 +2,9 @@
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { enableWinsFlag, StateReader, StateWriter } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { bytesOfText, textOfBytes } from '../api/base64.ts';
+import { fromBase64, toBase64 } from '../api/base64.ts';
 import { fingerprintOf } from '../records/entry.ts';
-import { type Seen, Sight } from './observed-state.ts';
+import { type ObservedState, SessionGuard } from './observed-state.ts';
 
 /** Of the keys that were used last. */
 const KEYS_MAX = 16;
@@ -23,7 +23,7 @@ const TIME_DIGITS = 11;
 export interface FollowedKey {
   /** The lower 25 bits of its `hashKey`. */
   readonly hash: number;
-  readonly wanted: Seen;
+  readonly wanted: ObservedState;
   /** It held something when the session saw it last. */
   readonly wasHeld: boolean;
   is(key: string): boolean;
@@ -40,18 +40,18 @@ export interface FollowedKey {
  */
 export class Session {
   /** The one that was used last is the last. */
-  readonly #seen: Map<string, Seen> = new Map();
+  readonly #seen: Map<string, ObservedState> = new Map();
   /** By the hash of a name: those of its store and of its key. */
   readonly #marks: Map<string, string> = new Map();
   /** What was followed when calls about many keys began, which are still under way. */
-  readonly #pinned: Set<ReadonlyMap<string, Seen>> = new Set();
+  readonly #pinned: Set<ReadonlyMap<string, ObservedState>> = new Set();
   #time = 0;
 
   /** Starts a session, or continues one from its token. Throws `TypeError` for an invalid token. */
   constructor(token?: string | null) {
     if (token === undefined || token === null || token === '') return;
     try {
-      this.#read(new StateReader(bytesOfText(token.replaceAll('-', '+').replaceAll('_', '/'))));
+      this.#read(new StateReader(fromBase64(token.replaceAll('-', '+').replaceAll('_', '/'))));
     } catch (cause) {
       throw new TypeError('this is not a valid session token: start a new session without one', { cause });
     }
@@ -71,15 +71,15 @@ export class Session {
       writer.raw(bytesFromBinary(name));
       enableWinsFlag.write(seen, writer);
     }
-    return textOfBytes(writer.take()).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+    return toBase64(writer.take()).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   }
 
   /** Used by stores: returns what a call on this key must see, and records what it sees. */
-  sight(store: string, key: string): Sight {
+  sight(store: string, key: string): SessionGuard {
     const name = nameOf(store, key);
     let wanted = this.#seen.get(name) ?? enableWinsFlag.empty;
     for (const pinned of this.#pinned) wanted = enableWinsFlag.merge(wanted, pinned.get(name) ?? enableWinsFlag.empty);
-    return new Sight(wanted, (seen) => {
+    return new SessionGuard(wanted, (seen) => {
       this.#note(name, seen);
       if (this.#seen.has(name)) this.#marks.set(hashOf(name), hashOf(store) + hashOf(key));
     });
@@ -130,7 +130,7 @@ export class Session {
     for (const mark of marks.slice(0, KEYS_MAX)) this.#marks.set(mark.slice(0, HASH_DIGITS), mark.slice(HASH_DIGITS));
   }
 
-  #note(name: string, seen: Seen): void {
+  #note(name: string, seen: ObservedState): void {
     const all = enableWinsFlag.merge(this.#seen.get(name) ?? enableWinsFlag.empty, seen);
     if (all.context.actors.length === 0) return;
     this.#seen.delete(name);
@@ -152,7 +152,10 @@ export class Session {
 }
 
 /** For a call about many keys, with a session or without. */
-export function aboutMany<T>(options: { readonly session?: unknown } | undefined, call: () => Promise<T>): Promise<T> {
+export function withBulkSession<T>(
+  options: { readonly session?: unknown } | undefined,
+  call: () => Promise<T>,
+): Promise<T> {
   return options?.session instanceof Session ? options.session.pinning(call) : call();
 }
 

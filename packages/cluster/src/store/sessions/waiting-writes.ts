@@ -34,15 +34,15 @@ export class WaitingWrites {
 
   async #inTime(earlier: Promise<unknown>, { key, timeoutMs }: AwaitedKey): Promise<void> {
     if (timeoutMs === undefined) return void (await earlier);
-    let isOver = false;
+    let isExpired = false;
     await within(
       this.#env,
       timeoutMs,
       earlier.then(() => {
-        isOver = true;
+        isExpired = true;
       }),
     );
-    if (isOver) return;
+    if (isExpired) return;
     throw new CoreError('unavailable', `"${key}" is held up by an earlier write that waits for its session`, {
       retryable: true,
     });

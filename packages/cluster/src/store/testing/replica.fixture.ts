@@ -2,10 +2,10 @@
 import { ByteReader } from '@quorate/patterns/base';
 import { answerMerkle } from '@quorate/patterns/integrity';
 import { deltaOf } from '../api/edits.ts';
-import { stateOf } from '../records/entry.ts';
+import { encodeState } from '../records/entry.ts';
 import type { KindName } from '../records/kinds.ts';
 import { type Change, changeOf, Records, type RecordsOptions } from '../records/records.ts';
-import { differenceFrom, settle, Taken } from '../replication/anti-entropy.ts';
+import { diffBuckets, MergeResult, settle } from '../replication/anti-entropy.ts';
 import { difference, Question, readChanges } from '../replication/codec.ts';
 import { Writers } from '../tombstones/tombstones.ts';
 
@@ -37,12 +37,12 @@ export class Replica {
     const before = this.records.state(namespace, key);
     const state = deltaOf(kind, { name, args, atMs: 1 }, before, this.#writers.of(kind, before));
     this.records.merge(namespace, key, state);
-    return { namespace: kind, kind, key, state: stateOf({ kind, state }) };
+    return { namespace: kind, kind, key, state: encodeState({ kind, state }) };
   }
 
   take(changes: readonly Change[]): number {
     this.received += changes.length;
-    return changes.filter((change) => this.records.receive(change)).length > 0 ? Taken.new : Taken.known;
+    return changes.filter((change) => this.records.receive(change)).length > 0 ? MergeResult.new : MergeResult.known;
   }
 
   /** `meanwhile` is called with each question. */
@@ -50,7 +50,7 @@ export class Replica {
     const ask = async (question: number, payload: Uint8Array): Promise<Uint8Array> => {
       meanwhile();
       if (question === Question.hashes) return answerMerkle(other.records.tree, payload);
-      if (question === Question.buckets) return difference(differenceFrom(other.records, new ByteReader(payload)));
+      if (question === Question.buckets) return difference(diffBuckets(other.records, new ByteReader(payload)));
       return Uint8Array.of(other.take(readChanges(new ByteReader(payload))));
     };
     await settle(this.records, { name: other.run, ask }, (changes) => this.take(changes), 8);
