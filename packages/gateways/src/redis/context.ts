@@ -2,10 +2,10 @@
 import type { Audit } from '@quorate/cluster/core';
 import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
-import type { Neighbours } from './cluster/topology.ts';
-import { Waiters } from './connection/blocked-clients.ts';
-import type { Consistent } from './consistent/consistent-keys.ts';
-import { type Keyspace, nameOf } from './data/keyspace.ts';
+import type { Topology } from './cluster/topology.ts';
+import { BlockedClients } from './connection/blocked-clients.ts';
+import type { ConsistentKeys } from './consistent/consistent-keys.ts';
+import { type Keyspace, toBinary } from './data/keyspace.ts';
 import { Expiry } from './expiry/expiry.ts';
 import { Channels } from './pubsub/channels.ts';
 import { type Reply, Status } from './resp/reply.ts';
@@ -35,40 +35,40 @@ export interface Client {
   /** `host:port` */
   readonly address: string;
   readonly version: 2 | 3;
-  readonly sinceMs: number;
-  readonly lastMs: number;
+  readonly connectedAtMs: number;
+  readonly lastCommandAtMs: number;
   readonly lastCommand: string;
   readonly counts: { readonly channel: number; readonly pattern: number };
   readonly queued: number;
   /** Commands that were run, and are not answered yet. */
-  readonly owed: number;
+  readonly pendingReplies: number;
   /** Of commands that are not done, or not complete. */
-  readonly heldBytes: number;
-  readonly owedBytes: number;
-  tell(reply: Reply): void;
-  overhear(line: Reply): void;
-  leave(): void;
+  readonly inputBytes: number;
+  readonly outputBytes: number;
+  push(reply: Reply): void;
+  sendMonitorLine(line: Reply): void;
+  disconnect(): void;
 }
 
-interface PortParts {
+interface GatewayContextOptions {
   readonly env: Env;
   readonly node: DataNode;
   readonly keyspace: Keyspace;
   readonly copies: () => number;
   readonly connectionsMax: number | undefined;
   readonly audit?: Audit | undefined;
-  readonly consistent?: Consistent | undefined;
+  readonly consistent?: ConsistentKeys | undefined;
 }
 
 /** Of commands that are not done, or not complete, for all clients together. */
 const HELD_BYTES_MAX = 256 * 1024 * 1024;
 
-export class Port implements Disposable {
+export class GatewayContext implements Disposable {
   readonly keyspace: Keyspace;
   /** Keys of the core. */
-  readonly consistent: Consistent | undefined;
+  readonly consistent: ConsistentKeys | undefined;
   readonly channels: Channels;
-  readonly waiters: Waiters;
+  readonly blocked: BlockedClients;
   readonly expiry: Expiry;
   readonly clients: Map<number, Client> = new Map();
   /** They hear of every command. */
@@ -82,16 +82,16 @@ export class Port implements Disposable {
   readonly env: Env;
   readonly node: DataNode;
   /** Known once the port is open. */
-  neighbours: Neighbours | undefined;
+  topology: Topology | undefined;
   port = 0;
   connections = 0;
   refused = 0;
   commands = 0;
-  heldBytes = 0;
+  inputBytes = 0;
   /** See `ReadAhead`. */
-  aheadBytes = 0;
+  readAheadBytes = 0;
 
-  constructor({ env, node, keyspace, copies, connectionsMax, audit, consistent }: PortParts) {
+  constructor({ env, node, keyspace, copies, connectionsMax, audit, consistent }: GatewayContextOptions) {
     const random = env.random.stream('redis');
     this.env = env;
     this.node = node;
@@ -102,7 +102,7 @@ export class Port implements Disposable {
     this.audit = audit;
     this.random = () => random.float();
     this.channels = new Channels(node);
-    this.waiters = new Waiters(env, keyspace);
+    this.blocked = new BlockedClients(env, keyspace);
     this.expiry = new Expiry(env, keyspace, () => node.heardUntilMs());
     this.startedMs = env.clock.wall();
   }
@@ -113,19 +113,24 @@ export class Port implements Disposable {
 
   /** For the command that somebody is sending now. */
   get freeBytes(): number {
-    return Math.max(0, HELD_BYTES_MAX - this.heldBytes);
+    return Math.max(0, HELD_BYTES_MAX - this.inputBytes);
   }
 
   /** Tells those who watch. What says who somebody is they do not hear. */
-  watched(client: Client, name: string, args: readonly Uint8Array[], { isOpen }: { readonly isOpen?: boolean }): void {
-    if (isOpen === true) return;
-    const words = [name, ...args.map(nameOf)].map(quoted).join(' ');
+  notifyMonitors(
+    client: Client,
+    name: string,
+    args: readonly Uint8Array[],
+    { allowsAnonymous }: { readonly allowsAnonymous?: boolean },
+  ): void {
+    if (allowsAnonymous === true) return;
+    const words = [name, ...args.map(toBinary)].map(quoted).join(' ');
     const line = new Status(`${(this.nowMs / 1000).toFixed(6)} [0 ${client.address}] ${words}`);
-    for (const monitor of [...this.monitors]) if (monitor !== client) monitor.overhear(line);
+    for (const monitor of [...this.monitors]) if (monitor !== client) monitor.sendMonitorLine(line);
   }
 
   [Symbol.dispose](): void {
-    this.waiters[Symbol.dispose]();
+    this.blocked[Symbol.dispose]();
     this.expiry[Symbol.dispose]();
   }
 }

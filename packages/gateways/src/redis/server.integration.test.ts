@@ -56,33 +56,33 @@ async function connected(options: Partial<RedisGatewayOptions> = {}): Promise<Cl
 
 test('strings, numbers, hashes and sets are kept as Redis keeps them', async () => {
   const client = await connected();
-  expect(await client.says('SET user:1 ada', 'GET user:1', 'GET user:2')).toBe('+OK\r\n$3\r\nada\r\n$-1\r\n');
-  expect(await client.says('INCR n', 'INCRBY n 5', 'SET n 10', 'DECR n', 'GET n')).toBe(
+  expect(await client.send('SET user:1 ada', 'GET user:1', 'GET user:2')).toBe('+OK\r\n$3\r\nada\r\n$-1\r\n');
+  expect(await client.send('INCR n', 'INCRBY n 5', 'SET n 10', 'DECR n', 'GET n')).toBe(
     ':1\r\n:6\r\n+OK\r\n:9\r\n$1\r\n9\r\n',
   );
-  expect(await client.says('HSET h a 1 b 2', 'HINCRBY h a 4', 'HDEL h b', 'HGETALL h')).toBe(
+  expect(await client.send('HSET h a 1 b 2', 'HINCRBY h a 4', 'HDEL h b', 'HGETALL h')).toBe(
     ':2\r\n:5\r\n:1\r\n*2\r\n$1\r\na\r\n$1\r\n5\r\n',
   );
-  expect(await client.says('SADD s x y', 'SREM s x', 'SMEMBERS s', 'TYPE s')).toBe(
+  expect(await client.send('SADD s x y', 'SREM s x', 'SMEMBERS s', 'TYPE s')).toBe(
     ':2\r\n:1\r\n*1\r\n$1\r\ny\r\n+set\r\n',
   );
 });
 
 test('what needs somebody who decides is refused, and says what to use', async () => {
   const client = await connected();
-  expect(await client.says('SET lock me NX')).toMatch(/^-ERR who comes first .* use a lock of the cluster/);
+  expect(await client.send('SET lock me NX')).toMatch(/^-ERR who comes first .* use a lock of the cluster/);
 });
 
 test('a key that has expired is not there, and what follows begins anew', async () => {
   const client = await connected();
-  expect(await client.says('SADD s old', 'PEXPIREAT s 1', 'EXISTS s', 'SADD s new', 'SMEMBERS s', 'TTL s')).toBe(
+  expect(await client.send('SADD s old', 'PEXPIREAT s 1', 'EXISTS s', 'SADD s new', 'SMEMBERS s', 'TTL s')).toBe(
     ':1\r\n:1\r\n:0\r\n:1\r\n*1\r\n$3\r\nnew\r\n:-1\r\n',
   );
 });
 
 test('what has expired is taken away, also when nobody asks for it', async () => {
   const client = await connected();
-  await client.says('SET a text PX 1', 'SET b text');
+  await client.send('SET a text PX 1', 'SET b text');
   const held = (): string[] => nodes.at(-1)!.cells('quorate/redis').names;
   await expect.poll(held, { timeout: 10_000 }).toEqual(['b']);
 });
@@ -91,13 +91,13 @@ test('answers come in the order of the commands, also when some take longer', as
   const client = await connected();
   const commands = Array.from({ length: 6_000 }, (_, i) => [`SET k ${i}`, 'GET k']).flat();
   const expected = Array.from({ length: 6_000 }, (_, i) => `+OK\r\n$${String(i).length}\r\n${i}\r\n`);
-  expect(await client.says(...commands)).toBe(expected.join(''));
+  expect(await client.send(...commands)).toBe(expected.join(''));
 });
 
 test('a client too many is told which limit it was', async () => {
   const client = await connected({ connectionsMax: 1 });
-  await client.says('PING');
-  const heard = await new Promise<string>((resolve) => {
+  await client.send('PING');
+  const received = await new Promise<string>((resolve) => {
     let text = '';
     const socket = connect(port, '127.0.0.1');
     socket.on('data', (chunk) => {
@@ -105,15 +105,15 @@ test('a client too many is told which limit it was', async () => {
     });
     socket.on('error', () => {}).on('close', () => resolve(text));
   });
-  expect(heard).toMatch(/^-ERR max number of clients reached: 1 clients .* raise connectionsMax/);
+  expect(received).toMatch(/^-ERR max number of clients reached: 1 clients .* raise connectionsMax/);
 });
 
 test('where the cluster has users, each does what its permissions say, and what follows on a login waits for it', async () => {
   const client = await connected({ users: USERS });
   const root = 'AUTH root "of root"';
-  expect(await client.says('GET a', 'AUTH root wrong', root)).toMatch(/^-NOAUTH .*\r\n-WRONGPASS .*\r\n\+OK\r\n$/);
-  expect(await client.says('SET a 1', 'SET news tea', 'GET a')).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n');
-  const ann = await client.says(
+  expect(await client.send('GET a', 'AUTH root wrong', root)).toMatch(/^-NOAUTH .*\r\n-WRONGPASS .*\r\n\+OK\r\n$/);
+  expect(await client.send('SET a 1', 'SET news tea', 'GET a')).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n');
+  const ann = await client.send(
     ...['AUTH ann "of ann"', 'SET ann:1 x', 'MGET ann:1 news', 'SCAN 0 MATCH ann:*', 'SUBSCRIBE ann:2', 'UNSUBSCRIBE'],
     ...['GET a', 'SET news 1', 'COPY news ann:3', 'SCAN 0', 'MONITOR', 'CLIENT KILL ID 1', 'FLUSHALL', 'PSUBSCRIBE a*'],
     ...['SINTERCARD 2 ann:1 a', 'ZUNIONSTORE ann:1 1 a', 'CONFIG GET save'],
@@ -138,19 +138,22 @@ test('MONITOR ends with the permission for it, and a crowd at the login is no wr
     }),
   } as unknown as CoreUsers;
   const client = await connected({ users });
-  expect(await client.says('AUTH late x', 'AUTH ann x')).toBe('-ERR too many requests\r\n+OK\r\n');
+  expect(await client.send('AUTH late x', 'AUTH ann x')).toBe('-ERR too many requests\r\n+OK\r\n');
   const watcher = connect(port, '127.0.0.1').setEncoding('latin1');
-  let heard = '';
+  let received = '';
   watcher.on('data', (text) => {
-    heard += text;
+    received += text;
   });
   watcher.write('AUTH bob x\r\nMONITOR\r\n');
-  await expect.poll(() => heard).toBe('+OK\r\n+OK\r\n');
-  await client.says(String.raw`GET "public caf\xc3\xa9\x00\n\\"`);
+  await expect.poll(() => received).toBe('+OK\r\n+OK\r\n');
+  await client.send(String.raw`GET "public caf\xc3\xa9\x00\n\\"`);
   mayWatch = false;
-  await client.says('GET secret');
+  await client.send('GET secret');
   await expect.poll(() => watcher.readableEnded).toBe(true);
-  expect([heard.includes(String.raw`"public caf\xc3\xa9\x00\n\\"`), heard.includes('secret')]).toEqual([true, false]);
+  expect([received.includes(String.raw`"public caf\xc3\xa9\x00\n\\"`), received.includes('secret')]).toEqual([
+    true,
+    false,
+  ]);
 });
 
 test.each([
@@ -167,11 +170,11 @@ test.each([
 
 test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', async () => {
   const client = await connected({ users: USERS });
-  const root = await client.says('AUTH root "of root"', 'SET a 1', 'SET ann:1 1 EX 100', 'INFO');
+  const root = await client.send('AUTH root "of root"', 'SET a 1', 'SET ann:1 1 EX 100', 'INFO');
   expect(root).toContain('db0:keys=2,expires=1,');
   expect(root).toContain('pubsub_channels:0');
-  expect(await client.says('AUTH ann "of ann"', 'DBSIZE')).toContain('-NOPERM');
-  const ann = await client.says('INFO', 'INFO keyspace', 'MULTI', 'INFO everything', 'EXEC');
+  expect(await client.send('AUTH ann "of ann"', 'DBSIZE')).toContain('-NOPERM');
+  const ann = await client.send('INFO', 'INFO keyspace', 'MULTI', 'INFO everything', 'EXEC');
   expect(ann).toContain('loading:0');
   expect(ann).not.toMatch(/db0:|keys=|pubsub_/);
 });
@@ -179,27 +182,27 @@ test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', asy
 test('a client that waits for an item gets it when another pushes it, in the order in which they came', async () => {
   const client = await connected();
   const waiting = [new Client(port), new Client(port)] as const;
-  const heard = [waiting[0].says('BLPOP jobs none 0')];
-  await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:1');
-  heard.push(waiting[1].says('BLMOVE jobs done LEFT RIGHT 0'));
-  await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:2');
-  expect(await client.says('RPUSH jobs a b c', 'LLEN jobs')).toBe(':3\r\n:1\r\n');
-  expect(await heard[0]).toBe('*2\r\n$4\r\njobs\r\n$1\r\na\r\n');
-  expect(await heard[1]).toBe('$1\r\nb\r\n');
-  expect(await client.says('LRANGE done 0 -1', 'LRANGE jobs 0 -1')).toBe('*1\r\n$1\r\nb\r\n*1\r\n$1\r\nc\r\n');
-  expect(await client.says('BLPOP none 0.01', 'MULTI', 'BLPOP none 0', 'EXEC')).toBe(
+  const received = [waiting[0].send('BLPOP jobs none 0')];
+  await expect.poll(() => client.send('INFO clients')).toContain('blocked_clients:1');
+  received.push(waiting[1].send('BLMOVE jobs done LEFT RIGHT 0'));
+  await expect.poll(() => client.send('INFO clients')).toContain('blocked_clients:2');
+  expect(await client.send('RPUSH jobs a b c', 'LLEN jobs')).toBe(':3\r\n:1\r\n');
+  expect(await received[0]).toBe('*2\r\n$4\r\njobs\r\n$1\r\na\r\n');
+  expect(await received[1]).toBe('$1\r\nb\r\n');
+  expect(await client.send('LRANGE done 0 -1', 'LRANGE jobs 0 -1')).toBe('*1\r\n$1\r\nb\r\n*1\r\n$1\r\nc\r\n');
+  expect(await client.send('BLPOP none 0.01', 'MULTI', 'BLPOP none 0', 'EXEC')).toBe(
     '*-1\r\n+OK\r\n+QUEUED\r\n*1\r\n*-1\r\n',
   );
-  expect(await client.says('BLMOVE none done LEFT LEFT 0.01')).toBe('*-1\r\n');
+  expect(await client.send('BLMOVE none done LEFT LEFT 0.01')).toBe('*-1\r\n');
   for (const each of waiting) await each.close();
 });
 
 test('a client waits on for its other keys when one of them has got another type', async () => {
   const [client, waiting] = [await connected(), new Client(port)];
-  const heard = waiting.says('BLPOP first second 0');
-  await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:1');
-  await client.says('SET first text', 'RPUSH second a');
-  expect(await heard).toBe('*2\r\n$6\r\nsecond\r\n$1\r\na\r\n');
+  const received = waiting.send('BLPOP first second 0');
+  await expect.poll(() => client.send('INFO clients')).toContain('blocked_clients:1');
+  await client.send('SET first text', 'RPUSH second a');
+  expect(await received).toBe('*2\r\n$6\r\nsecond\r\n$1\r\na\r\n');
   await waiting.close();
 });
 
@@ -212,15 +215,15 @@ test('QUIT is answered before the connection ends, and what follows it is not do
 
 test('each answer is in the protocol that held when it was asked for', async () => {
   const client = await connected();
-  expect(await client.says('HELLO 3', 'GETDEL none', 'HELLO 2', 'GET none')).toMatch(/^%7.*\n_\r\n\*14.*\$-1\r\n$/s);
+  expect(await client.send('HELLO 3', 'GETDEL none', 'HELLO 2', 'GET none')).toMatch(/^%7.*\n_\r\n\*14.*\$-1\r\n$/s);
 });
 
 test('messages are heard by name and by pattern', async () => {
   const client = await connected();
   const other = new Client(port);
-  expect(await other.says('HELLO 3', 'SUBSCRIBE news', 'PSUBSCRIBE n*')).toContain('psubscribe');
-  expect(await client.says('PUBLISH news tea', 'PUBSUB NUMPAT', 'PUBLISH other x')).toBe(':2\r\n:1\r\n:0\r\n');
-  expect(await other.says('PING')).toBe(
+  expect(await other.send('HELLO 3', 'SUBSCRIBE news', 'PSUBSCRIBE n*')).toContain('psubscribe');
+  expect(await client.send('PUBLISH news tea', 'PUBSUB NUMPAT', 'PUBLISH other x')).toBe(':2\r\n:1\r\n:0\r\n');
+  expect(await other.send('PING')).toBe(
     '>3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$3\r\ntea\r\n>4\r\n$8\r\npmessage\r\n$2\r\nn*\r\n$4\r\nnews\r\n$3\r\ntea\r\n+PONG\r\n',
   );
   await other.close();
@@ -229,38 +232,38 @@ test('messages are heard by name and by pattern', async () => {
 test('clients and the channels of an application understand each other beyond ASCII', async () => {
   const client = await connected();
   const channel = nodes.at(-1)!.channel('café');
-  const heard = channel[Symbol.asyncIterator]();
-  await client.says('PUBLISH café thé', 'HELLO 3', 'SUBSCRIBE café');
-  expect((await heard.next()).value).toBe('thé');
+  const received = channel[Symbol.asyncIterator]();
+  await client.send('PUBLISH café thé', 'HELLO 3', 'SUBSCRIBE café');
+  expect((await received.next()).value).toBe('thé');
   await channel.publish('maté');
-  expect(Buffer.from(await client.says(), 'latin1').toString()).toContain('café\r\n$5\r\nmaté\r\n');
+  expect(Buffer.from(await client.send(), 'latin1').toString()).toContain('café\r\n$5\r\nmaté\r\n');
 });
 
 test('an audit hears who changes what, and who is refused, and no values or passwords', async () => {
   const entries: AuditEntry[] = [];
   const client = await connected({ users: USERS, audit: (entry) => void entries.push(entry) });
-  const heard = (): unknown[] =>
+  const received = (): unknown[] =>
     entries.splice(0).map(({ protocol, address, ...rest }) => {
       expect([protocol, address]).toEqual(['redis', '127.0.0.1']);
       return Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined));
     });
-  await client.says('SET ann:1 hidden', 'AUTH ann hidden', 'AUTH ann "of ann"');
-  expect(heard()).toEqual([
+  await client.send('SET ann:1 hidden', 'AUTH ann hidden', 'AUTH ann "of ann"');
+  expect(received()).toEqual([
     { command: 'set', keys: ['ann:1'], error: expect.stringMatching(/^NOAUTH/) },
     { user: 'ann', command: 'login', error: 'wrong' },
     { user: 'ann', command: 'login' },
   ]);
-  await client.says('SET ann:1 hidden', 'GET ann:1', 'PUBLISH ann:2 hidden');
-  expect(heard()).toEqual([{ user: 'ann', command: 'set', keys: ['ann:1'] }]);
-  await client.says('SET bob:1 hidden', 'MGET ann:1 bob:1', 'KEYS bob*');
+  await client.send('SET ann:1 hidden', 'GET ann:1', 'PUBLISH ann:2 hidden');
+  expect(received()).toEqual([{ user: 'ann', command: 'set', keys: ['ann:1'] }]);
+  await client.send('SET bob:1 hidden', 'MGET ann:1 bob:1', 'KEYS bob*');
   const denied = expect.stringMatching(/^NOPERM/);
-  expect(heard()).toEqual([
+  expect(received()).toEqual([
     { user: 'ann', command: 'set', keys: ['bob:1'], error: denied },
     { user: 'ann', command: 'mget', keys: ['ann:1', 'bob:1'], error: denied },
     { user: 'ann', command: 'keys', keys: [{ from: 'bob', to: 'boc' }], error: denied },
   ]);
-  await client.says('MULTI', 'LPUSH ann:1 hidden', 'DEL ann:1', 'EXEC');
-  expect(heard()).toEqual([
+  await client.send('MULTI', 'LPUSH ann:1 hidden', 'DEL ann:1', 'EXEC');
+  expect(received()).toEqual([
     { user: 'ann', command: 'lpush', keys: ['ann:1'], error: expect.stringMatching(/^WRONGTYPE/) },
     { user: 'ann', command: 'del', keys: ['ann:1'] },
   ]);
@@ -271,18 +274,18 @@ test('names and passwords may have any letters', async () => {
   const name = Buffer.from('zoë').toString('latin1');
   const enter = vi.spyOn(USERS, 'authenticate');
   const login = String.raw`AUTH "zo\xc3\xab" "of zo\xc3\xab"`;
-  expect(await client.says(login, 'ACL WHOAMI')).toBe(`+OK\r\n$4\r\n${name}\r\n`);
-  await client.says(`HELLO 2 ${login}`);
+  expect(await client.send(login, 'ACL WHOAMI')).toBe(`+OK\r\n$4\r\n${name}\r\n`);
+  await client.send(`HELLO 2 ${login}`);
   expect(enter.mock.calls.map((call) => call.slice(0, 2))).toEqual([0, 1].map(() => ['zoë', 'of zoë']));
   enter.mockRestore();
 });
 
 test('a scan needs the permission for the pattern that it goes by', async () => {
   const client = await connected({ users: USERS });
-  await client.says('AUTH ann "of ann"');
-  expect(await client.says('SCAN 0 MATCH ann:* MATCH *')).toMatch(/^-NOPERM/);
-  expect(await client.says('SCAN 0 MATCH * NOVALUES MATCH ann:*')).toBe('*2\r\n$1\r\n0\r\n*0\r\n');
-  expect(await client.says('SCAN 0')).toContain("reading 'redis/' and what begins so");
+  await client.send('AUTH ann "of ann"');
+  expect(await client.send('SCAN 0 MATCH ann:* MATCH *')).toMatch(/^-NOPERM/);
+  expect(await client.send('SCAN 0 MATCH * NOVALUES MATCH ann:*')).toBe('*2\r\n$1\r\n0\r\n*0\r\n');
+  expect(await client.send('SCAN 0')).toContain("reading 'redis/' and what begins so");
 });
 
 test('who comes a moment before the node knows its users waits, and is served', async () => {
@@ -295,26 +298,26 @@ test('who comes a moment before the node knows its users waits, and is served', 
     },
   };
   const client = await connected({ users: users as CoreUsers });
-  expect(await client.says('SET a 1', 'GET a')).toBe('+OK\r\n$1\r\n1\r\n');
+  expect(await client.send('SET a 1', 'GET a')).toBe('+OK\r\n$1\r\n1\r\n');
 });
 
 test('a permission that is taken away ends also for who waits with it, and for a transaction that was begun', async () => {
   let isPermitted = true;
-  const objection = (): CoreError | undefined => (isPermitted ? undefined : denied);
-  const ann = { users: { objectionToReading: objection, objectionToWriting: objection } };
+  const denial = (): CoreError | undefined => (isPermitted ? undefined : denied);
+  const ann = { users: { objectionToReading: denial, objectionToWriting: denial } };
   const as = (who: { name: string }): unknown => (who.name === 'ann' ? ann : USERS.as(who as never));
   const root = await connected({ users: { ...USERS, as } as unknown as CoreUsers });
   const [waiting, gathering] = [new Client(port), new Client(port)];
-  const taken = waiting.says('AUTH ann "of ann"', 'BLPOP jobs 0');
+  const taken = waiting.send('AUTH ann "of ann"', 'BLPOP jobs 0');
   // The end of what it says is gathered too, so it is heard with the answer to `EXEC`, or with what follows.
-  void gathering.says('AUTH ann "of ann"', 'MULTI', 'SET a 1');
-  await root.says('AUTH root "of root"');
-  await expect.poll(() => root.says('CLIENT LIST')).toMatch(/cmd=blpop.*cmd=echo|cmd=echo.*cmd=blpop/s);
+  void gathering.send('AUTH ann "of ann"', 'MULTI', 'SET a 1');
+  await root.send('AUTH root "of root"');
+  await expect.poll(() => root.send('CLIENT LIST')).toMatch(/cmd=blpop.*cmd=echo|cmd=echo.*cmd=blpop/s);
   isPermitted = false;
-  expect(await root.says('RPUSH jobs x')).toBe(':1\r\n');
+  expect(await root.send('RPUSH jobs x')).toBe(':1\r\n');
   expect(await taken).toMatch(/^\+OK\r\n-NOPERM/);
-  expect(await gathering.says('EXEC')).toMatch(/QUEUED\r\n-NOPERM/);
-  expect(await root.says('LLEN jobs', 'EXISTS a')).toBe(':1\r\n:0\r\n');
+  expect(await gathering.send('EXEC')).toMatch(/QUEUED\r\n-NOPERM/);
+  expect(await root.send('LLEN jobs', 'EXISTS a')).toBe(':1\r\n:0\r\n');
   for (const each of [waiting, gathering]) await each.close();
 });
 
@@ -328,7 +331,7 @@ test.each([
   'SUBSCRIBE b c',
 ])('nothing is done of a transaction with %s, which cannot be had', async (command) => {
   const client = await connected();
-  expect(await client.says('MULTI', 'SET a 1', command, 'EXEC', 'EXISTS a b')).toMatch(
+  expect(await client.send('MULTI', 'SET a 1', command, 'EXEC', 'EXISTS a b')).toMatch(
     /^\+OK\r\n\+QUEUED\r\n-ERR .*\r\n-EXECABORT .*\r\n:0\r\n$/,
   );
 });
@@ -336,75 +339,75 @@ test.each([
 test('the greatest number of 64 bits means all, as an index and as a count', async () => {
   const client = await connected();
   const [all, one] = ['9223372036854775807', '*1\r\n$1\r\na\r\n'];
-  await client.says('RPUSH l a', 'ZADD z 1 a', 'SET t a');
+  await client.send('RPUSH l a', 'ZADD z 1 a', 'SET t a');
   for (const command of [
     `LRANGE l -${all} ${all}`,
     `ZRANGE z 0 ${all}`,
     `ZRANGEBYSCORE z 0 1 LIMIT 0 ${all}`,
     `LPOP l ${all}`,
   ])
-    expect(await client.says(command), command).toBe(one);
-  expect(await client.says(`GETRANGE t 0 ${all}`)).toBe('$1\r\na\r\n');
-  expect(await client.says('LRANGE l 0 9223372036854775808', `INCRBY n ${all}`)).toMatch(/^(-ERR .* range\r\n){2}$/);
+    expect(await client.send(command), command).toBe(one);
+  expect(await client.send(`GETRANGE t 0 ${all}`)).toBe('$1\r\na\r\n');
+  expect(await client.send('LRANGE l 0 9223372036854775808', `INCRBY n ${all}`)).toMatch(/^(-ERR .* range\r\n){2}$/);
 });
 
 test('fractions that are added and taken away again leave no dust', async () => {
   const client = await connected();
-  expect(await client.says('INCRBYFLOAT a 0.1', 'INCRBYFLOAT a 0.2', 'INCRBYFLOAT a -0.3')).toMatch(/\n0\r\n$/);
-  expect(await client.says('HSET h f 100.1', 'HINCRBYFLOAT h f -100')).toBe(':1\r\n$3\r\n0.1\r\n');
+  expect(await client.send('INCRBYFLOAT a 0.1', 'INCRBYFLOAT a 0.2', 'INCRBYFLOAT a -0.3')).toMatch(/\n0\r\n$/);
+  expect(await client.send('HSET h f 100.1', 'HINCRBYFLOAT h f -100')).toBe(':1\r\n$3\r\n0.1\r\n');
 });
 
 test('without users, the default user takes any password when he is named, as in Redis', async () => {
   const client = await connected();
-  const answers = await client.says('AUTH default any', 'AUTH any', 'AUTH ann any', 'HELLO 2 AUTH default any');
+  const answers = await client.send('AUTH default any', 'AUTH any', 'AUTH ann any', 'HELLO 2 AUTH default any');
   expect(answers).toMatch(/^\+OK\r\n(-ERR .*has no users\r\n){2}\*\d+\r\n/);
 });
 
 test('a transaction cannot change the protocol of its answer', async () => {
   const client = await connected();
-  expect(await client.says('MULTI', 'GET a', 'HELLO 3', 'EXEC')).toMatch(/-ERR .*inside a transaction\r\n-EXECABORT/);
-  expect(await client.says('MULTI', 'HELLO', 'HELLO 2', 'EXEC')).toMatch(/^\+OK\r\n(\+QUEUED\r\n){2}\*2\r\n/);
+  expect(await client.send('MULTI', 'GET a', 'HELLO 3', 'EXEC')).toMatch(/-ERR .*inside a transaction\r\n-EXECABORT/);
+  expect(await client.send('MULTI', 'HELLO', 'HELLO 2', 'EXEC')).toMatch(/^\+OK\r\n(\+QUEUED\r\n){2}\*2\r\n/);
 });
 
 test('COMMAND says which commands are about channels', async () => {
   const client = await connected();
-  for (const name of ['publish', 'psubscribe']) expect(await client.says(`COMMAND INFO ${name}`)).toContain('pubsub');
-  expect(await client.says('COMMAND INFO get')).not.toContain('pubsub');
+  for (const name of ['publish', 'psubscribe']) expect(await client.send(`COMMAND INFO ${name}`)).toContain('pubsub');
+  expect(await client.send('COMMAND INFO get')).not.toContain('pubsub');
 });
 
 test('what a waiting client moves goes to who waits for it there, before the next command', async () => {
   const [client, mover, taker] = [await connected(), new Client(port), new Client(port)];
-  const heard = [mover.says('BLMOVE jobs done LEFT RIGHT 0'), taker.says('BLPOP done 0')];
-  await expect.poll(() => client.says('INFO clients')).toContain('blocked_clients:2');
-  expect(await client.says('RPUSH jobs a', 'LPOP done')).toBe(':1\r\n$-1\r\n');
-  await Promise.all(heard);
+  const received = [mover.send('BLMOVE jobs done LEFT RIGHT 0'), taker.send('BLPOP done 0')];
+  await expect.poll(() => client.send('INFO clients')).toContain('blocked_clients:2');
+  expect(await client.send('RPUSH jobs a', 'LPOP done')).toBe(':1\r\n$-1\r\n');
+  await Promise.all(received);
   for (const each of [mover, taker]) await each.close();
 });
 
 test.each(['MSET', 'MULTI'])('all keys of one %s win or lose together: they have one time', async (command) => {
   const client = await connected();
   const keys = Array.from({ length: 2000 }, (_, at) => `k${at}`);
-  if (command === 'MSET') await client.says(`MSET ${keys.join(' v ')} v`);
-  else await client.says('MULTI', ...keys.map((key) => `SET ${key} v`), 'EXEC');
+  if (command === 'MSET') await client.send(`MSET ${keys.join(' v ')} v`);
+  else await client.send('MULTI', ...keys.map((key) => `SET ${key} v`), 'EXEC');
   const store = nodes.at(-1)!.cells('quorate/redis');
   expect(new Set(keys.map((key) => store.read(key).writers('s')[0]!.atMs)).size).toBe(1);
 });
 
 test.each(['DEL a', 'PERSIST a', 'EXPIRE a 500 GT'])('%s fails again while no second node has it', async (command) => {
   const client = await connected({ copies: 2 });
-  expect(await client.says('SET a 1 EX 1000', command, command)).toMatch(/^(-ERR 1 of 2 processes.*\r\n){3}$/);
+  expect(await client.send('SET a 1 EX 1000', command, command)).toMatch(/^(-ERR 1 of 2 processes.*\r\n){3}$/);
 });
 
 test('COPY may name the only database that there is', async () => {
   const client = await connected();
-  expect(await client.says('SET a 1', 'COPY a b DB 0', 'COPY a b DB 0', 'COPY a b DB 0 REPLACE')).toBe(
+  expect(await client.send('SET a 1', 'COPY a b DB 0', 'COPY a b DB 0', 'COPY a b DB 0 REPLACE')).toBe(
     '+OK\r\n:1\r\n:0\r\n:1\r\n',
   );
-  expect(await client.says('COPY a c DB 1')).toMatch(/^-ERR there is one database/);
+  expect(await client.send('COPY a c DB 1')).toMatch(/^-ERR there is one database/);
 });
 
 test('CLIENT INFO has the numbers that clients expect, also those that are not kept', async () => {
-  const info = await (await connected()).says('CLIENT INFO');
+  const info = await (await connected()).send('CLIENT INFO');
   for (const name of ['age', 'db', 'sub', 'multi', 'qbuf', 'qbuf-free', 'obl', 'oll', 'omem', 'tot-mem'])
     expect(info).toMatch(new RegExp(` ${name}=-?\\d+`));
 });
@@ -414,7 +417,7 @@ test('millions of digits before a letter are no number, which takes no time by t
 });
 
 test('SET takes the same kind of expiry twice, and the last counts', async () => {
-  expect(await (await connected()).says('SET a 1 EX 5 EX 650', 'TTL a', 'SET a 1 EX 5 PX 5')).toMatch(
+  expect(await (await connected()).send('SET a 1 EX 5 EX 650', 'TTL a', 'SET a 1 EX 5 PX 5')).toMatch(
     /^\+OK\r\n:6\d\d\r\n-ERR syntax/,
   );
 });
@@ -436,16 +439,16 @@ test('a node that is catching up does not end a key for the others', async () =>
   const client = await connected();
   using isBehind = vi.spyOn(nodes.at(-1)!, 'isBehind', 'get');
   using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
-  await client.says('HSET cart tea 1', 'PEXPIRE cart 50', 'SET text a PX 50');
-  await expect.poll(() => client.says('EXISTS cart text')).toBe(':0\r\n');
+  await client.send('HSET cart tea 1', 'PEXPIRE cart 50', 'SET text a PX 50');
+  await expect.poll(() => client.send('EXISTS cart text')).toBe(':0\r\n');
   isBehind.mockReturnValue(true);
-  expect(await client.says('HSET cart milk 1', 'SET text b KEEPTTL', 'SET text b', 'INCR other', 'HLEN cart')).toMatch(
+  expect(await client.send('HSET cart milk 1', 'SET text b KEEPTTL', 'SET text b', 'INCR other', 'HLEN cart')).toMatch(
     /^(-ERR this node is catching up.*\r\n){2}\+OK\r\n:1\r\n:0\r\n$/,
   );
   isBehind.mockReturnValue(false);
-  await client.says('PING');
+  await client.send('PING');
   isBehind.mockReturnValueOnce(true).mockReturnValueOnce(true);
-  expect(await client.says('HSET cart milk 1')).toBe(':1\r\n');
+  expect(await client.send('HSET cart milk 1')).toBe(':1\r\n');
 });
 
 test('nor by a move that has waited since before', async () => {
@@ -453,10 +456,10 @@ test('nor by a move that has waited since before', async () => {
   const worker = new Client(port);
   closing.push(() => worker.close());
   using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
-  const moved = worker.says('RPUSH doing a', 'PEXPIRE doing 50', 'BLMOVE todo doing LEFT LEFT 0');
-  await expect.poll(() => client.says('INFO clients', 'EXISTS doing')).toMatch(/blocked_clients:1.*\n:0\r\n$/s);
+  const moved = worker.send('RPUSH doing a', 'PEXPIRE doing 50', 'BLMOVE todo doing LEFT LEFT 0');
+  await expect.poll(() => client.send('INFO clients', 'EXISTS doing')).toMatch(/blocked_clients:1.*\n:0\r\n$/s);
   using isBehind = vi.spyOn(nodes.at(-1)!, 'isBehind', 'get').mockReturnValue(true);
-  expect(await client.says('RPUSH todo b', 'LLEN todo')).toBe(':1\r\n:1\r\n');
+  expect(await client.send('RPUSH todo b', 'LLEN todo')).toBe(':1\r\n:1\r\n');
   isBehind.mockReturnValue(false);
   expect(await moved).toMatch(/\$1\r\nb\r\n$/);
 });
@@ -464,14 +467,14 @@ test('nor by a move that has waited since before', async () => {
 test('a key that seems expired is deleted all the same: it may not seem so to others', async () => {
   const client = await connected();
   using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
-  await client.says('SET login ann PX 50');
-  await expect.poll(() => client.says('EXISTS login')).toBe(':0\r\n');
-  expect(await client.says('DEL login')).toBe(':0\r\n');
+  await client.send('SET login ann PX 50');
+  await expect.poll(() => client.send('EXISTS login')).toBe(':0\r\n');
+  expect(await client.send('DEL login')).toBe(':0\r\n');
   expect(nodes.at(-1)!.cells('quorate/redis').names).toEqual([]);
 });
 
 test('writes are answered where the application has replaced Promise', async () => {
   const client = await connected();
   vi.stubGlobal('Promise', class extends Promise<unknown> {});
-  expect(await client.says('INCR n').finally(() => vi.unstubAllGlobals())).toBe(':1\r\n');
+  expect(await client.send('INCR n').finally(() => vi.unstubAllGlobals())).toBe(':1\r\n');
 });

@@ -13,13 +13,13 @@ import {
 import { Instant } from '@quorate/patterns/base';
 import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
 import { Login } from './auth/login.ts';
-import { Neighbours } from './cluster/topology.ts';
+import { Topology } from './cluster/topology.ts';
 import { ReadAhead } from './connection/read-ahead.ts';
 import { Session } from './connection/session.ts';
-import { Consistent } from './consistent/consistent-keys.ts';
-import { Port } from './context.ts';
-import { binaryOf, Keyspace } from './data/keyspace.ts';
-import { encodeReply, Refusal } from './resp/reply.ts';
+import { ConsistentKeys } from './consistent/consistent-keys.ts';
+import { GatewayContext } from './context.ts';
+import { Keyspace, textToBinary } from './data/keyspace.ts';
+import { ErrorReply, encodeReply } from './resp/reply.ts';
 
 /** Options of {@link startRedisGateway}. */
 export interface RedisGatewayOptions extends Address {
@@ -45,80 +45,81 @@ export interface RedisGateway {
 
 const STORE = 'quorate/redis';
 /** As long as a write waits for its copies. */
-const ANSWERS_MS = 2000;
-const LOOK_MS = 10;
+const DRAIN_MS = 2000;
+const POLL_MS = 10;
 
 /** Serves the Redis protocol (RESP2 and RESP3) for the data of `node`. Rejects if the port cannot be bound. */
 export async function startRedisGateway(env: Env, node: DataNode, options: RedisGatewayOptions): Promise<RedisGateway> {
   const { host, port, copies: given = 1, connectionsMax, audit } = options;
   const copies = typeof given === 'function' ? given : () => given;
-  const places = new ConnectionLimiter(connectionsMax);
+  const limiter = new ConnectionLimiter(connectionsMax);
   const keyspace = new Keyspace(node.cells(STORE, { copies: copies() }), () => env.clock.wall(), {
     copies,
     isInDoubt: () => node.isInDoubt,
   });
   const { core, prefixes = [] } = options.consistent ?? {};
-  const consistent = core && prefixes.length > 0 ? new Consistent(env, core, prefixes.map(binaryOf)) : undefined;
-  const gate = new Port({ env, node, keyspace, copies, connectionsMax, audit, consistent });
-  await gate.expiry.reviewed;
-  const tell = rateLimitedWarning(env.log);
+  const consistent =
+    core && prefixes.length > 0 ? new ConsistentKeys(env, core, prefixes.map(textToBinary)) : undefined;
+  const context = new GatewayContext({ env, node, keyspace, copies, connectionsMax, audit, consistent });
+  await context.expiry.reviewed;
+  const warn = rateLimitedWarning(env.log);
   const listener = await env.net.listen({ host, port }, (connection) => {
     const { host: from } = connection.remote;
-    const objection = connection.caller?.objection;
-    if (objection !== undefined) return turnAway(connection, `NOAUTH ${objection}`);
+    const denial = connection.caller?.objection;
+    if (denial !== undefined) return rejectConnection(connection, `NOAUTH ${denial}`);
     const { shortage } = connection;
     const full =
-      shortage === 'most' || (shortage === 'some' && places.taken >= FIRST_CLIENTS)
+      shortage === 'most' || (shortage === 'some' && limiter.taken >= FIRST_CLIENTS)
         ? 'there are too few file descriptors: raise the limit (ulimit -n)'
-        : places.objectionTo(from);
+        : limiter.objectionTo(from);
     if (full !== undefined) {
-      tell(`redis port: refusing connections, ${full}`);
-      gate.refused += 1;
-      return turnAway(connection, `ERR max number of clients reached: ${full}`);
+      warn(`redis port: refusing connections, ${full}`);
+      context.refused += 1;
+      return rejectConnection(connection, `ERR max number of clients reached: ${full}`);
     }
-    places.take(from);
-    gate.connections += 1;
-    const id = gate.connections;
-    const ahead = new ReadAhead(connection, gate);
-    const session = new Session(ahead, gate, {
+    limiter.take(from);
+    context.connections += 1;
+    const id = context.connections;
+    const ahead = new ReadAhead(connection, context);
+    const session = new Session(ahead, context, {
       id,
       login: new Login(options.users, from, connection.caller?.commonName, audit),
       ended: () => {
-        if (gate.clients.delete(id)) places.leave(from);
+        if (context.clients.delete(id)) limiter.leave(from);
       },
     });
-    gate.clients.set(id, session);
+    context.clients.set(id, session);
     ahead.handler = session;
     return ahead;
   });
-  gate.port = listener.address.port;
-  const reachable = { host: hostOf(node.address), port: gate.port };
-  gate.neighbours = await Neighbours.join(node, reachable, gate.random);
+  context.port = listener.address.port;
+  const reachable = { host: hostOf(node.address), port: context.port };
+  context.topology = await Topology.join(node, reachable, context.random);
   return {
     address: listener.address,
     close: async () => {
       const closed = listener.close();
-      for (const client of [...gate.clients.values()]) client.leave();
-      await untilAnswered(env, gate);
-      for (const part of [gate, keyspace]) part[Symbol.dispose]();
-      await gate.neighbours?.leave().catch(() => {});
+      for (const client of [...context.clients.values()]) client.disconnect();
+      await waitForReplies(env, context);
+      for (const part of [context, keyspace]) part[Symbol.dispose]();
+      await context.topology?.leave().catch(() => {});
       await closed;
     },
   };
 }
 
 /** The item of a pop whose answer is cut off is gone. */
-async function untilAnswered({ clock, timers }: Env, { clients }: Port): Promise<void> {
-  const until = clock.monotonic() + ANSWERS_MS;
-  while ([...clients.values()].some(({ owed }) => owed > 0) && clock.monotonic() < until)
-    await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), LOOK_MS), resolve));
+async function waitForReplies({ clock, timers }: Env, { clients }: GatewayContext): Promise<void> {
+  const until = clock.monotonic() + DRAIN_MS;
+  while ([...clients.values()].some(({ pendingReplies }) => pendingReplies > 0) && clock.monotonic() < until)
+    await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), POLL_MS), resolve));
 }
 
 const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1');
 
 /** In the words that clients know. */
-function turnAway(connection: Connection, why: string): ConnectionHandler {
-  connection.write(encodeReply(new Refusal(why), 2));
+function rejectConnection(connection: Connection, message: string): ConnectionHandler {
+  connection.write(encodeReply(new ErrorReply(message), 2));
   connection.close();
   return { data() {}, closed() {} };
 }

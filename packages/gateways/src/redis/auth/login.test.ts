@@ -9,9 +9,9 @@ test.each(['isBehind', 'isUnknown'] as const)(
     const login = new Login(users as unknown as CoreUsers, 'here');
     const key = new TextEncoder().encode('a');
     const objections = () => [
-      login.objection?.message,
-      login.objectionTo('get', [key])?.message,
-      login.objectionToDemands([])?.message,
+      login.denial?.message,
+      login.checkCommand('get', [key])?.message,
+      login.checkPermissions([])?.message,
     ];
     for (const message of objections()) expect(message).toMatch(/^LOADING /);
     await expect(login.enter('ann', 'a')).rejects.toThrow(/^LOADING /);
@@ -24,8 +24,8 @@ test('whose password was changed is asked for it anew', () => {
   const stale = (): CoreError => new CoreError('invalid-token', 'invalid auth token');
   const own = { users: { objectionToReading: stale, objectionToAdministration: stale } };
   const login = new Login({ enabled: true, as: () => own } as unknown as CoreUsers, 'here', 'ann');
-  expect(login.objectionTo('get', [Uint8Array.of(97)])?.message).toMatch(/^NOAUTH /);
-  for (const command of ['monitor', 'PING']) expect(login.objectionTo(command, [])?.message).toMatch(/^NOAUTH /);
+  expect(login.checkCommand('get', [Uint8Array.of(97)])?.message).toMatch(/^NOAUTH /);
+  for (const command of ['monitor', 'PING']) expect(login.checkCommand(command, [])?.message).toMatch(/^NOAUTH /);
 });
 
 test.each([
@@ -49,5 +49,5 @@ test('who has said the right password before names count is served afterwards, a
   await expect(logins[1]!.enter('ann', 'wrong')).rejects.toThrow('no users');
   await logins[2]!.enter('default', 'wrong');
   users.enabled = true;
-  expect(logins.map((each) => each.objection?.message.slice(0, 6) ?? each.user)).toEqual(['ann', 'NOAUTH', 'NOAUTH']);
+  expect(logins.map((each) => each.denial?.message.slice(0, 6) ?? each.user)).toEqual(['ann', 'NOAUTH', 'NOAUTH']);
 });

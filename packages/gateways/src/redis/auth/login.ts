@@ -2,23 +2,23 @@ import { prefixEnd } from '@quorate/cluster/client';
 import type { Audit, Caller, Core, CoreUsers } from '@quorate/cluster/core';
 import { CoreError } from '@quorate/cluster/core';
 import { bytesFromBinary, reasonOf } from '@quorate/patterns/base';
-import { plainReason, Refusal, refusalOf } from '../resp/reply.ts';
-import { type Demand, demandsOf } from './permissions.ts';
+import { ErrorReply, errorText, toErrorReply } from '../resp/reply.ts';
+import { type Permission, requiredPermissions } from './permissions.ts';
 
 /** Before each key and channel, where the cluster's permissions are asked. */
 const PREFIX = 'redis/';
 
 /** Clients of Redis know the first word, and try again. */
-const BEHIND = 'LOADING this node has just been started, and needs a majority of the members to know its users';
+const LOADING = 'LOADING this node has just been started, and needs a majority of the members to know its users';
 
-const NAMELESS = 'NOAUTH Authentication required.';
+const NOAUTH = 'NOAUTH Authentication required.';
 
 /** Who a client is, once he has said so, and what he may do. */
 export class Login {
   readonly #users: CoreUsers | undefined;
   readonly #from: string;
   readonly #audit: Audit | undefined;
-  readonly #certified: string | undefined;
+  readonly #certificateName: string | undefined;
   #core: Core | undefined;
   #name = 'default';
 
@@ -27,11 +27,11 @@ export class Login {
     this.#audit = audit;
     this.#users = users;
     this.#from = from;
-    this.#certified = users === undefined ? undefined : name;
-    this.leave();
+    this.#certificateName = users === undefined ? undefined : name;
+    this.reset();
   }
 
-  get #own(): CoreUsers | undefined {
+  get #scopedUsers(): CoreUsers | undefined {
     return this.#core?.users;
   }
 
@@ -41,7 +41,7 @@ export class Login {
 
   /** For those who write down who has done something: nobody while names do not count, or before he has said one. */
   get user(): string | undefined {
-    return this.#users?.enabled === true && this.#own !== undefined ? this.#name : undefined;
+    return this.#users?.enabled === true && this.#scopedUsers !== undefined ? this.#name : undefined;
   }
 
   /** The core for him: it asks for his permissions by itself. */
@@ -55,35 +55,35 @@ export class Login {
   }
 
   /** Why he is not served at all now. */
-  get objection(): Refusal | undefined {
-    if (this.isLoading) return new Refusal(BEHIND);
-    if (this.#users?.enabled !== true || this.#own !== undefined) return undefined;
-    return new Refusal(NAMELESS);
+  get denial(): ErrorReply | undefined {
+    if (this.isLoading) return new ErrorReply(LOADING);
+    if (this.#users?.enabled !== true || this.#scopedUsers !== undefined) return undefined;
+    return new ErrorReply(NOAUTH);
   }
 
   /** Why he may not run a command now. */
-  objectionTo(command: string, args: readonly Uint8Array[]): Refusal | undefined {
-    if (this.isLoading) return this.objection;
+  checkCommand(command: string, args: readonly Uint8Array[]): ErrorReply | undefined {
+    if (this.isLoading) return this.denial;
     if (this.#users?.enabled !== true) return undefined;
-    const demands = demandsOf(command, args);
-    if (demands !== undefined && demands.length > 0) return this.objection ?? this.objectionToDemands(demands);
-    const objection = this.#own?.objectionToAdministration?.();
+    const permissions = requiredPermissions(command, args);
+    if (permissions !== undefined && permissions.length > 0) return this.denial ?? this.checkPermissions(permissions);
+    const denial = this.#scopedUsers?.objectionToAdministration?.();
     // What is about no key is for everybody whose login still holds.
-    if (demands !== undefined && objection?.code !== 'invalid-token') return this.objection;
-    return this.objection ?? (objection && refusalFor(objection, `only root may run ${command}`));
+    if (permissions !== undefined && denial?.code !== 'invalid-token') return this.denial;
+    return this.denial ?? (denial && authErrorReply(denial, `only root may run ${command}`));
   }
 
-  objectionToDemands(demands: readonly Demand[]): Refusal | undefined {
-    if (this.isLoading) return this.objection;
+  checkPermissions(permissions: readonly Permission[]): ErrorReply | undefined {
+    if (this.isLoading) return this.denial;
     if (this.#users?.enabled !== true) return undefined;
-    for (const { access, name, isPrefix } of demands) {
+    for (const { access, name, isPrefix } of permissions) {
       const key = bytesFromBinary(PREFIX + name);
       const range = isPrefix ? { key, rangeEnd: prefixEnd(key) } : { key };
-      const objection =
-        this.#own?.objectionToReading(range) ?? (access === 'write' ? this.#toWriting(range) : undefined);
-      if (objection !== undefined)
-        return refusalFor(
-          objection,
+      const denial =
+        this.#scopedUsers?.objectionToReading(range) ?? (access === 'write' ? this.#checkWrite(range) : undefined);
+      if (denial !== undefined)
+        return authErrorReply(
+          denial,
           `${access === 'read' ? 'reading' : 'reading and writing'} '${PREFIX}${name}'${isPrefix ? ' and what begins so' : ''}`,
         );
     }
@@ -91,56 +91,58 @@ export class Login {
   }
 
   /** He is who he was when he came. */
-  leave(): void {
-    this.#core = this.#certified === undefined ? undefined : this.#users?.as(this.#certified);
-    this.#name = this.#certified ?? 'default';
+  reset(): void {
+    this.#core = this.#certificateName === undefined ? undefined : this.#users?.as(this.#certificateName);
+    this.#name = this.#certificateName ?? 'default';
   }
 
-  /** `said`: undefined when he gives a password alone. */
-  async enter(said: string | undefined, password: string): Promise<void> {
+  /** `username`: undefined when he gives a password alone. */
+  async authenticate(username: string | undefined, password: string): Promise<void> {
     const users = this.#users;
-    const name = said ?? 'default';
-    if (this.isLoading) throw new Refusal(BEHIND);
-    if (users?.enabled !== true) return this.#enterEarly(said, password);
-    const tell = (error?: string): void =>
+    const name = username ?? 'default';
+    if (this.isLoading) throw new ErrorReply(LOADING);
+    if (users?.enabled !== true) return this.#authenticateEarly(username, password);
+    const record = (error?: string): void =>
       this.#audit?.({ protocol: 'redis', address: this.#from, user: name, command: 'login', error });
     const caller = await users.authenticate(name, password, this.#from).catch((error: unknown) => {
-      tell(reasonOf(error));
-      return refuse(error);
+      record(reasonOf(error));
+      return rejectLogin(error);
     });
-    tell();
+    record();
     this.#core = users.as(caller);
     this.#name = name;
   }
 
   /** Clients say their password when they connect, and not again when names begin to count. */
-  async #enterEarly(said: string | undefined, password: string): Promise<void> {
-    const name = said ?? 'default';
+  async #authenticateEarly(username: string | undefined, password: string): Promise<void> {
+    const name = username ?? 'default';
     const caller = await this.#users?.authenticateEarly?.(name, password, this.#from).catch(() => undefined);
     if (caller !== undefined) {
       this.#core = this.#users!.as(caller);
       this.#name = name;
     }
     // As in Redis, whose default user takes any password until he has one.
-    else if (said !== 'default')
-      throw new Refusal(
+    else if (username !== 'default')
+      throw new ErrorReply(
         'ERR AUTH called without any password configured for the default user: the cluster has no users',
       );
   }
 
-  #toWriting(range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array }): CoreError | undefined {
-    const own = this.#own!;
-    return own.objectionToWriting === undefined ? own.objectionToAdministration?.() : own.objectionToWriting(range);
+  #checkWrite(range: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array }): CoreError | undefined {
+    const scopedUsers = this.#scopedUsers!;
+    return scopedUsers.objectionToWriting === undefined
+      ? scopedUsers.objectionToAdministration?.()
+      : scopedUsers.objectionToWriting(range);
   }
 }
 
 /** Whose password was changed lacks no permission: he has to say who he is anew. */
-function refusalFor(error: CoreError, what: string): Refusal {
-  return new Refusal(error.code === 'invalid-token' ? NAMELESS : `NOPERM ${plainReason(error)}: ${what}`);
+function authErrorReply(error: CoreError, what: string): ErrorReply {
+  return new ErrorReply(error.code === 'invalid-token' ? NOAUTH : `NOPERM ${errorText(error)}: ${what}`);
 }
 
-function refuse(error: unknown): Promise<Caller> {
+function rejectLogin(error: unknown): Promise<Caller> {
   if (!(error instanceof CoreError)) throw error;
-  if (error.code === 'too-many-requests') throw refusalOf(error);
-  throw new Refusal(`WRONGPASS invalid username-password pair or user is disabled.`);
+  if (error.code === 'too-many-requests') throw toErrorReply(error);
+  throw new ErrorReply(`WRONGPASS invalid username-password pair or user is disabled.`);
 }

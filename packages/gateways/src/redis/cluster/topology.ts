@@ -5,7 +5,7 @@ import type { Address } from '@quorate/env';
 const ROOM = 'quorate/redis';
 export const SLOTS = 16_384;
 
-export interface Neighbour extends Address {
+export interface GatewayNode extends Address {
   /** 40 hexadecimal digits. */
   readonly id: string;
   /** Every node takes every key. Clients that ask want an owner of each slot: so all have equal parts. */
@@ -13,7 +13,7 @@ export interface Neighbour extends Address {
   readonly last: number;
 }
 
-export class Neighbours {
+export class Topology {
   readonly id: string;
   readonly #self: Address;
   readonly #room: Presence<Address>;
@@ -24,11 +24,11 @@ export class Neighbours {
     this.#self = self;
   }
 
-  static async join(node: DataNode, self: Address, random: () => number): Promise<Neighbours> {
+  static async join(node: DataNode, self: Address, random: () => number): Promise<Topology> {
     const id = Array.from({ length: 40 }, () => Math.floor(random() * 16).toString(16)).join('');
     const room = node.presence<Address>(ROOM);
     await room.join(id, self);
-    return new Neighbours(room, id, self);
+    return new Topology(room, id, self);
   }
 
   leave(): Promise<void> {
@@ -36,7 +36,7 @@ export class Neighbours {
   }
 
   /** Sorted by their slots; this one at least. */
-  async list(): Promise<readonly Neighbour[]> {
+  async list(): Promise<readonly GatewayNode[]> {
     const there = (await this.#room.list()).map(({ id, data }) => ({ ...data!, id }));
     const all = there.length > 0 ? there : [{ ...this.#self, id: this.id }];
     const bound = (at: number): number => Math.floor((at * SLOTS) / all.length);

@@ -2,7 +2,7 @@
  * Where each command has its keys, and whether it only reads them: for clients that ask (`COMMAND`), and for permissions. A line is
  * `r` or `w`, or `-` for what only looks but is not called reading, the first key, the last one (below 0 from the end), the step, and the commands. `#n`: argument n says how many keys follow.
  */
-import { nameOf } from '../data/keyspace.ts';
+import { toBinary } from '../data/keyspace.ts';
 
 const TABLE = `
 r 1 1 1: GETBIT BITCOUNT BITPOS
@@ -59,11 +59,14 @@ function specsOf(line: string): [string, KeySpec][] {
 export const keySpecOf = (command: string): KeySpec | undefined => SPECS.get(command);
 
 /** The keys among the arguments, which are well-formed as far as their number goes. */
-export function keysAmong({ first, last, step, counted }: KeySpec, args: readonly Uint8Array[]): readonly Uint8Array[] {
+export function extractKeys(
+  { first, last, step, counted }: KeySpec,
+  args: readonly Uint8Array[],
+): readonly Uint8Array[] {
   const end = last < 0 ? args.length + last + 1 : last;
   const found = first === 0 ? [] : args.slice(first - 1, end).filter((_, at) => at % step === 0);
   if (counted === undefined) return found;
-  const count = Number(nameOf((args[counted - 1] ?? NOTHING).subarray(0, 9)));
+  const count = Number(toBinary((args[counted - 1] ?? EMPTY).subarray(0, 9)));
   return [...found, ...args.slice(counted, counted + Math.max(0, count))];
 }
 
@@ -75,4 +78,4 @@ export function scanPattern(options: readonly string[]): string {
   return pattern;
 }
 
-const NOTHING: Uint8Array = new Uint8Array(0);
+const EMPTY: Uint8Array = new Uint8Array(0);

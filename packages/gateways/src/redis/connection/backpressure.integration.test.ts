@@ -34,22 +34,22 @@ test('of small commands that write much, few are under way at a time', async () 
     most = Math.max(most, ++open);
     return edit.apply(this, given).finally(() => open--);
   });
-  const answers = await client.says(...Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1`));
+  const answers = await client.send(...Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1`));
   expect([answers, most]).toEqual([':0\r\n'.repeat(20), 3]);
-  await client.says(`SADD many ${Array.from({ length: 3000 }, (_, i) => i).join(' ')}`);
+  await client.send(`SADD many ${Array.from({ length: 3000 }, (_, i) => i).join(' ')}`);
   most = 0;
-  await client.says(...[...'abcdef'].map((key) => `COPY many ${key}`));
+  await client.send(...[...'abcdef'].map((key) => `COPY many ${key}`));
   expect(most).toBe(2);
 });
 
 test('a search looks no further than it must', async () => {
   const client = await connected();
   const many = Array.from({ length: 1000 }, (_, i) => i).join(' ');
-  await client.says(`RPUSH l ${many}`, `SADD large ${many}`, 'SADD small 7 x');
+  await client.send(`RPUSH l ${many}`, `SADD large ${many}`, 'SADD small 7 x');
   using item = vi.spyOn(Value.prototype, 'item');
   using names = vi.spyOn(Value.prototype, 'names');
   expect(
-    await client.says('LPOS l 998 RANK -1', 'LREM l 1 0', 'SINTERCARD 2 large small', 'SDIFFSTORE d small large'),
+    await client.send('LPOS l 998 RANK -1', 'LREM l 1 0', 'SINTERCARD 2 large small', 'SDIFFSTORE d small large'),
   ).toBe(':998\r\n:1\r\n:1\r\n:1\r\n');
   expect([item.mock.calls.length, names.mock.results.map(({ value }) => value.length)]).toEqual([3, [2, 2]]);
 });
@@ -64,12 +64,12 @@ test('what is held back is done though its client has gone, who is forgotten the
   socket.write(Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1\r\n`).join(''), () =>
     socket.destroy(),
   );
-  await expect.poll(() => client.says('BITCOUNT seen'), { timeout: 20_000 }).toBe(':20\r\n');
-  await expect.poll(() => client.says('INFO clients'), { timeout: 20_000 }).toContain('connected_clients:1');
+  await expect.poll(() => client.send('BITCOUNT seen'), { timeout: 20_000 }).toBe(':20\r\n');
+  await expect.poll(() => client.send('INFO clients'), { timeout: 20_000 }).toContain('connected_clients:1');
 });
 
 test('few answers are made while an earlier one is missing; all before a broken command are given', async () => {
-  await (await connected()).says('SETBIT large 8000000 1');
+  await (await connected()).send('SETBIT large 8000000 1');
   using read = vi.spyOn(Keyspace.prototype, 'read');
   const { edit } = Keyspace.prototype;
   let readMeanwhile = 0;
@@ -80,16 +80,16 @@ test('few answers are made while an earlier one is missing; all before a broken 
   });
   const socket = connect(port, '127.0.0.1');
   socket.write(`SET a 1\r\n${'GET large\r\n'.repeat(10)}*x\r\n`);
-  const heard = Buffer.concat(await socket.toArray()).toString('latin1');
-  expect([readMeanwhile, heard.split('$1000001').length - 1]).toEqual([3, 10]);
-  expect(heard.slice(-200)).toContain('-ERR Protocol error');
+  const received = Buffer.concat(await socket.toArray()).toString('latin1');
+  expect([readMeanwhile, received.split('$1000001').length - 1]).toEqual([3, 10]);
+  expect(received.slice(-200)).toContain('-ERR Protocol error');
 });
 
 test.each([['GETEX large EX 600'], ['MULTI', 'GET large', 'EXEC']])(
   'few are made before any is given: %s',
   async (...asked) => {
     const client = await connected();
-    await client.says('SETBIT large 8000000 1');
+    await client.send('SETBIT large 8000000 1');
     const { read } = Keyspace.prototype;
     let [open, most] = [0, 0];
     using _ = vi.spyOn(Keyspace.prototype, 'read').mockImplementation(function (this: Keyspace, key) {
@@ -97,7 +97,7 @@ test.each([['GETEX large EX 600'], ['MULTI', 'GET large', 'EXEC']])(
       queueMicrotask(() => open--);
       return read.call(this, key);
     });
-    await client.says(...Array.from({ length: 10 }, () => asked).flat());
+    await client.send(...Array.from({ length: 10 }, () => asked).flat());
     expect(most).toBe(3);
   },
 );

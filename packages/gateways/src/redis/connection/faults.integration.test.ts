@@ -39,7 +39,7 @@ async function connected(name: string): Promise<Socket> {
 }
 
 /** All that comes until the node closes. */
-async function heard(socket: Socket): Promise<string> {
+async function received(socket: Socket): Promise<string> {
   const texts: string[] = [];
   socket.on('data', (text) => texts.push(String(text))).on('end', () => socket.end());
   // Not `once`, which an error would end: some are still sending when the node has had enough.
@@ -49,7 +49,7 @@ async function heard(socket: Socket): Promise<string> {
 
 /** A number that `CLIENT LIST` shows of a client. */
 async function shown(name: string, what: string): Promise<number> {
-  const line = (await other.says('CLIENT LIST')).split('\n').find((line) => line.includes(`name=${name} `));
+  const line = (await other.send('CLIENT LIST')).split('\n').find((line) => line.includes(`name=${name} `));
   return Number(new RegExp(` ${what}=(\\d+)`).exec(line ?? '')?.[1]);
 }
 
@@ -67,7 +67,7 @@ test('a command for another type is refused, and changes nothing', async () => {
   const makers = { string: 'SET k x', hash: 'HSET k a x', set: 'SADD k a', zset: 'ZADD k 1 a', list: 'RPUSH k a' };
   for (const [type, make] of Object.entries(makers)) {
     const others = Object.entries(commands).flatMap(([of, some]) => (of === type ? [] : some));
-    const said = await other.says('DEL k none', make, ...others, 'TYPE k', 'EXISTS none');
+    const said = await other.send('DEL k none', make, ...others, 'TYPE k', 'EXISTS none');
     const answers = said.split('\r\n').slice(2, -1);
     expect(
       answers.slice(0, -2).filter((answer) => !answer.startsWith('-WRONGTYPE')),
@@ -80,36 +80,36 @@ test('a command for another type is refused, and changes nothing', async () => {
 test('512 MB are refused when they are announced, and so are lists in lists', async () => {
   const large = await connected('large');
   large.write(`*3\r\n${bulk('SET')}${bulk('a')}$536870912\r\n`);
-  expect(await heard(large)).toBe('-ERR Protocol error: a command may have 67108864 bytes here\r\n');
+  expect(await received(large)).toBe('-ERR Protocol error: a command may have 67108864 bytes here\r\n');
   const deep = await connected('deep');
   deep.write('*1\r\n'.repeat(100_000));
-  expect(await heard(deep)).toBe("-ERR Protocol error: expected '$', got '*'\r\n");
-  expect(await other.says('EXISTS a')).toBe(':0\r\n');
+  expect(await received(deep)).toBe("-ERR Protocol error: expected '$', got '*'\r\n");
+  expect(await other.send('EXISTS a')).toBe(':0\r\n');
 });
 
 test('what a web page makes a browser send is not taken for commands', async () => {
   for (const method of ['POST', 'PUT']) {
     const browser = await connected('browser');
     browser.end(`${method} / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET page 1\r\n`);
-    expect(await heard(browser)).toMatch(/-ERR Protocol error: this port speaks Redis, not HTTP\r\n$/);
+    expect(await received(browser)).toMatch(/-ERR Protocol error: this port speaks Redis, not HTTP\r\n$/);
   }
-  expect(await other.says('EXISTS page')).toBe(':0\r\n');
+  expect(await other.send('EXISTS page')).toBe(':0\r\n');
 });
 
 test('what comes before something that is no command is done', async () => {
   const broken = await connected('broken');
   broken.write('SET before 1\r\n*1\r\n:1\r\n');
-  expect(await heard(broken)).toBe("+OK\r\n-ERR Protocol error: expected '$', got ':'\r\n");
+  expect(await received(broken)).toBe("+OK\r\n-ERR Protocol error: expected '$', got ':'\r\n");
 });
 
 test('whoever ends his side after the last command hears all answers', async () => {
   const piped = await connected('piped');
   piped.end('SET piped 1\r\nINCR piped\r\nGET piped\r\nBLPOP none 0\r\n');
-  expect(await heard(piped)).toBe('+OK\r\n:2\r\n$1\r\n2\r\n*-1\r\n');
+  expect(await received(piped)).toBe('+OK\r\n:2\r\n$1\r\n2\r\n*-1\r\n');
 });
 
 test('what is not read is not made: a slow reader gets everything, in his time', async () => {
-  await other.says(`SET big ${'x'.repeat(60_000)}`);
+  await other.send(`SET big ${'x'.repeat(60_000)}`);
   const slow = await connected('slow');
   slow.pause();
   slow.write('GET big\r\n'.repeat(500));
@@ -131,13 +131,13 @@ test('who sends a whole pipeline before he reads gets all its answers, in order'
   blocking.end(texts.map((text) => command('ECHO', text)).join(''));
   await once(blocking, 'finish');
   expect(await shown('blocking', 'omem')).toBeLessThan(4 * MB);
-  const answers = heard(blocking);
+  const answers = received(blocking);
   blocking.resume();
   expect((await answers) === texts.map(bulk).join('')).toBe(true);
 });
 
 test('of one who never reads only so much is kept, and nothing once he is gone', async () => {
-  const keptMb = async () => Number(/mem_clients_normal:(\d+)/.exec(await other.says('INFO memory'))![1]) / MB;
+  const keptMb = async () => Number(/mem_clients_normal:(\d+)/.exec(await other.send('INFO memory'))![1]) / MB;
   const deaf = await connected('deaf');
   const echo = Buffer.from(command('ECHO', 'x'.repeat(MB)));
   deaf.pause();
@@ -154,53 +154,53 @@ test('of a client that waits only some commands are kept, and all are done', asy
   const text = 'x'.repeat(MB);
   for (let i = 0; i < 40; i++) waiting.write(command('APPEND', `part:${i}`, text));
   await expect.poll(() => shown('waiting', 'qbuf')).toBeGreaterThan(0);
-  const last = (): Promise<string> => other.says('STRLEN part:39');
+  const last = (): Promise<string> => other.send('STRLEN part:39');
   expect(await last()).toBe(':0\r\n');
   expect(await shown('waiting', 'qbuf')).toBeLessThan(4 * MB);
-  await other.says('RPUSH jobs go');
+  await other.send('RPUSH jobs go');
   await expect.poll(last, { timeout: 20_000 }).toBe(`:${MB}\r\n`);
   waiting.destroy();
 });
 
 test('when many begin large commands there is still room for small ones, and for all once they are gone', async () => {
   const large = await Promise.all(Array.from({ length: 6 }, (_, i) => connected(`large${i}`)));
-  const ends = Promise.race(large.map(heard));
+  const ends = Promise.race(large.map(received));
   const half = Buffer.alloc(50 * MB, 'x');
   for (const each of large) each.write(`*3\r\n${bulk('SET')}${bulk('a')}$${60 * MB}\r\n`);
   for (const each of large) each.write(half);
   expect(await ends).toMatch(/^-ERR Protocol error: .* no room for this command/);
-  expect(await other.says('SET small 1', 'MULTI', 'INCR small', 'EXEC')).toBe('+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n');
+  expect(await other.send('SET small 1', 'MULTI', 'INCR small', 'EXEC')).toBe('+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n');
   for (const each of large) each.destroy();
-  await expect.poll(() => other.says('INFO memory'), { timeout: 20_000 }).toMatch(/mem_clients_normal:\d{1,4}\r/);
+  await expect.poll(() => other.send('INFO memory'), { timeout: 20_000 }).toMatch(/mem_clients_normal:\d{1,4}\r/);
 });
 
 test('clients are listed and ended by their type and their id', async () => {
   const [listener, idle] = [await connected('listener'), await connected('idle')];
   listener.write('SUBSCRIBE news\r\n');
   await once(listener, 'data');
-  const names = async (filter: string) => (await other.says(`CLIENT LIST ${filter}`)).match(/(?<= name=)\w+/g);
-  const id = /id=(\d+) \S+ name=idle /.exec(await other.says('CLIENT LIST'))![1];
+  const names = async (filter: string) => (await other.send(`CLIENT LIST ${filter}`)).match(/(?<= name=)\w+/g);
+  const id = /id=(\d+) \S+ name=idle /.exec(await other.send('CLIENT LIST'))![1];
   expect([await names('TYPE pubsub'), await names(`ID ${id}`), await names('TYPE master')]).toEqual([
     ['listener'],
     ['idle'],
     null,
   ]);
-  expect(await other.says('CLIENT LIST TYPE odd')).toContain('Unknown client type');
-  expect(await other.says('CLIENT KILL SKIPME x')).toContain('syntax error');
-  await Promise.all([other.says('CLIENT KILL TYPE pubsub'), heard(listener)]);
+  expect(await other.send('CLIENT LIST TYPE odd')).toContain('Unknown client type');
+  expect(await other.send('CLIENT KILL SKIPME x')).toContain('syntax error');
+  await Promise.all([other.send('CLIENT KILL TYPE pubsub'), received(listener)]);
   expect(await names('TYPE normal')).toContain('idle');
   idle.destroy();
 });
 
 test('a node that is getting its data says that it loads, and answers for no key', async () => {
-  await other.says('SET kept 1');
+  await other.send('SET kept 1');
   {
     using _ = vi.spyOn(DataNode.prototype, 'isFilling', 'get').mockReturnValue(true);
     for (const command of ['GET kept', 'DEL kept', 'FLUSHALL', 'PING'])
-      expect(await other.says(command)).toContain('LOADING ');
-    expect(await other.says('INFO persistence')).toContain('loading:1');
+      expect(await other.send(command)).toContain('LOADING ');
+    expect(await other.send('INFO persistence')).toContain('loading:1');
   }
-  expect(await other.says('GET kept')).toContain('1');
+  expect(await other.send('GET kept')).toContain('1');
 });
 
 test('refusals are not answered either while answers are off, and RESET switches them on', async () => {
@@ -210,15 +210,15 @@ test('refusals are not answered either while answers are off, and RESET switches
       '\r\n',
     ),
   );
-  expect(await heard(socket)).toMatch(/^\$1\r\na\r\n\+RESET\r\n-ERR the name of a client/);
+  expect(await received(socket)).toMatch(/^\$1\r\na\r\n\+RESET\r\n-ERR the name of a client/);
 });
 
 test('what stands behind a wait ends with its client, and takes nothing', async () => {
-  await other.says('RPUSH second job');
+  await other.send('RPUSH second job');
   const socket = await connected('worker');
   socket.end('BLPOP first 0\r\nBLPOP second 0\r\nBLPOP first 0\r\n');
-  await heard(socket);
-  expect(await other.says('RPUSH first job', 'LLEN first', 'LLEN second')).toBe(':1\r\n'.repeat(3));
+  await received(socket);
+  expect(await other.send('RPUSH first job', 'LLEN first', 'LLEN second')).toBe(':1\r\n'.repeat(3));
 });
 
 test('who waits for an item hears messages meanwhile', async () => {
@@ -226,7 +226,7 @@ test('who waits for an item hears messages meanwhile', async () => {
   let text = '';
   socket.on('data', (more) => (text += more)).write('HELLO 3\r\nSUBSCRIBE meanwhile\r\nBLPOP never 0\r\n');
   await vi.waitFor(() => expect(text).toContain('meanwhile'), 20_000);
-  await other.says('PUBLISH meanwhile tidings');
+  await other.send('PUBLISH meanwhile tidings');
   await vi.waitFor(() => expect(text).toContain('tidings'), 20_000);
   socket.destroy();
 });
@@ -234,7 +234,7 @@ test('who waits for an item hears messages meanwhile', async () => {
 test('a wait without end gets no answer when its connection is ended', async () => {
   const waiter = await connected('worker');
   waiter.write('BLPOP never 0\r\n');
-  await expect.poll(() => other.says('CLIENT LIST')).toMatch(/name=worker .*cmd=blpop/);
-  const [said] = await Promise.all([heard(waiter), other.says(`CLIENT KILL ADDR 127.0.0.1:${waiter.localPort}`)]);
+  await expect.poll(() => other.send('CLIENT LIST')).toMatch(/name=worker .*cmd=blpop/);
+  const [said] = await Promise.all([received(waiter), other.send(`CLIENT KILL ADDR 127.0.0.1:${waiter.localPort}`)]);
   expect(said).toBe('');
 });

@@ -4,33 +4,33 @@
  */
 import type { Address, Connection, ConnectionHandler, Env, NetError } from '@quorate/env';
 
-const OWN_BYTES_MAX = 128 * 1024 * 1024;
-const ALL_BYTES_MAX = 256 * 1024 * 1024;
+const CLIENT_BYTES_MAX = 128 * 1024 * 1024;
+const TOTAL_BYTES_MAX = 256 * 1024 * 1024;
 /** Short chunks are joined up to that: each takes room besides its bytes, and a turn. */
 const JOINED_BYTES = 8192;
 
 /** Of all clients of a port. Apart from the room for commands, so that those who never read take nothing from the others. */
-interface Room {
+interface SharedBudget {
   readonly env: Pick<Env, 'tasks'>;
-  aheadBytes: number;
+  readAheadBytes: number;
 }
 
 export class ReadAhead implements Connection, ConnectionHandler {
   /** Before anything comes. */
   handler: ConnectionHandler | undefined;
   readonly #connection: Connection;
-  readonly #room: Room;
+  readonly #budget: SharedBudget;
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
   #isPaused = false;
   #isReading = true;
-  #willPass = false;
+  #isDeliveryScheduled = false;
   #hasEnded = false;
   #isClosing = false;
 
-  constructor(connection: Connection, room: Room) {
+  constructor(connection: Connection, budget: SharedBudget) {
     this.#connection = connection;
-    this.#room = room;
+    this.#budget = budget;
   }
 
   get remote(): Address {
@@ -45,17 +45,17 @@ export class ReadAhead implements Connection, ConnectionHandler {
 
   write(chunk: Uint8Array): void {
     this.#connection.write(chunk);
-    if (!this.#isReading) this.#look();
+    if (!this.#isReading) this.#updateFlow();
   }
 
   pause(): void {
     this.#isPaused = true;
-    this.#look();
+    this.#updateFlow();
   }
 
   resume(): void {
     this.#isPaused = false;
-    this.#look();
+    this.#updateFlow();
   }
 
   close(): void {
@@ -70,16 +70,16 @@ export class ReadAhead implements Connection, ConnectionHandler {
 
   data(chunk: Uint8Array): void {
     if (this.#isClosing) return;
-    if (this.#isPassing) return this.handler?.data(chunk);
+    if (this.#isPassThrough) return this.handler?.data(chunk);
     const isShort = (this.#chunks.at(-1)?.length ?? JOINED_BYTES) + chunk.length < JOINED_BYTES;
     this.#chunks.push(isShort ? Buffer.concat([this.#chunks.pop()!, chunk]) : chunk);
     this.#count(chunk.length);
-    this.#look();
+    this.#updateFlow();
   }
 
   drained(): void {
     this.handler?.drained?.();
-    this.#look();
+    this.#updateFlow();
   }
 
   ended(): void {
@@ -92,15 +92,15 @@ export class ReadAhead implements Connection, ConnectionHandler {
     this.handler?.closed(error);
   }
 
-  get #isPassing(): boolean {
+  get #isPassThrough(): boolean {
     return !this.#isPaused && this.#chunks.length === 0;
   }
 
-  #look(): void {
+  #updateFlow(): void {
     if (this.#isClosing) return;
-    if (!this.#isPaused && this.#chunks.length > 0) this.#passSoon();
-    const hasRoom = this.#bytes < OWN_BYTES_MAX && this.#room.aheadBytes < ALL_BYTES_MAX;
-    const isReading = this.#isPassing || (this.congested && hasRoom);
+    if (!this.#isPaused && this.#chunks.length > 0) this.#scheduleDelivery();
+    const hasCapacity = this.#bytes < CLIENT_BYTES_MAX && this.#budget.readAheadBytes < TOTAL_BYTES_MAX;
+    const isReading = this.#isPassThrough || (this.congested && hasCapacity);
     if (isReading === this.#isReading) return;
     this.#isReading = isReading;
     if (isReading) this.#connection.resume();
@@ -108,23 +108,23 @@ export class ReadAhead implements Connection, ConnectionHandler {
   }
 
   /** One chunk in a turn, so that other clients have theirs. */
-  #passSoon(): void {
-    if (this.#willPass) return;
-    this.#willPass = true;
-    this.#room.env.tasks.defer(() => {
-      this.#willPass = false;
+  #scheduleDelivery(): void {
+    if (this.#isDeliveryScheduled) return;
+    this.#isDeliveryScheduled = true;
+    this.#budget.env.tasks.defer(() => {
+      this.#isDeliveryScheduled = false;
       const chunk = this.#isPaused ? undefined : this.#chunks.shift();
       if (chunk === undefined) return;
       this.#count(-chunk.length);
       this.handler?.data(chunk);
       if (this.#hasEnded && !this.#isClosing) this.ended();
-      this.#look();
+      this.#updateFlow();
     });
   }
 
   #count(bytes: number): void {
     this.#bytes += bytes;
-    this.#room.aheadBytes += bytes;
+    this.#budget.readAheadBytes += bytes;
   }
 
   #drop(): void {

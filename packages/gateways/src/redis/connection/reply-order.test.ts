@@ -22,8 +22,8 @@ afterAll(async () => {
 test('FLUSHDB leaves what is written behind it, in a pipeline and in a transaction', async () => {
   const fill = `MSET ${Array.from({ length: 2500 }, (_, i) => `k${i} v`).join(' ')}`;
   for (const commands of [[fill], ['FLUSHDB', fill], ['MULTI', 'FLUSHDB', fill, 'EXEC']]) {
-    await client.says(...commands);
-    expect(await client.says('DBSIZE')).toBe(':2500\r\n');
+    await client.send(...commands);
+    expect(await client.send('DBSIZE')).toBe(':2500\r\n');
   }
 });
 
@@ -36,6 +36,6 @@ test('a broken command is refused behind those that wait for an earlier one', as
 test('no key expires within a transaction', async () => {
   let nowMs: number = env.clock.wall();
   using _ = vi.spyOn(env.clock, 'wall').mockImplementation(() => WallTime.of(++nowMs));
-  await client.says('MULTI', 'RPUSH list a', 'PEXPIRE list 2', 'RPUSH list b', 'PERSIST list', 'EXEC');
-  expect(await client.says('LLEN list')).toBe(':2\r\n');
+  await client.send('MULTI', 'RPUSH list a', 'PEXPIRE list 2', 'RPUSH list b', 'PERSIST list', 'EXEC');
+  expect(await client.send('LLEN list')).toBe(':2\r\n');
 });

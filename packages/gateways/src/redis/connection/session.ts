@@ -3,19 +3,19 @@
 import { RETRY_HINTS } from '@quorate/cluster/core';
 import type { Connection, ConnectionHandler } from '@quorate/env';
 import { type RandomNumber, reasonOf } from '@quorate/patterns/base';
-import { Trail } from '../auth/audit-trail.ts';
+import { AuditTrail } from '../auth/audit-trail.ts';
 import type { Login } from '../auth/login.ts';
-import { type Demand, underPattern } from '../auth/permissions.ts';
-import { type Caller, type Command, checkCount, withKeys } from '../commands/command.ts';
+import { type Permission, patternPermission } from '../auth/permissions.ts';
+import { type Command, type CommandContext, checkArity, withKeyspace } from '../commands/command.ts';
 import { keySpecOf } from '../commands/key-specs.ts';
 import { commands } from '../commands/table.ts';
-import type { Consistent, Work } from '../consistent/consistent-keys.ts';
-import type { Client, Port } from '../context.ts';
-import { binaryOf, type Keyspace, nameOf } from '../data/keyspace.ts';
-import { DoubtfulEnds } from '../expiry/expiry-guard.ts';
-import type { Kind } from '../pubsub/channels.ts';
+import type { ConsistentKeys, CoreAccess } from '../consistent/consistent-keys.ts';
+import type { Client, GatewayContext } from '../context.ts';
+import { type Keyspace, textToBinary, toBinary } from '../data/keyspace.ts';
+import { ExpiryGuard } from '../expiry/expiry-guard.ts';
+import type { SubscriptionKind } from '../pubsub/channels.ts';
 import { Subscriptions } from '../pubsub/subscriptions.ts';
-import { encodeReply, isPending, Refusal, type Reply, refusalOf } from '../resp/reply.ts';
+import { ErrorReply, encodeReply, isPending, type Reply, toErrorReply } from '../resp/reply.ts';
 import { ARGUMENT_BYTES, ProtocolError, RequestReader } from '../resp/request-reader.ts';
 import type { Attempt } from './blocked-clients.ts';
 import {
@@ -29,7 +29,7 @@ import {
   WRITING_BYTES_MAX,
 } from './limits.ts';
 import { type Run, Transaction } from './transaction.ts';
-import { whileLoading } from './wait-while.ts';
+import { waitWhile } from './wait-while.ts';
 
 /** Of a subscriber who speaks RESP2, where messages cannot be told from answers. */
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
@@ -42,7 +42,7 @@ const FILLING = 'LOADING this node has begun without its data, and is getting th
 const needsData = (name: string): boolean => keySpecOf(name) !== undefined || /^(FLUSH|PING)/.test(name);
 
 const NO_HTTP = 'ERR Protocol error: this port speaks Redis, not HTTP';
-const NOTHING: Uint8Array = new Uint8Array(0);
+const EMPTY: Uint8Array = new Uint8Array(0);
 /** For a wait that ends with its connection: its time is not over, and clients ask again. */
 const UNANSWERED: Reply = [];
 
@@ -52,29 +52,29 @@ interface Place {
   version?: 2 | 3;
   bytes: Uint8Array | undefined;
   isMuted?: boolean;
-  loadBytes?: number;
+  trackedBytes?: number;
 }
 
-export class Session implements ConnectionHandler, Caller, Client {
+export class Session implements ConnectionHandler, CommandContext, Client {
   readonly id: number;
-  readonly port: Port;
+  readonly gateway: GatewayContext;
   readonly login: Login;
   readonly subscriptions: Subscriptions;
   readonly transaction: Transaction = new Transaction();
   readonly address: string;
-  readonly sinceMs: number;
-  heldBytes = 0;
-  lastMs: number;
+  readonly connectedAtMs: number;
+  inputBytes = 0;
+  lastCommandAtMs: number;
   lastCommand = '';
   name = '';
   version: 2 | 3 = 2;
   /** So many answers are not sent. */
-  muted = 0;
+  repliesToSkip = 0;
   readonly #connection: Connection;
   readonly #ended: () => void;
   readonly #reader: RequestReader;
-  readonly #trail: Trail | undefined;
-  readonly #ends: DoubtfulEnds;
+  readonly #trail: AuditTrail | undefined;
+  readonly #ends: ExpiryGuard;
   readonly #places: Place[] = [];
   /** That have come and not been run: from `#next` on. */
   #commands: Uint8Array[][] = [];
@@ -83,11 +83,11 @@ export class Session implements ConnectionHandler, Caller, Client {
   #writingBytes = 0;
   #answeredBytes = 0;
   /** For what could not be read, once all before it has run. */
-  #lastWord: Refusal | undefined;
+  #lastWord: ErrorReply | undefined;
   #isWorking = false;
   #willRead = false;
   /** The one before must be done first. */
-  #isAwaited = false;
+  #blocksConnection = false;
   #isLeaving = false;
   /** He says no more, and may still listen. */
   #hasEnded = false;
@@ -101,43 +101,43 @@ export class Session implements ConnectionHandler, Caller, Client {
 
   constructor(
     connection: Connection,
-    port: Port,
+    port: GatewayContext,
     { id, login, ended }: { id: number; login: Login; ended: () => void },
   ) {
     const { host, port: from } = connection.remote;
     this.id = id;
-    this.port = port;
+    this.gateway = port;
     this.login = login;
     this.address = `${host}:${from}`;
-    this.sinceMs = port.nowMs;
-    this.lastMs = this.sinceMs;
+    this.connectedAtMs = port.nowMs;
+    this.lastCommandAtMs = this.connectedAtMs;
     this.#connection = connection;
     this.#ended = ended;
-    this.#ends = new DoubtfulEnds(port);
-    this.#trail = port.audit && new Trail(port.audit, host, login);
+    this.#ends = new ExpiryGuard(port);
+    this.#trail = port.audit && new AuditTrail(port.audit, host, login);
     this.#reader = new RequestReader(
       () =>
-        login.objection === undefined
+        login.denial === undefined
           ? Math.min(COMMAND_BYTES_MAX, STRANGER_BYTES_MAX + port.freeBytes)
           : STRANGER_BYTES_MAX,
       // What has come before may be his login.
-      () => (this.queued > 0 || this.#isAwaited) && login.objection !== undefined,
+      () => (this.queued > 0 || this.#blocksConnection) && login.denial !== undefined,
     );
     this.subscriptions = new Subscriptions(port.channels, this);
     if (!login.isLoading) return;
     this.#isHeld = true;
     connection.pause();
-    this.#await(whileLoading(port.env, () => login.isLoading && !this.#isLeaving));
+    this.#await(waitWhile(port.env, () => login.isLoading && !this.#isLeaving));
   }
 
   get keyspace(): Keyspace {
-    return this.port.keyspace;
+    return this.gateway.keyspace;
   }
   get random(): RandomNumber {
-    return this.port.random;
+    return this.gateway.random;
   }
   get user(): string {
-    return binaryOf(this.login.name);
+    return textToBinary(this.login.name);
   }
   get counts(): Client['counts'] {
     return { channel: this.subscriptions.countOf('channel'), pattern: this.subscriptions.countOf('pattern') };
@@ -145,10 +145,10 @@ export class Session implements ConnectionHandler, Caller, Client {
   get queued(): number {
     return this.#commands.length - this.#next;
   }
-  get owed(): number {
+  get pendingReplies(): number {
     return this.#places.length;
   }
-  get owedBytes(): number {
+  get outputBytes(): number {
     return this.#connection.bufferedBytes + this.#answeredBytes;
   }
 
@@ -160,7 +160,7 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.#next = 0;
       this.#reader.push(chunk, this.#commands);
       this.#work();
-      if (this.heldBytes > STRANGER_BYTES_MAX && this.port.freeBytes === 0)
+      if (this.inputBytes > STRANGER_BYTES_MAX && this.gateway.freeBytes === 0)
         throw new ProtocolError(
           `clients have begun so much that there is no room for this command: ${RETRY_HINTS['temporarily-unavailable']} later`,
         );
@@ -172,10 +172,10 @@ export class Session implements ConnectionHandler, Caller, Client {
       if (!(error instanceof ProtocolError)) throw error;
       // What came before it counts, wherever the network has cut.
       this.#work();
-      const refusal = new Refusal(`ERR Protocol error: ${error.message}`);
-      const goesOnSoon = this.#waitsForWrites || (this.#isAwaited && this.#endWait === undefined);
-      if (!goesOnSoon) return this.#turnAway(refusal);
-      this.#lastWord = refusal;
+      const unsupported = new ErrorReply(`ERR Protocol error: ${error.message}`);
+      const goesOnSoon = this.#waitsForWrites || (this.#blocksConnection && this.#endWait === undefined);
+      if (!goesOnSoon) return this.#turnAway(unsupported);
+      this.#lastWord = unsupported;
       this.ended();
     }
   }
@@ -188,7 +188,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   ended(): void {
     this.#hasEnded = true;
     // As in Redis: he may be gone, and what stands behind the wait would take items for nobody.
-    if (this.#endWait !== undefined) this.leave();
+    if (this.#endWait !== undefined) this.disconnect();
     this.#work();
   }
 
@@ -205,11 +205,11 @@ export class Session implements ConnectionHandler, Caller, Client {
     this.#hold(0);
     this.#endWait?.();
     this.subscriptions.clear();
-    this.port.monitors.delete(this);
+    this.gateway.monitors.delete(this);
     this.#ended();
   }
 
-  leave(): void {
+  disconnect(): void {
     this.#isLeaving = true;
     this.#endWait?.();
     // The command that says so, `QUIT` or `CLIENT KILL`, is answered first.
@@ -217,15 +217,15 @@ export class Session implements ConnectionHandler, Caller, Client {
   }
 
   /** Tells what nobody has asked for: messages, and what others do. No more once he may not hear it, or does not take it. */
-  tell(reply: Reply): void {
-    if (this.owedBytes > UNHEARD_BYTES_MAX) {
-      this.port.env.log.warn('redis port: disconnecting a subscriber that is not reading its messages', {
+  push(reply: Reply): void {
+    if (this.outputBytes > UNHEARD_BYTES_MAX) {
+      this.gateway.env.log.warn('redis port: disconnecting a subscriber that is not reading its messages', {
         from: this.address,
       });
       this.#connection.destroy();
       return;
     }
-    if (this.login.objection !== undefined) return this.leave();
+    if (this.login.denial !== undefined) return this.disconnect();
     // Before the answer to a wait, which may never come.
     const isBehindWait = this.#endWait !== undefined && this.#places.at(-1)?.bytes === undefined;
     const bytes = this.#encoded(reply);
@@ -235,39 +235,40 @@ export class Session implements ConnectionHandler, Caller, Client {
   }
 
   /** What another has asked, as long as he may watch. */
-  overhear(line: Reply): void {
-    if (this.login.objectionTo('MONITOR', []) === undefined) this.tell(line);
-    else this.leave();
+  sendMonitorLine(line: Reply): void {
+    if (this.login.checkCommand('MONITOR', []) === undefined) this.push(line);
+    else this.disconnect();
   }
 
   /** A message, as long as he may hear it. */
-  hear(kind: Kind, name: string, message: Reply): void {
-    const demand: Demand = kind === 'pattern' ? underPattern(name) : { access: 'read', name, isPrefix: false };
-    if (this.login.objectionToDemands([demand]) === undefined) this.tell(message);
-    else this.leave();
+  sendMessage(kind: SubscriptionKind, name: string, message: Reply): void {
+    const permission: Permission =
+      kind === 'pattern' ? patternPermission(name) : { access: 'read', name, isPrefix: false };
+    if (this.login.checkPermissions([permission]) === undefined) this.push(message);
+    else this.disconnect();
   }
 
   waitFor(keys: readonly string[], attempt: Attempt, timeoutMs: number, otherwise: Reply): Promise<Reply> {
     const [name, args] = [this.lastCommand, this.#args];
     // He may have lost the permission while he waited.
     const permitted: Attempt = (among) => {
-      const objection = this.login.objectionTo(name, args);
-      if (objection !== undefined) return Promise.reject(objection);
-      return this.#ends.putsOff(name, args, keys) ? undefined : attempt(among);
+      const denial = this.login.checkCommand(name, args);
+      if (denial !== undefined) return Promise.reject(denial);
+      return this.#ends.defers(name, args, keys) ? undefined : attempt(among);
     };
-    const { reply, end } = this.port.waiters.wait(keys, permitted, timeoutMs, otherwise);
+    const { reply, end } = this.gateway.blocked.wait(keys, permitted, timeoutMs, otherwise);
     this.#endWait = () => end(this.#hasEnded ? otherwise : UNANSWERED);
-    if (this.#hasEnded) this.leave();
+    if (this.#hasEnded) this.disconnect();
     return reply;
   }
 
-  #hold(heldBytes: number): void {
-    this.port.heldBytes += heldBytes - this.heldBytes;
-    this.heldBytes = heldBytes;
+  #hold(inputBytes: number): void {
+    this.gateway.inputBytes += inputBytes - this.inputBytes;
+    this.inputBytes = inputBytes;
   }
 
   get #isFree(): boolean {
-    if (this.#isAwaited || this.#isLeaving) return false;
+    if (this.#blocksConnection || this.#isLeaving) return false;
     if (this.#connection.congested && !this.#isGone) return false;
     return this.#places.length <= OWED_MAX && !this.#waitsForWrites;
   }
@@ -275,7 +276,7 @@ export class Session implements ConnectionHandler, Caller, Client {
   /** And for nothing else. */
   get #waitsForWrites(): boolean {
     const isTooMuch = this.#writingBytes > WRITING_BYTES_MAX || this.#answeredBytes > ANSWERED_BYTES_MAX;
-    return isTooMuch && !this.#isAwaited && !this.#isLeaving;
+    return isTooMuch && !this.#blocksConnection && !this.#isLeaving;
   }
 
   /** Runs what can be run now, and hears its client as long as it keeps up with it. */
@@ -291,8 +292,8 @@ export class Session implements ConnectionHandler, Caller, Client {
       const command = this.#commands[this.#next++]!;
       if (this.#queuedBytes > 0) this.#queuedBytes = Math.max(0, this.#queuedBytes - sizeOf(command));
       const [name, ...args] = command;
-      this.keyspace.atOneTime(() => this.#run(nameOf(name!), args));
-      this.port.waiters.serve();
+      this.keyspace.atOneTime(() => this.#run(toBinary(name!), args));
+      this.gateway.blocked.serve();
     }
     this.#isWorking = false;
     if (this.#isLeaving && this.#places.length === 0) this.#close();
@@ -303,18 +304,18 @@ export class Session implements ConnectionHandler, Caller, Client {
       this.#queuedBytes = 0;
       if (this.#lastWord !== undefined && !this.#isLeaving) return this.#turnAway(this.#lastWord);
       if (this.#reader.isHalted) this.#readOn();
-      else if (this.#hasEnded && !this.#isLeaving) return this.leave();
+      else if (this.#hasEnded && !this.#isLeaving) return this.disconnect();
     }
-    if (!this.#isLeaving) this.#hold(this.#reader.heldBytes + this.#queuedBytes + this.transaction.bytes);
+    if (!this.#isLeaving) this.#hold(this.#reader.inputBytes + this.#queuedBytes + this.transaction.bytes);
     this.#hearUnlessBehind();
   }
 
   #readOn(): void {
     if (!this.#isFree || this.#willRead) return;
     this.#willRead = true;
-    this.port.env.tasks.defer(() => {
+    this.gateway.env.tasks.defer(() => {
       this.#willRead = false;
-      if (!this.#isLeaving) this.data(NOTHING);
+      if (!this.#isLeaving) this.data(EMPTY);
     });
   }
 
@@ -334,86 +335,89 @@ export class Session implements ConnectionHandler, Caller, Client {
     const place: Place = { bytes: undefined };
     const name = given.toUpperCase();
     // Any web page can make a browser send a request here, and the lines of its body would be commands.
-    if (name === 'POST' || name === 'HOST:') return this.#turnAway(new Refusal(NO_HTTP));
-    this.port.commands += 1;
+    if (name === 'POST' || name === 'HOST:') return this.#turnAway(new ErrorReply(NO_HTTP));
+    this.gateway.commands += 1;
     this.#args = args;
-    this.lastMs = this.port.nowMs;
+    this.lastCommandAtMs = this.gateway.nowMs;
     this.lastCommand = name;
     try {
       const command = this.#find(name, given, args);
-      if (this.port.monitors.size > 0) this.port.watched(this, given, args, command);
-      const work = this.port.consistent && this.#workOf(this.port.consistent, name, args);
+      if (this.gateway.monitors.size > 0) this.gateway.notifyMonitors(this, given, args, command);
+      const work = this.gateway.consistent && this.#accessOf(this.gateway.consistent, name, args);
       const isLater = this.#isLater(command, args, work);
       // Asked before it runs: then nothing is open any more.
-      const isDecided = !isLater && (work !== undefined || (name === 'EXEC' && this.transaction.isDecided));
-      const { loadBytes } = this.keyspace;
+      const usesCore = !isLater && (work !== undefined || (name === 'EXEC' && this.transaction.usesCore));
+      const { trackedBytes } = this.keyspace;
       const reply = isLater ? this.#queue(name, command, args, work) : this.#perform(name, command, args, work);
       if (reply === undefined) return;
       this.#mute(place);
       if (!isPending(reply)) return this.#answer(place, reply, true);
       this.#places.push(place);
-      place.loadBytes = this.keyspace.loadBytes - loadBytes;
-      this.#writingBytes += place.loadBytes;
+      place.trackedBytes = this.keyspace.trackedBytes - trackedBytes;
+      this.#writingBytes += place.trackedBytes;
       if (name !== 'HELLO') place.version = this.version;
       reply.then(
         (late) => this.#answer(place, late ?? null, false),
-        (error: unknown) => this.#answer(place, this.#refusalOf(error), false),
+        (error: unknown) => this.#answer(place, this.#toErrorReply(error), false),
       );
-      if (command.isAwaited === true || isDecided) this.#await(reply);
+      if (command.blocksConnection === true || usesCore) this.#await(reply);
     } catch (error) {
       this.#mute(place);
-      this.#answer(place, this.#refusalOf(error), true);
+      this.#answer(place, this.#toErrorReply(error), true);
     }
   }
 
   #mute(place: Place): void {
-    if (this.muted === 0) return;
-    this.muted -= 1;
+    if (this.repliesToSkip === 0) return;
+    this.repliesToSkip -= 1;
     place.isMuted = true;
   }
 
-  #turnAway(refusal: Refusal): void {
+  #turnAway(unsupported: ErrorReply): void {
     this.#isLeaving = true;
-    this.#answer({ bytes: undefined }, refusal, true);
-    this.leave();
+    this.#answer({ bytes: undefined }, unsupported, true);
+    this.disconnect();
   }
 
   /** Whether it waits for `EXEC`. What cannot be had here says so at once, and nothing of its transaction is done. */
-  #isLater(command: Command, args: readonly Uint8Array[], work: Work | undefined): boolean {
-    if (!this.transaction.isOpen || command.isImmediate === true) return false;
-    const isRefused = command.isRefused === true || (work === undefined && command.needsCore?.(args) === true);
-    if (isRefused) this.transaction.spoil();
-    return !isRefused;
+  #isLater(command: Command, args: readonly Uint8Array[], work: CoreAccess | undefined): boolean {
+    if (!this.transaction.isOpen || command.runsInMulti === true) return false;
+    const isUnsupported = command.isUnsupported === true || (work === undefined && command.needsCore?.(args) === true);
+    if (isUnsupported) this.transaction.markFailed();
+    return !isUnsupported;
   }
 
-  #perform(name: string, command: Command, args: readonly Uint8Array[], work: Work | undefined): ReturnType<Run> {
+  #perform(name: string, command: Command, args: readonly Uint8Array[], work: CoreAccess | undefined): ReturnType<Run> {
     const run =
       work === undefined
         ? () => command.run(args, this)
         : () =>
-            this.port.consistent!.run(work, this.login, ({ keyspace }) => command.run(args, withKeys(this, keyspace)));
+            this.gateway.consistent!.run(work, this.login, ({ keyspace }) =>
+              command.run(args, withKeyspace(this, keyspace)),
+            );
     return this.#trail === undefined ? run() : this.#trail.run(name, args, run);
   }
 
-  #queue(name: string, command: Command, args: readonly Uint8Array[], work: Work | undefined): Reply {
+  #queue(name: string, command: Command, args: readonly Uint8Array[], work: CoreAccess | undefined): Reply {
     const trail = this.#trail;
     const run = (keyspace?: Keyspace): ReturnType<Run> =>
-      this.keyspace.heldBack(command.run(args, keyspace === undefined ? this : withKeys(this, keyspace)));
-    const told = (told: Run): ReturnType<Run> => (trail === undefined ? told() : trail.run(name, args, told));
-    const objection = (): Refusal | undefined => {
-      const found = command.isOpen === true ? undefined : this.login.objectionTo(name, args);
+      this.keyspace.trackReply(command.run(args, keyspace === undefined ? this : withKeyspace(this, keyspace)));
+    const audited = (audited: Run): ReturnType<Run> =>
+      trail === undefined ? audited() : trail.run(name, args, audited);
+    const denial = (): ErrorReply | undefined => {
+      const found = command.allowsAnonymous === true ? undefined : this.login.checkCommand(name, args);
       if (found !== undefined) trail?.refused(name, args, found);
-      return found ?? this.#ends.objectionTo(name, args);
+      return found ?? this.#ends.checkCommand(name, args);
     };
-    return this.transaction.add({ command: name, args, work, run, told, objection }, this.port.freeBytes);
+    return this.transaction.add({ command: name, args, work, run, audited, denial }, this.gateway.freeBytes);
   }
 
   /** What it is about in the core. */
-  #workOf(consistent: Consistent, name: string, args: readonly Uint8Array[]): Work | undefined {
+  #accessOf(consistent: ConsistentKeys, name: string, args: readonly Uint8Array[]): CoreAccess | undefined {
     try {
-      return consistent.workOf(name, args);
+      return consistent.accessOf(name, args);
     } catch (error) {
-      this.transaction.spoil();
+      this.transaction.markFailed();
       throw error;
     }
   }
@@ -422,52 +426,52 @@ export class Session implements ConnectionHandler, Caller, Client {
   #find(name: string, given: string, args: readonly Uint8Array[]): Command {
     try {
       const command = commands[name];
-      if (command === undefined) throw new Refusal(`ERR unknown command '${given.slice(0, 128)}'`);
-      checkCount(command, given, args);
-      const objection = command.isOpen === true ? undefined : this.login.objectionTo(name, args);
-      if (objection !== undefined) {
-        this.#trail?.refused(name, args, objection);
+      if (command === undefined) throw new ErrorReply(`ERR unknown command '${given.slice(0, 128)}'`);
+      checkArity(command, given, args);
+      const denial = command.allowsAnonymous === true ? undefined : this.login.checkCommand(name, args);
+      if (denial !== undefined) {
+        this.#trail?.refused(name, args, denial);
         // Else his next login would be queued.
         if (name === 'EXEC' || name === 'DISCARD') this.transaction.end();
-        throw objection;
+        throw denial;
       }
-      if (this.port.node.isFilling && needsData(name)) throw new Refusal(FILLING);
+      if (this.gateway.node.isFilling && needsData(name)) throw new ErrorReply(FILLING);
       this.#ends.check();
       if (this.version === 2 && this.subscriptions.count > 0 && !WHILE_SUBSCRIBED.test(name))
-        throw new Refusal(
+        throw new ErrorReply(
           `ERR Can't execute '${given.toLowerCase()}' while you listen to channels: use RESP3, or another connection`,
         );
       // The answer of `EXEC` is written in one protocol.
-      const isSwitch = name === 'HELLO' && args.length > 0 && nameOf(args[0]!) !== String(this.version);
+      const isSwitch = name === 'HELLO' && args.length > 0 && toBinary(args[0]!) !== String(this.version);
       if (this.transaction.isOpen && (isSwitch || NOT_IN_TRANSACTION.test(name)))
-        throw new Refusal('ERR Command not allowed inside a transaction');
+        throw new ErrorReply('ERR Command not allowed inside a transaction');
       return command;
     } catch (error) {
-      this.transaction.spoil();
+      this.transaction.markFailed();
       throw error;
     }
   }
 
   /** What follows waits for it. */
   #await(reply: Promise<unknown>): void {
-    this.#isAwaited = true;
+    this.#blocksConnection = true;
     const done = (): void => {
-      this.#isAwaited = false;
+      this.#blocksConnection = false;
       this.#endWait = undefined;
       this.#work();
     };
     reply.then(done, done);
   }
 
-  #refusalOf(error: unknown): Refusal {
-    if (error instanceof Refusal) return error;
-    this.port.env.log.debug('redis command failed', { reason: reasonOf(error) });
-    return refusalOf(error);
+  #toErrorReply(error: unknown): ErrorReply {
+    if (error instanceof ErrorReply) return error;
+    this.gateway.env.log.debug('redis command failed', { reason: reasonOf(error) });
+    return toErrorReply(error);
   }
 
   #answer(place: Place, reply: Reply, isNew: boolean): void {
-    place.bytes = place.isMuted === true || reply === UNANSWERED ? NOTHING : this.#encoded(reply, place.version);
-    this.#writingBytes -= place.loadBytes ?? 0;
+    place.bytes = place.isMuted === true || reply === UNANSWERED ? EMPTY : this.#encoded(reply, place.version);
+    this.#writingBytes -= place.trackedBytes ?? 0;
     this.#answeredBytes += place.bytes.length;
     if (isNew) this.#places.push(place);
     this.#flush();
@@ -477,7 +481,7 @@ export class Session implements ConnectionHandler, Caller, Client {
     try {
       return encodeReply(reply, version);
     } catch (error) {
-      return encodeReply(this.#refusalOf(error), version);
+      return encodeReply(this.#toErrorReply(error), version);
     }
   }
 

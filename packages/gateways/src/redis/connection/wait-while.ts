@@ -3,14 +3,14 @@ import { Instant } from '@quorate/patterns/base';
 
 /** At a start, the first election is over by then. */
 const WAIT_MS = 3000;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 /** A new client waits a little for a node that does not know its users yet. */
-export async function whileLoading(
+export async function waitWhile(
   { clock, timers }: Pick<Env, 'clock' | 'timers'>,
-  goesOn: () => boolean,
+  condition: () => boolean,
 ): Promise<void> {
   const until = Instant.add(clock.monotonic(), WAIT_MS);
-  do await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), LOOK_MS), resolve));
-  while (goesOn() && clock.monotonic() < until);
+  do await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), POLL_MS), resolve));
+  while (condition() && clock.monotonic() < until);
 }

@@ -2,36 +2,40 @@
 import type { Compare, Core, KeyValue, TxnOperation } from '@quorate/cluster/core';
 import { CoreError, coreError, RETRY_HINTS } from '@quorate/cluster/core';
 import { bytesFromBinary } from '@quorate/patterns/base';
-import { plainReason, Refusal } from '../resp/reply.ts';
-import type { Change, Held } from './transaction-view.ts';
+import { ErrorReply, errorText } from '../resp/reply.ts';
+import type { Change, KeySnapshot } from './transaction-view.ts';
 
 /** Before each key: what clients of etcd see, and where permissions are asked for all clients of Redis. */
-export const ROOM = 'redis/';
-export const coreKey = (key: string): Uint8Array => bytesFromBinary(ROOM + key);
+export const CORE_PREFIX = 'redis/';
+export const coreKey = (key: string): Uint8Array => bytesFromBinary(CORE_PREFIX + key);
 
 /** All of them at one instant, which is not before the call. */
-export async function readKeys(core: Core, keys: readonly string[], withTimes: boolean): Promise<Map<string, Held>> {
+export async function readKeys(
+  core: Core,
+  keys: readonly string[],
+  withTtl: boolean,
+): Promise<Map<string, KeySnapshot>> {
   const [first, ...others] = keys;
   if (first === undefined) return new Map();
-  const answer = await core.range({ kind: 'range', key: coreKey(first) });
-  const { revision } = answer;
+  const response = await core.range({ kind: 'range', key: coreKey(first) });
+  const { revision } = response;
   const rest = await Promise.all(
     others.map((key) => core.range({ kind: 'range', key: coreKey(key), revision }, { serializable: true })),
   );
-  const found = [answer, ...rest].map(({ kvs }) => kvs[0]);
-  const held = await Promise.all(found.map((kv) => heldOf(core, kv, withTimes)));
-  return new Map(keys.map((key, at) => [key, held[at]!]));
+  const found = [response, ...rest].map(({ kvs }) => kvs[0]);
+  const snapshots = await Promise.all(found.map((kv) => snapshotOf(core, kv, withTtl)));
+  return new Map(keys.map((key, at) => [key, snapshots[at]!]));
 }
 
 /** Whether a key that seems to have no time left has been written since it was read: then it is its lease of before that is gone. */
-export async function isOutdated(core: Core, held: ReadonlyMap<string, Held>): Promise<boolean> {
-  const ended = [...held].flatMap(([key, { remainingMs }]) => (remainingMs === 0 ? [key] : []));
-  const again = await readKeys(core, ended, false);
-  return ended.some((key) => again.get(key)!.kv?.modRevision !== held.get(key)!.kv!.modRevision);
+export async function isOutdated(core: Core, snapshots: ReadonlyMap<string, KeySnapshot>): Promise<boolean> {
+  const expired = [...snapshots].flatMap(([key, { remainingMs }]) => (remainingMs === 0 ? [key] : []));
+  const again = await readKeys(core, expired, false);
+  return expired.some((key) => again.get(key)!.kv?.modRevision !== snapshots.get(key)!.kv!.modRevision);
 }
 
-async function heldOf(core: Core, kv: KeyValue | undefined, withTimes: boolean): Promise<Held> {
-  if (!withTimes || kv === undefined || kv.lease === 0) return { kv, remainingMs: undefined };
+async function snapshotOf(core: Core, kv: KeyValue | undefined, withTtl: boolean): Promise<KeySnapshot> {
+  if (!withTtl || kv === undefined || kv.lease === 0) return { kv, remainingMs: undefined };
   const { grantedSeconds, remainingSeconds } = await core.leaseStatus(kv.lease);
   // It was rounded down: what has just been set shows its whole time.
   return { kv, remainingMs: Math.max(0, Math.min(grantedSeconds, Math.floor(remainingSeconds) + 1)) * 1000 };
@@ -40,14 +44,14 @@ async function heldOf(core: Core, kv: KeyValue | undefined, withTimes: boolean):
 /** False when a key has changed since it was read: then nothing has been done. */
 export async function writeKeys(
   core: Core,
-  held: ReadonlyMap<string, Held>,
+  snapshots: ReadonlyMap<string, KeySnapshot>,
   changes: readonly Change[],
 ): Promise<boolean> {
   const granted: number[] = [];
   const leaseOf = async ({ key, lease }: Change): Promise<number> => {
     if (lease === undefined) return 0;
-    if (lease === 'held') return held.get(key)!.kv!.lease;
-    const { id } = await core.grantLease({ id: 0, ttlSeconds: Math.ceil(lease.forMs / 1000) }).catch(asNotDone);
+    if (lease === 'held') return snapshots.get(key)!.kv!.lease;
+    const { id } = await core.grantLease({ id: 0, ttlSeconds: Math.ceil(lease.forMs / 1000) }).catch(asNotApplied);
     granted.push(id);
     return id;
   };
@@ -59,33 +63,35 @@ export async function writeKeys(
         return { kind: 'put', key, value: change.text, lease: await leaseOf(change) };
       }),
     );
-    const compare = [...held].map(([key, { kv }]): Compare => {
+    const compare = [...snapshots].map(([key, { kv }]): Compare => {
       return { key: coreKey(key), target: 'mod', result: 'equal', operand: kv?.modRevision ?? 0 };
     });
-    const { succeeded } = await core.write({ kind: 'txn', compare, success, failure: [] }).catch(sayIfUnknown);
-    const replaced = changes.flatMap(({ key, lease }) => (lease === 'held' ? [] : (held.get(key)!.kv?.lease ?? [])));
-    retire(core, succeeded ? replaced : granted);
+    const { succeeded } = await core.write({ kind: 'txn', compare, success, failure: [] }).catch(reportUnknownOutcome);
+    const replaced = changes.flatMap(({ key, lease }) =>
+      lease === 'held' ? [] : (snapshots.get(key)!.kv?.lease ?? []),
+    );
+    revokeUnused(core, succeeded ? replaced : granted);
     return succeeded;
   } catch (error) {
-    if (error instanceof CoreError && error.outcome === 'not-applied') retire(core, granted);
+    if (error instanceof CoreError && error.outcome === 'not-applied') revokeUnused(core, granted);
     throw error;
   }
 }
 
 /** A lease that may have been granted holds no key, and ends by itself. No cause: its text would say that it may have been done. */
-function asNotDone(error: unknown): never {
+function asNotApplied(error: unknown): never {
   throw error instanceof CoreError && error.outcome === 'unknown' ? coreError('unavailable') : error;
 }
 
 /** A client of Redis has only the text to tell that from a refusal. */
-function sayIfUnknown(error: unknown): never {
+function reportUnknownOutcome(error: unknown): never {
   if (error instanceof CoreError && error.outcome === 'unknown')
-    throw new Refusal(`ERR ${RETRY_HINTS['outcome-unknown']}: ${plainReason(error)}`);
+    throw new ErrorReply(`ERR ${RETRY_HINTS['outcome-unknown']}: ${errorText(error)}`);
   throw error;
 }
 
 /** What holds no key any more need not wait for its end. One that somebody else has given to other keys stays. */
-function retire(core: Core, leases: readonly number[]): void {
+function revokeUnused(core: Core, leases: readonly number[]): void {
   for (const id of leases) {
     if (id === 0) continue;
     core

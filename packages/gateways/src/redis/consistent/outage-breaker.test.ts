@@ -1,8 +1,8 @@
 import { CoreError } from '@quorate/cluster/core';
 import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
-import { Turns } from './keyed-mutex.ts';
-import { Outage } from './outage-breaker.ts';
+import { KeyedMutex } from './keyed-mutex.ts';
+import { OutageBreaker } from './outage-breaker.ts';
 
 test.each([
   [new CoreError('timed-out', 'no answer'), 5000, 'rejected'],
@@ -10,26 +10,28 @@ test.each([
   [new Error('not a number'), 5000, 'fulfilled'],
 ])('behind %s after %d ms all who wait are %s, and who comes later has his turn', async (error, ms, status) => {
   let now = 0;
-  const [turns, outage] = [new Turns(), new Outage({ monotonic: () => Instant.of(now) })];
-  const take = (key: string, work = async () => 'done') => turns.take([key], () => outage.ask(work));
-  const first = take('k', () => {
+  const [mutex, breaker] = [new KeyedMutex(), new OutageBreaker({ monotonic: () => Instant.of(now) })];
+  const runExclusive = (key: string, work = async () => 'done') => mutex.runExclusive([key], () => breaker.call(work));
+  const first = runExclusive('k', () => {
     now += ms;
     return Promise.reject(error);
   });
-  const nextOfItsClient = first.catch(() => take('other'));
-  expect(await Promise.allSettled([take('k'), take('k'), nextOfItsClient])).toMatchObject(Array(3).fill({ status }));
+  const nextOfItsClient = first.catch(() => runExclusive('other'));
+  expect(await Promise.allSettled([runExclusive('k'), runExclusive('k'), nextOfItsClient])).toMatchObject(
+    Array(3).fill({ status }),
+  );
   now += 250;
-  expect(await take('k')).toBe('done');
+  expect(await runExclusive('k')).toBe('done');
 });
 
 test('one lost answer among others that have come turns nobody away', async () => {
   let now = 0;
-  const outage = new Outage({ monotonic: () => Instant.of(now) });
-  const lost = outage.ask(async () => {
+  const breaker = new OutageBreaker({ monotonic: () => Instant.of(now) });
+  const lost = breaker.call(async () => {
     now += 5000;
-    await outage.ask(async () => 'done');
+    await breaker.call(async () => 'done');
     throw new CoreError('timed-out', 'no answer');
   });
   await expect(lost).rejects.toThrow('no answer');
-  expect(await outage.ask(async () => 'done')).toBe('done');
+  expect(await breaker.call(async () => 'done')).toBe('done');
 });

@@ -3,11 +3,11 @@ import type { KeyValue } from '@quorate/cluster/core';
 import { Cells } from '@quorate/cluster/store';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { type KeyCells, Keyspace } from '../data/keyspace.ts';
-import { numberText } from '../data/numbers.ts';
+import { encodeNumber } from '../data/numbers.ts';
 import { EXPIRY, TYPE } from '../data/type-tags.ts';
 
 /** A key, as it was read. */
-export interface Held {
+export interface KeySnapshot {
   /** Undefined: there is none. */
   readonly kv: KeyValue | undefined;
   /** Undefined: never, or nobody has asked. */
@@ -23,35 +23,35 @@ export interface Change {
 }
 
 /** When a key goes that goes at some time that nobody has asked for. */
-const LATER = Number.MAX_SAFE_INTEGER;
-const NOBODY: Disposable = { [Symbol.dispose]() {} };
+const UNKNOWN_EXPIRY = Number.MAX_SAFE_INTEGER;
+const NO_SUBSCRIPTION: Disposable = { [Symbol.dispose]() {} };
 
-export class View {
+export class TransactionView {
   readonly keyspace: Keyspace;
   readonly #nowMs: number;
   readonly #before: ReadonlyMap<string, Cells>;
   readonly #cells: Map<string, Cells>;
 
-  constructor(held: ReadonlyMap<string, Held>, nowMs: number) {
+  constructor(snapshots: ReadonlyMap<string, KeySnapshot>, nowMs: number) {
     this.#nowMs = nowMs;
-    this.#before = new Map([...held].map(([key, each]) => [key, cellsOf(each, nowMs)]));
+    this.#before = new Map([...snapshots].map(([key, each]) => [key, cellsOf(each, nowMs)]));
     this.#cells = new Map(this.#before);
     const store: KeyCells = {
-      names: [...held.keys()],
-      size: held.size,
-      page: () => ({ keys: [...held.keys()], next: 0 }),
+      names: [...snapshots.keys()],
+      size: snapshots.size,
+      page: () => ({ keys: [...snapshots.keys()], next: 0 }),
       read: (key) => this.#of(key),
       get: (key) => this.#of(key),
       edit: async (key, make) => void this.#cells.set(key, this.#of(key).changed(make)),
       isOwn: () => true,
-      onChange: () => NOBODY,
+      onChange: () => NO_SUBSCRIPTION,
       atOneTime: (write) => write(),
     };
-    this.keyspace = new Keyspace(store, () => nowMs, { decides: true });
+    this.keyspace = new Keyspace(store, () => nowMs, { isLinearizable: true });
   }
 
   /** What `run` has changed is taken back when it fails. */
-  async wholly<T>(run: () => T | Promise<T>): Promise<T> {
+  async withRollback<T>(run: () => T | Promise<T>): Promise<T> {
     const before = [...this.#cells];
     try {
       return await run();
@@ -79,11 +79,12 @@ export class View {
   }
 }
 
-function cellsOf({ kv, remainingMs }: Held, nowMs: number): Cells {
+function cellsOf({ kv, remainingMs }: KeySnapshot, nowMs: number): Cells {
   if (kv === undefined) return Cells.none;
   return Cells.none.changed((edit) => {
     edit.set(TYPE, bytesFromBinary('s'));
     edit.set('s', kv.value);
-    if (kv.lease !== 0) edit.set(EXPIRY, numberText(remainingMs === undefined ? LATER : nowMs + remainingMs));
+    if (kv.lease !== 0)
+      edit.set(EXPIRY, encodeNumber(remainingMs === undefined ? UNKNOWN_EXPIRY : nowMs + remainingMs));
   });
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { globOf } from './glob.ts';
+import { compileGlob } from './glob.ts';
 
 test.each([
   ['*', ['', 'abc'], []],
@@ -12,12 +12,12 @@ test.each([
   ['[ab', ['a', 'b'], ['[ab']],
   ['', [''], ['a']],
 ])('%s', (pattern, like, unlike) => {
-  const matches = globOf(pattern);
+  const matches = compileGlob(pattern);
   expect(like.filter((text) => !matches(text))).toEqual([]);
   expect(unlike.filter(matches)).toEqual([]);
 });
 
 test('a pattern of many stars does not take longer than its length says', () => {
   // With one way to try for each way to share the letters out, this would not end.
-  expect(globOf(`${'a*'.repeat(50)}b`)('a'.repeat(10_000))).toBe(false);
+  expect(compileGlob(`${'a*'.repeat(50)}b`)('a'.repeat(10_000))).toBe(false);
 });

@@ -1,30 +1,30 @@
 /** Redis's patterns: `*`, `?`, `[a-z]`, `[^a]`, and `\` before what stands for itself. */
-type Part = '*' | { readonly isNot: boolean; readonly ranges: readonly (readonly [from: string, to: string])[] };
+type Part = '*' | { readonly isNegated: boolean; readonly ranges: readonly (readonly [from: string, to: string])[] };
 
 /** Takes at most as many steps as the lengths of both multiplied: no pattern keeps others waiting. */
-export function globOf(pattern: string): (text: string) => boolean {
+export function compileGlob(pattern: string): (text: string) => boolean {
   const parts = (pattern.match(/\\.|\[\^?(?:\\.|[^\]])*\]?|./gs) ?? []).map(partOf);
-  return (text) => isLike(text, parts);
+  return (text) => matchParts(text, parts);
 }
 
 function partOf(part: string): Part {
   if (part === '*') return '*';
-  if (part === '?') return { isNot: true, ranges: [] };
-  if (part[0] === '\\' && part.length > 1) return { isNot: false, ranges: [[part[1]!, part[1]!]] };
-  if (part[0] !== '[') return { isNot: false, ranges: [[part, part]] };
-  const isNot = part[1] === '^';
+  if (part === '?') return { isNegated: true, ranges: [] };
+  if (part[0] === '\\' && part.length > 1) return { isNegated: false, ranges: [[part[1]!, part[1]!]] };
+  if (part[0] !== '[') return { isNegated: false, ranges: [[part, part]] };
+  const isNegated = part[1] === '^';
   // Without an end it goes as far as the pattern.
-  const letters = part.slice(isNot ? 2 : 1).replace(/((?:^|[^\\])(?:\\\\)*)\]$/, '$1');
-  const found = letters.matchAll(/\\(.)|(.)-(.)|(.)/gs);
+  const members = part.slice(isNegated ? 2 : 1).replace(/((?:^|[^\\])(?:\\\\)*)\]$/, '$1');
+  const found = members.matchAll(/\\(.)|(.)-(.)|(.)/gs);
   return {
-    isNot,
+    isNegated,
     ranges: Array.from(found, ([, self, from, to, one]) => inOrder(self ?? one ?? from!, self ?? one ?? to!)),
   };
 }
 
 const inOrder = (from: string, to: string): [string, string] => (from <= to ? [from, to] : [to, from]);
 
-function isLike(text: string, parts: readonly Part[]): boolean {
+function matchParts(text: string, parts: readonly Part[]): boolean {
   let [at, part] = [0, 0];
   /** The last `*`, and where what follows on it was looked for last: one before need never take more. */
   let [star, tried] = [-1, 0];
@@ -35,7 +35,7 @@ function isLike(text: string, parts: readonly Part[]): boolean {
       tried = at;
     } else if (
       next !== undefined &&
-      next.ranges.some(([from, to]) => from <= text[at]! && text[at]! <= to) !== next.isNot
+      next.ranges.some(([from, to]) => from <= text[at]! && text[at]! <= to) !== next.isNegated
     ) {
       part += 1;
       at += 1;

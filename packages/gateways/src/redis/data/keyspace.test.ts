@@ -6,10 +6,10 @@ import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Caller } from '../commands/command.ts';
+import type { CommandContext } from '../commands/command.ts';
 import { commands } from '../commands/table.ts';
 import { Expiry } from '../expiry/expiry.ts';
-import { TAKEN } from '../repair/counter-resets.ts';
+import { RESETS } from '../repair/counter-resets.ts';
 import { Keyspace } from './keyspace.ts';
 
 test('a key that has expired while no node ran is not counted, and gives its memory back', async () => {
@@ -34,7 +34,7 @@ test('FLUSHALL also takes away a key of which only an expiry is left', async () 
   const store = node.cells('keys');
   using keyspace = new Keyspace(store, () => 0);
   await store.edit('rest', (edit) => edit.set('x', bytesFromBinary('')));
-  await commands['FLUSHALL']!.run([], { keyspace, transaction: { isRunning: false } } as Caller);
+  await commands['FLUSHALL']!.run([], { keyspace, transaction: { isRunning: false } } as CommandContext);
   expect([store.names, keyspace.size]).toEqual([[], 0]);
 });
 
@@ -53,6 +53,6 @@ test('what release 0.1 has written of a number that was deleted while it grew ca
   const store = node.cells('quorate/redis');
   using keyspace = new Keyspace(store, () => 0);
   // One node added 5 and then 2; another deleted the 5.
-  expect(store.read('visits').has(TAKEN)).toBe(true);
+  expect(store.read('visits').has(RESETS)).toBe(true);
   expect(new TextDecoder().decode(keyspace.read('visits').text)).toBe('2');
 });

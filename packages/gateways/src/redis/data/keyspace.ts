@@ -1,13 +1,13 @@
 import type { CellEdit, CellStore, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
-import { Mending } from '../repair/conflict-repair.ts';
-import { weightOf } from '../resp/reply.ts';
-import { Orders } from './order-cache.ts';
+import { ConflictRepair } from '../repair/conflict-repair.ts';
+import { estimateReplyBytes } from '../resp/reply.ts';
+import { OrderCache } from './order-cache.ts';
 import { Value } from './value.ts';
 import { ValueEdit } from './value-edit.ts';
 
-const REVIEWED_AT_ONCE = 1000;
+const SCAN_BATCH = 1000;
 
 type KeyListener = (key: string, value: Value) => void;
 
@@ -20,7 +20,7 @@ export type KeyCells = Pick<
 interface KeyspaceOptions {
   /** Whether another node may have taken commands of which nothing is known here. */
   readonly isInDoubt?: () => boolean;
-  readonly decides?: boolean;
+  readonly isLinearizable?: boolean;
   /** How many processes must have a change now. Default: what the store says. */
   readonly copies?: () => number;
 }
@@ -32,47 +32,51 @@ export class Keyspace implements Disposable {
   readonly #copies: (() => number) | undefined;
   readonly #isInDoubt: (() => boolean) | undefined;
   /** Nobody else changes a key meanwhile: it is known who comes first. */
-  readonly decides: boolean;
+  readonly isLinearizable: boolean;
   /** What all edits so far have written, and the answers that were held back. */
-  loadBytes = 0;
+  trackedBytes = 0;
   /** Within `atOneTime`. */
-  #standingMs: number | undefined;
-  readonly #orders: Orders = new Orders();
-  readonly #mending: Mending;
+  #frozenNowMs: number | undefined;
+  readonly #orderCache: OrderCache = new OrderCache();
+  readonly #repair: ConflictRepair;
   readonly #listeners: Set<KeyListener> = new Set();
-  readonly #listening: Disposable;
+  readonly #subscription: Disposable;
   /** Keys of the store that were nothing when they last changed: all that is left is an expiry, or it was over. */
-  readonly #void: Set<string> = new Set();
+  readonly #hidden: Set<string> = new Set();
 
-  constructor(store: KeyCells, wallMs: () => number, { decides = false, copies, isInDoubt }: KeyspaceOptions = {}) {
+  constructor(
+    store: KeyCells,
+    wallMs: () => number,
+    { isLinearizable = false, copies, isInDoubt }: KeyspaceOptions = {},
+  ) {
     this.#isInDoubt = isInDoubt;
     this.#copies = copies;
-    this.decides = decides;
+    this.isLinearizable = isLinearizable;
     this.#store = store;
     this.#wallMs = wallMs;
-    this.#mending = new Mending({
+    this.#repair = new ConflictRepair({
       store,
       nowMs: () => this.nowMs,
       valueIn: (key, cells) => this.#valueOf(key, cells),
       edit: (key, change) => this.edit(key, change),
     });
-    this.#listening = store.onChange((key, change) => {
+    this.#subscription = store.onChange((key, change) => {
       const cells = store.read(key);
-      this.#orders.follow(key, change, cells);
+      this.#orderCache.follow(key, change, cells);
       const value = this.#valueOf(key, cells);
-      if (value.type === 'none' && cells.size > 0) this.#void.add(key);
-      else this.#void.delete(key);
-      this.#mending.follow(key, change, cells, value);
+      if (value.type === 'none' && cells.size > 0) this.#hidden.add(key);
+      else this.#hidden.delete(key);
+      this.#repair.follow(key, change, cells, value);
       for (const listener of this.#listeners) listener(key, value);
     });
   }
 
   [Symbol.dispose](): void {
-    this.#listening[Symbol.dispose]();
+    this.#subscription[Symbol.dispose]();
   }
 
   get nowMs(): number {
-    return this.#standingMs ?? this.#wallMs();
+    return this.#frozenNowMs ?? this.#wallMs();
   }
 
   read(key: string): Value {
@@ -84,40 +88,40 @@ export class Keyspace implements Disposable {
     let result: T | undefined;
     const make = (edit: CellEdit): void => {
       const before = edit.cells;
-      const valueEdit = new ValueEdit(key, edit, this.#orders, this.nowMs);
-      const mayGetOldExpiry = this.#mending.mayGetOldExpiry(key, before, edit.cells);
+      const valueEdit = new ValueEdit(key, edit, this.#orderCache, this.nowMs);
+      const mayGetOldExpiry = this.#repair.mayGetOldExpiry(key, before, edit.cells);
       const isNew = edit.cells.size === 0;
       result = change(valueEdit);
-      const beginsAnew = mayGetOldExpiry && (isNew || valueEdit.isSetToStay);
+      const isRecreated = mayGetOldExpiry && (isNew || valueEdit.wasSetWithoutExpiry);
       // Not always: the cell that says so makes a write a third dearer, and a key larger.
-      const mayMissExpiry = valueEdit.isSetToStay && this.#isInDoubt?.() === true;
-      if (beginsAnew || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
-      this.loadBytes += edit.writtenBytes;
+      const mayMissExpiry = valueEdit.wasSetWithoutExpiry && this.#isInDoubt?.() === true;
+      if (isRecreated || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
+      this.trackedBytes += edit.writtenBytes;
     };
     await this.#store.edit(key, make, this.#copies && { copies: this.#copies() });
     return result as T;
   }
 
   /** For a write that finds nothing to do, as when it is said again after it has failed: 0, once enough others have answered behind that one. */
-  async unchanged(key: string): Promise<0> {
+  async confirmUnchanged(key: string): Promise<0> {
     await this.#store.edit(key, () => {}, this.#copies && { copies: this.#copies() });
     return 0;
   }
 
   /** Counts an answer that is known now, and is given only when writes are done. */
-  heldBack<T>(answer: T): T {
-    this.loadBytes += weightOf(answer);
-    return answer;
+  trackReply<T>(reply: T): T {
+    this.trackedBytes += estimateReplyBytes(reply);
+    return reply;
   }
 
   /** No key expires meanwhile. Of two commands that set the same keys at two nodes, one wins with all of them. */
   atOneTime(command: () => void): void {
-    const outer = this.#standingMs;
-    this.#standingMs = this.nowMs;
+    const outer = this.#frozenNowMs;
+    this.#frozenNowMs = this.nowMs;
     try {
       this.#store.atOneTime(command);
     } finally {
-      this.#standingMs = outer;
+      this.#frozenNowMs = outer;
     }
   }
 
@@ -130,26 +134,26 @@ export class Keyspace implements Disposable {
   /** Calls `listener` with each key that the store has now, also those that have expired. `rest`: lets others have a turn. */
   async review(listener: KeyListener, rest: () => Promise<void>): Promise<void> {
     for (const [at, key] of this.#store.names.entries()) {
-      if ((at + 1) % REVIEWED_AT_ONCE === 0) await rest();
+      if ((at + 1) % SCAN_BATCH === 0) await rest();
       const cells = this.#store.read(key);
       const value = this.#valueOf(key, cells);
-      if (value.type === 'none' && cells.size > 0) this.#void.add(key);
+      if (value.type === 'none' && cells.size > 0) this.#hidden.add(key);
       listener(key, value);
     }
   }
 
   /** It has expired, and is counted no more. */
-  noteEnded(key: string): void {
-    if (this.#store.read(key).size > 0) this.#void.add(key);
+  markExpired(key: string): void {
+    if (this.#store.read(key).size > 0) this.#hidden.add(key);
   }
 
   /** With those that have expired a moment ago. */
   get size(): number {
-    return this.#store.size - this.#void.size;
+    return this.#store.size - this.#hidden.size;
   }
 
   /** In no order that means anything. Only those that match are unpacked. */
-  keysThat(matches: (key: string) => boolean): string[] {
+  keysMatching(matches: (key: string) => boolean): string[] {
     return this.#store.names.filter((key) => matches(key) && this.has(key));
   }
 
@@ -173,12 +177,12 @@ export class Keyspace implements Disposable {
   }
 
   #valueOf(key: string, cells: Cells): Value {
-    return new Value(key, cells, this.#orders, this.nowMs);
+    return new Value(key, cells, this.#orderCache, this.nowMs);
   }
 }
 
-export const nameOf = (bytes: Uint8Array): string => binaryFromBytes(bytes, 0, bytes.length);
+export const toBinary = (bytes: Uint8Array): string => binaryFromBytes(bytes, 0, bytes.length);
 
 /** Of the cluster's users and settings, which are text: what it is among bytes that clients send and get. */
-export const binaryOf = (text: string): string => nameOf(new TextEncoder().encode(text));
+export const textToBinary = (text: string): string => toBinary(new TextEncoder().encode(text));
 export const textOf = (binary: string): string => new TextDecoder().decode(bytesFromBinary(binary));

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { placeAt, placeBetween } from './list-positions.ts';
+import { positionAt, positionBetween } from './list-positions.ts';
 
 test('between any two neighbours there is a place for one more, however often', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(), fc.constantFrom('a', 'ab', '1', '0', 'z')), { maxLength: 60 }), (puts) => {
-      const places = [placeAt(0, 'a'), placeAt(0, 'ab'), placeAt(1, '1')];
+      const places = [positionAt(0, 'a'), positionAt(0, 'ab'), positionAt(1, '1')];
       for (const [where, actor] of puts) {
         const at = where % places.length;
-        const place = placeBetween(places[at]!, places[at + 1], actor);
+        const place = positionBetween(places[at]!, places[at + 1], actor);
         expect(place > places[at]!).toBe(true);
         if (at + 1 < places.length) expect(place < places[at + 1]!).toBe(true);
         places.splice(at + 1, 0, place);
@@ -18,8 +18,8 @@ test('between any two neighbours there is a place for one more, however often', 
 });
 
 test('places do not grow when many are put at the same place', () => {
-  const after = placeAt(1, 'a');
-  let before = placeAt(0, 'a');
-  for (let i = 0; i < 1000; i++) before = placeBetween(before, after, 'a');
+  const after = positionAt(1, 'a');
+  let before = positionAt(0, 'a');
+  for (let i = 0; i < 1000; i++) before = positionBetween(before, after, 'a');
   expect(before.length).toBeLessThan(40);
 });

@@ -1,40 +1,41 @@
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { formatNumber } from '../resp/format-number.ts';
-import { Refusal } from '../resp/reply.ts';
+import { ErrorReply } from '../resp/reply.ts';
 
-const NOT_WHOLE = 'ERR value is not an integer or out of range';
+const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 
-export const numberText = (value: number): Uint8Array => bytesFromBinary(formatNumber(value));
+export const encodeNumber = (value: number): Uint8Array => bytesFromBinary(formatNumber(value));
 
-export function wholeNumberOf(bytes: Uint8Array): number {
-  if (!isWholeNumber(bytes)) throw new Refusal(NOT_WHOLE);
+export function toInteger(bytes: Uint8Array): number {
+  if (!isIntegerString(bytes)) throw new ErrorReply(NOT_AN_INTEGER);
   return Number(binaryFromBytes(bytes));
 }
 
 /** An index or a count. Clients say the greatest of 64 bits for "all": nothing here has that many. */
-export function clampedOf(bytes: Uint8Array): number {
-  if (isWholeNumber(bytes)) return wholeNumberOf(bytes);
+export function toClampedInteger(bytes: Uint8Array): number {
+  if (isIntegerString(bytes)) return toInteger(bytes);
   const text = bytes.length > 20 ? '' : binaryFromBytes(bytes);
-  if (!/^-?[1-9]\d*$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text)) throw new Refusal(NOT_WHOLE);
+  if (!/^-?[1-9]\d*$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text))
+    throw new ErrorReply(NOT_AN_INTEGER);
   return Math.sign(Number(text)) * Number.MAX_SAFE_INTEGER;
 }
 
 /** As Redis reads it, but for those that are too large here. */
-export function isWholeNumber(bytes: Uint8Array): boolean {
+export function isIntegerString(bytes: Uint8Array): boolean {
   const text = bytes.length > 20 ? '' : binaryFromBytes(bytes);
   return /^(0|-?[1-9]\d*)$/.test(text) && Number.isSafeInteger(Number(text));
 }
 
-export function numberOf(bytes: Uint8Array): number {
+export function toFloat(bytes: Uint8Array): number {
   const number = read(bytes);
-  if (Number.isNaN(number)) throw new Refusal('ERR value is not a valid float');
+  if (Number.isNaN(number)) throw new ErrorReply('ERR value is not a valid float');
   return number;
 }
 
-export function finiteNumberOf(bytes: Uint8Array): number {
-  const number = numberOf(bytes);
+export function toFiniteFloat(bytes: Uint8Array): number {
+  const number = toFloat(bytes);
   if (Number.isFinite(number)) return number;
-  throw new Refusal('ERR value is NaN or Infinity');
+  throw new ErrorReply('ERR value is NaN or Infinity');
 }
 
 export const isNumber = (bytes: Uint8Array): boolean => !Number.isNaN(read(bytes));

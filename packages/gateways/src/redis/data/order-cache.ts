@@ -3,49 +3,50 @@
  * what changes, so that nothing costs the whole of it each time.
  */
 import type { CellChange, Cells } from '@quorate/cluster/store';
-import { TAKEN } from '../repair/counter-resets.ts';
-import { numberOf } from './numbers.ts';
+import { RESETS } from '../repair/counter-resets.ts';
+import { toFloat } from './numbers.ts';
 import { SortedList } from './sorted-list.ts';
-import { ADDED, countedOf, type Letter, letterOf } from './type-tags.ts';
+import { INCREMENT_TAGS, type TypeTag, typeTagOf, valueWithIncrements } from './type-tags.ts';
 
 /** The score is 0 but in a sorted set. */
 export type Scored = readonly [name: string, score: number];
 
 /** Smaller ones are sorted anew each time. */
-const KEPT_SIZE = 64;
-const KEPT_MAX = 1000;
+const CACHED_SIZE_MIN = 64;
+const CACHED_KEYS_MAX = 1000;
 
-interface Kept {
-  readonly letter: Letter;
+interface CachedOrder {
+  readonly tag: TypeTag;
   /** That it is the order of. */
   cells: Cells;
   readonly list: SortedList<Scored>;
 }
 
-export class Orders {
-  readonly #kept: Map<string, Kept> = new Map();
+export class OrderCache {
+  readonly #cached: Map<string, CachedOrder> = new Map();
 
-  of(key: string, cells: Cells, letter: Letter): SortedList<Scored> {
-    const kept = this.#kept.get(key);
-    if (kept?.letter === letter && kept.cells.is(cells)) return kept.list;
-    const list = orderOf(cells, letter);
-    if (list.size >= KEPT_SIZE) {
-      this.#kept.delete(key);
-      this.#kept.set(key, { letter, cells, list });
-      if (this.#kept.size > KEPT_MAX) this.#kept.delete(this.#kept.keys().next().value!);
+  of(key: string, cells: Cells, tag: TypeTag): SortedList<Scored> {
+    const cached = this.#cached.get(key);
+    if (cached?.tag === tag && cached.cells.is(cells)) return cached.list;
+    const list = orderOf(cells, tag);
+    if (list.size >= CACHED_SIZE_MIN) {
+      this.#cached.delete(key);
+      this.#cached.set(key, { tag, cells, list });
+      if (this.#cached.size > CACHED_KEYS_MAX) this.#cached.delete(this.#cached.keys().next().value!);
     }
     return list;
   }
 
   follow(key: string, { before, names }: CellChange, after: Cells): void {
-    const kept = this.#kept.get(key);
-    if (kept === undefined) return;
-    const { letter, list } = kept;
-    const isKnown = kept.cells.is(before) && names !== undefined && names.length < list.size && !names.includes(TAKEN);
-    if (!isKnown || letterOf(after) !== letter) return void this.#kept.delete(key);
-    kept.cells = after;
-    for (const name of namesOf(names, letter)) {
-      const [old, now] = [entryOf(before, letter, name), entryOf(after, letter, name)];
+    const cached = this.#cached.get(key);
+    if (cached === undefined) return;
+    const { tag, list } = cached;
+    const isKnown =
+      cached.cells.is(before) && names !== undefined && names.length < list.size && !names.includes(RESETS);
+    if (!isKnown || typeTagOf(after) !== tag) return void this.#cached.delete(key);
+    cached.cells = after;
+    for (const name of namesOf(names, tag)) {
+      const [old, now] = [entryOf(before, tag, name), entryOf(after, tag, name)];
       if (old?.[1] === now?.[1]) continue;
       if (old !== undefined) list.remove(old);
       if (now !== undefined) list.add(now);
@@ -53,21 +54,21 @@ export class Orders {
   }
 }
 
-function orderOf(cells: Cells, letter: Letter): SortedList<Scored> {
-  const entries = [...namesOf(cells.names, letter)].map((name) => entryOf(cells, letter, name)!);
+function orderOf(cells: Cells, tag: TypeTag): SortedList<Scored> {
+  const entries = [...namesOf(cells.names, tag)].map((name) => entryOf(cells, tag, name)!);
   return new SortedList(entries.sort(compare), compare);
 }
 
-function namesOf(names: readonly string[], letter: Letter): Set<string> {
-  const letters = letter + (ADDED[letter] ?? '');
-  return new Set(names.flatMap((name) => (letters.includes(name[0]!) ? [name.slice(1)] : [])));
+function namesOf(names: readonly string[], tag: TypeTag): Set<string> {
+  const tags = tag + (INCREMENT_TAGS[tag] ?? '');
+  return new Set(names.flatMap((name) => (tags.includes(name[0]!) ? [name.slice(1)] : [])));
 }
 
-function entryOf(cells: Cells, letter: Letter, name: string): Scored | undefined {
-  if (letter !== 'z')
-    return cells.has(letter + name) || cells.has((ADDED[letter] ?? letter) + name) ? [name, 0] : undefined;
-  const score = countedOf(cells, letter, name);
-  return score && [name, numberOf(score)];
+function entryOf(cells: Cells, tag: TypeTag, name: string): Scored | undefined {
+  if (tag !== 'z')
+    return cells.has(tag + name) || cells.has((INCREMENT_TAGS[tag] ?? tag) + name) ? [name, 0] : undefined;
+  const score = valueWithIncrements(cells, tag, name);
+  return score && [name, toFloat(score)];
 }
 
 function compare([a, x]: Scored, [b, y]: Scored): number {

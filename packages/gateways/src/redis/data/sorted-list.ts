@@ -53,33 +53,33 @@ export class SortedList<T> {
 
   /** How many come before the first for which `isBefore` is false. */
   countBefore(isBefore: (item: T) => boolean): number {
-    const place = this.#chunkAfter(isBefore);
+    const chunkIndex = this.#chunkAfter(isBefore);
     let count = 0;
-    for (let at = 0; at < place; at++) count += this.#chunks[at]!.length;
-    const chunk = this.#chunks[place];
+    for (let at = 0; at < chunkIndex; at++) count += this.#chunks[at]!.length;
+    const chunk = this.#chunks[chunkIndex];
     return chunk === undefined ? count : count + firstNot(chunk, isBefore);
   }
 
   add(item: T): void {
     const isBefore = (other: T): boolean => this.#compare(other, item) < 0;
-    const place = Math.min(this.#chunkAfter(isBefore), Math.max(0, this.#chunks.length - 1));
-    const chunk = this.#chunks[place];
+    const chunkIndex = Math.min(this.#chunkAfter(isBefore), Math.max(0, this.#chunks.length - 1));
+    const chunk = this.#chunks[chunkIndex];
     this.#size += 1;
     if (chunk === undefined) return void this.#chunks.push([item]);
     chunk.splice(firstNot(chunk, isBefore), 0, item);
-    if (chunk.length > 2 * CHUNK) this.#chunks.splice(place + 1, 0, chunk.splice(CHUNK));
+    if (chunk.length > 2 * CHUNK) this.#chunks.splice(chunkIndex + 1, 0, chunk.splice(CHUNK));
   }
 
   remove(item: T): void {
     const isBefore = (other: T): boolean => this.#compare(other, item) < 0;
-    const place = this.#chunkAfter(isBefore);
-    const chunk = this.#chunks[place];
+    const chunkIndex = this.#chunkAfter(isBefore);
+    const chunk = this.#chunks[chunkIndex];
     if (chunk === undefined) return;
     const at = firstNot(chunk, isBefore);
     if (this.#compare(chunk[at]!, item) !== 0) return;
     chunk.splice(at, 1);
     this.#size -= 1;
-    if (chunk.length === 0) this.#chunks.splice(place, 1);
+    if (chunk.length === 0) this.#chunks.splice(chunkIndex, 1);
   }
 
   /** The first chunk whose last item is not before. */

@@ -18,7 +18,7 @@ test.each([
   });
   expect(keyspace.read('user').type).toBe('string');
   expect(keyspace.read('user').text).toEqual(bytesFromBinary('ada'));
-  await keyspace.edit('user', (edit) => edit.setText(bytesFromBinary('bob'), false));
+  await keyspace.edit('user', (edit) => edit.setString(bytesFromBinary('bob'), false));
   expect(keyspace.read('user').text).toEqual(bytesFromBinary('bob'));
   expect(store.read('user').names).toEqual(['s']);
 });

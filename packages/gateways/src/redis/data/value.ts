@@ -13,11 +13,19 @@
  */
 import type { Cells } from '@quorate/cluster/store';
 import type { Page } from '@quorate/patterns/crdt';
-import { Refusal } from '../resp/reply.ts';
-import { numberOf } from './numbers.ts';
-import type { Orders, Scored } from './order-cache.ts';
+import { ErrorReply } from '../resp/reply.ts';
+import { toFloat } from './numbers.ts';
+import type { OrderCache, Scored } from './order-cache.ts';
 import { SortedList } from './sorted-list.ts';
-import { ADDED, countedOf, EXPIRY, type Letter, letterOf, TYPES, type TypeName } from './type-tags.ts';
+import {
+  EXPIRY,
+  INCREMENT_TAGS,
+  TYPES,
+  type TypeName,
+  type TypeTag,
+  typeTagOf,
+  valueWithIncrements,
+} from './type-tags.ts';
 
 const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
@@ -25,36 +33,36 @@ const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of 
 export class Value {
   readonly #key: string;
   readonly #cells: Cells;
-  readonly #orders: Orders;
-  readonly #letter: Letter | undefined;
+  readonly #orderCache: OrderCache;
+  readonly #tag: TypeTag | undefined;
   /** Undefined: never. */
   readonly expiresAt: number | undefined;
 
-  constructor(key: string, cells: Cells, orders: Orders, nowMs: number) {
+  constructor(key: string, cells: Cells, orderCache: OrderCache, nowMs: number) {
     this.#key = key;
     this.#cells = cells;
-    this.#orders = orders;
+    this.#orderCache = orderCache;
     this.expiresAt = expiryOf(cells);
-    const isOver = this.expiresAt !== undefined && this.expiresAt <= nowMs;
-    this.#letter = isOver ? undefined : letterOf(cells);
+    const isExpired = this.expiresAt !== undefined && this.expiresAt <= nowMs;
+    this.#tag = isExpired ? undefined : typeTagOf(cells);
   }
 
   get type(): TypeName | 'none' {
-    return this.#letter === undefined ? 'none' : TYPES[this.#letter];
+    return this.#tag === undefined ? 'none' : TYPES[this.#tag];
   }
 
   /** Whether it is there. Throws when it is something else. */
   is(type: TypeName): boolean {
-    if (this.#letter !== undefined && this.type !== type) throw new Refusal(WRONG_TYPE);
-    return this.#letter !== undefined;
+    if (this.#tag !== undefined && this.type !== type) throw new ErrorReply(WRONG_TYPE);
+    return this.#tag !== undefined;
   }
 
   get text(): Uint8Array | undefined {
-    return this.is('string') ? countedOf(this.#cells, 's', '') : undefined;
+    return this.is('string') ? valueWithIncrements(this.#cells, 's', '') : undefined;
   }
 
   field(name: string): Uint8Array | undefined {
-    return this.is('hash') ? countedOf(this.#cells, 'h', name) : undefined;
+    return this.is('hash') ? valueWithIncrements(this.#cells, 'h', name) : undefined;
   }
 
   hasMember(name: string): boolean {
@@ -62,8 +70,8 @@ export class Value {
   }
 
   score(name: string): number | undefined {
-    const text = this.is('zset') ? countedOf(this.#cells, 'z', name) : undefined;
-    return text && numberOf(text);
+    const text = this.is('zset') ? valueWithIncrements(this.#cells, 'z', name) : undefined;
+    return text && toFloat(text);
   }
 
   item(place: string): Uint8Array {
@@ -72,7 +80,9 @@ export class Value {
 
   /** The names of a hash or a set, sorted; the places of a list; the members of a sorted set by score, then by name. */
   order(type: Exclude<TypeName, 'string'>): SortedList<Scored> {
-    return this.is(type) ? this.#orders.of(this.#key, this.#cells, this.#letter!) : new SortedList<Scored>([], () => 0);
+    return this.is(type)
+      ? this.#orderCache.of(this.#key, this.#cells, this.#tag!)
+      : new SortedList<Scored>([], () => 0);
   }
 
   names(type: 'hash' | 'set'): string[] {
@@ -82,10 +92,10 @@ export class Value {
   /** Some names: see `PersistentMap.page`. */
   page(type: 'hash' | 'set' | 'zset', place: number, count: number): Page<string> {
     if (!this.is(type)) return { keys: [], next: 0 };
-    const [letter, added] = [this.#letter!, ADDED[this.#letter!]];
+    const [tag, added] = [this.#tag!, INCREMENT_TAGS[this.#tag!]];
     const { keys: names, next } = this.#cells.page(place, count);
     const isFirst = (name: string): boolean =>
-      name[0] === letter || (name[0] === added && !this.#cells.has(letter + name.slice(1)));
+      name[0] === tag || (name[0] === added && !this.#cells.has(tag + name.slice(1)));
     return { keys: names.filter(isFirst).map((name) => name.slice(1)), next };
   }
 
@@ -100,35 +110,35 @@ function expiryOf(cells: Cells): number | undefined {
   const set = cells.all(EXPIRY);
   const times = set.filter(({ length }) => length > 0);
   if (times.length === 0) return undefined;
-  const isEndless = times.length === set.length ? isOfLostTexts(cells) : !isNeverOverruled(cells);
-  return isEndless ? undefined : Math.max(...times.map(numberOf));
+  const isPersistent = times.length === set.length ? isExpiryOfLosingStrings(cells) : !isPersistOverruled(cells);
+  return isPersistent ? undefined : Math.max(...times.map(toFloat));
 }
 
 type Writer = ReturnType<Cells['writers']>[number];
 
 /** Whether that write of an expiry was for one of the texts that have lost. */
-const isForLost = (texts: readonly Writer[], { actor, atMs }: Writer): boolean =>
+const isForLosingString = (texts: readonly Writer[], { actor, atMs }: Writer): boolean =>
   texts.some((text) => text.atMs > atMs) && texts.some((text) => text.actor === actor && text.atMs <= atMs);
 
 /** Each expiry was given to a text that has lost against a later one, written at the same time and without any. That has no cell to say so, for most keys have only one. */
-function isOfLostTexts(cells: Cells): boolean {
+function isExpiryOfLosingStrings(cells: Cells): boolean {
   const texts = cells.writers('s');
-  return texts.length > 1 && cells.writers(EXPIRY).every((writer) => isForLost(texts, writer));
+  return texts.length > 1 && cells.writers(EXPIRY).every((writer) => isForLosingString(texts, writer));
 }
 
 /** Who wrote the latest text has given it an expiry, and each "never" was for another text. */
-function isNeverOverruled(cells: Cells): boolean {
+function isPersistOverruled(cells: Cells): boolean {
   const texts = cells.writers('s');
   if (texts.length < 2) return false;
   const latest = texts.reduce((one, other) => (other.atMs > one.atMs ? other : one));
-  return cells.writers(EXPIRY).some(({ actor }) => actor === latest.actor) && isNeverOfLostTexts(cells);
+  return cells.writers(EXPIRY).some(({ actor }) => actor === latest.actor) && isPersistOfLosingStrings(cells);
 }
 
 /** Each "never", if there is any, was said of a text that has lost. */
-export function isNeverOfLostTexts(cells: Cells): boolean {
+export function isPersistOfLosingStrings(cells: Cells): boolean {
   const texts = cells.writers('s');
-  const saysNever = ({ actor }: Writer): boolean =>
+  const persists = ({ actor }: Writer): boolean =>
     cells.shares(EXPIRY).some((share) => share.actor === actor && share.bytes.length === 0);
-  const nevers = cells.writers(EXPIRY).filter(saysNever);
-  return nevers.every((writer) => isForLost(texts, writer));
+  const persistWriters = cells.writers(EXPIRY).filter(persists);
+  return persistWriters.every((writer) => isForLosingString(texts, writer));
 }

@@ -3,75 +3,75 @@
  * a write waits, and is refused when that takes long.
  */
 import { RETRY_HINTS } from '@quorate/cluster/core';
-import { keySpecOf, keysAmong } from '../commands/key-specs.ts';
-import { whileLoading } from '../connection/wait-while.ts';
-import type { Port } from '../context.ts';
-import { nameOf } from '../data/keyspace.ts';
-import { Refusal } from '../resp/reply.ts';
+import { extractKeys, keySpecOf } from '../commands/key-specs.ts';
+import { waitWhile } from '../connection/wait-while.ts';
+import type { GatewayContext } from '../context.ts';
+import { toBinary } from '../data/keyspace.ts';
+import { ErrorReply } from '../resp/reply.ts';
 
 /** Not `LOADING`, for which clients send their whole pipeline again: the commands beside it have been run. */
-const UNSURE = `ERR this node is catching up, and cannot tell yet whether that key has expired: ${RETRY_HINTS['temporarily-unavailable']}`;
+const CATCHING_UP = `ERR this node is catching up, and cannot tell yet whether that key has expired: ${RETRY_HINTS['temporarily-unavailable']}`;
 /** They leave nothing of what a key was, expired or not. */
 const REPLACING = /^(DEL|UNLINK|M?SET|P?SETEX)$/;
-const LOOKING_BACK = /^(XX|GET|KEEPTTL)$/i;
+const READS_OLD_VALUE = /^(XX|GET|KEEPTTL)$/i;
 
 /** Of one client. */
-export class DoubtfulEnds {
-  readonly #port: Port;
+export class ExpiryGuard {
+  readonly #gateway: GatewayContext;
   /** Once, and not for each command of a pipeline. */
   #hasWaited = false;
-  #isDoubtful = false;
+  #isUncertain = false;
   /** The keys of a command that waits, and is to try again. */
-  #putOff: readonly string[] | undefined;
+  #deferredKeys: readonly string[] | undefined;
 
-  constructor(port: Port) {
-    this.#port = port;
+  constructor(gateway: GatewayContext) {
+    this.#gateway = gateway;
   }
 
   /** For the next command: what it is to wait for, if anything. */
   waitBefore(command: readonly Uint8Array[]): Promise<void> | undefined {
-    const { env, node } = this.#port;
+    const { env, node } = this.#gateway;
     const { isBehind } = node;
     this.#hasWaited &&= isBehind;
-    this.#isDoubtful = isBehind && this.#meetsEnd(nameOf(command[0]!).toUpperCase(), command.slice(1));
-    if (!this.#isDoubtful || this.#hasWaited) return undefined;
-    return whileLoading(env, () => node.isBehind).then(() => {
+    this.#isUncertain = isBehind && this.#writesExpiredKey(toBinary(command[0]!).toUpperCase(), command.slice(1));
+    if (!this.#isUncertain || this.#hasWaited) return undefined;
+    return waitWhile(env, () => node.isBehind).then(() => {
       this.#hasWaited = true;
     });
   }
 
   /** Throws when the wait was in vain. */
   check(): void {
-    if (this.#isDoubtful) throw new Refusal(UNSURE);
+    if (this.#isUncertain) throw new ErrorReply(CATCHING_UP);
   }
 
   /** For a command of a transaction, which is run later than it came. */
-  objectionTo(name: string, args: readonly Uint8Array[]): Refusal | undefined {
-    return this.#port.node.isBehind && this.#meetsEnd(name, args) ? new Refusal(UNSURE) : undefined;
+  checkCommand(name: string, args: readonly Uint8Array[]): ErrorReply | undefined {
+    return this.#gateway.node.isBehind && this.#writesExpiredKey(name, args) ? new ErrorReply(CATCHING_UP) : undefined;
   }
 
   /** For a command that waits for `keys`: whether it is to go on waiting for now. */
-  putsOff(name: string, args: readonly Uint8Array[], keys: readonly string[]): boolean {
-    if (this.objectionTo(name, args) === undefined) return false;
-    if (this.#putOff === undefined) void this.#tryLater();
-    this.#putOff = keys;
+  defers(name: string, args: readonly Uint8Array[], keys: readonly string[]): boolean {
+    if (this.checkCommand(name, args) === undefined) return false;
+    if (this.#deferredKeys === undefined) void this.#retryLater();
+    this.#deferredKeys = keys;
     return true;
   }
 
-  async #tryLater(): Promise<void> {
-    const { env, node, waiters } = this.#port;
-    await whileLoading(env, () => node.isBehind);
-    for (const key of this.#putOff!) waiters.lookAt(key);
-    this.#putOff = undefined;
+  async #retryLater(): Promise<void> {
+    const { env, node, blocked } = this.#gateway;
+    await waitWhile(env, () => node.isBehind);
+    for (const key of this.#deferredKeys!) blocked.markReady(key);
+    this.#deferredKeys = undefined;
   }
 
-  #meetsEnd(name: string, args: readonly Uint8Array[]): boolean {
-    const { keyspace } = this.#port;
+  #writesExpiredKey(name: string, args: readonly Uint8Array[]): boolean {
+    const { keyspace } = this.#gateway;
     const spec = keySpecOf(name);
-    const looksBack = name === 'SET' && args.slice(2).some((option) => LOOKING_BACK.test(nameOf(option)));
-    if (spec === undefined || spec.reads || (REPLACING.test(name) && !looksBack)) return false;
-    const isOver = (key: Uint8Array): boolean =>
-      (keyspace.read(nameOf(key)).expiresAt ?? Number.POSITIVE_INFINITY) <= keyspace.nowMs;
-    return keysAmong(spec, args).some(isOver);
+    const readsOldValue = name === 'SET' && args.slice(2).some((option) => READS_OLD_VALUE.test(toBinary(option)));
+    if (spec === undefined || spec.reads || (REPLACING.test(name) && !readsOldValue)) return false;
+    const isExpired = (key: Uint8Array): boolean =>
+      (keyspace.read(toBinary(key)).expiresAt ?? Number.POSITIVE_INFINITY) <= keyspace.nowMs;
+    return extractKeys(spec, args).some(isExpired);
   }
 }

@@ -15,7 +15,7 @@ class World {
   readonly keyspace: Keyspace = Object.defineProperty(
     {
       review: () => {},
-      noteEnded: () => {},
+      markExpired: () => {},
       onChange: (listener: World['change']) => {
         this.#change = listener;
         return { [Symbol.dispose]: () => {} };

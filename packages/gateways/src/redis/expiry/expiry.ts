@@ -97,7 +97,7 @@ export class Expiry implements Disposable {
       else {
         this.#endings.delete(due.key);
         this.#ended.set(due.key, Math.max(due.dueAt, Math.min(due.changedMs, now)));
-        this.#keyspace.noteEnded(due.key);
+        this.#keyspace.markExpired(due.key);
       }
     }
     // The clock was set back since they were due.

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { Machine } from './interpreter.ts';
+import { Interpreter } from './interpreter.ts';
 import { parseScript } from './parser.ts';
-import { Scripts } from './script-cache.ts';
+import { ScriptCache } from './script-cache.ts';
 import { type ScriptValue, Table, toReply } from './values.ts';
 
 /** What a script returns, with `KEYS` a and b, and `ARGV` 7 and x. What it asks Redis comes back as a list. */
 async function run(source: string): Promise<unknown> {
-  const machine = new Machine(async (asked): Promise<ScriptValue> => Table.of(asked));
+  const machine = new Interpreter(async (asked): Promise<ScriptValue> => Table.of(asked));
   return toReply(await machine.run(parseScript(source), { KEYS: ['a', 'b'], ARGV: ['7', 'x'] }));
 }
 
@@ -85,7 +85,7 @@ test('a script that goes as deep as it may is run', async () => {
 });
 
 test('a script that is used outlasts a megabyte of others', () => {
-  const scripts = new Scripts();
+  const scripts = new ScriptCache();
   const [used, unused] = [1, 2].map((n) => scripts.load(Buffer.from(`return ${n}`)));
   for (let i = 0; i < 30; i++) {
     scripts.load(Buffer.from(`return ${i} -- ${'x'.repeat(50_000)}`));

@@ -2,8 +2,8 @@
 
 import { VERSION, VERSION_NUMBER } from '../commands/version.ts';
 import { formatNumber } from '../resp/format-number.ts';
-import { Refusal } from '../resp/reply.ts';
-import { scriptFault } from './lexer.ts';
+import { ErrorReply } from '../resp/reply.ts';
+import { scriptError } from './lexer.ts';
 import { lengthOf, library, tableIn } from './library.ts';
 import { binary, unary } from './operators.ts';
 import type { Block, Call, Expression, Statement } from './syntax.ts';
@@ -43,7 +43,7 @@ class Scope {
   }
 }
 
-export class Machine {
+export class Interpreter {
   readonly #ask: Ask;
   #steps = 0;
   #bytes = 0;
@@ -70,7 +70,7 @@ export class Machine {
 
   #step(line?: number): void {
     if (++this.#steps > STEPS_MAX)
-      throw new Refusal(
+      throw new ErrorReply(
         `ERR the script has taken ${STEPS_MAX} steps, and is not done${line === undefined ? '' : `: line ${line}`}`,
       );
   }
@@ -167,13 +167,13 @@ export class Machine {
       if (target.kind === 'name') {
         const owner = scope.of(target.name);
         if (owner === undefined)
-          throw new Refusal(
+          throw new ErrorReply(
             `ERR the script changes '${target.name}', which it has not declared: write local ${target.name} = ...`,
           );
         owner.set(target.name, value);
       } else if (target.kind === 'index') {
         const [table, key] = places[at]!;
-        if (key === undefined) throw scriptFault(target.line, 'a table has nothing under nil');
+        if (key === undefined) throw scriptError(target.line, 'a table has nothing under nil');
         table.set(key, value);
       }
     }
@@ -242,7 +242,7 @@ export class Machine {
 
   #named(name: string, scope: Scope): ScriptValue {
     const owner = scope.of(name);
-    if (owner === undefined) throw new Refusal(`ERR the script reads '${name}', which it has not declared`);
+    if (owner === undefined) throw new ErrorReply(`ERR the script reads '${name}', which it has not declared`);
     return owner.get(name);
   }
 
@@ -253,7 +253,7 @@ export class Machine {
 
   #spend(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes > BYTES_MAX) throw new Refusal('ERR the script makes tables and texts of more than 16 MB');
+    if (this.#bytes > BYTES_MAX) throw new ErrorReply('ERR the script makes tables and texts of more than 16 MB');
   }
 
   async #table({ items }: Extract<Expression, { kind: 'table' }>, scope: Scope): Promise<Table> {
@@ -280,12 +280,12 @@ export class Machine {
         this.#ask(given.map((arg) => (typeof arg === 'number' ? formatNumber(arg) : textIn(arg, line))));
       if (name === 'redis.call') return ask();
       return ask().catch((error: unknown) => {
-        if (!(error instanceof Refusal)) throw error;
+        if (!(error instanceof ErrorReply)) throw error;
         return named('err', error.message);
       });
     }
     const work = library.get(name);
-    if (work === undefined) throw scriptFault(line, `there is no ${name}(...) here`);
+    if (work === undefined) throw scriptError(line, `there is no ${name}(...) here`);
     return work(given, line);
   }
 }

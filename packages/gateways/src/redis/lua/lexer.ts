@@ -1,7 +1,7 @@
 /** The words of a script: Lua 5.1, as far as scripts for Redis use it. */
-import { Refusal } from '../resp/reply.ts';
+import { ErrorReply } from '../resp/reply.ts';
 
-export interface Word {
+export interface Token {
   readonly kind: 'name' | 'keyword' | 'number' | 'text' | 'sign' | 'end';
   readonly text: string;
   readonly line: number;
@@ -17,12 +17,12 @@ const WORD =
   /([A-Za-z_]\w*)|(0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)|(\[\[[\s\S]*?\]\])|("(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*')|(\.\.\.?|[=~<>]=|[-+*/%^#<>=(){}[\];:,.])/y;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b', f: '\f', v: '\v' };
 
-export function scriptFault(line: number, what: string): Refusal {
-  return new Refusal(`ERR the script, line ${line}: ${what}`);
+export function scriptError(line: number, what: string): ErrorReply {
+  return new ErrorReply(`ERR the script, line ${line}: ${what}`);
 }
 
-export function scriptWordsOf(source: string): Word[] {
-  const words: Word[] = [];
+export function tokenize(source: string): Token[] {
+  const words: Token[] = [];
   let line = 1;
   let at = 0;
   const take = (pattern: RegExp): RegExpExecArray | null => {
@@ -39,13 +39,13 @@ export function scriptWordsOf(source: string): Word[] {
     count(take(SPACE)?.[0]);
     if (at === source.length) return [...words, { kind: 'end', text: 'the end', line }];
     const found = take(WORD);
-    if (found === null) throw scriptFault(line, `unexpected '${source[at]}'`);
+    if (found === null) throw scriptError(line, `unexpected '${source[at]}'`);
     words.push({ ...wordOf(found), line });
     count(found[0]);
   }
 }
 
-function wordOf([all, name, number, long, quoted]: RegExpExecArray): Omit<Word, 'line'> {
+function wordOf([all, name, number, long, quoted]: RegExpExecArray): Omit<Token, 'line'> {
   if (name !== undefined) return { kind: KEYWORDS.has(name) ? 'keyword' : 'name', text: name };
   if (number !== undefined) return { kind: 'number', text: number };
   if (long !== undefined) return { kind: 'text', text: long.slice(2, -2).replace(/^\r?\n/, '') };

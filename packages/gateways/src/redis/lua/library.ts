@@ -1,18 +1,18 @@
 /** The functions that scripts have, besides those that ask Redis. */
-import { Refusal } from '../resp/reply.ts';
-import { scriptFault } from './lexer.ts';
+import { ErrorReply } from '../resp/reply.ts';
+import { scriptError } from './lexer.ts';
 import { named, numberIn, type ScriptValue, Table, textIn, toNumber, typeOf } from './values.ts';
 
-type Work = (args: readonly ScriptValue[], line: number) => ScriptValue;
+type CoreAccess = (args: readonly ScriptValue[], line: number) => ScriptValue;
 
 const ofNumber =
-  (compute: (number: number) => number): Work =>
+  (compute: (number: number) => number): CoreAccess =>
   ([number], line) =>
     compute(numberIn(number, line));
 
 /** Nothing beats NaN, nor does that beat anything. */
 const firstUnless =
-  (beats: (number: number, best: number) => boolean): Work =>
+  (beats: (number: number, best: number) => boolean): CoreAccess =>
   ([first, ...others], line) =>
     others
       .map((arg) => numberIn(arg, line))
@@ -20,10 +20,10 @@ const firstUnless =
 
 export function tableIn(value: ScriptValue, line: number): Table {
   if (value instanceof Table) return value;
-  throw scriptFault(line, `expected a table, got ${typeOf(value)}`);
+  throw scriptError(line, `expected a table, got ${typeOf(value)}`);
 }
 
-export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
+export const library: ReadonlyMap<string, CoreAccess> = new Map<string, CoreAccess>([
   [
     'tonumber',
     ([value, base = 10], line) =>
@@ -43,7 +43,7 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
     'error',
     ([value], line) => {
       const own = value instanceof Table ? value.get('err') : `ERR ${textIn(value, line)}`;
-      throw new Refusal(typeof own === 'string' ? own : 'ERR the script has failed');
+      throw new ErrorReply(typeof own === 'string' ? own : 'ERR the script has failed');
     },
   ],
   ['math.floor', ofNumber(Math.floor)],
@@ -58,11 +58,11 @@ export const library: ReadonlyMap<string, Work> = new Map<string, Work>([
   [
     'table.insert',
     ([table, ...rest], line) => {
-      if (rest.length < 1 || rest.length > 2) throw scriptFault(line, "wrong number of arguments to 'insert'");
+      if (rest.length < 1 || rest.length > 2) throw scriptError(line, "wrong number of arguments to 'insert'");
       const held = tableIn(table, line);
       const end = lengthOf(held) + 1;
       const place = rest.length === 1 ? end : numberIn(rest[0], line);
-      if (!Number.isInteger(place) || place < 1) throw scriptFault(line, "'insert' needs a position from 1 on");
+      if (!Number.isInteger(place) || place < 1) throw scriptError(line, "'insert' needs a position from 1 on");
       for (let at = end; at > place; at--) held.set(at, held.get(at - 1));
       held.set(place, rest.at(-1));
       return undefined;
@@ -81,7 +81,7 @@ const withCode = (error: string): string => (error.includes(' ') ? error : `ERR 
 
 /** Undefined when it is no such number. */
 function inBase(text: string, base: number, line: number): number | undefined {
-  if (!Number.isInteger(base) || base < 2 || base > 36) throw scriptFault(line, 'base out of range');
+  if (!Number.isInteger(base) || base < 2 || base > 36) throw scriptError(line, 'base out of range');
   const digits = text.trim().replace(base === 16 ? /^0x/i : /^/, '');
   const isNumber = digits !== '' && [...digits].every((digit) => Number.parseInt(digit, 36) < base);
   return isNumber ? Number.parseInt(digits, base) : undefined;

@@ -1,11 +1,11 @@
-import { scriptFault } from './lexer.ts';
+import { scriptError } from './lexer.ts';
 import { lengthOf } from './library.ts';
 import { isTrue, numberIn, type ScriptValue, Table, textIn, typeOf } from './values.ts';
 
 export function unary(operator: string, value: ScriptValue, line: number): ScriptValue {
   if (operator === 'not') return !isTrue(value);
   if (operator === '-') return -numberIn(value, line);
-  if (typeof value === 'number') throw scriptFault(line, 'attempt to get length of a number value');
+  if (typeof value === 'number') throw scriptError(line, 'attempt to get length of a number value');
   return value instanceof Table ? lengthOf(value) : textIn(value, line).length;
 }
 
@@ -33,7 +33,7 @@ export function binary(operator: string, left: ScriptValue, right: ScriptValue, 
 function isLess(left: ScriptValue, right: ScriptValue, line: number): boolean {
   if (typeof left === 'number' && typeof right === 'number') return left < right;
   if (typeof left === 'string' && typeof right === 'string') return left < right;
-  throw scriptFault(line, `cannot compare ${typeOf(left)} with ${typeOf(right)}`);
+  throw scriptError(line, `cannot compare ${typeOf(left)} with ${typeOf(right)}`);
 }
 
 function computed(operator: string, left: number, right: number): number {

@@ -1,6 +1,6 @@
 /** Reads a script. */
 
-import { scriptFault, scriptWordsOf, type Word } from './lexer.ts';
+import { scriptError, type Token, tokenize } from './lexer.ts';
 import type { Block, Call, Expression, Item, Statement } from './syntax.ts';
 
 /** Of what stands in one another: each level takes some of the stack. */
@@ -14,15 +14,15 @@ const UNARY_BINDING = 8;
 const CONSTANTS: Readonly<Record<string, boolean | undefined>> = { nil: undefined, true: true, false: false };
 
 export function parseScript(source: string): Block {
-  return new Parser(scriptWordsOf(source)).whole();
+  return new Parser(tokenize(source)).whole();
 }
 
 class Parser {
-  readonly #words: readonly Word[];
+  readonly #words: readonly Token[];
   #at = 0;
   #depth = 0;
 
-  constructor(words: readonly Word[]) {
+  constructor(words: readonly Token[]) {
     this.#words = words;
   }
 
@@ -32,13 +32,13 @@ class Parser {
     return block;
   }
 
-  get #word(): Word {
+  get #word(): Token {
     return this.#words[this.#at]!;
   }
 
   #unexpected(): Error {
     const { line, text } = this.#word;
-    return scriptFault(line, `unexpected '${text.slice(0, 50)}'`);
+    return scriptError(line, `unexpected '${text.slice(0, 50)}'`);
   }
 
   #is(text: string): boolean {
@@ -54,7 +54,7 @@ class Parser {
 
   #expect(text: string): void {
     if (!this.#take(text))
-      throw scriptFault(this.#word.line, `expected '${text}', got '${this.#word.text.slice(0, 50)}'`);
+      throw scriptError(this.#word.line, `expected '${text}', got '${this.#word.text.slice(0, 50)}'`);
   }
 
   #name(): string {
@@ -69,7 +69,7 @@ class Parser {
   }
 
   #within<T>(read: () => T): T {
-    if (++this.#depth > DEPTH_MAX) throw scriptFault(this.#word.line, `more than ${DEPTH_MAX} levels`);
+    if (++this.#depth > DEPTH_MAX) throw scriptError(this.#word.line, `more than ${DEPTH_MAX} levels`);
     const found = read();
     this.#depth -= 1;
     return found;
@@ -97,7 +97,7 @@ class Parser {
 
   #statement(): Statement | undefined {
     const { line } = this.#word;
-    if (this.#is('function') || this.#is('repeat')) throw scriptFault(line, `there is no '${this.#word.text}' here`);
+    if (this.#is('function') || this.#is('repeat')) throw scriptError(line, `there is no '${this.#word.text}' here`);
     if (this.#take(';')) return undefined;
     if (this.#is('do')) return { kind: 'do', body: this.#body() };
     if (this.#take('break')) return { kind: 'break' };
@@ -105,7 +105,7 @@ class Parser {
     if (this.#take('while')) return { kind: 'while', condition: this.#expression(), body: this.#body() };
     if (this.#take('for')) return this.#for(line);
     if (this.#take('local')) {
-      if (this.#is('function')) throw scriptFault(line, "there is no 'function' here");
+      if (this.#is('function')) throw scriptError(line, "there is no 'function' here");
       const names = this.#list(() => this.#name());
       return { kind: 'local', names, values: this.#take('=') ? this.#expressions() : [] };
     }
@@ -136,13 +136,13 @@ class Parser {
     const names = this.#list(() => this.#name());
     if (names.length === 1 && this.#take('=')) {
       const range = this.#expressions();
-      if (range.length < 2 || range.length > 3) throw scriptFault(line, "'for' takes two or three numbers");
+      if (range.length < 2 || range.length > 3) throw scriptError(line, "'for' takes two or three numbers");
       return { kind: 'count', name: names[0]!, range, body: this.#body(), line };
     }
     this.#expect('in');
     const of = this.#expression();
     if (of.kind !== 'call' || !/^i?pairs$/.test(of.name) || of.args.length !== 1)
-      throw scriptFault(line, "'for ... in' goes through ipairs(...) or pairs(...)");
+      throw scriptError(line, "'for ... in' goes through ipairs(...) or pairs(...)");
     return { kind: 'each', names, of, body: this.#body() };
   }
 
@@ -157,7 +157,7 @@ class Parser {
         const { text: operator, line, kind } = this.#word;
         const binding = kind === 'sign' || kind === 'keyword' ? BINDING[operator] : undefined;
         if (binding === undefined || binding[0] <= above) return left;
-        if (length > DEPTH_MAX) throw scriptFault(line, `more than ${DEPTH_MAX} operators in a row`);
+        if (length > DEPTH_MAX) throw scriptError(line, `more than ${DEPTH_MAX} operators in a row`);
         this.#at += 1;
         left = { kind: 'binary', operator, left, right: this.#expression(binding[1]), line };
       }
@@ -184,14 +184,14 @@ class Parser {
       if (found.kind === 'call') found = { kind: 'first', of: found };
     } else found = { kind: 'name', name: this.#name() };
     for (let length = 0; ; length++) {
-      if (length > DEPTH_MAX) throw scriptFault(line, `more than ${DEPTH_MAX} levels`);
+      if (length > DEPTH_MAX) throw scriptError(line, `more than ${DEPTH_MAX} levels`);
       if (this.#take('.')) found = { kind: 'index', of: found, at: { kind: 'constant', value: this.#name() }, line };
       else if (this.#take('[')) {
         found = { kind: 'index', of: found, at: this.#expression(), line };
         this.#expect(']');
       } else if (this.#is('(')) found = this.#call(found, line);
       else if (this.#is(':'))
-        throw scriptFault(line, 'there are no methods here: write string.sub(text, ...) for text:sub(...)');
+        throw scriptError(line, 'there are no methods here: write string.sub(text, ...) for text:sub(...)');
       else return found;
     }
   }
@@ -233,5 +233,5 @@ function nameOfCallee(callee: Expression, line: number): string {
   if (callee.kind === 'name') return callee.name;
   if (callee.kind === 'index' && callee.of.kind === 'name' && callee.at.kind === 'constant')
     return `${callee.of.name}.${callee.at.value}`;
-  throw scriptFault(line, 'a function is called by its name, like redis.call(...)');
+  throw scriptError(line, 'a function is called by its name, like redis.call(...)');
 }

@@ -1,6 +1,6 @@
 import { SHA1 } from '@quorate/patterns/integrity';
-import { nameOf } from '../data/keyspace.ts';
-import { Refusal } from '../resp/reply.ts';
+import { toBinary } from '../data/keyspace.ts';
+import { ErrorReply } from '../resp/reply.ts';
 import { parseScript } from './parser.ts';
 import type { Block } from './syntax.ts';
 
@@ -13,7 +13,7 @@ interface Held {
 }
 
 /** Those that clients have sent to this node, by their digest. Who asks for one that has been forgotten sends it again. */
-export class Scripts {
+export class ScriptCache {
   readonly #held: Map<string, Held> = new Map();
   #bytes = 0;
 
@@ -21,8 +21,8 @@ export class Scripts {
   load(source: Uint8Array): string {
     const digest = hexOf(SHA1.of(source));
     if (this.find(digest) !== undefined) return digest;
-    if (source.length > SCRIPT_BYTES_MAX) throw new Refusal('ERR a script may have 64 KB here');
-    this.#held.set(digest, { script: parseScript(nameOf(source)), bytes: source.length });
+    if (source.length > SCRIPT_BYTES_MAX) throw new ErrorReply('ERR a script may have 64 KB here');
+    this.#held.set(digest, { script: parseScript(toBinary(source)), bytes: source.length });
     this.#bytes += source.length;
     while (this.#bytes > ALL_BYTES_MAX) this.#forget(this.#held.keys().next().value!);
     return digest;

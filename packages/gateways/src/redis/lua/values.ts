@@ -1,7 +1,7 @@
 /** What a script computes with. Texts are their bytes, one character each. */
-import { nameOf } from '../data/keyspace.ts';
-import { Double, NO_LIST, Refusal, type Reply, Status } from '../resp/reply.ts';
-import { scriptFault } from './lexer.ts';
+import { toBinary } from '../data/keyspace.ts';
+import { Double, ErrorReply, NULL_ARRAY, type Reply, Status } from '../resp/reply.ts';
+import { scriptError } from './lexer.ts';
 
 export type ScriptValue = string | number | boolean | undefined | Table;
 
@@ -51,28 +51,28 @@ export function toNumber(value: ScriptValue): number | undefined {
 
 export function numberIn(value: ScriptValue, line: number): number {
   const number = toNumber(value);
-  if (number === undefined) throw scriptFault(line, `expected a number, got ${typeOf(value)}`);
+  if (number === undefined) throw scriptError(line, `expected a number, got ${typeOf(value)}`);
   return number;
 }
 
 export function textIn(value: ScriptValue, line: number): string {
   if (typeof value === 'string') return value;
-  if (typeof value !== 'number') throw scriptFault(line, `expected a text or a number, got ${typeOf(value)}`);
+  if (typeof value !== 'number') throw scriptError(line, `expected a text or a number, got ${typeOf(value)}`);
   if (Math.abs(value) === Number.POSITIVE_INFINITY) return value > 0 ? 'inf' : '-inf';
   return Number.isSafeInteger(value) ? String(value) : String(Number(value.toPrecision(14)));
 }
 
 /** As Redis shows its answers to scripts: nothing is `false`. */
 export function fromReply(reply: Reply): ScriptValue {
-  if (reply === null || reply === NO_LIST) return false;
+  if (reply === null || reply === NULL_ARRAY) return false;
   if (typeof reply === 'number' || typeof reply === 'string') return reply;
   if (typeof reply === 'boolean') return reply ? 1 : false;
-  if (reply instanceof Uint8Array) return nameOf(reply);
+  if (reply instanceof Uint8Array) return toBinary(reply);
   if (reply instanceof Double) return String(reply.value);
   if (reply instanceof Status) return named('ok', reply.text);
-  if (reply instanceof Refusal) return named('err', reply.message);
+  if (reply instanceof ErrorReply) return named('err', reply.message);
   if (Array.isArray(reply)) return Table.of((reply as readonly Reply[]).map(fromReply));
-  throw new Refusal('ERR scripts cannot read this answer');
+  throw new ErrorReply('ERR scripts cannot read this answer');
 }
 
 export function named(name: 'ok' | 'err', text: string): Table {
@@ -87,17 +87,17 @@ export function toReply(value: ScriptValue, depth: number = 0): Reply {
   if (value === true) return 1;
   if (typeof value === 'number') {
     if (!(Math.abs(value) < 2 ** 63))
-      throw new Refusal(`ERR the script answers with ${value}, which is no integer of 64 bits`);
+      throw new ErrorReply(`ERR the script answers with ${value}, which is no integer of 64 bits`);
     return Math.trunc(value);
   }
   if (typeof value === 'string') return value;
   const [fault, status] = [value.get('err'), value.get('ok')];
-  if (typeof fault === 'string') return new Refusal(fault);
+  if (typeof fault === 'string') return new ErrorReply(fault);
   if (typeof status === 'string') return new Status(status);
   const typed = ['double', 'map', 'set'].find((kind) => value.get(kind) !== undefined);
   if (typed !== undefined)
-    throw new Refusal(`ERR a script cannot answer with {${typed}=...} here: give a text or a list`);
-  if (depth === DEPTH_MAX) throw new Refusal('ERR the script answers with lists in lists in lists, too many');
+    throw new ErrorReply(`ERR a script cannot answer with {${typed}=...} here: give a text or a list`);
+  if (depth === DEPTH_MAX) throw new ErrorReply('ERR the script answers with lists in lists in lists, too many');
   return value.items.map((item) => toReply(item, depth + 1));
 }
 

@@ -1,13 +1,13 @@
 /** Who of this node's clients listens to which channels. */
 import type { DataNode } from '@quorate/cluster/store';
-import { globOf } from '../data/glob.ts';
+import { compileGlob } from '../data/glob.ts';
 import { Push, type Reply } from '../resp/reply.ts';
 
-export type Kind = 'channel' | 'pattern';
+export type SubscriptionKind = 'channel' | 'pattern';
 
 export interface Subscriber {
-  tell(reply: Reply): void;
-  hear(kind: Kind, name: string, message: Reply): void;
+  push(reply: Reply): void;
+  sendMessage(kind: SubscriptionKind, name: string, message: Reply): void;
 }
 
 type Matches = (channel: string) => boolean;
@@ -16,12 +16,12 @@ interface Topic {
   readonly subscribers: Set<Subscriber>;
   /** Of a pattern. */
   readonly matches: Matches | undefined;
-  readonly listening: Disposable;
+  readonly subscription: Disposable;
 }
 
 export class Channels {
   readonly #node: Pick<DataNode, 'publish' | 'listen' | 'listenToAll'>;
-  readonly #topics: Readonly<Record<Kind, Map<string, Topic>>> = { channel: new Map(), pattern: new Map() };
+  readonly #topics: Readonly<Record<SubscriptionKind, Map<string, Topic>>> = { channel: new Map(), pattern: new Map() };
 
   constructor(node: Pick<DataNode, 'publish' | 'listen' | 'listenToAll'>) {
     this.#node = node;
@@ -34,40 +34,44 @@ export class Channels {
     return matching.reduce((sum, { subscribers }) => sum + subscribers.size, this.count('channel', channel));
   }
 
-  add(kind: Kind, name: string, subscriber: Subscriber): void {
+  add(kind: SubscriptionKind, name: string, subscriber: Subscriber): void {
     const found = this.#topics[kind].get(name);
     if (found !== undefined) return void found.subscribers.add(subscriber);
     const subscribers = new Set([subscriber]);
-    const matches = kind === 'pattern' ? globOf(name) : undefined;
-    this.#topics[kind].set(name, { subscribers, matches, listening: this.#listen(kind, name, subscribers, matches) });
+    const matches = kind === 'pattern' ? compileGlob(name) : undefined;
+    this.#topics[kind].set(name, {
+      subscribers,
+      matches,
+      subscription: this.#listen(kind, name, subscribers, matches),
+    });
   }
 
-  remove(kind: Kind, name: string, subscriber: Subscriber): void {
+  remove(kind: SubscriptionKind, name: string, subscriber: Subscriber): void {
     const topic = this.#topics[kind].get(name);
     if (topic === undefined) return;
     topic.subscribers.delete(subscriber);
     if (topic.subscribers.size > 0) return;
-    topic.listening[Symbol.dispose]();
+    topic.subscription[Symbol.dispose]();
     this.#topics[kind].delete(name);
   }
 
-  names(kind: Kind): string[] {
+  names(kind: SubscriptionKind): string[] {
     return [...this.#topics[kind].keys()];
   }
 
-  count(kind: Kind, name: string): number {
+  count(kind: SubscriptionKind, name: string): number {
     return this.#topics[kind].get(name)?.subscribers.size ?? 0;
   }
 
-  #listen(kind: Kind, name: string, subscribers: ReadonlySet<Subscriber>, matches?: Matches): Disposable {
-    const tell = (items: readonly Reply[]): void => {
+  #listen(kind: SubscriptionKind, name: string, subscribers: ReadonlySet<Subscriber>, matches?: Matches): Disposable {
+    const deliver = (items: readonly Reply[]): void => {
       const push = new Push(items);
-      for (const subscriber of [...subscribers]) subscriber.hear(kind, name, push);
+      for (const subscriber of [...subscribers]) subscriber.sendMessage(kind, name, push);
     };
     if (matches === undefined)
-      return this.#node.listen(name, (message) => tell(['message', name, message as string]), 'bytes');
+      return this.#node.listen(name, (message) => deliver(['message', name, message as string]), 'bytes');
     return this.#node.listenToAll((message, channel) => {
-      if (matches(channel)) tell(['pmessage', name, channel, message as string]);
+      if (matches(channel)) deliver(['pmessage', name, channel, message as string]);
     }, 'bytes');
   }
 }

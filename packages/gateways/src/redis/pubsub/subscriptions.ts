@@ -1,9 +1,9 @@
 /** The channels that one client listens to, by name and by pattern. */
 
 import { Push } from '../resp/reply.ts';
-import type { Channels, Kind, Subscriber } from './channels.ts';
+import type { Channels, Subscriber, SubscriptionKind } from './channels.ts';
 
-const WORDS = {
+const CONFIRMATIONS = {
   channel: { add: 'subscribe', remove: 'unsubscribe' },
   pattern: { add: 'psubscribe', remove: 'punsubscribe' },
 } as const;
@@ -11,7 +11,7 @@ const WORDS = {
 export class Subscriptions {
   readonly #channels: Channels;
   readonly #subscriber: Subscriber;
-  readonly #names: Readonly<Record<Kind, Set<string>>> = { channel: new Set(), pattern: new Set() };
+  readonly #names: Readonly<Record<SubscriptionKind, Set<string>>> = { channel: new Set(), pattern: new Set() };
 
   constructor(channels: Channels, subscriber: Subscriber) {
     this.#channels = channels;
@@ -22,24 +22,24 @@ export class Subscriptions {
     return this.#names.channel.size + this.#names.pattern.size;
   }
 
-  countOf(kind: Kind): number {
+  countOf(kind: SubscriptionKind): number {
     return this.#names[kind].size;
   }
 
-  add(kind: Kind, names: readonly string[]): void {
+  add(kind: SubscriptionKind, names: readonly string[]): void {
     for (const name of names) {
       this.#names[kind].add(name);
       this.#channels.add(kind, name, this.#subscriber);
-      this.#subscriber.tell(new Push([WORDS[kind].add, name, this.count]));
+      this.#subscriber.push(new Push([CONFIRMATIONS[kind].add, name, this.count]));
     }
   }
 
   /** All of them when none is named. */
-  remove(kind: Kind, names: readonly string[]): void {
-    const named: readonly (string | null)[] = names.length > 0 ? names : [...this.#names[kind]];
-    for (const name of named.length > 0 ? named : [null]) {
+  remove(kind: SubscriptionKind, names: readonly string[]): void {
+    const targets: readonly (string | null)[] = names.length > 0 ? names : [...this.#names[kind]];
+    for (const name of targets.length > 0 ? targets : [null]) {
       if (name !== null && this.#names[kind].delete(name)) this.#channels.remove(kind, name, this.#subscriber);
-      this.#subscriber.tell(new Push([WORDS[kind].remove, name, this.count]));
+      this.#subscriber.push(new Push([CONFIRMATIONS[kind].remove, name, this.count]));
     }
   }
 

@@ -45,15 +45,15 @@ async function oneAndLater(key: string, one: Change, later: Change): Promise<voi
   await Promise.all([first, keyspaces[1]!.edit(key, later)]);
 }
 
-const setUntil = (atMs: number) => (edit: ValueEdit) => [edit.setText(BYTES, true), edit.expireAt(atMs)];
-const append: Change = (edit) => edit.setText(BYTES, true);
+const setUntil = (atMs: number) => (edit: ValueEdit) => [edit.setString(BYTES, true), edit.expireAt(atMs)];
+const append: Change = (edit) => edit.setString(BYTES, true);
 const endsOf = (key: string): unknown[] => keyspaces.map((each) => each.read(key).expiresAt);
 
 test('a text that is set for good stays, though its old expiry is put off elsewhere', async () => {
-  await atOnce('text', (edit) => [edit.setText(BYTES, true), edit.expireAt(1000)]);
+  await atOnce('text', (edit) => [edit.setString(BYTES, true), edit.expireAt(1000)]);
   await atOnce(
     'text',
-    (edit) => edit.setText(BYTES, false),
+    (edit) => edit.setString(BYTES, false),
     (edit) => edit.expireAt(2000),
   );
   expect(keyspaces.map((each) => each.read('text').expiresAt)).toEqual([undefined, undefined]);
@@ -66,15 +66,15 @@ test('nor does it end with an expiry that the text before it, which had none, is
   });
   await atOnce(
     'unknown here',
-    (edit) => edit.setText(BYTES, false),
+    (edit) => edit.setString(BYTES, false),
     (edit) => [edit.add(1), edit.expireAt(2000)],
   );
   expect(keyspaces.map((each) => each.read('unknown here').expiresAt)).toEqual([undefined, undefined]);
   for (const _ of ['a text that was new', 'one that was set again']) {
-    await atOnce('plain', (edit) => edit.setText(BYTES, false));
+    await atOnce('plain', (edit) => edit.setString(BYTES, false));
     await atOnce(
       'plain',
-      (edit) => edit.setText(BYTES, false),
+      (edit) => edit.setString(BYTES, false),
       (edit) => edit.expireAt(2000),
     );
     expect(keyspaces.map((each) => each.read('plain').expiresAt)).toEqual([undefined, undefined]);
@@ -82,13 +82,13 @@ test('nor does it end with an expiry that the text before it, which had none, is
 });
 
 test('the expiry of a text that has lost does not come back with an APPEND', async () => {
-  await oneAndLater('appended', setUntil(1000), (edit) => edit.setText(BYTES, false));
-  await atOnce('appended', (edit) => edit.setText(BYTES, true));
+  await oneAndLater('appended', setUntil(1000), (edit) => edit.setString(BYTES, false));
+  await atOnce('appended', (edit) => edit.setString(BYTES, true));
   expect(keyspaces.map((each) => each.read('appended').expiresAt)).toEqual([undefined, undefined]);
 });
 
 test('a later text does not get the expiry of the one that it wins against, and may be given its own', async () => {
-  await oneAndLater('later', setUntil(1000), (edit) => edit.setText(new Uint8Array([98]), false));
+  await oneAndLater('later', setUntil(1000), (edit) => edit.setString(new Uint8Array([98]), false));
   const seen = (): unknown[] => keyspaces.map((each) => [each.read('later').text?.[0], each.read('later').expiresAt]);
   expect(seen()).toEqual(Array(2).fill([98, undefined]));
   await atOnce('later', (edit) => edit.expireAt(2000));
@@ -118,7 +118,7 @@ test.each<[string, Change]>([
 
 test('a text with an expiry keeps it against an earlier one that was set to stay, and not against a PERSIST', async () => {
   await atOnce('code', setUntil(1000));
-  await oneAndLater('code', (edit) => edit.setText(BYTES, false), setUntil(2000));
+  await oneAndLater('code', (edit) => edit.setString(BYTES, false), setUntil(2000));
   expect(endsOf('code')).toEqual([2000, 2000]);
   await atOnce('code', setUntil(1000));
   await oneAndLater('code', (edit) => edit.expireAt(undefined), setUntil(2000));
@@ -131,7 +131,7 @@ test.each<[string, Change]>([
 ])('a text that has won %s against one that was set to stay ends, also after another APPEND', async (how, later) => {
   const key = `won ${how}`;
   await atOnce(key, setUntil(1000));
-  await oneAndLater(key, (edit) => edit.setText(BYTES, false), later);
+  await oneAndLater(key, (edit) => edit.setString(BYTES, false), later);
   await expect.poll(() => endsOf(key), PATIENTLY).toEqual([1000, 1000]);
   await atOnce(key, append);
   expect(endsOf(key)).toEqual([1000, 1000]);
@@ -139,7 +139,7 @@ test.each<[string, Change]>([
 
 test('what two push at once stays together', async () => {
   const push = (items: string) => (edit: ValueEdit) => {
-    for (const [at, place] of edit.placesAt(0, 3).entries())
+    for (const [at, place] of edit.positionsAt(0, 3).entries())
       edit.setItem(place, new Uint8Array([items.charCodeAt(at)]));
   };
   await atOnce('pushed', push('abc'), push('123'));
@@ -153,7 +153,10 @@ test('an increment answers what is kept, or is refused', async () => {
   await keyspace.edit('scores', (edit) => [edit.setScore('a', 0.1), edit.addToScore('a', 0.2)]);
   expect(await keyspace.edit('scores', (edit) => edit.addToScore('a', 0.3))).toBe(keyspace.read('scores').score('a'));
   const large = Number.MAX_SAFE_INTEGER - 1;
-  await keyspace.edit('large', (edit) => [edit.setText(new TextEncoder().encode(`${large}`), false), edit.add(-large)]);
+  await keyspace.edit('large', (edit) => [
+    edit.setString(new TextEncoder().encode(`${large}`), false),
+    edit.add(-large),
+  ]);
   await expect(keyspace.edit('large', (edit) => edit.add(-10))).rejects.toThrow('set the number anew');
 });
 
@@ -180,7 +183,7 @@ test('infinities of both signs leave a sorted set that can be read', async () =>
 const textsOf = (key: string): string[] => keyspaces.map((each) => String.fromCharCode(...(each.read(key).text ?? [])));
 
 test.each<[string, Change]>([
-  ['a text', (edit) => edit.setText(BYTES, false)],
+  ['a text', (edit) => edit.setString(BYTES, false)],
   ['a hash', (edit) => edit.setField('a', BYTES)],
 ])(
   '%s that is new after a deletion does not get the expiry that the old value is given elsewhere',
@@ -200,7 +203,7 @@ test.each<[string, Change]>([
 
 test.each<[string, Change, string]>([
   ['deleted', (edit) => edit.clear(), '1'],
-  ['set', (edit) => edit.setText(new Uint8Array([55]), false), '8'],
+  ['set', (edit) => edit.setString(new Uint8Array([55]), false), '8'],
 ])(
   'of a count that is %s while another node adds to it, only what was added meanwhile stays',
   async (key, reset, left) => {
@@ -252,7 +255,7 @@ test('a text that is set where a count has just expired does not end with it', a
   await lateAndOver(
     'window',
     (edit) => edit.add(1),
-    (edit) => edit.setText(BYTES, false),
+    (edit) => edit.setString(BYTES, false),
   );
   await atOnce('in between', (edit) => edit.add(1));
   expect(textsOf('window')).toEqual(['a', 'a']);

@@ -62,7 +62,7 @@ test('a count that is new where one was deleted does not get its end', async () 
 
 test('two texts of one node, between which that of another is missing, have no end', async () => {
   const { world, at, lagging, expectEndless } = await threeNodes();
-  const set: Change = (edit) => edit.setText(Uint8Array.of(97), false);
+  const set: Change = (edit) => edit.setString(Uint8Array.of(97), false);
   await at('b', (edit) => [set(edit), edit.expireAt(undefined)]);
   await world.run({ forMs: 100 });
   await lagging(async () => {
@@ -76,7 +76,7 @@ test('a deletion takes a write with it that had been replaced before', async () 
   await at('c', (edit) => [edit.add(1), edit.expireAt(nowMs() + 60_000)]);
   await world.run({ forMs: 100 });
   await lagging(async () => {
-    await at('a', (edit) => edit.setText(Uint8Array.of(48), true));
+    await at('a', (edit) => edit.setString(Uint8Array.of(48), true));
     await at('b', (edit) => edit.clear());
     await at('a', (edit) => edit.add(1));
   });

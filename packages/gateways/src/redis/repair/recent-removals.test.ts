@@ -1,12 +1,12 @@
 import type { CellChange, Cells } from '@quorate/cluster/store';
 import { expect, test } from 'vitest';
-import { ADDED } from '../data/type-tags.ts';
-import { Removals } from './recent-removals.ts';
+import { INCREMENT_TAGS } from '../data/type-tags.ts';
+import { RecentRemovals } from './recent-removals.ts';
 
 test('what has gone of a key is known also when generations change in the middle of its deletion', () => {
-  const removals = new Removals();
+  const removals = new RecentRemovals();
   const share = { actor: 'a', count: 1, bytes: Uint8Array.of(49) };
-  const change = { before: { size: 1, shares: () => [share] }, names: [ADDED.s] } as unknown as CellChange;
+  const change = { before: { size: 1, shares: () => [share] }, names: [INCREMENT_TAGS.s] } as unknown as CellChange;
   const after = { shares: () => [] } as unknown as Cells;
   removals.follow('views', change, after);
   removals.noteDeleted('x'.repeat(5_000_000));

@@ -1,9 +1,9 @@
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
-import { wordsOf } from './inline-command.ts';
+import { splitInlineCommand } from './inline-command.ts';
 
 const read = (line: string): string[] | undefined =>
-  wordsOf(bytesFromBinary(line))?.map((word) => binaryFromBytes(word));
+  splitInlineCommand(bytesFromBinary(line))?.map((word) => binaryFromBytes(word));
 
 test('words are told apart by spaces, and quotes hold them together', () => {
   expect(read('  SET  a "x y"\t\'it\\\'s\' ""')).toEqual(['SET', 'a', 'x y', "it's", '']);

@@ -1,10 +1,10 @@
 /** A command as a person types it: words between spaces, with quotes around what has some. */
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 
-const LETTERS: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
+const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
 /** Undefined: a quote is not closed, or something follows on one that is. */
-export function wordsOf(line: Uint8Array): Uint8Array[] | undefined {
+export function splitInlineCommand(line: Uint8Array): Uint8Array[] | undefined {
   const text = binaryFromBytes(line);
   const words: Uint8Array[] = [];
   const word = /(?:[^\s"']|"(?:\\.|[^"\\])*"(?=\s|$)|'(?:\\'|[^'])*'(?=\s|$))+/gy;
@@ -25,7 +25,7 @@ export function wordsOf(line: Uint8Array): Uint8Array[] | undefined {
 function unquoted(quoted: string): string {
   const inside = quoted.slice(1, -1);
   if (quoted[0] === "'") return inside.replaceAll("\\'", "'");
-  return inside.replace(/\\(?:x([0-9a-f]{2})|(.))/gi, (_, hex: string | undefined, letter: string) =>
-    hex === undefined ? (LETTERS[letter] ?? letter) : String.fromCharCode(Number.parseInt(hex, 16)),
+  return inside.replace(/\\(?:x([0-9a-f]{2})|(.))/gi, (_, hex: string | undefined, tag: string) =>
+    hex === undefined ? (ESCAPES[tag] ?? tag) : String.fromCharCode(Number.parseInt(hex, 16)),
   );
 }

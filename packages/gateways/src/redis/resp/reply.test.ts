@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { binaryOf } from '../data/keyspace.ts';
-import { encodeReply, Refusal, refusalOf, Status } from './reply.ts';
+import { textToBinary } from '../data/keyspace.ts';
+import { ErrorReply, encodeReply, Status, toErrorReply } from './reply.ts';
 
 test.each([
   [new Status('of ann\r\n+of ben'), '+of ann  +of ben\r\n'],
-  [new Status(binaryOf('café')), '+café\r\n'],
-  [new Refusal(binaryOf('ERR café\n')), '-ERR café \r\n'],
-  [refusalOf(new Error('no user Zoë…')), '-ERR no user Zoë…\r\n'],
+  [new Status(textToBinary('café')), '+café\r\n'],
+  [new ErrorReply(textToBinary('ERR café\n')), '-ERR café \r\n'],
+  [toErrorReply(new Error('no user Zoë…')), '-ERR no user Zoë…\r\n'],
 ])('a status or a refusal is one line, with the bytes that it has: %o', (reply, expected) => {
   expect(new TextDecoder().decode(encodeReply(reply, 2))).toBe(expected);
 });

@@ -13,21 +13,21 @@ export class Status {
 }
 
 /** A refusal. It begins with a code in capitals; its characters are bytes. */
-export class Refusal extends Error {
+export class ErrorReply extends Error {
   override readonly name = 'Refusal';
 }
 
 /** Errors of the core are in the words of etcd, whose name means nothing to a client of Redis. */
-export function plainReason(error: unknown): string {
+export function errorText(error: unknown): string {
   const bytes = encoder.encode(reasonOf(error).replace(/^(etcdserver: (mvcc: )?|range: )/, ''));
   return binaryFromBytes(bytes, 0, bytes.length);
 }
 
-export const refusalOf = (error: unknown): Refusal =>
-  error instanceof Refusal ? error : new Refusal(`ERR ${plainReason(error)}`);
+export const toErrorReply = (error: unknown): ErrorReply =>
+  error instanceof ErrorReply ? error : new ErrorReply(`ERR ${errorText(error)}`);
 
 /** No list, where one was to come: another thing than `null` in RESP2. */
-export const NO_LIST: unique symbol = Symbol('no list');
+export const NULL_ARRAY: unique symbol = Symbol('no list');
 
 /** A number that may have a fraction: text in RESP2. */
 export class Double {
@@ -48,7 +48,7 @@ export class Push {
 /** A number is whole. Text is a bulk string of its characters as bytes, for names are kept so; a map is an array of names and values in RESP2; a set is an array. */
 export type Reply =
   | Status
-  | Refusal
+  | ErrorReply
   | Push
   | Double
   | Uint8Array
@@ -56,7 +56,7 @@ export type Reply =
   | number
   | boolean
   | null
-  | typeof NO_LIST
+  | typeof NULL_ARRAY
   | readonly Reply[]
   | ReadonlyMap<string, Reply>
   | ReadonlySet<string>;
@@ -68,10 +68,11 @@ const SHORT_BYTES_MAX = 1024;
 const BYTES_MAX = 256 * 1024 * 1024;
 
 /** About how many bytes it has. */
-export function weightOf(reply: unknown): number {
+export function estimateReplyBytes(reply: unknown): number {
   let bytes = 8;
   if (typeof reply === 'string' || reply instanceof Uint8Array) return bytes + reply.length;
-  if (Symbol.iterator in Object(reply)) for (const part of reply as Iterable<unknown>) bytes += weightOf(part);
+  if (Symbol.iterator in Object(reply))
+    for (const part of reply as Iterable<unknown>) bytes += estimateReplyBytes(part);
   return bytes;
 }
 
@@ -87,16 +88,16 @@ export function encodeReply(reply: Reply, version: 2 | 3): Uint8Array {
 /** Most answers are such: a writer for each would cost more than the rest. */
 function shortBulk(bytes: Uint8Array): Uint8Array {
   const head = `$${bytes.length}\r\n`;
-  const encoded = new Uint8Array(head.length + bytes.length + END.length);
+  const encoded = new Uint8Array(head.length + bytes.length + CRLF.length);
   for (let at = 0; at < head.length; at++) encoded[at] = head.charCodeAt(at);
   encoded.set(bytes, head.length);
-  encoded.set(END, head.length + bytes.length);
+  encoded.set(CRLF, head.length + bytes.length);
   return encoded;
 }
 
 function write(reply: Reply, version: 2 | 3, writer: ByteWriter): void {
   if (reply === null) return line(writer, version === 3 ? '_' : '$-1');
-  if (reply === NO_LIST) return line(writer, version === 3 ? '_' : '*-1');
+  if (reply === NULL_ARRAY) return line(writer, version === 3 ? '_' : '*-1');
   if (typeof reply === 'number') return line(writer, `:${reply}`);
   if (reply instanceof Double) {
     const text = formatNumber(reply.value);
@@ -106,7 +107,7 @@ function write(reply: Reply, version: 2 | 3, writer: ByteWriter): void {
   if (typeof reply === 'string') return bulk(writer, bytesFromBinary(reply));
   if (reply instanceof Uint8Array) return bulk(writer, reply);
   if (reply instanceof Status) return line(writer, `+${oneLine(reply.text)}`);
-  if (reply instanceof Refusal) return line(writer, `-${oneLine(reply.message)}`);
+  if (reply instanceof ErrorReply) return line(writer, `-${oneLine(reply.message)}`);
   if (reply instanceof Push) return list(version === 3 ? '>' : '*', reply.items, version, writer);
   if (reply instanceof Set) return list(version === 3 ? '~' : '*', [...reply], version, writer);
   if (reply instanceof Map) {
@@ -120,27 +121,27 @@ function write(reply: Reply, version: 2 | 3, writer: ByteWriter): void {
   list('*', reply as readonly Reply[], version, writer);
 }
 
-function list(mark: string, items: readonly Reply[], version: 2 | 3, writer: ByteWriter): void {
-  line(writer, `${mark}${items.length}`);
+function list(marker: string, items: readonly Reply[], version: 2 | 3, writer: ByteWriter): void {
+  line(writer, `${marker}${items.length}`);
   for (const item of items) write(item, version, writer);
 }
 
 function bulk(writer: ByteWriter, bytes: Uint8Array): void {
   if (writer.length + bytes.length > BYTES_MAX)
-    throw new Refusal('ERR the answer has more than 256 MB: ask for a part of it');
+    throw new ErrorReply('ERR the answer has more than 256 MB: ask for a part of it');
   line(writer, `$${bytes.length}`);
   writer.raw(bytes);
-  writer.raw(END);
+  writer.raw(CRLF);
 }
 
-const END = Uint8Array.of(13, 10);
+const CRLF = Uint8Array.of(13, 10);
 
 /** The rest would be taken for the answer to the next command. */
 const oneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');
 
 function line(writer: ByteWriter, text: string): void {
   writer.raw(bytesFromBinary(text));
-  writer.raw(END);
+  writer.raw(CRLF);
 }
 
 /** By its shape: where the application has replaced `Promise`, async functions still give the language's own. */

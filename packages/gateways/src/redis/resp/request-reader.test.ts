@@ -17,7 +17,7 @@ test('commands are read however they are cut', () => {
     const found: string[][] = [];
     for (let at = 0; at < text.length; at += size) found.push(...read(reader, text.slice(at, at + size)));
     expect(found).toEqual([commands[0], ['PING'], commands[1], ['PING'], commands[2]]);
-    expect(reader.heldBytes).toBe(0);
+    expect(reader.inputBytes).toBe(0);
   }
 });
 

@@ -1,5 +1,5 @@
 /** Commands as clients send them: an array of bulk strings, or a line of words (RESP, "Inline commands"). */
-import { wordsOf } from './inline-command.ts';
+import { splitInlineCommand } from './inline-command.ts';
 
 /** Arguments of a command, as in Redis. */
 const ARGUMENTS_MAX = 1024 * 1024;
@@ -47,7 +47,7 @@ export class RequestReader {
   }
 
   /** What is kept of a command that is not complete. */
-  get heldBytes(): number {
+  get inputBytes(): number {
     return (
       this.#argumentBytes + this.#arguments.length * ARGUMENT_BYTES + this.#input.length - this.#at + this.#waitingBytes
     );
@@ -76,13 +76,13 @@ export class RequestReader {
       if (this.#isHalted) return undefined;
       if (this.#input[this.#at] !== ARRAY) {
         const line = this.#line();
-        const words = line && wordsOf(line);
+        const words = line && splitInlineCommand(line);
         if (line !== undefined && words === undefined) throw new ProtocolError('unbalanced quotes in request');
         return words;
       }
       const count = this.#number(ARRAY, ARGUMENTS_MAX, 'invalid multibulk length');
       if (count === undefined) return undefined;
-      this.#checkCount(count);
+      this.#checkArity(count);
       this.#missing = Math.max(0, count);
     }
     while (this.#missing > 0) {
@@ -92,7 +92,7 @@ export class RequestReader {
       this.#argumentBytes += argument.length;
       this.#missing -= 1;
       // Others may have taken the room since it was announced.
-      if (this.#missing > 0) this.#checkCount(this.#arguments.length);
+      if (this.#missing > 0) this.#checkArity(this.#arguments.length);
     }
     const command = this.#arguments;
     this.#arguments = [];
@@ -100,7 +100,7 @@ export class RequestReader {
     return command;
   }
 
-  #checkCount(count: number): void {
+  #checkArity(count: number): void {
     const max = Math.floor(this.#bytesMax() / ARGUMENT_BYTES);
     if (count > max) throw new ProtocolError(`a command may have ${max} arguments here`);
   }
@@ -122,26 +122,26 @@ export class RequestReader {
     return argument;
   }
 
-  #number(mark: number, max: number, complaint: string): number | undefined {
-    const short = this.#shortNumber(mark, max);
+  #number(marker: number, max: number, message: string): number | undefined {
+    const short = this.#shortNumber(marker, max);
     if (short !== undefined) return short;
     const line = this.#line();
     if (line === undefined) return undefined;
-    if (line[0] !== mark) {
+    if (line[0] !== marker) {
       const found = String.fromCharCode(line[0] ?? 32);
-      throw new ProtocolError(`expected '${String.fromCharCode(mark)}', got '${found}'`);
+      throw new ProtocolError(`expected '${String.fromCharCode(marker)}', got '${found}'`);
     }
     const text = String.fromCharCode(...line.subarray(1, 24));
     const number = Number(text);
-    if (!/^-?\d+$/.test(text)) throw new ProtocolError(mark === BULK ? 'invalid bulk length' : complaint);
-    if (number > max) throw new ProtocolError(complaint);
+    if (!/^-?\d+$/.test(text)) throw new ProtocolError(marker === BULK ? 'invalid bulk length' : message);
+    if (number > max) throw new ProtocolError(message);
     return number;
   }
 
   /** Nearly always there are a few digits and the end of the line. Undefined, and nothing read, when it is anything else. */
-  #shortNumber(mark: number, max: number): number | undefined {
+  #shortNumber(marker: number, max: number): number | undefined {
     const input = this.#input;
-    if (input[this.#at] !== mark) return undefined;
+    if (input[this.#at] !== marker) return undefined;
     let number = 0;
     let at = this.#at + 1;
     for (; at < this.#at + SHORT_DIGITS + 1; at++) {

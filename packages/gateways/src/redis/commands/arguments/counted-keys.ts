@@ -1,5 +1,5 @@
-import { wholeNumberOf } from '../../data/numbers.ts';
-import { Refusal } from '../../resp/reply.ts';
+import { toInteger } from '../../data/numbers.ts';
+import { ErrorReply } from '../../resp/reply.ts';
 import { syntaxError } from '../command.ts';
 
 /** Of `numkeys key [key …] …`. */
@@ -7,8 +7,8 @@ export function countedKeys([count, ...args]: readonly Uint8Array[]): {
   readonly keys: readonly Uint8Array[];
   readonly rest: readonly Uint8Array[];
 } {
-  const wanted = wholeNumberOf(count!);
-  if (wanted < 1) throw new Refusal('ERR at least 1 key must be named: its number comes before the keys');
+  const wanted = toInteger(count!);
+  if (wanted < 1) throw new ErrorReply('ERR at least 1 key must be named: its number comes before the keys');
   if (wanted > args.length) throw syntaxError();
   return { keys: args.slice(0, wanted), rest: args.slice(wanted) };
 }

@@ -1,7 +1,7 @@
 /** `EX 10`, `PXAT 1700000000000`, `PERSIST` …: when a key goes. */
-import { nameOf } from '../../data/keyspace.ts';
-import { wholeNumberOf } from '../../data/numbers.ts';
-import { Refusal } from '../../resp/reply.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { toInteger } from '../../data/numbers.ts';
+import { ErrorReply } from '../../resp/reply.ts';
 
 const UNITS: Readonly<Record<string, (given: number, nowMs: number) => number>> = {
   EX: (given, nowMs) => nowMs + given * 1000,
@@ -14,21 +14,22 @@ export const isExpiryUnit = (word: string): boolean => Object.hasOwn(UNITS, word
 
 /** `command` is named when the time cannot be. */
 export function expiryOf(unit: string, time: Uint8Array, nowMs: number, command: string): number {
-  const given = wholeNumberOf(time);
+  const given = toInteger(time);
   const atMs = UNITS[unit]!(given, nowMs);
-  if (given <= 0 || !Number.isSafeInteger(atMs)) throw new Refusal(`ERR invalid expire time in '${command}' command`);
+  if (given <= 0 || !Number.isSafeInteger(atMs))
+    throw new ErrorReply(`ERR invalid expire time in '${command}' command`);
   return atMs;
 }
 
 /** The option of `EXPIRE`: whether a key that goes at `old` shall go at `wanted`. */
 export function expiryCondition(options: readonly Uint8Array[]): (old: number | undefined, wanted: number) => boolean {
-  const named = options.map((option) => nameOf(option).toUpperCase());
+  const named = options.map((option) => toBinary(option).toUpperCase());
   const unknown = named.find((option) => CONDITIONS[option] === undefined);
-  if (unknown !== undefined) throw new Refusal(`ERR Unsupported option ${unknown}`);
+  if (unknown !== undefined) throw new ErrorReply(`ERR Unsupported option ${unknown}`);
   if (named.includes('NX') && named.some((option) => option !== 'NX'))
-    throw new Refusal('ERR NX and XX, GT or LT options at the same time are not compatible');
+    throw new ErrorReply('ERR NX and XX, GT or LT options at the same time are not compatible');
   if (named.includes('GT') && named.includes('LT'))
-    throw new Refusal('ERR GT and LT options at the same time are not compatible');
+    throw new ErrorReply('ERR GT and LT options at the same time are not compatible');
   return (old, wanted) => named.every((option) => CONDITIONS[option]!(old, wanted));
 }
 

@@ -1,4 +1,4 @@
-import { clampedOf, numberOf } from '../../data/numbers.ts';
+import { toClampedInteger, toFloat } from '../../data/numbers.ts';
 import type { SortedList } from '../../data/sorted-list.ts';
 
 /** What is from one index to another, both included; below 0 they count from the end. */
@@ -10,7 +10,7 @@ export function within<T>(list: SortedList<T>, from: Uint8Array, to: Uint8Array)
 /** The same as indexes: the first, and the one after the last. */
 export function spanOf(size: number, from: Uint8Array, to: Uint8Array): [first: number, end: number] {
   const [first, last] = [from, to].map((index) => {
-    const at = clampedOf(index);
+    const at = toClampedInteger(index);
     return at < 0 ? at + size : at;
   }) as [number, number];
   const start = Math.max(0, first);
@@ -20,10 +20,10 @@ export function spanOf(size: number, from: Uint8Array, to: Uint8Array): [first: 
 /** A bound of a range: `(` before it leaves it out. */
 export interface Bound<T> {
   readonly at: T;
-  readonly isOut: boolean;
+  readonly isExclusive: boolean;
 }
 
 export function scoreBound(bytes: Uint8Array): Bound<number> {
-  const isOut = bytes[0] === 0x28;
-  return { at: numberOf(isOut ? bytes.subarray(1) : bytes), isOut };
+  const isExclusive = bytes[0] === 0x28;
+  return { at: toFloat(isExclusive ? bytes.subarray(1) : bytes), isExclusive };
 }

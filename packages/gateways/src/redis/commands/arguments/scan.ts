@@ -1,15 +1,15 @@
 /** The `SCAN` family: a cursor is a place in the order of hashes, which is the same on all nodes and stays right while keys come and go. */
-import { globOf } from '../../data/glob.ts';
-import { type Keyspace, nameOf } from '../../data/keyspace.ts';
-import { clampedOf } from '../../data/numbers.ts';
+import { compileGlob } from '../../data/glob.ts';
+import { type Keyspace, toBinary } from '../../data/keyspace.ts';
+import { toClampedInteger } from '../../data/numbers.ts';
 import type { TypeName } from '../../data/type-tags.ts';
 import type { Value } from '../../data/value.ts';
-import { Refusal, type Reply } from '../../resp/reply.ts';
+import { ErrorReply, type Reply } from '../../resp/reply.ts';
 import { syntaxError } from '../command.ts';
 import { scanPattern } from '../key-specs.ts';
 
 interface ScanOptions {
-  readonly place: number;
+  readonly position: number;
   readonly count: number;
   readonly matches: (name: string) => boolean;
   readonly type: string | undefined;
@@ -17,37 +17,37 @@ interface ScanOptions {
 }
 
 export function scanOptions(cursor: Uint8Array, options: readonly Uint8Array[]): ScanOptions {
-  const place = Number(nameOf(cursor));
-  if (!Number.isInteger(place) || place < 0) throw new Refusal('ERR invalid cursor');
-  const matches = globOf(scanPattern(options.map(nameOf)));
-  const found = { place, count: 10, matches, type: undefined, namesOnly: false };
+  const position = Number(toBinary(cursor));
+  if (!Number.isInteger(position) || position < 0) throw new ErrorReply('ERR invalid cursor');
+  const matches = compileGlob(scanPattern(options.map(toBinary)));
+  const found = { position, count: 10, matches, type: undefined, namesOnly: false };
   const given: { -readonly [K in keyof ScanOptions]: ScanOptions[K] } = found;
   for (let at = 0; at < options.length; at += 2) {
-    const [option, value] = [nameOf(options[at]!).toUpperCase(), options[at + 1]];
+    const [option, value] = [toBinary(options[at]!).toUpperCase(), options[at + 1]];
     if (option === 'NOVALUES') {
       given.namesOnly = true;
       at -= 1;
       continue;
     }
     if (value === undefined) throw syntaxError();
-    if (option === 'COUNT') given.count = clampedOf(value);
-    else if (option === 'TYPE') given.type = nameOf(value).toLowerCase();
+    if (option === 'COUNT') given.count = toClampedInteger(value);
+    else if (option === 'TYPE') given.type = toBinary(value).toLowerCase();
     else if (option !== 'MATCH') throw syntaxError();
   }
   if (given.count < 1) throw syntaxError();
   return given;
 }
 
-/** What is in one key, as `shown`. */
-export function scanInside(
+/** What is in one key, as `format`. */
+export function scanCollection(
   [key, cursor, ...options]: readonly Uint8Array[],
   keyspace: Keyspace,
   type: Exclude<TypeName, 'string' | 'list'>,
-  shown: (value: Value, name: string) => readonly Reply[],
+  format: (value: Value, name: string) => readonly Reply[],
 ): Reply {
-  const { place, count, matches, namesOnly } = scanOptions(cursor!, options);
-  const value = keyspace.read(nameOf(key!));
-  const { keys, next } = value.page(type, place, count);
+  const { position, count, matches, namesOnly } = scanOptions(cursor!, options);
+  const value = keyspace.read(toBinary(key!));
+  const { keys, next } = value.page(type, position, count);
   const found = keys.filter(matches);
-  return [String(next), namesOnly ? found : found.flatMap((name) => shown(value, name))];
+  return [String(next), namesOnly ? found : found.flatMap((name) => format(value, name))];
 }

@@ -1,133 +1,139 @@
 /** What takes from lists and sorted sets, and waits when there is nothing. */
 
 import type { Attempt } from '../../connection/blocked-clients.ts';
-import { nameOf } from '../../data/keyspace.ts';
-import { clampedOf, numberOf } from '../../data/numbers.ts';
-import { Double, NO_LIST, Refusal, type Reply } from '../../resp/reply.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { toClampedInteger, toFloat } from '../../data/numbers.ts';
+import { Double, ErrorReply, NULL_ARRAY, type Reply } from '../../resp/reply.ts';
 import { countedKeys } from '../arguments/counted-keys.ts';
-import { type Caller, type Command, type Commands, syntaxError } from '../command.ts';
-import { type End, endOf, move, take } from './lists.ts';
-import { takeScored } from './sorted-sets.ts';
+import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
+import { type End, endOf, move, popItems } from './lists.ts';
+import { popScored } from './sorted-sets.ts';
 
 type Ends = { readonly list: End; readonly zset: 'min' | 'max' };
-type Taking<T extends keyof Ends> = (key: string, caller: Caller, end: Ends[T]) => Promise<Reply>;
+type Pop<T extends keyof Ends> = (key: string, context: CommandContext, end: Ends[T]) => Promise<Reply>;
 
-const takeOne: Taking<'list'> = (key, { keyspace }, end) => keyspace.edit(key, (edit) => [key, take(edit, 1, end)[0]!]);
+const popItem: Pop<'list'> = (key, { keyspace }, end) =>
+  keyspace.edit(key, (edit) => [key, popItems(edit, 1, end)[0]!]);
 
-const takeScore: Taking<'zset'> = (key, { keyspace }, end) =>
+const popMember: Pop<'zset'> = (key, { keyspace }, end) =>
   keyspace.edit(key, (edit) => {
-    const [member, score] = takeScored(edit, 1, end)[0]!;
+    const [member, score] = popScored(edit, 1, end)[0]!;
     return [key, member, new Double(score)];
   });
 
 /** `KEY … TIMEOUT` */
-const waitingFor = <T extends keyof Ends>(type: T, end: Ends[T], taking: Taking<T>): Command => ({
+const blockingPop = <T extends keyof Ends>(type: T, end: Ends[T], pop: Pop<T>): Command => ({
   arity: -3,
-  isAwaited: true,
-  run: (args, caller) => {
-    const keys = args.slice(0, -1).map(nameOf);
-    return orLater(caller, keys, secondsOf(args.at(-1)!), firstOf(type, keys, caller, end, taking));
+  blocksConnection: true,
+  run: (args, context) => {
+    const keys = args.slice(0, -1).map(toBinary);
+    return attemptOrBlock(
+      context,
+      keys,
+      toTimeoutSeconds(args.at(-1)!),
+      popFirstNonEmpty(type, keys, context, end, pop),
+    );
   },
 });
 
-/** `numkeys KEY … LEFT|RIGHT|MIN|MAX [COUNT n]`; `waits`: after a timeout. */
-const several = (type: keyof Ends, waits: boolean): Command => ({
-  arity: waits ? -5 : -4,
-  ...(waits ? { isAwaited: true } : {}),
-  run: (args, caller) => {
-    const { keys, rest } = countedKeys(waits ? args.slice(1) : args);
-    const [where, option, given, ...more] = rest;
-    if (where === undefined || more.length > 0 || (option !== undefined && nameOf(option).toUpperCase() !== 'COUNT'))
+/** `numkeys KEY … LEFT|RIGHT|MIN|MAX [COUNT n]`; `blocks`: after a timeout. */
+const multiPop = (type: keyof Ends, blocks: boolean): Command => ({
+  arity: blocks ? -5 : -4,
+  ...(blocks ? { blocksConnection: true } : {}),
+  run: (args, context) => {
+    const { keys, rest } = countedKeys(blocks ? args.slice(1) : args);
+    const [where, option, given, ...extra] = rest;
+    if (where === undefined || extra.length > 0 || (option !== undefined && toBinary(option).toUpperCase() !== 'COUNT'))
       throw syntaxError();
-    const count = option === undefined ? 1 : clampedOf(given ?? option);
-    if (count < 1) throw new Refusal('ERR count should be greater than 0');
-    const names = keys.map(nameOf);
+    const count = option === undefined ? 1 : toClampedInteger(given ?? option);
+    if (count < 1) throw new ErrorReply('ERR count should be greater than 0');
+    const names = keys.map(toBinary);
     const attempt =
       type === 'list'
-        ? firstOf('list', names, caller, endOf(where), (key, { keyspace }, end) =>
-            keyspace.edit(key, (edit) => [key, take(edit, count, end)]),
+        ? popFirstNonEmpty('list', names, context, endOf(where), (key, { keyspace }, end) =>
+            keyspace.edit(key, (edit) => [key, popItems(edit, count, end)]),
           )
-        : firstOf('zset', names, caller, scoreEndOf(where), (key, { keyspace }, end) =>
+        : popFirstNonEmpty('zset', names, context, scoreEndOf(where), (key, { keyspace }, end) =>
             keyspace.edit(key, (edit) => [
               key,
-              takeScored(edit, count, end).map(([member, score]) => [member, new Double(score)]),
+              popScored(edit, count, end).map(([member, score]) => [member, new Double(score)]),
             ]),
           );
-    return waits ? orLater(caller, names, secondsOf(args[0]!), attempt) : (attempt() ?? NO_LIST);
+    return blocks ? attemptOrBlock(context, names, toTimeoutSeconds(args[0]!), attempt) : (attempt() ?? NULL_ARRAY);
   },
 });
 
-export const blocking: Commands = {
-  BLPOP: waitingFor('list', 'left', takeOne),
-  BRPOP: waitingFor('list', 'right', takeOne),
-  BZPOPMIN: waitingFor('zset', 'min', takeScore),
-  BZPOPMAX: waitingFor('zset', 'max', takeScore),
-  LMPOP: several('list', false),
-  BLMPOP: several('list', true),
-  ZMPOP: several('zset', false),
-  BZMPOP: several('zset', true),
+export const blockingPops: Commands = {
+  BLPOP: blockingPop('list', 'left', popItem),
+  BRPOP: blockingPop('list', 'right', popItem),
+  BZPOPMIN: blockingPop('zset', 'min', popMember),
+  BZPOPMAX: blockingPop('zset', 'max', popMember),
+  LMPOP: multiPop('list', false),
+  BLMPOP: multiPop('list', true),
+  ZMPOP: multiPop('zset', false),
+  BZMPOP: multiPop('zset', true),
   BLMOVE: {
     arity: 6,
-    isAwaited: true,
-    run: ([from, to, source, target, time], caller) =>
-      moveLater(caller, from!, to!, endOf(source!), endOf(target!), time!),
+    blocksConnection: true,
+    run: ([from, to, source, target, time], context) =>
+      blockingMove(context, from!, to!, endOf(source!), endOf(target!), time!),
   },
   BRPOPLPUSH: {
     arity: 4,
-    isAwaited: true,
-    run: ([from, to, time], caller) => moveLater(caller, from!, to!, 'right', 'left', time!),
+    blocksConnection: true,
+    run: ([from, to, time], context) => blockingMove(context, from!, to!, 'right', 'left', time!),
   },
 };
 
 function scoreEndOf(word: Uint8Array): 'min' | 'max' {
-  const end = nameOf(word).toLowerCase();
+  const end = toBinary(word).toLowerCase();
   if (end !== 'min' && end !== 'max') throw syntaxError();
   return end;
 }
 
-function secondsOf(bytes: Uint8Array): number {
-  const seconds = numberOf(bytes);
-  if (seconds < 0) throw new Refusal('ERR timeout is negative');
-  if (!Number.isSafeInteger(Math.ceil(seconds * 1000))) throw new Refusal('ERR timeout is out of range');
+function toTimeoutSeconds(bytes: Uint8Array): number {
+  const seconds = toFloat(bytes);
+  if (seconds < 0) throw new ErrorReply('ERR timeout is negative');
+  if (!Number.isSafeInteger(Math.ceil(seconds * 1000))) throw new ErrorReply('ERR timeout is out of range');
   return seconds;
 }
 
-function firstOf<T extends keyof Ends>(
+function popFirstNonEmpty<T extends keyof Ends>(
   type: T,
   keys: readonly string[],
-  caller: Caller,
+  context: CommandContext,
   end: Ends[T],
-  taking: Taking<T>,
+  pop: Pop<T>,
 ): Attempt {
   return (among = keys) => {
-    const found = among.find((key) => caller.keyspace.read(key).is(type));
-    return found === undefined ? undefined : taking(found, caller, end);
+    const found = among.find((key) => context.keyspace.read(key).is(type));
+    return found === undefined ? undefined : pop(found, context, end);
   };
 }
 
 /** In a transaction nobody can wait: there the answer is `none`. */
-function orLater(
-  caller: Caller,
+function attemptOrBlock(
+  context: CommandContext,
   keys: readonly string[],
   seconds: number,
   attempt: Attempt,
-  none: Reply = NO_LIST,
+  none: Reply = NULL_ARRAY,
 ): Reply | Promise<Reply> {
-  const taken = attempt();
-  if (taken !== undefined || caller.transaction.isRunning) return taken ?? none;
-  return caller.waitFor(keys, attempt, seconds * 1000, NO_LIST);
+  const popped = attempt();
+  if (popped !== undefined || context.transaction.isRunning) return popped ?? none;
+  return context.waitFor(keys, attempt, seconds * 1000, NULL_ARRAY);
 }
 
-function moveLater(
-  caller: Caller,
+function blockingMove(
+  context: CommandContext,
   from: Uint8Array,
   to: Uint8Array,
   source: End,
   target: End,
   time: Uint8Array,
 ): Reply | Promise<Reply> {
-  const key = nameOf(from);
+  const key = toBinary(from);
   const attempt: Attempt = () =>
-    caller.keyspace.read(key).is('list') ? move(caller, from, to, source, target) : undefined;
-  return orLater(caller, [key], secondsOf(time), attempt, null);
+    context.keyspace.read(key).is('list') ? move(context, from, to, source, target) : undefined;
+  return attemptOrBlock(context, [key], toTimeoutSeconds(time), attempt, null);
 }

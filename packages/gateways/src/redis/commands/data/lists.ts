@@ -1,49 +1,49 @@
-import { nameOf } from '../../data/keyspace.ts';
+import { toBinary } from '../../data/keyspace.ts';
 import { indexOf } from '../../data/list-positions.ts';
-import { clampedOf } from '../../data/numbers.ts';
+import { toClampedInteger } from '../../data/numbers.ts';
 import type { Scored } from '../../data/order-cache.ts';
 import type { SortedList } from '../../data/sorted-list.ts';
 import type { Value } from '../../data/value.ts';
 import type { ValueEdit } from '../../data/value-edit.ts';
-import { NO_LIST, OK, Refusal, type Reply } from '../../resp/reply.ts';
+import { ErrorReply, NULL_ARRAY, OK, type Reply } from '../../resp/reply.ts';
 import { spanOf, within } from '../arguments/ranges.ts';
-import { type Caller, type Commands, syntaxError } from '../command.ts';
+import { type CommandContext, type Commands, syntaxError } from '../command.ts';
 
 /** Where things are put, and taken from. */
 export type End = 'left' | 'right';
 
 export const lists: Commands = {
-  LPUSH: { arity: -3, run: (args, caller) => push(args, caller, 'left', false) },
-  RPUSH: { arity: -3, run: (args, caller) => push(args, caller, 'right', false) },
-  LPUSHX: { arity: -3, run: (args, caller) => push(args, caller, 'left', true) },
-  RPUSHX: { arity: -3, run: (args, caller) => push(args, caller, 'right', true) },
-  LPOP: { arity: -2, run: (args, caller) => pop(args, caller, 'left') },
-  RPOP: { arity: -2, run: (args, caller) => pop(args, caller, 'right') },
-  LLEN: { arity: 2, run: ([key], { keyspace }) => placesOf(keyspace.read(nameOf(key!))).size },
+  LPUSH: { arity: -3, run: (args, context) => push(args, context, 'left', false) },
+  RPUSH: { arity: -3, run: (args, context) => push(args, context, 'right', false) },
+  LPUSHX: { arity: -3, run: (args, context) => push(args, context, 'left', true) },
+  RPUSHX: { arity: -3, run: (args, context) => push(args, context, 'right', true) },
+  LPOP: { arity: -2, run: (args, context) => pop(args, context, 'left') },
+  RPOP: { arity: -2, run: (args, context) => pop(args, context, 'right') },
+  LLEN: { arity: 2, run: ([key], { keyspace }) => positionsOf(keyspace.read(toBinary(key!))).size },
   LRANGE: {
     arity: 4,
     run: ([key, from, to], { keyspace }) => {
-      const value = keyspace.read(nameOf(key!));
-      return within(placesOf(value), from!, to!).map(([place]) => value.item(place));
+      const value = keyspace.read(toBinary(key!));
+      return within(positionsOf(value), from!, to!).map(([position]) => value.item(position));
     },
   },
   LINDEX: {
     arity: 3,
     run: ([key, index], { keyspace }) => {
-      const value = keyspace.read(nameOf(key!));
-      const found = placesOf(value).at(clampedOf(index!));
+      const value = keyspace.read(toBinary(key!));
+      const found = positionsOf(value).at(toClampedInteger(index!));
       return found === undefined ? null : value.item(found[0]);
     },
   },
-  LPOS: { arity: -3, run: positions },
+  LPOS: { arity: -3, run: lpos },
   LSET: {
     arity: 4,
     run: ([key, index, item], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
-        const places = placesOf(edit.value);
-        if (places.size === 0) throw new Refusal('ERR no such key');
-        const found = places.at(clampedOf(index!));
-        if (found === undefined) throw new Refusal('ERR index out of range');
+      keyspace.edit(toBinary(key!), (edit) => {
+        const positions = positionsOf(edit.value);
+        if (positions.size === 0) throw new ErrorReply('ERR no such key');
+        const found = positions.at(toClampedInteger(index!));
+        if (found === undefined) throw new ErrorReply('ERR index out of range');
         edit.setItem(found[0], item!);
         return OK;
       }),
@@ -51,162 +51,164 @@ export const lists: Commands = {
   LINSERT: {
     arity: 5,
     run: ([key, where, pivot, item], { keyspace }) => {
-      const side = nameOf(where!).toUpperCase();
+      const side = toBinary(where!).toUpperCase();
       if (side !== 'BEFORE' && side !== 'AFTER') throw syntaxError();
-      return keyspace.edit(nameOf(key!), (edit) => insert(edit, side, nameOf(pivot!), item!));
+      return keyspace.edit(toBinary(key!), (edit) => insert(edit, side, toBinary(pivot!), item!));
     },
   },
   LREM: {
     arity: 4,
     run: ([key, count, item], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
-        const most = clampedOf(count!);
-        const gone = equalTo(edit.value, nameOf(item!), most || Number.POSITIVE_INFINITY);
-        for (const [place] of gone) edit.removeItem(place);
-        return gone.length;
+      keyspace.edit(toBinary(key!), (edit) => {
+        const limit = toClampedInteger(count!);
+        const removed = findItems(edit.value, toBinary(item!), limit || Number.POSITIVE_INFINITY);
+        for (const [position] of removed) edit.removeItem(position);
+        return removed.length;
       }),
   },
   LTRIM: {
     arity: 4,
     run: ([key, from, to], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
-        const places = placesOf(edit.value);
-        const [first, end] = spanOf(places.size, from!, to!);
-        const gone = [...places.slice(0, first), ...places.slice(end, places.size - end)];
-        for (const [place] of gone) edit.removeItem(place);
+      keyspace.edit(toBinary(key!), (edit) => {
+        const positions = positionsOf(edit.value);
+        const [first, end] = spanOf(positions.size, from!, to!);
+        const removed = [...positions.slice(0, first), ...positions.slice(end, positions.size - end)];
+        for (const [position] of removed) edit.removeItem(position);
         return OK;
       }),
   },
   LMOVE: {
     arity: 5,
-    run: ([from, to, source, target], caller) => move(caller, from!, to!, endOf(source!), endOf(target!)),
+    run: ([from, to, source, target], context) => move(context, from!, to!, endOf(source!), endOf(target!)),
   },
-  RPOPLPUSH: { arity: 3, run: ([from, to], caller) => move(caller, from!, to!, 'right', 'left') },
+  RPOPLPUSH: { arity: 3, run: ([from, to], context) => move(context, from!, to!, 'right', 'left') },
 };
 
-const placesOf = (value: Value): SortedList<Scored> => value.order('list');
+const positionsOf = (value: Value): SortedList<Scored> => value.order('list');
 
 export function endOf(word: Uint8Array): End {
-  const end = nameOf(word).toLowerCase();
+  const end = toBinary(word).toLowerCase();
   if (end !== 'left' && end !== 'right') throw syntaxError();
   return end;
 }
 
 function push(
   [key, ...items]: readonly Uint8Array[],
-  { keyspace }: Caller,
+  { keyspace }: CommandContext,
   end: End,
-  ifThere: boolean,
+  onlyIfExists: boolean,
 ): Promise<Reply> {
-  return keyspace.edit(nameOf(key!), (edit) => (ifThere && !edit.value.is('list') ? 0 : put(edit, items, end)));
+  return keyspace.edit(toBinary(key!), (edit) =>
+    onlyIfExists && !edit.value.is('list') ? 0 : pushItems(edit, items, end),
+  );
 }
 
-function put(edit: ValueEdit, items: readonly Uint8Array[], end: End): number {
-  const places = placesOf(edit.value);
-  const [step, last] = end === 'left' ? [-1, places.at(0)] : [1, places.at(-1)];
+function pushItems(edit: ValueEdit, items: readonly Uint8Array[], end: End): number {
+  const positions = positionsOf(edit.value);
+  const [step, last] = end === 'left' ? [-1, positions.at(0)] : [1, positions.at(-1)];
   const first = last === undefined ? 0 : indexOf(last[0]) + step;
-  const length = places.size + items.length;
+  const length = positions.size + items.length;
   const inOrder = end === 'left' ? items.toReversed() : items;
-  for (const [at, place] of edit.placesAt(first, items.length).entries()) edit.setItem(place, inOrder[at]!);
+  for (const [at, position] of edit.positionsAt(first, items.length).entries()) edit.setItem(position, inOrder[at]!);
   return length;
 }
 
-function pop([key, count, ...more]: readonly Uint8Array[], { keyspace }: Caller, end: End): Promise<Reply> {
-  if (more.length > 0) throw syntaxError();
-  const most = count === undefined ? 1 : clampedOf(count);
-  if (most < 0) throw new Refusal('ERR value is out of range, must be positive');
-  return keyspace.edit(nameOf(key!), (edit) => {
-    if (!edit.value.is('list')) return count === undefined ? null : NO_LIST;
-    const taken = take(edit, most, end);
-    return count === undefined ? taken[0]! : taken;
+function pop([key, count, ...extra]: readonly Uint8Array[], { keyspace }: CommandContext, end: End): Promise<Reply> {
+  if (extra.length > 0) throw syntaxError();
+  const limit = count === undefined ? 1 : toClampedInteger(count);
+  if (limit < 0) throw new ErrorReply('ERR value is out of range, must be positive');
+  return keyspace.edit(toBinary(key!), (edit) => {
+    if (!edit.value.is('list')) return count === undefined ? null : NULL_ARRAY;
+    const popped = popItems(edit, limit, end);
+    return count === undefined ? popped[0]! : popped;
   });
 }
 
 /** At most so many items from one end, the outermost first. */
-export function take(edit: ValueEdit, most: number, end: End): Uint8Array[] {
+export function popItems(edit: ValueEdit, limit: number, end: End): Uint8Array[] {
   const { value } = edit;
-  const places = placesOf(value);
-  const taken = end === 'left' ? places.slice(0, most) : places.slice(places.size - most, most).reverse();
-  return taken.map(([place]) => {
-    const item = value.item(place);
-    edit.removeItem(place);
+  const positions = positionsOf(value);
+  const popped = end === 'left' ? positions.slice(0, limit) : positions.slice(positions.size - limit, limit).reverse();
+  return popped.map(([position]) => {
+    const item = value.item(position);
+    edit.removeItem(position);
     return item;
   });
 }
 
 /** From the end of one list to one of another, or of the same. */
 export async function move(
-  { keyspace }: Caller,
+  { keyspace }: CommandContext,
   from: Uint8Array,
   to: Uint8Array,
   source: End,
   target: End,
 ): Promise<Uint8Array | null> {
-  const [first, second] = [nameOf(from), nameOf(to)];
+  const [first, second] = [toBinary(from), toBinary(to)];
   if (!keyspace.read(first).is('list')) return null;
   keyspace.read(second).is('list');
   if (first === second)
     return keyspace.edit(first, (edit) => {
       const { value } = edit;
-      const [place] = placesOf(value).at(source === 'left' ? 0 : -1)!;
-      const item = value.item(place);
+      const [position] = positionsOf(value).at(source === 'left' ? 0 : -1)!;
+      const item = value.item(position);
       // First in, then out: a list of one item is there all the while.
-      put(edit, [item], target);
-      edit.removeItem(place);
+      pushItems(edit, [item], target);
+      edit.removeItem(position);
       return item;
     });
   let item: Uint8Array | undefined;
-  const taken = keyspace.edit(first, (edit) => {
-    [item] = take(edit, 1, source);
+  const popped = keyspace.edit(first, (edit) => {
+    [item] = popItems(edit, 1, source);
   });
-  const given = keyspace.edit(second, (edit) => put(edit, [item!], target));
-  await Promise.all([taken, given]);
+  const given = keyspace.edit(second, (edit) => pushItems(edit, [item!], target));
+  await Promise.all([popped, given]);
   return item!;
 }
 
 function insert(edit: ValueEdit, side: 'BEFORE' | 'AFTER', pivot: string, item: Uint8Array): number {
   const { value } = edit;
-  const places = placesOf(value);
-  if (places.size === 0) return 0;
-  const at = equalTo(value, pivot, 1)[0]?.[1];
+  const positions = positionsOf(value);
+  if (positions.size === 0) return 0;
+  const at = findItems(value, pivot, 1)[0]?.[1];
   if (at === undefined) return -1;
   const next = side === 'AFTER' ? at + 1 : at;
-  const length = places.size + 1;
-  if (next === 0) put(edit, [item], 'left');
-  else edit.setItem(edit.placeBetween(places.at(next - 1)![0], places.at(next)?.[0]), item);
+  const length = positions.size + 1;
+  if (next === 0) pushItems(edit, [item], 'left');
+  else edit.setItem(edit.positionBetween(positions.at(next - 1)![0], positions.at(next)?.[0]), item);
   return length;
 }
 
-function positions([key, item, ...rest]: readonly Uint8Array[], { keyspace }: Caller): Reply {
+function lpos([key, item, ...rest]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
   const options = { RANK: 1, COUNT: undefined as number | undefined, MAXLEN: 0 };
   for (let at = 0; at < rest.length; at += 2) {
-    const name = nameOf(rest[at]!).toUpperCase();
+    const name = toBinary(rest[at]!).toUpperCase();
     if (!(name in options) || rest[at + 1] === undefined) throw syntaxError();
-    const given = clampedOf(rest[at + 1]!);
+    const given = toClampedInteger(rest[at + 1]!);
     if (name === 'RANK' ? given === 0 : given < 0)
-      throw new Refusal(
+      throw new ErrorReply(
         name === 'RANK'
           ? 'ERR RANK must not be 0: 1 is the first match, -1 the last'
           : `ERR ${name} must not be below 0`,
       );
     options[name as keyof typeof options] = given;
   }
-  const { RANK: rank, COUNT: count, MAXLEN: most } = options;
-  const value = keyspace.read(nameOf(key!));
-  const passed = Math.abs(rank) - 1;
-  const wanted = count === 0 ? Number.POSITIVE_INFINITY : passed + (count ?? 1);
-  const found = equalTo(value, nameOf(item!), Math.sign(rank) * wanted, most)
-    .slice(passed)
+  const { RANK: rank, COUNT: count, MAXLEN: limit } = options;
+  const value = keyspace.read(toBinary(key!));
+  const skipped = Math.abs(rank) - 1;
+  const wanted = count === 0 ? Number.POSITIVE_INFINITY : skipped + (count ?? 1);
+  const found = findItems(value, toBinary(item!), Math.sign(rank) * wanted, limit)
+    .slice(skipped)
     .map(([, at]) => at);
   return count === undefined ? (found[0] ?? null) : found;
 }
 
 /** Places and indexes of the first `count` such items, from the end if that is below 0; `among` so many, or all for 0. */
-function equalTo(value: Value, item: string, count: number, among: number = 0): (readonly [string, number])[] {
+function findItems(value: Value, item: string, count: number, among: number = 0): (readonly [string, number])[] {
   const found: (readonly [string, number])[] = [];
   let seen = 0;
-  for (const [[place], at] of placesOf(value).from(count < 0 ? 'last' : 'first')) {
-    if (nameOf(value.item(place)) === item) found.push([place, at]);
+  for (const [[position], at] of positionsOf(value).from(count < 0 ? 'last' : 'first')) {
+    if (toBinary(value.item(position)) === item) found.push([position, at]);
     if (found.length === Math.abs(count) || ++seen === among) break;
   }
   return found;

@@ -1,29 +1,29 @@
-import { nameOf } from '../../data/keyspace.ts';
-import { clampedOf } from '../../data/numbers.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { toClampedInteger } from '../../data/numbers.ts';
 import type { Value } from '../../data/value.ts';
-import { Refusal, type Reply } from '../../resp/reply.ts';
+import { ErrorReply, type Reply } from '../../resp/reply.ts';
 import { countedKeys } from '../arguments/counted-keys.ts';
-import { drawMany, drawOne } from '../arguments/random-elements.ts';
-import { scanInside } from '../arguments/scan.ts';
-import { type Caller, type Commands, syntaxError } from '../command.ts';
+import { randomElement, randomElements } from '../arguments/random-elements.ts';
+import { scanCollection } from '../arguments/scan.ts';
+import { type CommandContext, type Commands, syntaxError } from '../command.ts';
 
 type Combine = (values: readonly Value[]) => readonly string[];
 
 const union: Combine = (values) => values.flatMap((value) => value.names('set'));
-const common: Combine = (values) => {
+const intersection: Combine = (values) => {
   const smallest = values.reduce((a, b) => (b.order('set').size < a.order('set').size ? b : a));
   return smallest.names('set').filter((one) => values.every((value) => value.hasMember(one)));
 };
-const others: Combine = ([first, ...rest]) =>
+const difference: Combine = ([first, ...rest]) =>
   first!.names('set').filter((one) => !rest.some((value) => value.hasMember(one)));
 
 export const sets: Commands = {
   SADD: {
     arity: -3,
     run: ([key, ...members], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
+      keyspace.edit(toBinary(key!), (edit) => {
         const { value } = edit;
-        const named = new Set(members.map(nameOf));
+        const named = new Set(members.map(toBinary));
         const added = [...named].filter((member) => !value.hasMember(member)).length;
         // Also those that are there: who removes them elsewhere at this moment has not seen this.
         for (const member of named) edit.addMember(member);
@@ -33,30 +33,30 @@ export const sets: Commands = {
   SREM: {
     arity: -3,
     run: ([key, ...members], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
+      keyspace.edit(toBinary(key!), (edit) => {
         const { value } = edit;
-        const gone = new Set(members.map(nameOf).filter((member) => value.hasMember(member)));
-        for (const member of gone) edit.removeMember(member);
-        return gone.size;
+        const removed = new Set(members.map(toBinary).filter((member) => value.hasMember(member)));
+        for (const member of removed) edit.removeMember(member);
+        return removed.size;
       }),
   },
-  SMEMBERS: { arity: 2, run: ([key], { keyspace }) => new Set(keyspace.read(nameOf(key!)).names('set')) },
+  SMEMBERS: { arity: 2, run: ([key], { keyspace }) => new Set(keyspace.read(toBinary(key!)).names('set')) },
   SISMEMBER: {
     arity: 3,
-    run: ([key, member], { keyspace }) => (keyspace.read(nameOf(key!)).hasMember(nameOf(member!)) ? 1 : 0),
+    run: ([key, member], { keyspace }) => (keyspace.read(toBinary(key!)).hasMember(toBinary(member!)) ? 1 : 0),
   },
-  SCARD: { arity: 2, run: ([key], { keyspace }) => keyspace.read(nameOf(key!)).order('set').size },
+  SCARD: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).order('set').size },
   SMISMEMBER: {
     arity: -3,
     run: ([key, ...members], { keyspace }) => {
-      const value = keyspace.read(nameOf(key!));
-      return members.map((member) => (value.hasMember(nameOf(member)) ? 1 : 0));
+      const value = keyspace.read(toBinary(key!));
+      return members.map((member) => (value.hasMember(toBinary(member)) ? 1 : 0));
     },
   },
   SMOVE: {
     arity: 4,
     run: async ([from, to, given], { keyspace }) => {
-      const [source, target, member] = [nameOf(from!), nameOf(to!), nameOf(given!)];
+      const [source, target, member] = [toBinary(from!), toBinary(to!), toBinary(given!)];
       const value = keyspace.read(source);
       if (value.type === 'none') return 0;
       value.is('set');
@@ -70,61 +70,62 @@ export const sets: Commands = {
   },
   SRANDMEMBER: {
     arity: -2,
-    run: ([key, count, ...more], caller) => {
-      if (more.length > 0) throw syntaxError();
-      const members = caller.keyspace.read(nameOf(key!)).order('set');
-      if (count === undefined) return drawOne(caller, members)?.[0] ?? null;
-      return drawMany(caller, members, count).map(([member]) => member);
+    run: ([key, count, ...extra], context) => {
+      if (extra.length > 0) throw syntaxError();
+      const members = context.keyspace.read(toBinary(key!)).order('set');
+      if (count === undefined) return randomElement(context, members)?.[0] ?? null;
+      return randomElements(context, members, count).map(([member]) => member);
     },
   },
   SPOP: {
     arity: -2,
-    run: ([key, count, ...more], caller) => {
-      if (more.length > 0) throw syntaxError();
-      if (count !== undefined && clampedOf(count) < 0) throw new Refusal('ERR value is out of range, must be positive');
-      return caller.keyspace.edit(nameOf(key!), (edit) => {
+    run: ([key, count, ...extra], context) => {
+      if (extra.length > 0) throw syntaxError();
+      if (count !== undefined && toClampedInteger(count) < 0)
+        throw new ErrorReply('ERR value is out of range, must be positive');
+      return context.keyspace.edit(toBinary(key!), (edit) => {
         const members = edit.value.order('set');
-        const drawn = count === undefined ? [drawOne(caller, members)] : drawMany(caller, members, count);
-        const gone = drawn.flatMap((one) => one?.[0] ?? []);
-        for (const member of gone) edit.removeMember(member);
-        return count === undefined ? (gone[0] ?? null) : new Set(gone);
+        const drawn = count === undefined ? [randomElement(context, members)] : randomElements(context, members, count);
+        const removed = drawn.flatMap((one) => one?.[0] ?? []);
+        for (const member of removed) edit.removeMember(member);
+        return count === undefined ? (removed[0] ?? null) : new Set(removed);
       });
     },
   },
-  SSCAN: { arity: -3, run: (args, { keyspace }) => scanInside(args, keyspace, 'set', (_value, name) => [name]) },
-  SUNION: { arity: -2, run: (keys, caller) => combined(keys, caller, union) },
-  SINTER: { arity: -2, run: (keys, caller) => combined(keys, caller, common) },
-  SDIFF: { arity: -2, run: (keys, caller) => combined(keys, caller, others) },
-  SUNIONSTORE: { arity: -3, run: (keys, caller) => store(keys, caller, union) },
-  SINTERSTORE: { arity: -3, run: (keys, caller) => store(keys, caller, common) },
-  SDIFFSTORE: { arity: -3, run: (keys, caller) => store(keys, caller, others) },
+  SSCAN: { arity: -3, run: (args, { keyspace }) => scanCollection(args, keyspace, 'set', (_value, name) => [name]) },
+  SUNION: { arity: -2, run: (keys, context) => combined(keys, context, union) },
+  SINTER: { arity: -2, run: (keys, context) => combined(keys, context, intersection) },
+  SDIFF: { arity: -2, run: (keys, context) => combined(keys, context, difference) },
+  SUNIONSTORE: { arity: -3, run: (keys, context) => store(keys, context, union) },
+  SINTERSTORE: { arity: -3, run: (keys, context) => store(keys, context, intersection) },
+  SDIFFSTORE: { arity: -3, run: (keys, context) => store(keys, context, difference) },
   SINTERCARD: {
     arity: -3,
-    run: (args, caller) => {
+    run: (args, context) => {
       const { keys, rest } = countedKeys(args);
-      const most = rest.length === 0 ? 0 : limitOf(rest);
-      const { size } = combined(keys, caller, common);
-      return most === 0 ? size : Math.min(most, size);
+      const limit = rest.length === 0 ? 0 : limitOf(rest);
+      const { size } = combined(keys, context, intersection);
+      return limit === 0 ? size : Math.min(limit, size);
     },
   },
 };
 
-function limitOf([option, value, ...more]: readonly Uint8Array[]): number {
-  if (nameOf(option!).toUpperCase() !== 'LIMIT' || value === undefined || more.length > 0) throw syntaxError();
-  const most = clampedOf(value);
-  if (most < 0) throw new Refusal('ERR LIMIT must not be below 0');
-  return most;
+function limitOf([option, value, ...extra]: readonly Uint8Array[]): number {
+  if (toBinary(option!).toUpperCase() !== 'LIMIT' || value === undefined || extra.length > 0) throw syntaxError();
+  const limit = toClampedInteger(value);
+  if (limit < 0) throw new ErrorReply('ERR LIMIT must not be below 0');
+  return limit;
 }
 
-function combined(keys: readonly Uint8Array[], { keyspace }: Caller, combine: Combine): ReadonlySet<string> {
-  const values = keys.map((key) => keyspace.read(nameOf(key)));
+function combined(keys: readonly Uint8Array[], { keyspace }: CommandContext, combine: Combine): ReadonlySet<string> {
+  const values = keys.map((key) => keyspace.read(toBinary(key)));
   for (const value of values) value.is('set');
   return new Set(combine(values));
 }
 
-function store([target, ...keys]: readonly Uint8Array[], caller: Caller, combine: Combine): Promise<Reply> {
-  const members = combined(keys, caller, combine);
-  return caller.keyspace.edit(nameOf(target!), (edit) => {
+function store([target, ...keys]: readonly Uint8Array[], context: CommandContext, combine: Combine): Promise<Reply> {
+  const members = combined(keys, context, combine);
+  return context.keyspace.edit(toBinary(target!), (edit) => {
     edit.clear();
     for (const member of members) edit.addMember(member);
     return members.size;

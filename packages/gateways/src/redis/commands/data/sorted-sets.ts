@@ -1,13 +1,13 @@
-import { nameOf } from '../../data/keyspace.ts';
-import { clampedOf, numberOf } from '../../data/numbers.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { toClampedInteger, toFloat } from '../../data/numbers.ts';
 import type { Scored } from '../../data/order-cache.ts';
 import type { SortedList } from '../../data/sorted-list.ts';
 import type { ValueEdit } from '../../data/value-edit.ts';
 import { formatNumber } from '../../resp/format-number.ts';
-import { Double, NO_LIST, Refusal, type Reply } from '../../resp/reply.ts';
-import { drawMany, drawOne } from '../arguments/random-elements.ts';
-import { scanInside } from '../arguments/scan.ts';
-import { type Caller, type Commands, NOT_ALONE, syntaxError } from '../command.ts';
+import { Double, ErrorReply, NULL_ARRAY, type Reply } from '../../resp/reply.ts';
+import { randomElement, randomElements } from '../arguments/random-elements.ts';
+import { scanCollection } from '../arguments/scan.ts';
+import { type CommandContext, type Commands, NEEDS_COORDINATION, syntaxError } from '../command.ts';
 
 export const sortedSets: Commands = {
   ZADD: {
@@ -18,84 +18,84 @@ export const sortedSets: Commands = {
   ZINCRBY: {
     arity: 4,
     run: ([key, by, member], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => new Double(edit.addToScore(nameOf(member!), numberOf(by!)))),
+      keyspace.edit(toBinary(key!), (edit) => new Double(edit.addToScore(toBinary(member!), toFloat(by!)))),
   },
   ZREM: {
     arity: -3,
     run: ([key, ...members], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
+      keyspace.edit(toBinary(key!), (edit) => {
         const { value } = edit;
-        const gone = new Set(members.map(nameOf).filter((member) => value.score(member) !== undefined));
-        for (const member of gone) edit.removeScore(member);
-        return gone.size;
+        const removed = new Set(members.map(toBinary).filter((member) => value.score(member) !== undefined));
+        for (const member of removed) edit.removeScore(member);
+        return removed.size;
       }),
   },
   ZSCORE: {
     arity: 3,
-    run: ([key, member], { keyspace }) => scoreOrNull(keyspace.read(nameOf(key!)).score(nameOf(member!))),
+    run: ([key, member], { keyspace }) => scoreOrNull(keyspace.read(toBinary(key!)).score(toBinary(member!))),
   },
   ZMSCORE: {
     arity: -3,
     run: ([key, ...members], { keyspace }) => {
-      const value = keyspace.read(nameOf(key!));
-      return members.map((member) => scoreOrNull(value.score(nameOf(member))));
+      const value = keyspace.read(toBinary(key!));
+      return members.map((member) => scoreOrNull(value.score(toBinary(member))));
     },
   },
-  ZCARD: { arity: 2, run: ([key], caller) => scoresOf(caller, key!).size },
-  ZRANK: { arity: -3, run: (args, caller) => rank(args, caller, (at) => at) },
-  ZREVRANK: { arity: -3, run: (args, caller) => rank(args, caller, (at, size) => size - 1 - at) },
-  ZPOPMIN: { arity: -2, run: (args, caller) => pop(args, caller, 'min') },
-  ZPOPMAX: { arity: -2, run: (args, caller) => pop(args, caller, 'max') },
+  ZCARD: { arity: 2, run: ([key], context) => scoresOf(context, key!).size },
+  ZRANK: { arity: -3, run: (args, context) => rank(args, context, (at) => at) },
+  ZREVRANK: { arity: -3, run: (args, context) => rank(args, context, (at, size) => size - 1 - at) },
+  ZPOPMIN: { arity: -2, run: (args, context) => pop(args, context, 'min') },
+  ZPOPMAX: { arity: -2, run: (args, context) => pop(args, context, 'max') },
   ZRANDMEMBER: {
     arity: -2,
-    run: ([key, count, option, ...more], caller) => {
-      const withScores = option !== undefined && nameOf(option).toUpperCase() === 'WITHSCORES';
-      if (more.length > 0 || (option !== undefined && !withScores)) throw syntaxError();
-      const scores = scoresOf(caller, key!);
-      if (count === undefined) return drawOne(caller, scores)?.[0] ?? null;
-      return shown(drawMany(caller, scores, count), withScores, caller);
+    run: ([key, count, option, ...extra], context) => {
+      const withScores = option !== undefined && toBinary(option).toUpperCase() === 'WITHSCORES';
+      if (extra.length > 0 || (option !== undefined && !withScores)) throw syntaxError();
+      const scores = scoresOf(context, key!);
+      if (count === undefined) return randomElement(context, scores)?.[0] ?? null;
+      return scoredReply(randomElements(context, scores, count), withScores, context);
     },
   },
   ZSCAN: {
     arity: -3,
     run: (args, { keyspace }) =>
-      scanInside(args, keyspace, 'zset', (value, name) => [name, formatNumber(value.score(name)!)]),
+      scanCollection(args, keyspace, 'zset', (value, name) => [name, formatNumber(value.score(name)!)]),
   },
 };
 
-export const scoresOf = ({ keyspace }: Caller, key: Uint8Array): SortedList<Scored> =>
-  keyspace.read(nameOf(key)).order('zset');
+export const scoresOf = ({ keyspace }: CommandContext, key: Uint8Array): SortedList<Scored> =>
+  keyspace.read(toBinary(key)).order('zset');
 
 const scoreOrNull = (score: number | undefined): Reply => (score === undefined ? null : new Double(score));
 
 /** Pairs in RESP3, one after the other in RESP2. */
-export function shown(scores: readonly Scored[], withScores: boolean, { version }: Caller): Reply {
+export function scoredReply(scores: readonly Scored[], withScores: boolean, { version }: CommandContext): Reply {
   if (!withScores) return scores.map(([member]) => member);
   const pairs = scores.map(([member, score]) => [member, new Double(score)]);
   return version === 3 ? pairs : pairs.flat();
 }
 
 const OPTIONS = ['XX', 'CH', 'INCR'];
-const NOT_COMPARED =
+const NO_GT_LT =
   'ERR the least or the greatest cannot be kept where every node writes by itself: read the score first, or keep a member for each';
 
-function add([key, ...args]: readonly Uint8Array[], { keyspace }: Caller): Promise<Reply> {
+function add([key, ...args]: readonly Uint8Array[], { keyspace }: CommandContext): Promise<Reply> {
   const given = optionsOf(args);
   const options = new Set(given);
   args.splice(0, given.length);
-  if (options.has('NX')) throw new Refusal(NOT_ALONE);
-  if ([...options].some((option) => !OPTIONS.includes(option))) throw new Refusal(NOT_COMPARED);
+  if (options.has('NX')) throw new ErrorReply(NEEDS_COORDINATION);
+  if ([...options].some((option) => !OPTIONS.includes(option))) throw new ErrorReply(NO_GT_LT);
   if (args.length % 2 !== 0 || args.length === 0) throw syntaxError();
   const scored = Array.from(
     { length: args.length / 2 },
-    (_, i): Scored => [nameOf(args[2 * i + 1]!), numberOf(args[2 * i]!)],
+    (_, i): Scored => [toBinary(args[2 * i + 1]!), toFloat(args[2 * i]!)],
   );
-  const counts = options.has('INCR');
-  if (counts && scored.length > 1) throw new Refusal('ERR INCR takes one score and one member');
-  return keyspace.edit(nameOf(key!), (edit) => {
+  const isIncrement = options.has('INCR');
+  if (isIncrement && scored.length > 1) throw new ErrorReply('ERR INCR takes one score and one member');
+  return keyspace.edit(toBinary(key!), (edit) => {
     const { value } = edit;
     const wanted = options.has('XX') ? scored.filter(([member]) => value.score(member) !== undefined) : scored;
-    if (counts) return wanted[0] === undefined ? null : new Double(edit.addToScore(...wanted[0]));
+    if (isIncrement) return wanted[0] === undefined ? null : new Double(edit.addToScore(...wanted[0]));
     const scores = new Map(wanted.map(([member]) => [member, value.score(member)]));
     let counted = 0;
     for (const [member, score] of wanted) {
@@ -110,43 +110,47 @@ function add([key, ...args]: readonly Uint8Array[], { keyspace }: Caller): Promi
 }
 
 function rank(
-  [key, member, option, ...more]: readonly Uint8Array[],
-  caller: Caller,
+  [key, member, option, ...extra]: readonly Uint8Array[],
+  context: CommandContext,
   of: (at: number, size: number) => number,
 ): Reply {
-  const withScore = option !== undefined && nameOf(option).toUpperCase() === 'WITHSCORE';
-  if (more.length > 0 || (option !== undefined && !withScore)) throw syntaxError();
-  const name = nameOf(member!);
-  const score = caller.keyspace.read(nameOf(key!)).score(name);
-  if (score === undefined) return withScore ? NO_LIST : null;
-  const scores = scoresOf(caller, key!);
-  const at = scores.countBefore(([other, its]) => its < score || (its === score && other < name));
+  const withScore = option !== undefined && toBinary(option).toUpperCase() === 'WITHSCORE';
+  if (extra.length > 0 || (option !== undefined && !withScore)) throw syntaxError();
+  const name = toBinary(member!);
+  const score = context.keyspace.read(toBinary(key!)).score(name);
+  if (score === undefined) return withScore ? NULL_ARRAY : null;
+  const scores = scoresOf(context, key!);
+  const at = scores.countBefore(([other, otherScore]) => otherScore < score || (otherScore === score && other < name));
   const found = of(at, scores.size);
   return withScore ? [found, new Double(score)] : found;
 }
 
-function pop([key, count, ...more]: readonly Uint8Array[], caller: Caller, end: 'min' | 'max'): Promise<Reply> {
-  if (more.length > 0) throw syntaxError();
-  const most = count === undefined ? 1 : clampedOf(count);
-  if (most < 0) throw new Refusal('ERR value is out of range, must be positive');
-  return caller.keyspace.edit(nameOf(key!), (edit) => {
-    const taken = takeScored(edit, most, end);
+function pop(
+  [key, count, ...extra]: readonly Uint8Array[],
+  context: CommandContext,
+  end: 'min' | 'max',
+): Promise<Reply> {
+  if (extra.length > 0) throw syntaxError();
+  const limit = count === undefined ? 1 : toClampedInteger(count);
+  if (limit < 0) throw new ErrorReply('ERR value is out of range, must be positive');
+  return context.keyspace.edit(toBinary(key!), (edit) => {
+    const taken = popScored(edit, limit, end);
     // One pair alone is not in a list of pairs.
-    const isOne = count === undefined && caller.version === 3;
-    return isOne ? taken.flatMap(([member, score]) => [member, new Double(score)]) : shown(taken, true, caller);
+    const isOne = count === undefined && context.version === 3;
+    return isOne ? taken.flatMap(([member, score]) => [member, new Double(score)]) : scoredReply(taken, true, context);
   });
 }
 
 /** At most so many members from one end, the outermost first. */
-export function takeScored(edit: ValueEdit, most: number, end: 'min' | 'max'): Scored[] {
+export function popScored(edit: ValueEdit, limit: number, end: 'min' | 'max'): Scored[] {
   const scores = edit.value.order('zset');
-  const taken = end === 'min' ? scores.slice(0, most) : scores.slice(scores.size - most, most).reverse();
+  const taken = end === 'min' ? scores.slice(0, limit) : scores.slice(scores.size - limit, limit).reverse();
   for (const [member] of taken) edit.removeScore(member);
   return taken;
 }
 
 /** Those of `ZADD`, which stand before the first score. */
 function optionsOf(args: readonly Uint8Array[]): string[] {
-  const end = args.findIndex((arg) => !/^(NX|XX|GT|LT|CH|INCR)$/i.test(nameOf(arg)));
-  return args.slice(0, end < 0 ? args.length : end).map((arg) => nameOf(arg).toUpperCase());
+  const end = args.findIndex((arg) => !/^(NX|XX|GT|LT|CH|INCR)$/i.test(toBinary(arg)));
+  return args.slice(0, end < 0 ? args.length : end).map((arg) => toBinary(arg).toUpperCase());
 }

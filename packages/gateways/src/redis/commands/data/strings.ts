@@ -1,57 +1,57 @@
-import { type Keyspace, nameOf } from '../../data/keyspace.ts';
-import { clampedOf, numberOf, wholeNumberOf } from '../../data/numbers.ts';
-import { OK, Refusal, type Reply } from '../../resp/reply.ts';
+import { type Keyspace, toBinary } from '../../data/keyspace.ts';
+import { toClampedInteger, toFloat, toInteger } from '../../data/numbers.ts';
+import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
 import { expiryOf, isExpiryUnit } from '../arguments/expiry-options.ts';
-import { type Caller, type Command, type Commands, notAlone, syntaxError } from '../command.ts';
+import { type Command, type CommandContext, type Commands, needsCoordination, syntaxError } from '../command.ts';
 
 /** No text may grow longer: it goes to every node. */
-const TEXT_BYTES_MAX = 64 * 1024 * 1024;
-const NO_TEXT: Uint8Array = new Uint8Array(0);
+const STRING_BYTES_MAX = 64 * 1024 * 1024;
+const EMPTY_STRING: Uint8Array = new Uint8Array(0);
 
 interface SetOptions {
   readonly expiresAt: number | undefined;
   readonly keepsExpiry: boolean;
-  readonly givesOld: boolean;
-  readonly ifThere: boolean;
-  readonly ifNew: boolean;
+  readonly returnsOld: boolean;
+  readonly onlyIfExists: boolean;
+  readonly onlyIfAbsent: boolean;
 }
 
 export const strings: Commands = {
-  GET: { arity: 2, run: ([key], { keyspace }) => keyspace.read(nameOf(key!)).text ?? null },
+  GET: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).text ?? null },
   SET: {
     arity: -3,
-    needsCore: (args) => args.slice(2).some((option) => nameOf(option).toUpperCase() === 'NX'),
-    run: ([key, text, ...rest], caller) => {
-      const { keyspace } = caller;
-      const { expiresAt, keepsExpiry, givesOld, ifThere, ifNew } = setOptions(rest, keyspace.nowMs);
-      if (ifNew && !keyspace.decides) throw notAlone(caller);
-      return keyspace.edit(nameOf(key!), (edit) => {
+    needsCore: (args) => args.slice(2).some((option) => toBinary(option).toUpperCase() === 'NX'),
+    run: ([key, text, ...rest], context) => {
+      const { keyspace } = context;
+      const { expiresAt, keepsExpiry, returnsOld, onlyIfExists, onlyIfAbsent } = setOptions(rest, keyspace.nowMs);
+      if (onlyIfAbsent && !keyspace.isLinearizable) throw needsCoordination(context);
+      return keyspace.edit(toBinary(key!), (edit) => {
         const { value } = edit;
-        const old = givesOld ? (value.text ?? null) : undefined;
-        if (value.type === 'none' ? ifThere : ifNew) return old ?? null;
-        edit.setText(text!, keepsExpiry || expiresAt !== undefined);
+        const old = returnsOld ? (value.text ?? null) : undefined;
+        if (value.type === 'none' ? onlyIfExists : onlyIfAbsent) return old ?? null;
+        edit.setString(text!, keepsExpiry || expiresAt !== undefined);
         if (expiresAt !== undefined) edit.expireAt(expiresAt);
         return old === undefined ? OK : old;
       });
     },
   },
-  SETNX: setIfNew(3),
-  MSETNX: setIfNew(-3),
-  SETEX: { arity: 4, run: ([key, time, text], caller) => setFor(caller, key!, text!, 'EX', time!) },
-  PSETEX: { arity: 4, run: ([key, time, text], caller) => setFor(caller, key!, text!, 'PX', time!) },
+  SETNX: setIfAbsent(3),
+  MSETNX: setIfAbsent(-3),
+  SETEX: { arity: 4, run: ([key, time, text], context) => setWithTtl(context, key!, text!, 'EX', time!) },
+  PSETEX: { arity: 4, run: ([key, time, text], context) => setWithTtl(context, key!, text!, 'PX', time!) },
   GETSET: {
     arity: 3,
     run: ([key, text], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
+      keyspace.edit(toBinary(key!), (edit) => {
         const old = edit.value.text ?? null;
-        edit.setText(text!, false);
+        edit.setString(text!, false);
         return old;
       }),
   },
   GETDEL: {
     arity: 2,
     run: ([key], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
+      keyspace.edit(toBinary(key!), (edit) => {
         const old = edit.value.text ?? null;
         edit.clear();
         return old;
@@ -62,7 +62,7 @@ export const strings: Commands = {
     arity: -2,
     run: (keys, { keyspace }) =>
       keys.map((key) => {
-        const value = keyspace.read(nameOf(key));
+        const value = keyspace.read(toBinary(key));
         return value.type === 'string' ? (value.text ?? null) : null;
       }),
   },
@@ -73,44 +73,44 @@ export const strings: Commands = {
       return OK;
     },
   },
-  STRLEN: { arity: 2, run: ([key], { keyspace }) => keyspace.read(nameOf(key!)).text?.length ?? 0 },
-  GETRANGE: { arity: 4, run: partOf },
-  SUBSTR: { arity: 4, run: partOf },
+  STRLEN: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).text?.length ?? 0 },
+  GETRANGE: { arity: 4, run: getRange },
+  SUBSTR: { arity: 4, run: getRange },
   SETRANGE: {
     arity: 4,
-    run: ([key, offset, part], caller) => {
-      const from = wholeNumberOf(offset!);
-      if (from < 0) throw new Refusal('ERR offset is out of range');
+    run: ([key, offset, part], context) => {
+      const from = toInteger(offset!);
+      if (from < 0) throw new ErrorReply('ERR offset is out of range');
       return part!.length === 0
-        ? (caller.keyspace.read(nameOf(key!)).text?.length ?? 0)
-        : write(caller, key!, part!, () => from);
+        ? (context.keyspace.read(toBinary(key!)).text?.length ?? 0)
+        : overwrite(context, key!, part!, () => from);
     },
   },
-  APPEND: { arity: 3, run: ([key, more], caller) => write(caller, key!, more!, (length) => length) },
-  INCR: { arity: 2, run: ([key], caller) => add(caller, key!, 1) },
-  DECR: { arity: 2, run: ([key], caller) => add(caller, key!, -1) },
-  INCRBY: { arity: 3, run: ([key, by], caller) => add(caller, key!, wholeNumberOf(by!)) },
-  DECRBY: { arity: 3, run: ([key, by], caller) => add(caller, key!, -wholeNumberOf(by!)) },
+  APPEND: { arity: 3, run: ([key, extra], context) => overwrite(context, key!, extra!, (length) => length) },
+  INCR: { arity: 2, run: ([key], context) => add(context, key!, 1) },
+  DECR: { arity: 2, run: ([key], context) => add(context, key!, -1) },
+  INCRBY: { arity: 3, run: ([key, by], context) => add(context, key!, toInteger(by!)) },
+  DECRBY: { arity: 3, run: ([key, by], context) => add(context, key!, -toInteger(by!)) },
   INCRBYFLOAT: {
     arity: 3,
     run: ([key, by], { keyspace }) =>
-      keyspace.edit(nameOf(key!), (edit) => {
+      keyspace.edit(toBinary(key!), (edit) => {
         edit.value.is('string');
-        return edit.addFraction(numberOf(by!));
+        return edit.addFloat(toFloat(by!));
       }),
   },
 };
 
 /** Of one key, or of several when all of them are new. */
-function setIfNew(arity: number): Command {
+function setIfAbsent(arity: number): Command {
   return {
     arity,
     needsCore: () => true,
-    run: async (args, caller) => {
-      const { keyspace } = caller;
-      if (args.length % 2 !== 0) throw new Refusal("ERR wrong number of arguments for 'msetnx' command");
-      if (!keyspace.decides) throw notAlone(caller);
-      if (args.some((key, at) => at % 2 === 0 && keyspace.has(nameOf(key)))) return 0;
+    run: async (args, context) => {
+      const { keyspace } = context;
+      if (args.length % 2 !== 0) throw new ErrorReply("ERR wrong number of arguments for 'msetnx' command");
+      if (!keyspace.isLinearizable) throw needsCoordination(context);
+      if (args.some((key, at) => at % 2 === 0 && keyspace.has(toBinary(key)))) return 0;
       await setAll(args, keyspace);
       return 1;
     },
@@ -118,78 +118,78 @@ function setIfNew(arity: number): Command {
 }
 
 async function setAll(args: readonly Uint8Array[], keyspace: Keyspace): Promise<void> {
-  if (args.length % 2 !== 0) throw new Refusal("ERR wrong number of arguments for 'mset' command");
+  if (args.length % 2 !== 0) throw new ErrorReply("ERR wrong number of arguments for 'mset' command");
   const pairs = Array.from({ length: args.length / 2 }, (_, i) => [args[2 * i]!, args[2 * i + 1]!] as const);
-  await Promise.all(pairs.map(([key, text]) => keyspace.edit(nameOf(key), (edit) => edit.setText(text, false))));
+  await Promise.all(pairs.map(([key, text]) => keyspace.edit(toBinary(key), (edit) => edit.setString(text, false))));
 }
 
-function partOf([key, from, to]: readonly Uint8Array[], { keyspace }: Caller): Reply {
-  const text = keyspace.read(nameOf(key!)).text ?? NO_TEXT;
+function getRange([key, from, to]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
+  const text = keyspace.read(toBinary(key!)).text ?? EMPTY_STRING;
   // Unlike elsewhere an end before the first byte is the first.
-  const [first, last] = [from!, to!].map(clampedOf) as [number, number];
-  if (first < 0 && last < 0 && first > last) return NO_TEXT;
+  const [first, last] = [from!, to!].map(toClampedInteger) as [number, number];
+  if (first < 0 && last < 0 && first > last) return EMPTY_STRING;
   const at = (index: number): number => Math.max(0, index < 0 ? index + text.length : index);
   return text.subarray(at(first), at(last) + 1);
 }
 
 /** The length that the text has then. What lies between its end and the new part is zeros. */
-function write(
-  { keyspace }: Caller,
+function overwrite(
+  { keyspace }: CommandContext,
   key: Uint8Array,
   part: Uint8Array,
   at: (length: number) => number,
 ): Promise<Reply> {
-  return keyspace.edit(nameOf(key), (edit) => {
-    const old = edit.value.text ?? NO_TEXT;
+  return keyspace.edit(toBinary(key), (edit) => {
+    const old = edit.value.text ?? EMPTY_STRING;
     const from = at(old.length);
-    const text = grown(old, from + part.length);
+    const text = zeroExtended(old, from + part.length);
     text.set(part, from);
-    edit.setText(text, true);
+    edit.setString(text, true);
     return text.length;
   });
 }
 
 /** A copy that is at least so long, with zeros behind what was there. */
-export function grown(old: Uint8Array, length: number): Uint8Array {
-  if (length > TEXT_BYTES_MAX) throw new Refusal('ERR a text may have 64 MB here');
+export function zeroExtended(old: Uint8Array, length: number): Uint8Array {
+  if (length > STRING_BYTES_MAX) throw new ErrorReply('ERR a text may have 64 MB here');
   const text = new Uint8Array(Math.max(old.length, length));
   text.set(old);
   return text;
 }
 
-function add({ keyspace }: Caller, key: Uint8Array, by: number): Promise<Reply> {
-  return keyspace.edit(nameOf(key), (edit) => edit.add(by));
+function add({ keyspace }: CommandContext, key: Uint8Array, by: number): Promise<Reply> {
+  return keyspace.edit(toBinary(key), (edit) => edit.add(by));
 }
 
-function setFor(
-  { keyspace }: Caller,
+function setWithTtl(
+  { keyspace }: CommandContext,
   key: Uint8Array,
   text: Uint8Array,
   unit: 'EX' | 'PX',
   time: Uint8Array,
 ): Promise<Reply> {
   const expiresAt = expiryOf(unit, time, keyspace.nowMs, unit === 'EX' ? 'setex' : 'psetex');
-  return keyspace.edit(nameOf(key), (edit) => {
-    edit.setText(text, true);
+  return keyspace.edit(toBinary(key), (edit) => {
+    edit.setString(text, true);
     edit.expireAt(expiresAt);
     return OK;
   });
 }
 
 function getAndExpire(
-  [key, option, time, ...more]: readonly Uint8Array[],
-  { keyspace }: Caller,
+  [key, option, time, ...extra]: readonly Uint8Array[],
+  { keyspace }: CommandContext,
 ): Reply | Promise<Reply> {
-  const unit = option === undefined ? undefined : nameOf(option).toUpperCase();
-  const isLasting = unit === 'PERSIST' && time === undefined;
-  if (more.length > 0 || (unit !== undefined && !isLasting && !(isExpiryUnit(unit) && time !== undefined)))
+  const unit = option === undefined ? undefined : toBinary(option).toUpperCase();
+  const isPersist = unit === 'PERSIST' && time === undefined;
+  if (extra.length > 0 || (unit !== undefined && !isPersist && !(isExpiryUnit(unit) && time !== undefined)))
     throw syntaxError();
-  const expiresAt = unit === undefined || isLasting ? undefined : expiryOf(unit, time!, keyspace.nowMs, 'getex');
-  const { text } = keyspace.read(nameOf(key!));
+  const expiresAt = unit === undefined || isPersist ? undefined : expiryOf(unit, time!, keyspace.nowMs, 'getex');
+  const { text } = keyspace.read(toBinary(key!));
   if (text === undefined || unit === undefined) return text ?? null;
-  return keyspace.edit(nameOf(key!), (edit) => {
+  return keyspace.edit(toBinary(key!), (edit) => {
     edit.expireAt(expiresAt);
-    return keyspace.heldBack(text);
+    return keyspace.trackReply(text);
   });
 }
 
@@ -197,14 +197,14 @@ function setOptions(rest: readonly Uint8Array[], nowMs: number): SetOptions {
   let expiresAt: number | undefined;
   let unit: string | undefined;
   let keepsExpiry = false;
-  let givesOld = false;
-  let ifThere = false;
-  let ifNew = false;
+  let returnsOld = false;
+  let onlyIfExists = false;
+  let onlyIfAbsent = false;
   for (let at = 0; at < rest.length; at++) {
-    const option = nameOf(rest[at]!).toUpperCase();
-    if (option === 'GET') givesOld = true;
-    else if (option === 'XX' && !ifNew) ifThere = true;
-    else if (option === 'NX' && !ifThere) ifNew = true;
+    const option = toBinary(rest[at]!).toUpperCase();
+    if (option === 'GET') returnsOld = true;
+    else if (option === 'XX' && !onlyIfAbsent) onlyIfExists = true;
+    else if (option === 'NX' && !onlyIfExists) onlyIfAbsent = true;
     else if (option === 'KEEPTTL' && expiresAt === undefined) keepsExpiry = true;
     else if (isExpiryUnit(option) && rest[at + 1] !== undefined && (unit ?? option) === option && !keepsExpiry) {
       unit = option;
@@ -212,5 +212,5 @@ function setOptions(rest: readonly Uint8Array[], nowMs: number): SetOptions {
       expiresAt = expiryOf(option, rest[at]!, nowMs, 'set');
     } else throw syntaxError();
   }
-  return { expiresAt, keepsExpiry, givesOld, ifThere, ifNew };
+  return { expiresAt, keepsExpiry, returnsOld, onlyIfExists, onlyIfAbsent };
 }

@@ -1,62 +1,62 @@
 /** What tools ask a server. */
 
-import type { Port } from '../../context.ts';
-import { globOf } from '../../data/glob.ts';
-import { nameOf } from '../../data/keyspace.ts';
-import { wholeNumberOf } from '../../data/numbers.ts';
-import { OK, Refusal, type Reply } from '../../resp/reply.ts';
-import { type Caller, type Commands, syntaxError } from '../command.ts';
+import type { GatewayContext } from '../../context.ts';
+import { compileGlob } from '../../data/glob.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { toInteger } from '../../data/numbers.ts';
+import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
+import { type CommandContext, type Commands, syntaxError } from '../command.ts';
 import { infoOf } from './info.ts';
 
-export const operation: Commands = {
+export const admin: Commands = {
   INFO: {
     arity: -1,
-    run: (sections, caller) =>
+    run: (sections, context) =>
       infoOf(
-        caller,
-        sections.map((name) => nameOf(name).toLowerCase()),
+        context,
+        sections.map((name) => toBinary(name).toLowerCase()),
       ),
   },
   TIME: {
     arity: 1,
-    run: (_args, { port }) => {
-      const nowMs = Math.floor(port.nowMs);
+    run: (_args, { gateway }) => {
+      const nowMs = Math.floor(gateway.nowMs);
       return [String(Math.floor(nowMs / 1000)), String((nowMs % 1000) * 1000)];
     },
   },
   ROLE: { arity: 1, run: () => ['master', 0, []] },
   WAIT: {
     arity: 3,
-    run: ([count, timeout], { port }) => {
-      if (wholeNumberOf(timeout!) < 0) throw new Refusal('ERR timeout is negative');
-      wholeNumberOf(count!);
+    run: ([count, timeout], { gateway }) => {
+      if (toInteger(timeout!) < 0) throw new ErrorReply('ERR timeout is negative');
+      toInteger(count!);
       // Whatever was answered is there already.
-      return port.copies() - 1;
+      return gateway.copies() - 1;
     },
   },
   CONFIG: { arity: -2, run: config },
-  LATENCY: { arity: -2, run: ([what]) => (nameOf(what!).toUpperCase() === 'RESET' ? 0 : []) },
+  LATENCY: { arity: -2, run: ([subcommand]) => (toBinary(subcommand!).toUpperCase() === 'RESET' ? 0 : []) },
   SLOWLOG: {
     arity: -2,
-    run: ([what]) => ({ LEN: 0, RESET: OK })[nameOf(what!).toUpperCase()] ?? [],
+    run: ([subcommand]) => ({ LEN: 0, RESET: OK })[toBinary(subcommand!).toUpperCase()] ?? [],
   },
   MONITOR: {
     arity: 1,
-    run: (_args, caller) => {
-      caller.port.monitors.add(caller);
+    run: (_args, context) => {
+      context.gateway.monitors.add(context);
       return OK;
     },
   },
   ACL: {
     arity: -2,
-    run: ([what], { user }) => {
-      if (nameOf(what!).toUpperCase() === 'WHOAMI') return user;
-      throw new Refusal('ERR users are those of the cluster: see `quorate user` and `quorate role`');
+    run: ([subcommand], { user }) => {
+      if (toBinary(subcommand!).toUpperCase() === 'WHOAMI') return user;
+      throw new ErrorReply('ERR users are those of the cluster: see `quorate user` and `quorate role`');
     },
   },
 };
 
-const settingsOf = ({ connectionsMax, consistent }: Port): ReadonlyMap<string, string> =>
+const settingsOf = ({ connectionsMax, consistent }: GatewayContext): ReadonlyMap<string, string> =>
   new Map([
     ['save', ''],
     ['appendonly', 'no'],
@@ -70,16 +70,16 @@ const settingsOf = ({ connectionsMax, consistent }: Port): ReadonlyMap<string, s
     ['consistent-prefixes', consistent?.prefixes.join(' ') ?? ''],
   ]);
 
-function config([what, ...args]: readonly Uint8Array[], { port }: Caller): Reply {
-  switch (nameOf(what!).toUpperCase()) {
+function config([subcommand, ...args]: readonly Uint8Array[], { gateway }: CommandContext): Reply {
+  switch (toBinary(subcommand!).toUpperCase()) {
     case 'GET': {
       if (args.length === 0) throw syntaxError();
-      const wanted = args.map((pattern) => globOf(nameOf(pattern).toLowerCase()));
-      return new Map([...settingsOf(port)].filter(([name]) => wanted.some((matches) => matches(name))));
+      const wanted = args.map((pattern) => compileGlob(toBinary(pattern).toLowerCase()));
+      return new Map([...settingsOf(gateway)].filter(([name]) => wanted.some((matches) => matches(name))));
     }
     case 'RESETSTAT':
       return OK;
     default:
-      throw new Refusal('ERR settings are given when a node starts: see `quorate serve --help`');
+      throw new ErrorReply('ERR settings are given when a node starts: see `quorate serve --help`');
   }
 }

@@ -1,33 +1,33 @@
 import type { Client } from '../../context.ts';
-import { nameOf } from '../../data/keyspace.ts';
-import { OK, Refusal, type Reply } from '../../resp/reply.ts';
-import { type Caller, type Commands, syntaxError } from '../command.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
+import { type CommandContext, type Commands, syntaxError } from '../command.ts';
 
-type Subcommand = (args: readonly string[], caller: Caller) => Reply;
+type Subcommand = (args: readonly string[], context: CommandContext) => Reply;
 
-const quiet: Subcommand = () => OK;
+const ignore: Subcommand = () => OK;
 
 const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   ID: (_args, { id }) => id,
   GETNAME: (_args, { name }) => (name === '' ? null : name),
-  SETNAME: ([name = ''], caller) => {
-    caller.name = clientName(name);
+  SETNAME: ([name = ''], context) => {
+    context.name = clientName(name);
     return OK;
   },
-  SETINFO: quiet,
-  'NO-EVICT': quiet,
-  'NO-TOUCH': quiet,
-  INFO: (_args, caller) => `${shown(caller, caller.port.nowMs)}\n`,
-  LIST: (args, { port }) =>
-    [...port.clients.values()]
-      .filter(listed(args))
-      .map((client) => `${shown(client, port.nowMs)}\n`)
+  SETINFO: ignore,
+  'NO-EVICT': ignore,
+  'NO-TOUCH': ignore,
+  INFO: (_args, context) => `${format(context, context.gateway.nowMs)}\n`,
+  LIST: (args, { gateway }) =>
+    [...gateway.clients.values()]
+      .filter(listFilter(args))
+      .map((client) => `${format(client, gateway.nowMs)}\n`)
       .join(''),
   KILL: kill,
-  REPLY: ([how = ''], caller) => {
-    const muted = { ON: 0, OFF: Number.POSITIVE_INFINITY, SKIP: 2 }[how.toUpperCase()];
-    if (muted === undefined) throw syntaxError();
-    caller.muted = muted;
+  REPLY: ([how = ''], context) => {
+    const repliesToSkip = { ON: 0, OFF: Number.POSITIVE_INFINITY, SKIP: 2 }[how.toUpperCase()];
+    if (repliesToSkip === undefined) throw syntaxError();
+    context.repliesToSkip = repliesToSkip;
     return OK;
   },
 };
@@ -35,11 +35,11 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
 export const clients: Commands = {
   CLIENT: {
     arity: -2,
-    run: ([what, ...args], caller) => {
-      const name = nameOf(what!).toUpperCase();
+    run: ([word, ...args], context) => {
+      const name = toBinary(word!).toUpperCase();
       const subcommand = Object.hasOwn(SUBCOMMANDS, name) ? SUBCOMMANDS[name] : undefined;
-      if (subcommand !== undefined) return subcommand(args.map(nameOf), caller);
-      throw new Refusal(
+      if (subcommand !== undefined) return subcommand(args.map(toBinary), context);
+      throw new ErrorReply(
         `ERR unknown subcommand '${name.slice(0, 40)}': there are ${Object.keys(SUBCOMMANDS).join(', ')}`,
       );
     },
@@ -48,40 +48,41 @@ export const clients: Commands = {
 
 /** Throws for one that would garble the list of clients. */
 export function clientName(name: string): string {
-  if (/[^!-~]/.test(name)) throw new Refusal('ERR the name of a client has no spaces, line ends or special characters');
+  if (/[^!-~]/.test(name))
+    throw new ErrorReply('ERR the name of a client has no spaces, line ends or special characters');
   return name;
 }
 
 /** Of Redis's insides. Its clients fail where they are missing. */
-const NOT_KEPT = {
+const PLACEHOLDER_FIELDS = {
   ...{ fd: -1, flags: 'N', ssub: 0, multi: -1, 'qbuf-free': 0, 'argv-mem': 0, 'multi-mem': 0 },
   ...{ obl: 0, oll: 0, 'tot-mem': 0, redir: -1 },
 };
 
-function shown(client: Client, nowMs: number): string {
-  const seconds = (sinceMs: number): number => Math.floor((nowMs - sinceMs) / 1000);
-  const { id, address, name, user, version, counts, heldBytes, owedBytes, lastCommand } = client;
-  const facts = {
-    ...{ id, addr: address, name, age: seconds(client.sinceMs), idle: seconds(client.lastMs), db: 0 },
+function format(client: Client, nowMs: number): string {
+  const seconds = (connectedAtMs: number): number => Math.floor((nowMs - connectedAtMs) / 1000);
+  const { id, address, name, user, version, counts, inputBytes, outputBytes, lastCommand } = client;
+  const fields = {
+    ...{ id, addr: address, name, age: seconds(client.connectedAtMs), idle: seconds(client.lastCommandAtMs), db: 0 },
     ...{
       sub: counts.channel,
       psub: counts.pattern,
-      qbuf: heldBytes,
-      omem: owedBytes,
+      qbuf: inputBytes,
+      omem: outputBytes,
       cmd: lastCommand.toLowerCase(),
       user,
       resp: version,
     },
-    ...NOT_KEPT,
+    ...PLACEHOLDER_FIELDS,
   };
-  return Object.entries(facts)
-    .map(([fact, value]) => `${fact}=${value}`)
+  return Object.entries(fields)
+    .map(([field, value]) => `${field}=${value}`)
     .join(' ');
 }
 
 type Filter = (client: Client) => boolean;
 
-function listed([condition, ...values]: readonly string[]): Filter {
+function listFilter([condition, ...values]: readonly string[]): Filter {
   if (condition === undefined) return () => true;
   if (condition.toUpperCase() === 'TYPE' && values.length === 1) return ofType(values[0]!);
   if (condition.toUpperCase() === 'ID' && values.length > 0) return ({ id }) => values.includes(String(id));
@@ -92,17 +93,17 @@ function listed([condition, ...values]: readonly string[]): Filter {
 function ofType(given: string): Filter {
   const type = given.toLowerCase();
   if (!['normal', 'pubsub', 'master', 'replica', 'slave'].includes(type))
-    throw new Refusal(`ERR Unknown client type '${given.slice(0, 40)}'`);
+    throw new ErrorReply(`ERR Unknown client type '${given.slice(0, 40)}'`);
   return ({ counts }) => type === (counts.channel + counts.pattern > 0 ? 'pubsub' : 'normal');
 }
 
 /** `host:port` alone as in old versions, or conditions that must all hold. */
-function kill(args: readonly string[], caller: Caller): Reply {
-  const { clients } = caller.port;
-  const isOld = args.length === 1;
-  const words = isOld ? ['ADDR', args[0]!, 'SKIPME', 'no'] : [...args];
+function kill(args: readonly string[], context: CommandContext): Reply {
+  const { clients } = context.gateway;
+  const isLegacyForm = args.length === 1;
+  const words = isLegacyForm ? ['ADDR', args[0]!, 'SKIPME', 'no'] : [...args];
   let found = [...clients.values()];
-  let sparesCaller = true;
+  let skipsSelf = true;
   for (let at = 0; at < words.length; at += 2) {
     const [condition, value] = [words[at]!.toUpperCase(), words[at + 1]];
     if (value === undefined) throw syntaxError();
@@ -110,11 +111,11 @@ function kill(args: readonly string[], caller: Caller): Reply {
     else if (condition === 'ADDR') found = found.filter(({ address }) => address === value);
     else if (condition === 'USER') found = found.filter(({ user }) => user === value);
     else if (condition === 'TYPE') found = found.filter(ofType(value));
-    else if (condition === 'SKIPME' && /^(yes|no)$/i.test(value)) sparesCaller = value.toLowerCase() === 'yes';
+    else if (condition === 'SKIPME' && /^(yes|no)$/i.test(value)) skipsSelf = value.toLowerCase() === 'yes';
     else throw syntaxError();
   }
-  if (sparesCaller) found = found.filter((client) => client !== caller);
-  for (const client of found) client.leave();
-  if (!isOld) return found.length;
-  return found.length > 0 ? OK : new Refusal('ERR No such client');
+  if (skipsSelf) found = found.filter((client) => client !== context);
+  for (const client of found) client.disconnect();
+  if (!isLegacyForm) return found.length;
+  return found.length > 0 ? OK : new ErrorReply('ERR No such client');
 }

@@ -1,27 +1,28 @@
 /** For clients that want to know all nodes. Whichever of them they ask for a key has it. */
 
-import { type Neighbour, type Neighbours, SLOTS, slotOf } from '../../cluster/topology.ts';
-import { nameOf } from '../../data/keyspace.ts';
-import { OK, Refusal, type Reply } from '../../resp/reply.ts';
+import { type GatewayNode, SLOTS, slotOf, type Topology } from '../../cluster/topology.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
 import type { Commands } from '../command.ts';
 
 export const cluster: Commands = {
   CLUSTER: {
     arity: -2,
-    run: ([what, ...args], { port }) => answer(nameOf(what!).toUpperCase(), args, port.neighbours!),
+    run: ([subcommand, ...args], { gateway }) =>
+      runSubcommand(toBinary(subcommand!).toUpperCase(), args, gateway.topology!),
   },
   READONLY: { arity: 1, run: () => OK },
   READWRITE: { arity: 1, run: () => OK },
   ASKING: { arity: 1, run: () => OK },
 };
 
-async function answer(what: string, [key]: readonly Uint8Array[], neighbours: Neighbours): Promise<Reply> {
-  const all = await neighbours.list();
-  switch (what) {
+async function runSubcommand(subcommand: string, [key]: readonly Uint8Array[], topology: Topology): Promise<Reply> {
+  const all = await topology.list();
+  switch (subcommand) {
     case 'MYID':
-      return neighbours.id;
+      return topology.id;
     case 'KEYSLOT':
-      if (key === undefined) throw new Refusal("ERR wrong number of arguments for 'cluster|keyslot' command");
+      if (key === undefined) throw new ErrorReply("ERR wrong number of arguments for 'cluster|keyslot' command");
       return slotOf(key);
     case 'SLOTS':
       return all.map(({ first, last, host, port, id }) => [first, last, [host, port, id, []]]);
@@ -34,13 +35,13 @@ async function answer(what: string, [key]: readonly Uint8Array[], neighbours: Ne
           ]),
       );
     case 'NODES':
-      return all.map((node) => `${nodeLine(node, neighbours.id)}\n`).join('');
+      return all.map((node) => `${nodeLine(node, topology.id)}\n`).join('');
     case 'INFO':
       return Object.entries(infoOf(all.length))
         .map(([name, value]) => `${name}:${value}\r\n`)
         .join('');
     default:
-      throw new Refusal(
+      throw new ErrorReply(
         'ERR of CLUSTER there are INFO, KEYSLOT, MYID, NODES, SHARDS and SLOTS: the nodes arrange the rest by themselves',
       );
   }
@@ -58,7 +59,7 @@ const infoOf = (nodes: number) => ({
   cluster_my_epoch: 1,
 });
 
-const shardNode = ({ id, host, port }: Neighbour): ReadonlyMap<string, Reply> =>
+const shardNode = ({ id, host, port }: GatewayNode): ReadonlyMap<string, Reply> =>
   new Map<string, Reply>([
     ['id', id],
     ['port', port],
@@ -69,5 +70,5 @@ const shardNode = ({ id, host, port }: Neighbour): ReadonlyMap<string, Reply> =>
     ['health', 'online'],
   ]);
 
-const nodeLine = ({ id, host, port, first, last }: Neighbour, self: string): string =>
+const nodeLine = ({ id, host, port, first, last }: GatewayNode, self: string): string =>
   `${id} ${host}:${port}@${port} ${id === self ? 'myself,' : ''}master - 0 0 1 connected ${first}-${last}`;

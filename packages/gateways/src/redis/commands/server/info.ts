@@ -1,47 +1,47 @@
-import type { Port } from '../../context.ts';
-import type { Caller } from '../command.ts';
+import type { GatewayContext } from '../../context.ts';
+import type { CommandContext } from '../command.ts';
 import { VERSION } from '../version.ts';
 
-type Facts = Readonly<Record<string, string | number>>;
+type Fields = Readonly<Record<string, string | number>>;
 
 /** Whether the client may run that command. */
-type May = (command: string) => boolean;
+type IsAllowed = (command: string) => boolean;
 
 /** Those that are asked for by name; of none all. What a command would refuse to tell that client is left out. */
-export function infoOf({ port, login }: Caller, wanted: readonly string[]): string {
-  const may: May = (command) => login.objectionTo(command, []) === undefined;
+export function infoOf({ gateway, login }: CommandContext, wanted: readonly string[]): string {
+  const isAllowed: IsAllowed = (command) => login.checkCommand(command, []) === undefined;
   const isWanted = (section: string): boolean =>
     wanted.length === 0 ||
     wanted.some((name) => ['all', 'default', 'everything', section.toLowerCase()].includes(name));
   return Object.entries(SECTIONS)
     .filter(([section]) => isWanted(section))
-    .map(([section, facts]) => `# ${section}\r\n${linesOf(facts(port, may))}`)
+    .map(([section, fields]) => `# ${section}\r\n${linesOf(fields(gateway, isAllowed))}`)
     .join('\r\n');
 }
 
-const linesOf = (facts: Facts): string =>
-  Object.entries(facts)
+const linesOf = (fields: Fields): string =>
+  Object.entries(fields)
     .map(([name, value]) => `${name}:${value}\r\n`)
     .join('');
 
-const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
-  Server: ({ nowMs, startedMs, port, neighbours }) => ({
+const SECTIONS: Readonly<Record<string, (gateway: GatewayContext, isAllowed: IsAllowed) => Fields>> = {
+  Server: ({ nowMs, startedMs, port, topology }) => ({
     redis_version: VERSION,
     redis_mode: 'standalone',
     os: process.platform,
     arch_bits: 64,
     process_id: process.pid,
-    run_id: neighbours?.id ?? '',
+    run_id: topology?.id ?? '',
     tcp_port: port,
     uptime_in_seconds: Math.floor((nowMs - startedMs) / 1000),
     uptime_in_days: Math.floor((nowMs - startedMs) / 86_400_000),
   }),
-  Clients: ({ clients, waiters, connectionsMax }) => ({
+  Clients: ({ clients, blocked, connectionsMax }) => ({
     connected_clients: clients.size,
     maxclients: connectionsMax ?? 10_000,
-    blocked_clients: waiters.size,
+    blocked_clients: blocked.size,
   }),
-  Memory: ({ heldBytes, aheadBytes }) => {
+  Memory: ({ inputBytes, readAheadBytes }) => {
     const { heapUsed, external, rss } = process.memoryUsage();
     const used = heapUsed + external;
     return {
@@ -49,7 +49,7 @@ const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
       used_memory_human: `${(used / 2 ** 20).toFixed(2)}M`,
       used_memory_rss: rss,
       used_memory_peak: rss,
-      mem_clients_normal: heldBytes + aheadBytes,
+      mem_clients_normal: inputBytes + readAheadBytes,
       maxmemory: 0,
       maxmemory_policy: 'noeviction',
     };
@@ -60,11 +60,11 @@ const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
     rdb_last_bgsave_status: 'ok',
     aof_enabled: 0,
   }),
-  Stats: ({ connections, refused, commands, channels }, may) => ({
+  Stats: ({ connections, refused, commands, channels }, isAllowed) => ({
     total_connections_received: connections,
     rejected_connections: refused,
     total_commands_processed: commands,
-    ...(may('PUBSUB')
+    ...(isAllowed('PUBSUB')
       ? { pubsub_channels: channels.names('channel').length, pubsub_patterns: channels.names('pattern').length }
       : {}),
   }),
@@ -77,6 +77,8 @@ const SECTIONS: Readonly<Record<string, (port: Port, may: May) => Facts>> = {
     cluster_enabled: 0,
     consistent_prefixes: consistent?.prefixes.join(' ') ?? '',
   }),
-  Keyspace: ({ keyspace, expiry }, may): Facts =>
-    keyspace.size === 0 || !may('DBSIZE') ? {} : { db0: `keys=${keyspace.size},expires=${expiry.size},avg_ttl=0` },
+  Keyspace: ({ keyspace, expiry }, isAllowed): Fields =>
+    keyspace.size === 0 || !isAllowed('DBSIZE')
+      ? {}
+      : { db0: `keys=${keyspace.size},expires=${expiry.size},avg_ttl=0` },
 };

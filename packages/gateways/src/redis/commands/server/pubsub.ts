@@ -1,39 +1,39 @@
-import { globOf } from '../../data/glob.ts';
-import { nameOf } from '../../data/keyspace.ts';
-import { Refusal, type Reply } from '../../resp/reply.ts';
-import type { Caller, Commands } from '../command.ts';
+import { compileGlob } from '../../data/glob.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { ErrorReply, type Reply } from '../../resp/reply.ts';
+import type { CommandContext, Commands } from '../command.ts';
 
-export const subscribing: Commands = {
+export const pubsub: Commands = {
   PUBLISH: {
     arity: 3,
-    run: ([channel, message], { port }) => port.channels.publish(nameOf(channel!), nameOf(message!)),
+    run: ([channel, message], { gateway }) => gateway.channels.publish(toBinary(channel!), toBinary(message!)),
   },
-  SUBSCRIBE: { arity: -2, run: (names, { subscriptions }) => void subscriptions.add('channel', names.map(nameOf)) },
+  SUBSCRIBE: { arity: -2, run: (names, { subscriptions }) => void subscriptions.add('channel', names.map(toBinary)) },
   UNSUBSCRIBE: {
     arity: -1,
-    run: (names, { subscriptions }) => void subscriptions.remove('channel', names.map(nameOf)),
+    run: (names, { subscriptions }) => void subscriptions.remove('channel', names.map(toBinary)),
   },
-  PSUBSCRIBE: { arity: -2, run: (names, { subscriptions }) => void subscriptions.add('pattern', names.map(nameOf)) },
+  PSUBSCRIBE: { arity: -2, run: (names, { subscriptions }) => void subscriptions.add('pattern', names.map(toBinary)) },
   PUNSUBSCRIBE: {
     arity: -1,
-    run: (names, { subscriptions }) => void subscriptions.remove('pattern', names.map(nameOf)),
+    run: (names, { subscriptions }) => void subscriptions.remove('pattern', names.map(toBinary)),
   },
-  PUBSUB: { arity: -2, run: listened },
+  PUBSUB: { arity: -2, run: introspect },
 };
 
 /** Of this node's clients. */
-function listened([what, ...names]: readonly Uint8Array[], { port: { channels } }: Caller): Reply {
-  switch (nameOf(what!).toUpperCase()) {
+function introspect([subcommand, ...names]: readonly Uint8Array[], { gateway: { channels } }: CommandContext): Reply {
+  switch (toBinary(subcommand!).toUpperCase()) {
     case 'CHANNELS':
-      return channels.names('channel').filter(globOf(names[0] === undefined ? '*' : nameOf(names[0])));
+      return channels.names('channel').filter(compileGlob(names[0] === undefined ? '*' : toBinary(names[0])));
     case 'NUMSUB':
-      return names.flatMap((name) => [name, channels.count('channel', nameOf(name))]);
+      return names.flatMap((name) => [name, channels.count('channel', toBinary(name))]);
     case 'NUMPAT':
       return channels.names('pattern').length;
     case 'SHARDCHANNELS':
     case 'SHARDNUMSUB':
       return [];
     default:
-      throw new Refusal('ERR of PUBSUB there are CHANNELS, NUMSUB and NUMPAT');
+      throw new ErrorReply('ERR of PUBSUB there are CHANNELS, NUMSUB and NUMPAT');
   }
 }

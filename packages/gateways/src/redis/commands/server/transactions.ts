@@ -1,14 +1,15 @@
-import { nameOf } from '../../data/keyspace.ts';
-import { OK, Refusal } from '../../resp/reply.ts';
-import { beginWith, type Commands } from '../command.ts';
+import { toBinary } from '../../data/keyspace.ts';
+import { ErrorReply, OK } from '../../resp/reply.ts';
+import { type Commands, consistentKeyHint } from '../command.ts';
 
-const NOT_WATCHED = 'ERR whether a key has changed elsewhere cannot be known where every node answers by itself: ';
-const OR_CLUSTER = 'use a transaction of the cluster (etcdctl txn)';
+const NEEDS_CONSISTENT_KEYS =
+  'ERR whether a key has changed elsewhere cannot be known where every node answers by itself: ';
+const ALTERNATIVE = 'use a transaction of the cluster (etcdctl txn)';
 
 export const transactions: Commands = {
   MULTI: {
     arity: 1,
-    isImmediate: true,
+    runsInMulti: true,
     run: (_args, { transaction }) => {
       transaction.begin();
       return OK;
@@ -16,12 +17,12 @@ export const transactions: Commands = {
   },
   EXEC: {
     arity: 1,
-    isImmediate: true,
-    run: (_args, { transaction, port, login }) => transaction.execute(port.consistent, login),
+    runsInMulti: true,
+    run: (_args, { transaction, gateway, login }) => transaction.execute(gateway.consistent, login),
   },
   DISCARD: {
     arity: 1,
-    isImmediate: true,
+    runsInMulti: true,
     run: (_args, { transaction }) => {
       transaction.discard('DISCARD');
       return OK;
@@ -29,14 +30,14 @@ export const transactions: Commands = {
   },
   WATCH: {
     arity: -2,
-    isImmediate: true,
-    isAwaited: true,
-    run: async (names, { port, transaction, login }) => {
-      if (transaction.isOpen) throw new Refusal('ERR WATCH inside MULTI is not allowed');
-      const keys = names.map(nameOf);
-      if (!keys.every((key) => port.consistent?.holds(key)))
-        throw new Refusal(NOT_WATCHED + beginWith(port) + OR_CLUSTER);
-      const revisions = await port.consistent!.revisionsOf(keys, login);
+    runsInMulti: true,
+    blocksConnection: true,
+    run: async (names, { gateway, transaction, login }) => {
+      if (transaction.isOpen) throw new ErrorReply('ERR WATCH inside MULTI is not allowed');
+      const keys = names.map(toBinary);
+      if (!keys.every((key) => gateway.consistent?.holds(key)))
+        throw new ErrorReply(NEEDS_CONSISTENT_KEYS + consistentKeyHint(gateway) + ALTERNATIVE);
+      const revisions = await gateway.consistent!.revisionsOf(keys, login);
       for (const [key, revision] of revisions)
         if (!transaction.watched.has(key)) transaction.watched.set(key, revision);
       return OK;

@@ -1,5 +1,5 @@
 /** What Redis has and this has not: whoever asks for it hears what does the same here. */
-import { type Commands, refusal } from '../command.ts';
+import { type Commands, unsupported } from '../command.ts';
 
 const NO_FUNCTIONS = 'send the script with the command (EVAL)';
 const NO_STREAMS =
@@ -18,8 +18,8 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
   'a node is stopped where it was started': ['SHUTDOWN'],
 };
 
-export const refused: Commands = Object.fromEntries(
+export const unsupportedCommands: Commands = Object.fromEntries(
   Object.entries(REASONS).flatMap(([reason, names]) =>
-    names.map((name) => [name, refusal(-1, `ERR ${name} is not there: ${reason}`)]),
+    names.map((name) => [name, unsupported(-1, `ERR ${name} is not there: ${reason}`)]),
   ),
 );
