@@ -14,7 +14,7 @@ test.each(['isBehind', 'isUnknown'] as const)(
       login.checkPermissions([])?.message,
     ];
     for (const message of objections()) expect(message).toMatch(/^LOADING /);
-    await expect(login.enter('ann', 'a')).rejects.toThrow(/^LOADING /);
+    await expect(login.authenticate('ann', 'a')).rejects.toThrow(/^LOADING /);
     users[why] = false;
     expect(objections()).toEqual([undefined, undefined, undefined]);
   },
@@ -34,9 +34,9 @@ test.each([
 ])('after RESET a client is the user of his certificate, if he has one: %s', async (certified, user) => {
   const users = { enabled: true, as: () => ({ users: {} }), authenticate: async () => 'ben' };
   const login = new Login(users as unknown as CoreUsers, 'here', certified);
-  await login.enter('ben', 'of ben');
+  await login.authenticate('ben', 'of ben');
   expect(login.user).toBe('ben');
-  login.leave();
+  login.reset();
   expect(login.user).toBe(user);
 });
 
@@ -45,9 +45,9 @@ test('who has said the right password before names count is served afterwards, a
     password === 'right' ? name : Promise.reject(new CoreError('wrong-password', 'wrong'));
   const users = { enabled: false, as: () => ({ users: {} }), authenticateEarly };
   const logins = [1, 2, 3].map(() => new Login(users as unknown as CoreUsers, 'here'));
-  await logins[0]!.enter('ann', 'right');
-  await expect(logins[1]!.enter('ann', 'wrong')).rejects.toThrow('no users');
-  await logins[2]!.enter('default', 'wrong');
+  await logins[0]!.authenticate('ann', 'right');
+  await expect(logins[1]!.authenticate('ann', 'wrong')).rejects.toThrow('no users');
+  await logins[2]!.authenticate('default', 'wrong');
   users.enabled = true;
   expect(logins.map((each) => each.denial?.message.slice(0, 6) ?? each.user)).toEqual(['ann', 'NOAUTH', 'NOAUTH']);
 });
