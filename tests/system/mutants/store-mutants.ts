@@ -73,7 +73,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'different partition root hashes are treated as equal',
-    file: 'cluster/dist/store/partitions/exchange.js',
+    file: 'cluster/dist/store/partitions/replicas/exchange.js',
     find: 'sameBytes(records.tree.hash(0, 0), root) ?',
     replace: 'root ?',
     run: { ...bySome, faults: ['partition', 'kill'] },
@@ -129,7 +129,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'hinted data is dropped before its owners have it',
-    file: 'cluster/dist/store/partitions/hand-over.js',
+    file: 'cluster/dist/store/partitions/replicas/hinted-handoff.js',
     find: 'if (isSafe && open.length === 0)',
     replace: 'if (isSafe)',
     run: { ...bySome, sloppy: true, faults: ['partition', 'pause', 'kill'] },
@@ -138,7 +138,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a former owner ignores that it has lost ownership',
-    file: 'cluster/dist/store/partitions/ring.js',
+    file: 'cluster/dist/store/partitions/placement/ring.js',
     find: 'if (table === before)',
     replace:
       'if (table === before || (known?.writers.includes(this.#self) && !placement.writers.includes(this.#self)))',
@@ -156,7 +156,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write with an unknown outcome is retried',
-    file: 'cluster/dist/store/partitions/writes.js',
+    file: 'cluster/dist/store/partitions/quorum/writes.js',
     find: "if (answer.kind === 'failed' && answer.outcome !== 'not-applied')",
     replace: 'if (answer === undefined)',
     run: { ...bySome, faults: ['partition', 'pause', 'kill'] },
@@ -173,7 +173,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before enough replicas have it',
-    file: 'cluster/dist/store/partitions/placement.js',
+    file: 'cluster/dist/store/partitions/placement/placement.js',
     find: 'if (count(this.owners) < copies)',
     replace: 'if (count(this.owners) < 1)',
     run: { ...bySome, faults: ['partition', 'kill'] },
@@ -213,7 +213,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'the owner that applies a write does not record it in the session',
-    file: 'cluster/dist/store/partitions/writes.js',
+    file: 'cluster/dist/store/partitions/quorum/writes.js',
     find: 'settings.sight?.saw(observedStateOf(kind, delta));',
     replace: '',
     run: { ...bySome, faults: ['partition'] },

@@ -20,7 +20,7 @@ import { ExpiringStore } from './expiry/expiring-store.ts';
 import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
 import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
-import type { RingView } from './partitions/ring-view.ts';
+import type { RingView } from './partitions/placement/ring-view.ts';
 import { Presence, Presences } from './presence/presence.ts';
 import { arrive } from './recovery/bootstrap.ts';
 import { Filling } from './recovery/completeness.ts';

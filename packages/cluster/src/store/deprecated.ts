@@ -1,7 +1,7 @@
 import type { Json } from '@quorate/patterns/crdt';
 import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
-import type { StorageNode } from './partitions/ring.ts';
-import type { LocalPartition, PartitionAssignment } from './partitions/ring-view.ts';
+import type { StorageNode } from './partitions/placement/ring.ts';
+import type { LocalPartition, PartitionAssignment } from './partitions/placement/ring-view.ts';
 import type { PresenceEntry } from './presence/roster.ts';
 
 /** @deprecated Use {@link StorageNode}. */

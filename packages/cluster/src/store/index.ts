@@ -30,8 +30,8 @@ export type {
   SeenSiblings,
   SeenStore,
 } from './inspection/questions.ts';
-export type { StorageNode } from './partitions/ring.ts';
-export type { LocalPartition, PartitionAssignment, RingView } from './partitions/ring-view.ts';
+export type { StorageNode } from './partitions/placement/ring.ts';
+export type { LocalPartition, PartitionAssignment, RingView } from './partitions/placement/ring-view.ts';
 export type { Presence } from './presence/presence.ts';
 export type { PresenceChange, PresenceEntry } from './presence/roster.ts';
 export type { Session } from './sessions/session.ts';

@@ -11,7 +11,7 @@ import {
 } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
 import { drop, expiredKeysIn, put, putOff } from '../expiry/expiring-record.ts';
-import type { Scope } from '../partitions/key-order.ts';
+import type { Scope } from '../partitions/quorum/key-order.ts';
 import { counterType, type KindName, kinds, mapType, registerType, type States, setType } from '../records/kinds.ts';
 import { fromBase64 } from './base64.ts';
 

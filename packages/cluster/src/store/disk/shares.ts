@@ -6,7 +6,7 @@
  */
 import type { ByteReader } from '@quorate/patterns/base';
 import { GroupId } from '../../storage/index.ts';
-import { keyOf, type Place } from '../partitions/placement.ts';
+import { keyOf, type Place } from '../partitions/placement/placement.ts';
 import { type Change, changeOf, KEEPERS, PLACEMENTS, Records } from '../records/records.ts';
 import { readChanges, writeChanges } from '../replication/codec.ts';
 import { piecesOf } from './common-data.ts';

@@ -1,7 +1,7 @@
 /** Where values are that end by themselves: in all processes, or in some of them each. */
 import type { Json } from '@quorate/patterns/crdt';
 import type { ListOptions, ReadOptions, WriteOptions } from '../api/store-options.ts';
-import type { Follower } from '../partitions/following.ts';
+import type { Follower } from '../partitions/changes/change-subscription.ts';
 import type { KeySource } from '../sessions/session-keys.ts';
 
 /** Instead of the end of a value. */

@@ -9,7 +9,7 @@ import {
   sessionGuardOf,
   type WriteOptions,
 } from '../api/store-options.ts';
-import type { Follower } from '../partitions/following.ts';
+import type { Follower } from '../partitions/changes/change-subscription.ts';
 import type { States } from '../records/kinds.ts';
 import type { KeySource } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';

@@ -16,7 +16,7 @@ import {
   sessionGuardOf,
   type WriteOptions,
 } from '../api/store-options.ts';
-import type { Follower } from '../partitions/following.ts';
+import type { Follower } from '../partitions/changes/change-subscription.ts';
 import type { States } from '../records/kinds.ts';
 import { catchUp, hasReceived } from '../sessions/catch-up.ts';
 import { type ObservedState, observedStateOf } from '../sessions/observed-state.ts';

@@ -2,7 +2,7 @@
 import type { Env } from '@quorate/env';
 import { Instant, randomBelow, textKey } from '@quorate/patterns/base';
 import { HotPartitions, partitionOf } from '@quorate/patterns/partitioning';
-import { PARTITIONS } from '../partitions/ring.ts';
+import { PARTITIONS } from '../partitions/placement/ring.ts';
 import type { SeenHeat, SeenHotKey } from './questions.ts';
 
 /** What is shown is the mean of the last one to two of these. */

@@ -5,7 +5,7 @@ import { findAddress } from '../../protocol/addresses.ts';
 import { ClientFrame } from '../../protocol/operations.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/index.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
-import type { RingView } from '../partitions/ring-view.ts';
+import type { RingView } from '../partitions/placement/ring-view.ts';
 import type { Namespace } from '../records/namespace.ts';
 import type { Records } from '../records/records.ts';
 import type { Replicator } from '../replication/replicator.ts';

@@ -1,0 +1,141 @@
+/** Hears of the changes of one store from all who keep parts of it. */
+import type { Env } from '@quorate/env';
+import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
+import { CoreError } from '../../../protocol/errors.ts';
+import { Asked, type Line } from '../rpc/partition-rpc.ts';
+import { type Changed, type Followed, type Heard, type News, type Told, toldIn, writeFollowed } from './change-log.ts';
+import { majority } from '../placement/placement.ts';
+import type { Ring } from '../placement/ring.ts';
+
+const ASK_MS = 10_000;
+const AGAIN_MS = 500;
+/** Changes that are told by several are heard once, as long as they come within so many. */
+const KNOWN_MAX = 10_000;
+/** A change that so few have that a read may miss it is named after that all the same, and again once enough have it. */
+const SPREAD_MS = 200;
+
+interface Spreading {
+  readonly key: string;
+  /** Who has told of it. */
+  readonly having: Set<string>;
+  isReadable: boolean;
+}
+
+export interface FollowingOptions {
+  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly ring: Ring;
+  readonly line: Line;
+  readonly news: News;
+}
+
+export interface Follower {
+  changed(key: string): void;
+  /** Nothing comes after that. */
+  failed(error: CoreError): void;
+}
+
+export class Following implements Disposable {
+  readonly #options: FollowingOptions;
+  readonly #followed: Followed;
+  readonly #follower: Follower;
+  readonly #heard: Map<string, Heard> = new Map();
+  readonly #asked: Set<string> = new Set();
+  readonly #known: Map<string, Spreading> = new Map();
+  /** Not named yet, each with the time at which it will be; the earliest first. */
+  readonly #unnamed: Map<Spreading, Instant> = new Map();
+  #naming: Disposable | undefined;
+  #timer: Disposable | undefined;
+  #isClosed = false;
+
+  constructor(options: FollowingOptions, followed: Followed, follower: Follower) {
+    this.#options = options;
+    this.#followed = followed;
+    this.#follower = follower;
+    this.#look();
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#timer?.[Symbol.dispose]();
+    this.#naming?.[Symbol.dispose]();
+  }
+
+  /** Asks everybody who is not being asked. */
+  #look(): void {
+    const { env, ring, line } = this.#options;
+    if (this.#isClosed) return;
+    for (const name of new Set([line.self, ...ring.keepers.map(({ name }) => name)]))
+      if (!this.#asked.has(name) && line.isUp(name)) void this.#listen(name);
+    this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), AGAIN_MS), () => this.#look());
+  }
+
+  async #listen(name: string): Promise<void> {
+    this.#asked.add(name);
+    for (let told = await this.#ask(name); told !== undefined; told = await this.#ask(name)) {
+      if (this.#isClosed) break;
+      this.#heard.set(name, told);
+      if (told.isMissing) this.#fail();
+      else this.#hear(name, told.changed);
+    }
+    this.#asked.delete(name);
+  }
+
+  /** Undefined when it does not answer. */
+  async #ask(name: string): Promise<Told | undefined> {
+    const { line, news } = this.#options;
+    if (this.#isClosed) return undefined;
+    const writer = new ByteWriter(64);
+    writer.u8(Asked.news);
+    writeFollowed(this.#followed, this.#heard.get(name) ?? { run: '', count: 0 }, writer);
+    const payload = writer.take();
+    const answer =
+      name === line.self
+        ? await news.answer(new ByteReader(payload.subarray(1)))
+        : await line.request(name, payload, ASK_MS);
+    return answer instanceof Uint8Array ? toldIn(answer) : undefined;
+  }
+
+  /** Whoever follows reads what is named, and must find it: so each is named once every read hears one who has it. */
+  #hear(from: string, changes: readonly Changed[]): void {
+    const { env, ring } = this.#options;
+    const { replicas } = this.#followed;
+    // Reads do not hear one that is still to become an owner.
+    const enough = majority(replicas) + (ring.all(replicas).some((placement) => placement?.isMoving) ? 1 : 0);
+    for (const { key, mark } of changes) {
+      const name = `${mark} ${key}`;
+      const change = this.#known.get(name) ?? { key, having: new Set(), isReadable: false };
+      if (change.having.size === 0) {
+        this.#known.set(name, change);
+        if (this.#known.size > KNOWN_MAX) this.#known.delete(this.#known.keys().next().value!);
+        this.#unnamed.set(change, Instant.add(env.clock.monotonic(), SPREAD_MS));
+      }
+      if (change.isReadable || change.having.add(from).size < enough) continue;
+      change.isReadable = true;
+      this.#name(change);
+    }
+    if (this.#naming === undefined) this.#nameLate();
+  }
+
+  #nameLate(): void {
+    const { clock, timers } = this.#options.env;
+    this.#naming = undefined;
+    for (const [change, at] of this.#unnamed) {
+      if (this.#isClosed) return;
+      if (at <= clock.monotonic()) this.#name(change);
+      else {
+        this.#naming = timers.at(at, () => this.#nameLate());
+        return;
+      }
+    }
+  }
+
+  #name(change: Spreading): void {
+    this.#unnamed.delete(change);
+    if (!this.#isClosed) this.#follower.changed(change.key);
+  }
+
+  #fail(): void {
+    const message = `changes of store "${this.#followed.namespace}" were missed, because this process was unreachable for too long: read the current values, and subscribe again`;
+    this.#follower.failed(new CoreError('unavailable', message, { retryable: true }));
+  }
+}

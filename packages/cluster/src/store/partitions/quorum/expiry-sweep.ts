@@ -1,0 +1,67 @@
+/** Gives the memory back that values take whose time is over. Of those who keep a partition the first that is there does it, once all of them have said that nobody has put off the end. */
+import { Instant } from '@quorate/patterns/base';
+import { expiredKeysIn } from '../../expiry/expiring-record.ts';
+import type { States } from '../../records/kinds.ts';
+import type { Holding } from '../replicas/holding.ts';
+import type { QuorumOptions } from './reads.ts';
+import type { Writes } from './writes.ts';
+
+const LOOK_MS = 1000;
+/** In which everything is looked through. */
+const ROUNDS = 60;
+const WRITE_MS = 5000;
+const SUCCESS = [() => true, () => false] as const;
+
+export class Sweep implements Disposable {
+  readonly #options: QuorumOptions;
+  readonly #writes: Writes;
+  #round = 0;
+  #timer: Disposable;
+  #isClosed = false;
+
+  constructor(options: QuorumOptions, writes: Writes) {
+    this.#options = options;
+    this.#writes = writes;
+    this.#timer = this.#later();
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#timer[Symbol.dispose]();
+  }
+
+  #later(): Disposable {
+    const { env, holdings } = this.#options;
+    return env.timers.at(Instant.add(env.clock.monotonic(), LOOK_MS), async () => {
+      this.#round = (this.#round + 1) % ROUNDS;
+      for (const holding of [...holdings])
+        if (holding.place.partition % ROUNDS === this.#round && !this.#isClosed) await this.#look(holding);
+      if (!this.#isClosed) this.#timer = this.#later();
+    });
+  }
+
+  async #look(holding: Holding): Promise<void> {
+    const { ring, line, env } = this.#options;
+    const owners = ring.at(holding.place)?.owners ?? [];
+    // An earlier owner may have put it off.
+    if (ring.earlier(holding.place).length > 0) return;
+    if (owners.find((owner) => line.isUp(owner)) !== line.self) return;
+    for (const entries of [...holding.records.namespaces]) {
+      if (entries.kind !== 'cells') continue;
+      for (const { namespace, kind, key, state } of [...entries].filter(({ isHeld }) => isHeld)) {
+        const nowMs = Math.floor(env.clock.wall());
+        const spent = expiredKeysIn(state as unknown as States['cells'], nowMs);
+        if (spent.length === 0) continue;
+        const until = Instant.add(env.clock.monotonic(), WRITE_MS);
+        const settings = { copies: 1, answers: owners.length, isSloppy: false, until };
+        const swept = this.#writes.write(
+          { place: holding.place, namespace, kind, key },
+          { name: 'sweep', args: spent, atMs: nowMs },
+          settings,
+        );
+        // While somebody is away, all stays.
+        if (!(await swept.then(...SUCCESS))) return;
+      }
+    }
+  }
+}

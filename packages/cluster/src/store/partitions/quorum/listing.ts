@@ -1,0 +1,180 @@
+/** Which keys there are: of each partition enough owners say what they have, and where they differ the key is read. */
+import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
+import { CoreError } from '../../../protocol/errors.ts';
+import { recordOf, valueOf } from '../../expiry/expiring-record.ts';
+import { KIND_NAMES, type KindName, kinds } from '../../records/kinds.ts';
+import { pause, within } from '../../replication/within.ts';
+import type { EarlierOwners } from './previous-owners.ts';
+import { Asked } from '../rpc/partition-rpc.ts';
+import type { Place } from '../placement/placement.ts';
+import { bodyOf, byNearness, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
+import { PARTITIONS } from '../placement/ring.ts';
+import { sloppily } from './sloppy-quorum.ts';
+
+/** Partitions that are asked for at once. */
+const AT_ONCE = 16;
+const AGAIN_MS = 100;
+
+/** Whether it holds something, as far as one owner knows. */
+type KeyDigest = ReadonlyMap<string, boolean>;
+
+export class Listing {
+  readonly #options: QuorumOptions;
+  readonly #reads: Reads;
+  readonly #earlier: EarlierOwners;
+
+  constructor(options: QuorumOptions, reads: Reads, earlier: EarlierOwners) {
+    this.#earlier = earlier;
+    this.#options = options;
+    this.#reads = reads;
+  }
+
+  /** Rejects with `CoreError`, `unavailable`, when too few owners of a partition answer. */
+  async keys(replicas: number, namespace: string, kind: KindName, settings: ReadSettings): Promise<string[]> {
+    const keys: string[] = [];
+    for (let first = 0; first < PARTITIONS; first += AT_ONCE) {
+      const places = Array.from({ length: AT_ONCE }, (_, at) => ({ replicas, partition: first + at }));
+      const found = await Promise.all(places.map((place) => this.#inOne(place, namespace, kind, settings)));
+      for (const each of found) for (const key of each) keys.push(key);
+    }
+    return keys;
+  }
+
+  async #inOne(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<string[]> {
+    const lists = await this.#enough(place, namespace, kind, settings);
+    const keys: string[] = [];
+    for (const key of new Set(lists.flatMap((listed) => [...listed.keys()]))) {
+      const isHeld = lists.map((listed) => listed.get(key) ?? false);
+      const isAgreed = isHeld.every((held) => held === isHeld[0]);
+      if (isAgreed ? isHeld[0] : await this.#isHeld(place, namespace, kind, key, settings)) keys.push(key);
+    }
+    return keys;
+  }
+
+  /** What so many owners say, and before them earlier ones. */
+  async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyDigest[]> {
+    const { env, ring, line, gatheringUntil } = this.#options;
+    for (;;) {
+      const earlier = ring.earlier(place);
+      const owed =
+        earlier.length === 0
+          ? []
+          : await this.#earlier.ask(place, Asked.keys, this.#question(namespace, kind, 0), settings);
+      const standIns = this.#standIns(place, settings);
+      const owners = [...byNearness(ring.at(place)?.owners ?? [], line), ...standIns];
+      const lists = await this.#inTurn(owners, settings.answers, (owner) =>
+        standIns.includes(owner)
+          ? this.#ofStandIn(owner, place, this.#question(namespace, kind, 0), settings)
+          : this.#ofOwner(owner, place, this.#question(namespace, kind, settings.answers), settings),
+      );
+      const isAllHeard = owed !== undefined && ring.earlier(place).every((member) => earlier.includes(member));
+      if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
+      if (this.#options.isClosed()) throw stopped();
+      const now = env.clock.monotonic();
+      const isLasting = now >= gatheringUntil && owners.filter((owner) => line.isUp(owner)).length < settings.answers;
+      if (isLasting || Instant.add(now, AGAIN_MS) >= settings.until) {
+        const message = `the keys of store "${namespace}" cannot be listed: too few processes answer`;
+        throw new CoreError('unavailable', message, { retryable: true });
+      }
+      await pause(env, AGAIN_MS);
+    }
+  }
+
+  /** Only where too few owners are left: one that is just slow knows more. */
+  #standIns(place: Place, { isSloppy, answers }: ReadSettings): string[] {
+    const { ring, line } = this.#options;
+    const placement = ring.at(place);
+    if (!isSloppy || placement === undefined) return [];
+    const { owners } = placement;
+    if (owners.filter((owner) => line.isUp(owner) && !line.isSilent(owner)).length >= answers) return [];
+    return sloppily(placement, place, this.#options, answers).filter((member) => !owners.includes(member));
+  }
+
+  /** Until so many have answered. The next is also asked when one is slow. */
+  async #inTurn(
+    owners: readonly string[],
+    answers: number,
+    ask: (owner: string) => Promise<KeyDigest | undefined>,
+  ): Promise<KeyDigest[]> {
+    const lists: KeyDigest[] = [];
+    const open = new Set<Promise<void>>();
+    for (const owner of owners) {
+      if (lists.length >= answers) break;
+      const asked: Promise<void> = ask(owner).then((listed) => {
+        open.delete(asked);
+        if (listed !== undefined) lists.push(listed);
+      });
+      await within(this.#options.env, HEDGE_MS, Promise.race(open.add(asked)));
+    }
+    while (lists.length < answers && open.size > 0) await Promise.race(open);
+    return [...lists];
+  }
+
+  async #isHeld(
+    place: Place,
+    namespace: string,
+    kind: KindName,
+    key: string,
+    settings: ReadSettings,
+  ): Promise<boolean> {
+    if (kind !== 'cells')
+      return !kinds[kind].isNothing((await this.#reads.read({ place, namespace, kind, key }, settings)) as never);
+    const target = { place, namespace, kind, key: recordOf(key), within: [key] } as const;
+    return valueOf(await this.#reads.read(target, settings), key, this.#options.env.clock.wall()) !== undefined;
+  }
+
+  async #ofOwner(
+    owner: string,
+    place: Place,
+    body: Uint8Array,
+    { until }: ReadSettings,
+  ): Promise<KeyDigest | undefined> {
+    const bytes = await this.#ask(owner, { asked: Asked.keys, place, body }, until);
+    return bytes && read(bytes);
+  }
+
+  async #ofStandIn(
+    member: string,
+    place: Place,
+    body: Uint8Array,
+    { until }: ReadSettings,
+  ): Promise<KeyDigest | undefined> {
+    const bytes = await this.#ask(
+      member,
+      { asked: Asked.owed, place, body: Uint8Array.of(Asked.keys, ...body) },
+      until,
+    );
+    return bytes && (bytes.length > 1 ? read(bytes.subarray(1)) : new Map());
+  }
+
+  async #ask(
+    member: string,
+    { asked, place, body }: { asked: number; place: Place; body: Uint8Array },
+    until: Instant,
+  ): Promise<Uint8Array | undefined> {
+    const { env, line, holdings } = this.#options;
+    return bodyOf(
+      member === line.self
+        ? holdings.answer({ asked, place, body: new ByteReader(body) })
+        : await line.ask(member, asked, place, body, leftMs(until, env.clock.monotonic())),
+    );
+  }
+
+  #question(namespace: string, kind: KindName, answers: number): Uint8Array {
+    const writer = new ByteWriter(64);
+    writer.uint(answers);
+    writer.text(namespace);
+    writer.u8(KIND_NAMES.indexOf(kind));
+    if (kind === 'cells') writer.int(Math.floor(this.#options.env.clock.wall()));
+    return writer.take();
+  }
+}
+
+function read(bytes: Uint8Array): KeyDigest {
+  const reader = new ByteReader(bytes);
+  return new Map(Array.from({ length: reader.count(2) }, () => [reader.text(), reader.boolean()]));
+}
+
+function leftMs(until: Instant, now: Instant): number {
+  return Math.max(1, until - now);
+}

@@ -1,0 +1,346 @@
+/** Reads that hear several owners of a key, put together what they have, and mend those who are behind. */
+import type { Env } from '@quorate/env';
+import { ByteWriter, Instant } from '@quorate/patterns/base';
+import { decodeCrdt } from '@quorate/patterns/crdt';
+import { readWriteFacts } from '@quorate/patterns/quorum';
+import { mergingVersions, ReadRepair, type ReadRepairInput } from '@quorate/patterns/replication';
+import { CoreError } from '../../../protocol/errors.ts';
+import { isDurableWithin } from '../../disk/disk-timeout.ts';
+import { correctionOf } from '../../expiry/expiring-record.ts';
+import { encodeState } from '../../records/entry.ts';
+import { type KindName, kinds, type States } from '../../records/kinds.ts';
+import { writeChanges } from '../../replication/codec.ts';
+import { pause, within } from '../../replication/within.ts';
+import { observedStateOf, SESSION_AHEAD, type SessionGuard } from '../../sessions/observed-state.ts';
+import { Attempts } from './retries.ts';
+import type { EarlierOwners } from './previous-owners.ts';
+import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from '../replicas/holdings.ts';
+import { type Answer, Asked, type Line } from '../rpc/partition-rpc.ts';
+import type { News } from '../changes/change-log.ts';
+import { majority, type Place, type Placement } from '../placement/placement.ts';
+import { expectSameType } from '../rpc/refusals.ts';
+import type { Ring } from '../placement/ring.ts';
+import { sloppily, standingIn } from './sloppy-quorum.ts';
+import { unasked } from './missing-tombstones.ts';
+
+/** Another owner is asked when one has not answered for so long. */
+export const HEDGE_MS = 200;
+const LARGE =
+  ' in time: they are busy or unreachable; for many keys at once or a value of many megabytes, set a longer timeoutMs';
+const CONTESTED = 'its previous replicas have not responded';
+const WAIT_MS = 10;
+const WAIT_MAX_MS = 320;
+
+export interface ReadSettings {
+  /** So many owners must answer. */
+  readonly answers: number;
+  /** So many owners must have what is written. */
+  readonly copies: number;
+  readonly isSloppy: boolean;
+  readonly until: Instant;
+  /** Of a call that has a session. */
+  readonly sight?: SessionGuard | undefined;
+}
+
+/** A read that waits notices so soon that its process has stopped. */
+const STOPPED_MS = 500;
+
+export interface QuorumOptions {
+  readonly env: Env;
+  readonly ring: Ring;
+  readonly line: Line;
+  readonly holdings: Holdings;
+  readonly news: News;
+  /** Until then others may be on their way to this process, which has just started: whoever is missing is waited for. */
+  readonly gatheringUntil: Instant;
+  /** The process has stopped. */
+  isClosed(): boolean;
+}
+
+export const stopped = (): CoreError => new CoreError('stopped', 'this node was stopped');
+
+type Read<S> =
+  | { readonly state: S }
+  /** `writers`: see `unasked.ts`. */
+  | {
+      readonly why: string;
+      readonly isLasting: boolean;
+      readonly writers?: readonly string[];
+      /** The replicas that responded have an older version than the session has seen. */
+      readonly isBehindSession?: true;
+    };
+
+export class Reads {
+  readonly #options: QuorumOptions;
+  readonly #earlier: EarlierOwners;
+  /** Of writes, too. */
+  readonly attempts: Attempts;
+  #turn = 0;
+  /** Copies that were found behind, and mended. */
+  repairs = 0;
+
+  constructor(options: QuorumOptions, earlier: EarlierOwners) {
+    this.#options = options;
+    this.#earlier = earlier;
+    this.attempts = new Attempts(options.env);
+  }
+
+  /** Rejects with `CoreError`, `unavailable`, when too few owners answer. */
+  async read<K extends KindName>(given: Target<K>, settings: ReadSettings): Promise<States[K]> {
+    const { env, ring, gatheringUntil } = this.#options;
+    let asked = settings;
+    let target = settings.sight === undefined ? given : { ...given, besides: settings.sight.wanted.context.actors };
+    this.attempts.begin(env.clock.monotonic());
+    for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
+      const placement = ring.at(target.place);
+      const earlier = ring.earlier(target.place);
+      let read: Read<States[K]> =
+        placement === undefined
+          ? { why: unplaced(ring, target.place), isLasting: false }
+          : await (earlier.length === 0 ? this.#once(target, placement, asked) : this.#withEarlier(target, asked));
+      const isOutdated = ring.earlier(target.place).some((member) => !earlier.includes(member));
+      if (isOutdated) read = { why: CONTESTED, isLasting: false };
+      if ('state' in read) return read.state;
+      if (this.#options.isClosed()) throw stopped();
+      if (read.writers !== undefined && env.clock.monotonic() < settings.until) {
+        target = { ...target, besides: [...(target.besides ?? []), ...read.writers] };
+        continue;
+      }
+      // What the session has seen is with one that was not asked.
+      const isMore = read.isBehindSession === true && asked.answers < this.#there(target.place, settings);
+      asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
+      const now = env.clock.monotonic();
+      if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
+        throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}`, { retryable: true });
+      // Nobody was asked, others are to be, or all are only starting.
+      const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);
+      const isFree = placement === undefined || isMoved || now < gatheringUntil;
+      await (isFree ? pause(env, waitMs) : this.attempts.pause(waitMs, settings.until));
+    }
+  }
+
+  /** How many can be asked. */
+  #there(place: Place, { isSloppy }: ReadSettings): number {
+    const { ring, line } = this.#options;
+    const placement = ring.at(place)!;
+    const keeping = isSloppy ? standingIn(placement, place, this.#options) : placement.owners;
+    return keeping.filter((member) => line.isUp(member)).length;
+  }
+
+  async #withEarlier<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<Read<States[K]>> {
+    const answers = await this.#earlier.ask(target.place, ...questionOf(target, 0), settings);
+    if (answers === undefined) return { why: CONTESTED, isLasting: false };
+    const states = answers.map((bytes) => decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
+    const { env, ring, line } = this.#options;
+    const placement = ring.at(target.place)!;
+    const read = await this.#once(target, placement, settings, states);
+    if (states.length === 0 || !('state' in read)) return read;
+    // They may not reach the owners, which remove only what they have: what has been read must be there.
+    const timeoutMs = Math.max(1, settings.until - env.clock.monotonic());
+    const owners = placement.writers.filter((member) => line.isUp(member) && !line.isSilent(member));
+    const mended = Promise.all(owners.map((member) => this.#mend(member, target, placement, read.state, timeoutMs)));
+    await within(env, Math.min(timeoutMs, HEDGE_MS), mended);
+    return read;
+  }
+
+  /** `earlier`: what earlier owners have. It counts for the result. */
+  #once<K extends KindName>(
+    target: Target<K>,
+    placement: Placement,
+    settings: ReadSettings,
+    earlier: readonly States[K][] = [],
+  ): Promise<Read<States[K]>> {
+    const { answers, isSloppy, until, sight } = settings;
+    const { env, line } = this.#options;
+    const keeping = isSloppy
+      ? sloppily(placement, target.place, this.#options, answers)
+      : this.#inTurn(placement.owners, target.place, settings);
+    const nodes = byNearness(keeping, line);
+    const up = nodes.filter((member) => line.isUp(member)).length;
+    if (up < answers)
+      return Promise.resolve({
+        why: `${answers} of its replicas must respond, and ${up} ${up === 1 ? 'is' : 'are'} reachable`,
+        isLasting: true,
+      });
+    const startedAt = env.clock.monotonic();
+    const left = Math.max(1, until - startedAt);
+    const end = Instant.add(startedAt, left);
+    const turnedTo: string[] = [];
+    const answered: States[K][] = [];
+    // Earlier owners that had nothing to say are not among those.
+    const heard: (States[K] | undefined)[] =
+      this.#options.ring.earlier(target.place).length > 0 ? [undefined, ...earlier] : [...earlier];
+    let phase: 'reading' | 'done' | 'left' = 'reading';
+    /** As any of those who keep it can take it. */
+    const complete = (state: States[K], all: readonly States[K][] = answered): States[K] =>
+      target.within === undefined ? state : (correctionOf(state as never, all as never) as unknown as States[K]);
+    const resultOf = (ofOwners: States[K] | undefined): Read<States[K]> => {
+      const empty = kinds[target.kind].crdt.empty as States[K];
+      const state = earlier.reduce<States[K] | undefined>((a, b) => (a === undefined ? b : merge(a, b)), ofOwners);
+      if (sight?.accepts(observedStateOf(target.kind, state ?? empty)) === false)
+        return { why: SESSION_AHEAD, isLasting: false, isBehindSession: true };
+      return { state: state === undefined ? empty : complete(state, [...answered, ...earlier]) };
+    };
+    const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };
+    const kernel = new ReadRepair<string, States[K]>({
+      nodes,
+      read: answers,
+      versions: mergingVersions(merge),
+      repair: 'blocking',
+      timeoutMs: left,
+      hedgeMs: HEDGE_MS,
+    });
+    return new Promise((resolve, reject) => {
+      let timer: Disposable | undefined;
+      const follow = (answer: Promise<ReadRepairInput<string, States[K]>>): void =>
+        void answer.then(step).catch((error) => {
+          timer?.[Symbol.dispose]();
+          reject(error);
+        });
+      const lookAt = (at: number): void => {
+        const lookMs = isSloppy ? HEDGE_MS : STOPPED_MS;
+        timer = env.timers.at(Instant.of(Math.min(at, isSloppy ? at : end, env.clock.monotonic() + lookMs)), due);
+      };
+      const due = (): void => {
+        if (this.#options.isClosed()) return resolve({ why: 'this node was stopped', isLasting: true });
+        const now = env.clock.monotonic();
+        if (isSloppy && now < end && this.#hasOthers(target.place, answers, nodes))
+          return resolve({ why: 'its replicas do not respond', isLasting: false });
+        if (now < kernel.deadline!) return lookAt(kernel.deadline!);
+        // To go round one that says nothing adds to nobody's load.
+        const mayGoOn = now >= end || turnedTo.some((member) => line.isSilent(member)) || this.attempts.take();
+        return mayGoOn ? step({ kind: 'tick' }) : lookAt(Math.min(end, now + HEDGE_MS));
+      };
+      const step = (input: ReadRepairInput<string, States[K]>): void => {
+        if (phase === 'left') return;
+        if (input.kind === 'state' && phase === 'reading') {
+          heard.push(input.state);
+          const writers = unasked(target, heard);
+          if (writers.length > 0) {
+            phase = 'left';
+            timer?.[Symbol.dispose]();
+            return resolve({ why: 'its replicas disagree', isLasting: false, writers });
+          }
+        }
+        if (input.kind === 'state' && input.state !== undefined) answered.push(input.state);
+        const out: Parameters<typeof kernel.step>[2] = [];
+        kernel.step(input, input.kind === 'start' ? startedAt : env.clock.monotonic(), out);
+        for (const effect of out)
+          switch (effect.kind) {
+            case 'read':
+              turnedTo.push(effect.to);
+              follow(this.#ask(effect.to, target, isSloppy ? 0 : answers, left));
+              break;
+            case 'repair':
+              this.repairs += 1;
+              follow(this.#mend(effect.to, target, placement, complete(effect.state), left));
+              break;
+            case 'done':
+              phase = 'done';
+              resolve(resultOf(effect.state));
+              break;
+            case 'failed':
+              resolve({
+                why: `${effect.answers} of ${answers} processes have answered${effect.why === 'timed-out' ? LARGE : ''}`,
+                isLasting: false,
+              });
+          }
+        timer?.[Symbol.dispose]();
+        const { deadline } = kernel;
+        if (deadline !== undefined) lookAt(deadline);
+      };
+      step({ kind: 'start' });
+    });
+  }
+
+  /** Whether somebody stands in by now who did not when a read began. */
+  #hasOthers(place: Place, answers: number, before: readonly string[]): boolean {
+    const there = sloppily(this.#options.ring.at(place)!, place, this.#options, answers);
+    return there.some((member) => !before.includes(member));
+  }
+
+  /** Others first each time, so that not the same ones answer for all. But where so few are heard that a write may be missed, always the same: else it would come and go. */
+  #inTurn(owners: readonly string[], { replicas }: Place, { answers, copies }: ReadSettings): readonly string[] {
+    if (!readWriteFacts(replicas, Math.min(answers, replicas), copies).readsSeeWrites) return owners;
+    // This process answers itself in any case.
+    const others = owners.filter((owner) => owner !== this.#options.line.self);
+    this.#turn = (this.#turn + 1) % Math.max(1, others.length);
+    const turned = [...others.slice(this.#turn), ...others.slice(0, this.#turn)];
+    return others.length === owners.length ? turned : [this.#options.line.self, ...turned];
+  }
+
+  async #ask<K extends KindName>(
+    from: string,
+    target: Target<K>,
+    answers: number,
+    timeoutMs: number,
+  ): Promise<ReadRepairInput<string, States[K]>> {
+    const { line, holdings } = this.#options;
+    let answer: Uint8Array | Answer;
+    if (from === line.self) answer = holdings.state(target, answers);
+    else {
+      const [asked, body] = questionOf(target, answers);
+      answer = await line.ask(from, asked, target.place, body, timeoutMs);
+    }
+    const bytes = bodyOf(answer);
+    if (bytes === undefined) return { kind: 'error', from };
+    const state = bytes.length === 0 ? undefined : (decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
+    return { kind: 'state', from, state };
+  }
+
+  async #mend<K extends KindName>(
+    member: string,
+    { place, namespace, kind, key }: Target<K>,
+    placement: Placement,
+    state: States[K],
+    timeoutMs: number,
+  ): Promise<ReadRepairInput<string, States[K]>> {
+    const { line, holdings } = this.#options;
+    const changes = [{ namespace, kind, key, state: encodeState({ kind, state }) }];
+    if (member === line.self) {
+      holdings.take(holdings.hold(place), changes);
+      const written = holdings.written();
+      if (written && !(await isDurableWithin(this.#options.env, timeoutMs, written)))
+        return { kind: 'error', from: member };
+    } else {
+      const writer = new ByteWriter(256);
+      writeChanges(changes, writer);
+      const asked = placement.writers.includes(member) ? Asked.changes : Asked.lent;
+      const answer = await line.ask(member, asked, place, writer.take(), timeoutMs);
+      if (answer.kind !== 'done') return { kind: 'error', from: member };
+    }
+    return { kind: 'repaired', from: member };
+  }
+}
+
+function questionOf(target: Target, answers: number): [asked: number, body: Uint8Array] {
+  const writer = new ByteWriter(64);
+  writer.uint(answers);
+  writeTarget(target, writer);
+  const texts = target.within ?? target.besides;
+  if (texts !== undefined) writeTexts(texts, writer);
+  return [target.within === undefined ? Asked.state : Asked.excerpt, writer.take()];
+}
+
+/** Of an answer of this process or another one; undefined when there is none. Throws `TypeError` when the store is of another type there. */
+export function bodyOf(answer: Uint8Array | Answer): Uint8Array | undefined {
+  if (answer instanceof Uint8Array) return answer;
+  if (answer.kind === 'refused') expectSameType(answer);
+  return answer.kind === 'done' ? answer.body : undefined;
+}
+
+/** Why nobody keeps a partition. */
+export function unplaced({ keepers }: Ring, { replicas }: Place): string {
+  const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${keepers.length}`;
+  return `its replicas are not assigned yet${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
+}
+
+/** This process first; those who are silent, and then those who cannot be reached, last. */
+export function byNearness(members: readonly string[], line: Line): string[] {
+  const distance = (member: string): number => {
+    if (member === line.self) return 0;
+    if (!line.isUp(member)) return 3;
+    return line.isSilent(member) ? 2 : 1;
+  };
+  return [...members].sort((a, b) => distance(a) - distance(b));
+}

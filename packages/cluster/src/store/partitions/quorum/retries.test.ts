@@ -1,0 +1,63 @@
+import { Instant } from '@quorate/patterns/base';
+import { World } from '@quorate/sim/world';
+import { expect, test } from 'vitest';
+import { pause } from '../../replication/within.ts';
+import type { Answer } from '../rpc/partition-rpc.ts';
+import { Placement } from '../placement/placement.ts';
+import { type QuorumOptions, Reads } from './reads.ts';
+
+const READS = 1000;
+const owners = ['b', 'c', 'd'];
+const placement = new Placement(1, 'b', { owners, next: owners });
+const NOTHING: Answer = { kind: 'done', body: new Uint8Array(0) };
+
+interface Owners {
+  readonly answerMs: number;
+  answer(nowMs: number): Answer;
+  readonly isSilent?: boolean;
+}
+
+/** Of many reads at once, each of which needs one answer. */
+async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promise<{ asked: number; done: number }> {
+  const world = new World({ seed: 1n });
+  world.node('a').start(() => {});
+  let asked = 0;
+  const reading = world.node('a').call(async (env) => {
+    const startedAt = env.clock.monotonic();
+    const ask = async (): Promise<Answer> => {
+      asked += 1;
+      await pause(env, answerMs);
+      return answer(env.clock.monotonic() - startedAt);
+    };
+    const line = { self: 'a', isUp: () => true, isSilent: () => isSilent, ask };
+    const options = {
+      env,
+      line,
+      ring: { at: () => placement, earlier: () => [] },
+      gatheringUntil: startedAt,
+      isClosed: () => false,
+    };
+    const reads = new Reads(options as unknown as QuorumOptions, {} as never);
+    const target = { place: { replicas: 3, partition: 0 }, namespace: 'n', kind: 'set', key: 'k' } as const;
+    const settings = { answers: 1, copies: 3, isSloppy: false, until: Instant.add(startedAt, 2000) };
+    return Promise.allSettled(Array.from({ length: READS }, () => reads.read(target, settings)));
+  });
+  const ended = await world.settle(reading);
+  return { asked, done: ended.filter(({ status }) => status === 'fulfilled').length };
+}
+
+test('where all owners are slow, few are asked a second time', async () => {
+  expect(await outcomeOf({ answerMs: 500, answer: () => NOTHING })).toEqual({ asked: 1.3 * READS, done: READS });
+});
+
+test('to go round one that is silent takes nothing of the budget', async () => {
+  const { asked } = await outcomeOf({ answerMs: 300, answer: () => NOTHING, isSilent: true });
+  expect(asked).toBe(2 * READS);
+});
+
+test('reads that are refused for long are tried again seldom, and all succeed in the end', async () => {
+  const answer = (nowMs: number): Answer => (nowMs < 1500 ? { kind: 'refused', why: 'not yet' } : NOTHING);
+  const { asked, done } = await outcomeOf({ answerMs: 1, answer });
+  expect(done).toBe(READS);
+  expect(asked).toBeLessThan(9 * READS);
+});

@@ -1,0 +1,103 @@
+import { expect, test } from 'vitest';
+import type { DataNode } from '../../data-node.ts';
+import { SimApps } from '../../testing/apps.fixture.ts';
+import type { Line } from '../rpc/partition-rpc.ts';
+import { Placement } from '../placement/placement.ts';
+import { PARTITIONS, type Ring } from '../placement/ring.ts';
+import { standingIn } from './sloppy-quorum.ts';
+
+const owners = ['a', 'b', 'c'];
+const placement = new Placement(1, 'a', { owners, next: owners });
+
+/** For each partition, who takes the part of `a` and `b`. */
+function standIns(names: string): string[][] {
+  const ring = { keepers: [...names].map((name) => ({ name })) } as unknown as Ring;
+  const line = { isUp: (name: string) => name > 'b' } as unknown as Line;
+  return Array.from({ length: PARTITIONS }, (_, partition) =>
+    standingIn(placement, { replicas: 3, partition }, { ring, line }).slice(1),
+  );
+}
+
+test('all others stand in for some partitions, and go on when one of them has gone', () => {
+  const before = standIns('abcdefgh');
+  expect([...new Set(before.flat())].sort()).toEqual([...'defgh']);
+  const after = standIns('abcdefg');
+  for (const [partition, names] of before.entries())
+    expect(after[partition]).toEqual(expect.arrayContaining(names.filter((name) => name !== 'h')));
+});
+
+test('where too few are left, those stand in who are there', () => {
+  expect(standIns('abcd')[0]).toEqual(['d']);
+  expect(standIns('abc')[0]).toEqual([]);
+});
+
+test('one of another zone than that of the copy that is left stands in first', () => {
+  const keepers = [...'abcdefgh'].map((name) => ({ name, zone: 'cdef'.includes(name) ? 'east' : 'west' }));
+  const ring = { keepers } as unknown as Ring;
+  const line = { isUp: (name: string) => name > 'b' } as unknown as Line;
+  for (let partition = 0; partition < PARTITIONS; partition++)
+    expect(standingIn(placement, { replicas: 3, partition }, { ring, line }).join('')).toMatch(/[gh]/);
+});
+
+const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3, sloppy: true });
+const keys = Array.from({ length: 40 }, (_, at) => `user ${at + 10}`);
+const add = (some: readonly string[]) => (node: DataNode) =>
+  Promise.all(some.map((key) => carts(node).add(key, 'tea', { timeoutMs: 20_000 })));
+
+async function five(): Promise<SimApps> {
+  const apps = new SimApps('abcde');
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void carts(node));
+  await apps.world.run({ forMs: 10_000 });
+  return apps;
+}
+
+test('where owners and those who stand in are all slow, a write waits for them', async () => {
+  const apps = await five();
+  for (const name of 'bcde') apps.world.node(name).pause(1500);
+  await apps.within('a', add(keys.slice(0, 10)));
+  await apps.world.run({ forMs: 10_000 });
+  expect(await apps.within('b', (node) => carts(node).keys())).toEqual(keys.slice(0, 10));
+});
+
+test('with two of five away, keys of before and since are listed', async () => {
+  const apps = await five();
+  await apps.within('a', add(keys.slice(0, 20)));
+  await apps.world.run({ forMs: 1000 });
+  for (const name of 'de') apps.world.node(name).kill();
+  await apps.world.run({ forMs: 1000 });
+  await apps.within('a', add(keys.slice(20)));
+  expect(await apps.within('b', (node) => carts(node).keys())).toEqual(keys);
+});
+
+const KEYS = Array.from({ length: 60 }, (_, i) => `user ${i}`);
+
+test('those who stand in for all owners take additions, and refuse to remove what they cannot know', async () => {
+  const apps = new SimApps('abcde');
+  await apps.untilAllMet();
+  for (const name of apps.names) await apps.within(name, async (node) => void carts(node));
+  await apps.world.run({ forMs: 5000 });
+  await apps.within('a', (node) => Promise.all(KEYS.map((key) => carts(node).add(key, 'tea', { copies: 3 }))));
+  const cut = apps.world.net.partition(['a', 'b'], ['c', 'd', 'e']);
+  await apps.world.run({ forMs: 12_000 });
+  const outcomes = await apps.within('a', async (node) => {
+    await Promise.all(KEYS.map((key) => carts(node).add(key, 'milk')));
+    const removals = KEYS.map((key) => carts(node).remove(key, 'tea'));
+    return Promise.all(
+      removals.map((removal) =>
+        removal.then(
+          () => 'done',
+          ({ outcome }) => outcome as string,
+        ),
+      ),
+    );
+  });
+  expect(new Set(outcomes)).toEqual(new Set(['done', 'not-applied']));
+  const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3, sloppy: true });
+  const deletions = await apps.within('a', (node) => Promise.allSettled(KEYS.map((each) => logins(node).delete(each))));
+  expect(deletions.map(({ status }) => status)).toContain('rejected');
+  cut[Symbol.dispose]();
+  await apps.world.run({ forMs: 30_000 });
+  const expected = outcomes.map((outcome) => (outcome === 'done' ? ['milk'] : ['milk', 'tea']));
+  expect(await apps.within('c', (node) => carts(node).getMany(KEYS))).toEqual(expected);
+});

@@ -1,0 +1,60 @@
+/** Who takes the part of owners that are away, for stores that say `sloppy`. */
+import { HashRing, hashKey, spread } from '@quorate/patterns/partitioning';
+import { sloppyQuorum } from '@quorate/patterns/quorum';
+import type { Line } from '../rpc/partition-rpc.ts';
+import type { Place, Placement } from '../placement/placement.ts';
+import type { Ring, StorageNode } from '../placement/ring.ts';
+
+interface Known {
+  readonly ring: Ring;
+  readonly line: Line;
+}
+
+/** Enough for shares that differ by a quarter. */
+const POINTS = 16;
+/** Made again only when somebody has come or gone. */
+const circles: WeakMap<Ring, { readonly of: string; readonly circle: HashRing }> = new WeakMap();
+
+/** All keepers, as a walk around a ring of hashes meets them: for each partition in another order, which stays whoever else comes or goes. */
+function walk(ring: Ring, keepers: readonly StorageNode[], partition: number): string[] {
+  if (keepers.length === 0) return [];
+  const of = keepers.map(({ name }) => name).join('\n');
+  if (circles.get(ring)?.of !== of) {
+    const nodes = keepers.map(({ name }) => ({ id: name }));
+    circles.set(ring, { of, circle: HashRing.of(nodes, { pointsPerWeight: POINTS }) });
+  }
+  return [...circles.get(ring)!.circle.walk(hashKey(String(partition)))];
+}
+
+/** As many as there are owners: those who are there, and whoever takes the part of the others. */
+export function standingIn(
+  { owners }: Placement,
+  { partition }: Place,
+  { ring, line }: Known,
+  isUp: (member: string) => boolean = (member) => line.isUp(member),
+): string[] {
+  if (owners.every(isUp)) return [...owners];
+  const { keepers } = ring;
+  const ranked = walk(ring, keepers, partition).filter((name) => !owners.includes(name) && isUp(name));
+  // Those first in whose zone no copy is left.
+  const zoneOf = (member: string): string | undefined => keepers.find(({ name }) => name === member)?.zone;
+  const apart = spread([...owners.filter(isUp), ...ranked], owners.length + ranked.length, zoneOf);
+  const preferred = [...owners, ...apart.filter((member) => !owners.includes(member))];
+  return sloppyQuorum(preferred, owners.length, isUp).targets.map(({ node }) => node);
+}
+
+/** The same, and where fewer than `needed` of them are not silent, those who would stand in for the silent too. Only then: one may just be slow, and what is with a stand-in can be missed. */
+export function sloppily(
+  placement: Placement,
+  place: Place,
+  options: Known,
+  needed: number,
+  isUp: (member: string) => boolean = (member) => options.line.isUp(member),
+): string[] {
+  const { line } = options;
+  const there = standingIn(placement, place, options, isUp);
+  const silent = there.filter((member) => line.isSilent(member)).length;
+  if (silent === 0 || there.length - silent >= needed) return there;
+  const answering = standingIn(placement, place, options, (member) => isUp(member) && !line.isSilent(member));
+  return [...new Set([...answering, ...there])];
+}

@@ -1,0 +1,314 @@
+/**
+ * Writes to a key that some processes keep. One of them makes the change, from what it has, and gives it to the others; so who writes is always one of few, and what a key remembers of
+ * its writers stays small. The caller may be any process: it asks one of the owners.
+ */
+
+import { ByteWriter, Instant, reasonOf } from '@quorate/patterns/base';
+import type { Json } from '@quorate/patterns/crdt';
+import { decodeCrdt, enableWinsFlag, encodeCrdt } from '@quorate/patterns/crdt';
+import type { Members } from '../../../membership/index.ts';
+import { CoreError } from '../../../protocol/errors.ts';
+import { RETRY_HINTS } from '../../../protocol/retry-hints.ts';
+import { authorOf, deltaOf, type Edit, isReplacing, keysIn, needsState } from '../../api/edits.ts';
+import { transferTimeMs } from '../../api/store-options.ts';
+import { isDurableWithin } from '../../disk/disk-timeout.ts';
+import { encodeState } from '../../records/entry.ts';
+import type { KindName } from '../../records/kinds.ts';
+import type { Change } from '../../records/records.ts';
+import type { Standstill } from '../../recovery/pause-detector.ts';
+import { MergeResult } from '../../replication/anti-entropy.ts';
+import { writeChanges } from '../../replication/codec.ts';
+import { pause, within } from '../../replication/within.ts';
+import { observedStateOf, SessionGuard } from '../../sessions/observed-state.ts';
+import { nameOf, readTarget, type Target, writeTarget } from '../replicas/holdings.ts';
+import { type Answer, Asked, type Question } from '../rpc/partition-rpc.ts';
+import { byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped, unplaced } from './reads.ts';
+import { expectSameType, PROCESS_PAUSED } from '../rpc/refusals.ts';
+import { sloppily, standingIn } from './sloppy-quorum.ts';
+
+const WAIT_MS = 10;
+const WAIT_MAX_MS = 320;
+/** After which somebody else is given what an owner has not answered for, where that is allowed. */
+const PATIENCE_MS = 500;
+
+export type WriteSettings = ReadSettings;
+
+export class Writes {
+  readonly #options: QuorumOptions;
+  readonly #reads: Reads;
+  readonly #standstill: Pick<Standstill, 'doubt'>;
+  readonly #members: Pick<Members, 'isThere'>;
+  /** Writes that others have asked for, and that are not answered yet. */
+  owed = 0;
+
+  constructor(
+    options: QuorumOptions,
+    reads: Reads,
+    standstill: Pick<Standstill, 'doubt'>,
+    members: Pick<Members, 'isThere'>,
+  ) {
+    this.#members = members;
+    this.#standstill = standstill;
+    this.#options = options;
+    this.#reads = reads;
+  }
+
+  /** Rejects with `CoreError`: `not-applied` when nobody was asked to do it, `unknown` when somebody was. */
+  async write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
+    const { env, gatheringUntil } = this.#options;
+    const { attempts } = this.#reads;
+    const startedAt = env.clock.monotonic();
+    if (startedAt >= settings.until) throw notWritten(target, 'it timed out while queued behind earlier calls');
+    attempts.begin(startedAt);
+    for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
+      const failure = await this.#attempt(target, edit, settings);
+      if (failure === undefined) return;
+      if (this.#options.isClosed()) throw stopped();
+      if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
+      // All are only starting, or nobody was asked.
+      const isFree = env.clock.monotonic() < gatheringUntil || !this.canBeAsked(target);
+      await (isFree ? pause(env, waitMs) : attempts.pause(waitMs, settings.until));
+    }
+  }
+
+  /** The answer to another process that wants a key changed here. */
+  async answer({ place, body }: Question): Promise<Uint8Array | Answer> {
+    const { env } = this.#options;
+    const target = readTarget(place, body);
+    const edit: Edit = { name: body.text(), args: JSON.parse(body.text()) as Json[], atMs: body.int() };
+    const [copies, answers, isSloppy, leftMs] = [body.uint(), body.uint(), body.boolean(), body.uint()];
+    let seen = body.remaining === 0 ? undefined : decodeCrdt(enableWinsFlag, body.rest());
+    const sight =
+      seen &&
+      new SessionGuard(seen, (more) => {
+        seen = enableWinsFlag.merge(seen!, more);
+      });
+    const until = Instant.add(env.clock.monotonic(), leftMs);
+    this.owed += 1;
+    try {
+      await this.#make(target, edit, { copies, answers, isSloppy, until, sight }, this.#standstill.doubt());
+      return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
+    } catch (error) {
+      // Send only the reason: the requesting process adds the key's name to its own error.
+      const why = error instanceof WriteError ? error.reason : reasonOf(error);
+      const isUnknown = error instanceof CoreError && error.outcome === 'unknown';
+      return isUnknown ? { kind: 'failed', outcome: 'unknown', why } : { kind: 'refused', why };
+    } finally {
+      this.owed -= 1;
+    }
+  }
+
+  canBeAsked({ place }: Target): boolean {
+    const { ring, line } = this.#options;
+    return ring.at(place)?.owners.some((owner) => line.isUp(owner) && !line.isSilent(owner)) === true;
+  }
+
+  /** Undefined when it is done; else why nothing was, which may be otherwise shortly. Rejects when there is no use in waiting. */
+  async #attempt(target: Target, edit: Edit, settings: WriteSettings): Promise<CoreError | undefined> {
+    const { env, ring, gatheringUntil } = this.#options;
+    if (ring.at(target.place) === undefined) return notWritten(target, unplaced(ring, target.place));
+    try {
+      const why = await this.#try(target, edit, settings);
+      return why === undefined ? undefined : notWritten(target, why);
+    } catch (error) {
+      const isPassing = error instanceof CoreError && error.retryable && error.outcome === 'not-applied';
+      if (isPassing && env.clock.monotonic() < gatheringUntil) return error;
+      throw error;
+    }
+  }
+
+  /** Why nothing was done, and may be tried again; undefined when it is done. */
+  async #try(target: Target, edit: Edit, settings: WriteSettings): Promise<string | undefined> {
+    const { env, ring, line } = this.#options;
+    const placement = ring.at(target.place)!;
+    const up = byNearness(placement.owners, line)
+      .filter((owner) => line.isUp(owner))
+      .sort((a, b) => Number(this.#isStopping(a)) - Number(this.#isStopping(b)));
+    const mayStandIn = settings.isSloppy && !needsState(target.kind, edit);
+    if (up[0] === line.self || (up.length === 0 && mayStandIn)) {
+      await this.#make(target, edit, settings);
+      return undefined;
+    }
+    if (up.length === 0) throw notWritten(target, 'none of its replicas can be reached');
+    let last: Extract<Answer, { kind: 'refused' | 'failed' }> | undefined;
+    for (const owner of up) {
+      // What it is given cannot be given to another one when it stays silent: it may have made the change.
+      const unsure = line.ascertain(owner);
+      if (unsure !== undefined) await within(env, settings.until - env.clock.monotonic(), unsure);
+      if (line.isSilent(owner)) continue;
+      const leftMs = Math.ceil(settings.until - env.clock.monotonic());
+      if (leftMs <= 0) break;
+      const answer = await line.ask(owner, Asked.edit, target.place, asked(target, edit, settings, leftMs), leftMs);
+      if (answer.kind === 'done') {
+        settings.sight?.saw(decodeCrdt(enableWinsFlag, answer.body));
+        return undefined;
+      }
+      if (answer.kind === 'moved') return 'its partition is moving';
+      if (answer.kind === 'failed' && answer.outcome !== 'not-applied') throw uncertain(target, answer.why);
+      if (answer.kind === 'refused') expectSameType(answer);
+      last = answer;
+    }
+    if (last?.kind === 'refused' && last.reason === 'process-paused') return last.why;
+    if (last !== undefined) throw notWritten(target, last.why);
+    if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of its replicas responds';
+    await this.#make(target, edit, settings);
+    return undefined;
+  }
+
+  /** What it is asked in its last moment would end as unknown. */
+  #isStopping(owner: string): boolean {
+    const { ring, line } = this.#options;
+    const stops = owner === line.self ? undefined : ring.runOf(owner).stops;
+    return stops !== undefined && this.#members.isThere(owner, stops);
+  }
+
+  async #make<K extends KindName>(
+    target: Target<K>,
+    edit: Edit,
+    settings: WriteSettings,
+    mayBeLate?: () => boolean,
+  ): Promise<void> {
+    const { ring, line, holdings, news } = this.#options;
+    const { place, namespace, kind, key } = target;
+    const keys = keysIn(kind, edit);
+    if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
+    const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
+    if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
+    // Its disk takes nothing then, and what is in memory alone must not be acknowledged.
+    if (this.#options.isClosed()) throw stopped();
+    const placement = ring.at(place)!;
+    const { copies, isSloppy } = settings;
+    const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));
+    const isPossible = isSloppy ? up.length >= copies : placement.isWritten(new Set(up), copies);
+    if (!isPossible) {
+      const there =
+        up.length < copies
+          ? `${up.length} ${up.length === 1 ? 'is' : 'are'} reachable`
+          : 'its partition is moving, so that many are needed among both the old and the new replicas';
+      throw notWritten(target, `${copies} of its replicas must have it, and ${there}`);
+    }
+    const objection = holdings.admitWrite(target);
+    if (objection !== undefined) throw new TypeError(objection.why);
+    // From here to the merge nothing else runs: no two changes are made from the same state.
+    const holding = holdings.hold(place);
+    const space = holding.records.namespace(namespace, kind);
+    if (seen !== undefined && holding.records.take(space, key, seen)) holding.version += 1;
+    holding.records.takeCorrections();
+    const state = holding.records.state(space, key);
+    const delta = deltaOf(kind, edit, state, authorOf(kind, holding.writerOf(kind, state), namespace, key));
+    const change = { namespace, kind, key, state: encodeState({ kind, state: delta }) };
+    if (holding.records.merge(space, key, delta, change.state)) {
+      holding.version += 1;
+      news.note(place.replicas, change);
+    }
+    await this.#spread(target, change, settings);
+    settings.sight?.saw(observedStateOf(kind, delta));
+  }
+
+  /** Gives a change to all who must have it. Resolves when enough have taken it. */
+  #spread(target: Target, change: Change, { copies, isSloppy, until }: WriteSettings): Promise<void> {
+    const { env, ring, line, holdings } = this.#options;
+    const { place } = target;
+    const writer = new ByteWriter(256);
+    writeChanges([change], writer);
+    const payload = writer.take();
+    const { attempts } = this.#reads;
+    const patienceMs = PATIENCE_MS + transferTimeMs(payload.length);
+    const written = holdings.written();
+    const has = new Set(written === undefined ? [line.self] : []);
+    const asked = new Set([line.self]);
+    const failed = new Set<string>();
+    return new Promise((resolve, reject) => {
+      let waiting = 0;
+      const keep = async (onDisk: Promise<boolean>): Promise<void> => {
+        waiting += 1;
+        const isKept = await isDurableWithin(env, Math.max(1, until - env.clock.monotonic()), onDisk);
+        waiting -= 1;
+        (isKept ? has : failed).add(line.self);
+        look();
+      };
+      const hasStandIn = (member: string): boolean => {
+        const isUp = (other: string): boolean => other !== member && line.isUp(other) && !failed.has(other);
+        return standingIn(ring.at(place)!, place, this.#options, isUp).length >= copies;
+      };
+      const give = async (member: string): Promise<void> => {
+        asked.add(member);
+        waiting += 1;
+        const leftMs = Math.max(1, until - env.clock.monotonic());
+        const question = ring.at(place)!.writers.includes(member) ? Asked.changes : Asked.lent;
+        const isImpatient = isSloppy && attempts.hasSpare && hasStandIn(member);
+        const goRound = (): void => {
+          if (!line.isSilent(member)) attempts.take();
+          failed.add(member);
+          look();
+        };
+        // Its answer counts however late: who stands in may be as slow.
+        const patience = isImpatient
+          ? env.timers.at(Instant.add(env.clock.monotonic(), patienceMs), goRound)
+          : undefined;
+        const answer = await line.ask(member, question, place, payload, leftMs);
+        patience?.[Symbol.dispose]();
+        failed.delete(member);
+        waiting -= 1;
+        if (answer.kind === 'done' && answer.body[0] !== MergeResult.refused) has.add(member);
+        else if (answer.kind === 'moved') asked.delete(member);
+        else failed.add(member);
+        look();
+      };
+      const look = (): void => {
+        const placement = ring.at(place)!;
+        const isUp = (member: string): boolean => line.isUp(member) && !failed.has(member);
+        const to = isSloppy
+          ? [...sloppily(placement, place, this.#options, copies, isUp), ...placement.next]
+          : placement.writers;
+        for (const member of to) if (!asked.has(member)) void give(member);
+        const isDone = isSloppy ? has.size >= copies : placement.isWritten(has, copies);
+        if (isDone) resolve();
+        else if (waiting === 0)
+          reject(
+            uncertain(
+              target,
+              has.size < copies
+                ? `${has.size} of ${copies} ${RETRY_HINTS['too-few-replicas']}`
+                : 'its partition is moving, and too few of its replicas have it',
+            ),
+          );
+      };
+      if (written !== undefined) void keep(written);
+      look();
+    });
+  }
+}
+
+function asked(target: Target, edit: Edit, settings: WriteSettings, leftMs: number): Uint8Array {
+  const writer = new ByteWriter(128);
+  writeTarget(target, writer);
+  writer.text(edit.name);
+  writer.text(JSON.stringify(edit.args));
+  writer.int(edit.atMs);
+  writer.uint(settings.copies);
+  writer.uint(settings.answers);
+  writer.boolean(settings.isSloppy);
+  writer.uint(leftMs);
+  if (settings.sight !== undefined) writer.raw(encodeCrdt(enableWinsFlag, settings.sight.wanted));
+  return writer.take();
+}
+
+/** A failed write. `reason` is its message without the key's name. */
+class WriteError extends CoreError {
+  readonly reason: string;
+
+  constructor(reason: string, message: string, details: ConstructorParameters<typeof CoreError>[2]) {
+    super('unavailable', message, details);
+    this.reason = reason;
+  }
+}
+
+function notWritten(target: Target, why: string): CoreError {
+  return new WriteError(why, `${nameOf(target)} was not written: ${why}`, { retryable: true });
+}
+
+function uncertain(target: Target, why: string): CoreError {
+  const message = `${nameOf(target)} may or may not have been written: ${why}`;
+  return new WriteError(why, message, { retryable: true, outcome: 'unknown' });
+}
