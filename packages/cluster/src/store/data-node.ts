@@ -24,7 +24,7 @@ import type { RingView } from './partitions/placement/ring-view.ts';
 import { Presence, Presences } from './presence/presence.ts';
 import { arrive } from './recovery/bootstrap.ts';
 import { Filling } from './recovery/completeness.ts';
-import { Reunion } from './recovery/partition-healing.ts';
+import { PartitionHealing } from './recovery/partition-healing.ts';
 import { Session } from './sessions/session.ts';
 
 export interface DataNodeConfig
@@ -79,7 +79,7 @@ export class DataNode implements AsyncDisposable {
   readonly #inspector: Inspector;
   readonly #gathering: MemberCountBarrier;
   readonly #filling: Filling;
-  readonly #reunion: Reunion;
+  readonly #healing: PartitionHealing;
   /** What the stores that were opened say. */
   readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
@@ -115,14 +115,14 @@ export class DataNode implements AsyncDisposable {
       () => this.members,
     );
     this.#filling = new Filling(env, this.#host, transport, config.disk);
-    this.#reunion = new Reunion(env.clock, members, (member) => this.#idOf(member), replicator.heard);
-    transport.onReachable((peer, isReachable) => this.#reunion.noteConnection(peer, isReachable));
+    this.#healing = new PartitionHealing(env.clock, members, (member) => this.#idOf(member), replicator.heard);
+    transport.onReachable((peer, isReachable) => this.#healing.noteConnection(peer, isReachable));
     replicator.onHeard(() => {
-      this.#reunion.noteHeard();
+      this.#healing.noteHeard();
       this.#gathering.look();
     });
     members.onChange(() => {
-      this.#reunion.noteChange();
+      this.#healing.noteChange();
       this.#connect();
       this.#gathering.look();
     });
@@ -215,8 +215,8 @@ export class DataNode implements AsyncDisposable {
 
   /** Whether this process is catching up after a start, a pause or a network partition. */
   get isBehind(): boolean {
-    if (this.#host.standstill.over() !== undefined) return true;
-    return this.#reunion.awaitsData && (!this.hasHeard || this.isArriving || this.#reunion.isOpen);
+    if (this.#host.pauses.over() !== undefined) return true;
+    return this.#healing.awaitsData && (!this.hasHeard || this.isArriving || this.#healing.isOpen);
   }
 
   /** Whether this process started without complete data on disk, and has received only part of it so far. */
@@ -229,7 +229,7 @@ export class DataNode implements AsyncDisposable {
    * `heardUntilMs` is called every second.
    */
   get isInDoubt(): boolean {
-    return this.#host.contact.isInDoubt;
+    return this.#host.horizon.isInDoubt;
   }
 
   /** Whether this process belongs to one consistent cluster and shares data with a member of another. */
@@ -294,7 +294,7 @@ export class DataNode implements AsyncDisposable {
    * elsewhere. Call it every second.
    */
   heardUntilMs(): number {
-    return this.#host.contact.heardUntilMs();
+    return this.#host.horizon.heardUntilMs();
   }
 
   /** Returns the presence room with this name. */

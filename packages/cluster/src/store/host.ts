@@ -9,19 +9,19 @@ import { Feed } from './api/feed.ts';
 import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { Heat } from './inspection/heat.ts';
-import { CoreLine, type OwnCore } from './partitions/placement/core-link.ts';
-import { whenCountedOn } from './partitions/lifecycle/address-reuse.ts';
+import { onAddressReuse } from './partitions/lifecycle/address-reuse.ts';
 import { LOOK_MS, NOBODY_MS, type PartitionFigures, Partitions } from './partitions/partitions.ts';
+import { CoreLink, type OwnCore } from './partitions/placement/core-link.ts';
 import { Records } from './records/records.ts';
 import { WriteClock } from './records/write-clock.ts';
-import { Standstill } from './recovery/pause-detector.ts';
-import { Contact } from './recovery/sync-horizon.ts';
+import { PauseDetector } from './recovery/pause-detector.ts';
+import { SyncHorizon } from './recovery/sync-horizon.ts';
 import { Replicator } from './replication/replicator.ts';
 import { pause, within } from './replication/within.ts';
 import { WaitingWrites } from './sessions/waiting-writes.ts';
 import type { StoreHost } from './store-host.ts';
-import { FormerWriters } from './tombstones/actor-pruning.ts';
-import { Writers } from './tombstones/tombstones.ts';
+import { ActorPruning } from './tombstones/actor-pruning.ts';
+import { ActorIds } from './tombstones/tombstones.ts';
 
 export interface HostConfig {
   /** What this process has on its disk, opened by the caller and closed with the node. Default: everything is in memory only. */
@@ -49,12 +49,12 @@ export class Host implements StoreHost {
   readonly heat: Heat;
   readonly times: WriteClock;
   readonly suspicions: PeerFailureDetector;
-  readonly standstill: Standstill;
-  readonly contact: Contact;
-  readonly core: CoreLine;
+  readonly pauses: PauseDetector;
+  readonly horizon: SyncHorizon;
+  readonly core: CoreLink;
   readonly shares: Shares;
   readonly actor: string;
-  readonly writers: Writers;
+  readonly writers: ActorIds;
   readonly waitingWrites: WaitingWrites;
   readonly #env: Env;
   readonly #members: Members;
@@ -82,39 +82,39 @@ export class Host implements StoreHost {
     this.heat = new Heat(env);
     this.waitingWrites = new WaitingWrites(env);
     this.suspicions = new PeerFailureDetector(env, transport);
-    this.standstill = new Standstill(env, transport);
+    this.pauses = new PauseDetector(env, transport);
     this.records = disk?.records ?? new Records();
     this.shares = disk?.shares ?? new Shares(this.records);
     const random = env.random.stream('store/actor');
     this.actor = random.uint32().toString(36) + random.uint32().toString(36);
     this.times = new WriteClock(env, this.actor);
-    this.writers = new Writers(this.actor);
+    this.writers = new ActorIds(this.actor);
     this.replicator = new Replicator({
       env,
       transport,
       records: this.records,
-      standstill: this.standstill,
+      pauses: this.pauses,
       compareMs,
       hasDisk: disk !== undefined,
       written: () => this.written(),
-      contact: () => this.contact,
+      horizon: () => this.horizon,
     });
-    this.contact = new Contact(env, {
+    this.horizon = new SyncHorizon(env, {
       members,
       connections: () => this.replicator.heard.size,
       hasPast: disk?.isNew === false,
     });
     this.whileThere(
       '\0former writers',
-      () => new FormerWriters(env, { records: this.records, members, contact: this.contact }),
+      () => new ActorPruning(env, { records: this.records, members, horizon: this.horizon }),
     );
-    const core = new CoreLine(transport, own, env.log);
+    const core = new CoreLink(transport, own, env.log);
     this.core = core;
     this.#makePartitions = () =>
       new Partitions({ env, transport, host: this, members, core, idOf, zone, compareMs, replaceMs });
     // Others may need what is on the disk, whether or not this process ever asks for it.
     if (this.shares.run !== undefined) void this.partitions;
-    whenCountedOn(this, members.self, () => {
+    onAddressReuse(this, members.self, () => {
       const at = Instant.add(env.clock.monotonic(), OPENING_MS);
       this.whileThere('\0partitions', () =>
         env.timers.at(at, () => {
@@ -196,7 +196,7 @@ export class Host implements StoreHost {
     this.#partitions?.sayStopping();
     const called = this.#partitions?.order.ended();
     if (called !== undefined) await within(this.#env, CALLED_MS, called);
-    const reconnected = this.standstill.over();
+    const reconnected = this.pauses.over();
     if (reconnected !== undefined) await reconnected;
     const until = this.monotonic() + FLUSH_MS;
     const ends: boolean[] = [];
@@ -263,7 +263,7 @@ export class Host implements StoreHost {
     this.#isClosed = true;
     this.replicator[Symbol.dispose]();
     this.suspicions[Symbol.dispose]();
-    this.standstill[Symbol.dispose]();
+    this.pauses[Symbol.dispose]();
     for (const each of this.#ongoing.values()) each[Symbol.dispose]();
     this.#partitions?.[Symbol.dispose]();
     for (const feed of [...this.#feeds]) feed.end();

@@ -2,14 +2,14 @@ import type { Feed } from './api/feed.ts';
 import type { DataHost } from './data-host.ts';
 import type { Partitions } from './partitions/partitions.ts';
 import type { WriteClock } from './records/write-clock.ts';
-import type { Contact } from './recovery/sync-horizon.ts';
+import type { SyncHorizon } from './recovery/sync-horizon.ts';
 import type { WaitingWrites } from './sessions/waiting-writes.ts';
 
 /** What stores, presences and channels take from the process that they are in. */
 export interface StoreHost extends DataHost {
   /** For values of which the last one counts. */
   readonly times: WriteClock;
-  readonly contact: Contact;
+  readonly horizon: SyncHorizon;
   readonly waitingWrites: WaitingWrites;
   /** What not all processes have. */
   readonly partitions: Partitions;

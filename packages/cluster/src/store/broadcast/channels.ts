@@ -47,7 +47,7 @@ export class PubSub implements Disposable {
 
   /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
   async publishInTurn(channel: string, message: Json): Promise<void> {
-    const over = this.#host.standstill.over();
+    const over = this.#host.pauses.over();
     if (over !== undefined) await over;
     this.#expectRoom(channel, QUEUED_BYTES_MAX, 'await each publish');
     this.publish(channel, message);

@@ -181,7 +181,7 @@ class Sweep implements Disposable {
     this.#cells = cells;
     // Not always at the first: a program may never run for a whole round.
     this.#next = Math.floor(host.wallMs() / LOOK_MS) * RECORDS_AT_ONCE;
-    host.contact.heardUntilMs();
+    host.horizon.heardUntilMs();
     this.#timer = this.#later();
   }
 
@@ -191,7 +191,7 @@ class Sweep implements Disposable {
 
   #later(): Disposable {
     return this.#host.timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), () => {
-      const untilMs = this.#host.contact.heardUntilMs();
+      const untilMs = this.#host.horizon.heardUntilMs();
       for (let i = 0; i < RECORDS_AT_ONCE; i++) this.#look(String(this.#next++ % RECORDS), untilMs);
       this.#timer = this.#later();
     });

@@ -12,26 +12,26 @@ import type { DataHost } from '../data-host.ts';
 import { recordOf } from '../expiry/expiring-record.ts';
 import type { KindName, States } from '../records/kinds.ts';
 import { pause, within } from '../replication/within.ts';
-import { Comeback } from './lifecycle/restart-recovery.ts';
-import type { CoreLine } from './placement/core-link.ts';
-import { EarlierOwners } from './quorum/previous-owners.ts';
-import { Exchange } from './replicas/exchange.ts';
-import { type Follower, Following } from './changes/change-subscription.ts';
-import { Holdings, nameOf, type Target } from './replicas/holdings.ts';
-import { KeyOrder } from './quorum/key-order.ts';
-import { Asked, Line } from './rpc/partition-rpc.ts';
-import { Listing } from './quorum/listing.ts';
-import { type Followed, News } from './changes/change-log.ts';
-import { Pace } from './replicas/pace.ts';
+import { ChangeLog, type Followed } from './changes/change-log.ts';
+import { ChangeSubscription, type Follower } from './changes/change-subscription.ts';
+import { RestartRecovery } from './lifecycle/restart-recovery.ts';
+import type { CoreLink } from './placement/core-link.ts';
 import { majority, sameNames } from './placement/placement.ts';
 import { Planner } from './placement/planner.ts';
-import { Reads, stopped } from './quorum/reads.ts';
 import { PARTITIONS, Ring } from './placement/ring.ts';
 import { RingView } from './placement/ring-view.ts';
-import { SharedReads } from './quorum/read-coalescer.ts';
 import { StoreTypes } from './placement/store-types.ts';
-import { Sweep } from './quorum/expiry-sweep.ts';
+import { ExpirySweep } from './quorum/expiry-sweep.ts';
+import { KeyOrder } from './quorum/key-order.ts';
+import { Listing } from './quorum/listing.ts';
+import { PreviousOwners } from './quorum/previous-owners.ts';
+import { ReadCoalescer } from './quorum/read-coalescer.ts';
+import { Reads, stopped } from './quorum/reads.ts';
 import { type WriteSettings, Writes } from './quorum/writes.ts';
+import { Exchange } from './replicas/exchange.ts';
+import { Holdings, nameOf, type Target } from './replicas/holdings.ts';
+import { Pace } from './replicas/pace.ts';
+import { PartitionRpc, RequestType } from './rpc/partition-rpc.ts';
 
 export const LOOK_MS = 100;
 /** So long a process that drains waits while there is nobody to take its part. */
@@ -51,7 +51,7 @@ export interface PartitionsOptions {
   readonly transport: PeerTransport;
   readonly host: DataHost;
   readonly members: Members;
-  readonly core: CoreLine;
+  readonly core: CoreLink;
   readonly idOf: (member: string) => NodeId;
   readonly zone?: string | undefined;
   readonly compareMs?: number | undefined;
@@ -91,16 +91,16 @@ export class Partitions implements Disposable {
   readonly order: KeyOrder = new KeyOrder();
   readonly #env: Env;
   readonly #ring: Ring;
-  readonly #shared: SharedReads;
-  readonly #earlier: EarlierOwners;
+  readonly #shared: ReadCoalescer;
+  readonly #earlier: PreviousOwners;
   readonly #reads: Reads;
   readonly #writes: Writes;
   readonly #listing: Listing;
   readonly #exchange: Exchange;
   readonly #pace: Pace;
-  readonly #news: News;
-  readonly #follow: (followed: Followed, follower: Follower) => Following;
-  readonly #sweep: Sweep;
+  readonly #changeLog: ChangeLog;
+  readonly #follow: (followed: Followed, follower: Follower) => ChangeSubscription;
+  readonly #sweep: ExpirySweep;
   readonly #planner: Planner;
   readonly #members: Members;
   readonly #host: DataHost;
@@ -111,11 +111,11 @@ export class Partitions implements Disposable {
     this.#env = env;
     this.#members = members;
     this.#host = host;
-    this.#shared = new SharedReads(env);
+    this.#shared = new ReadCoalescer(env);
     const { self } = members;
     const ring = new Ring({ env, host, self, core });
     this.#ring = ring;
-    const line = new Line({
+    const rpc = new PartitionRpc({
       transport,
       ring,
       idOf,
@@ -125,33 +125,33 @@ export class Partitions implements Disposable {
     });
     const warn = env.log.warn.bind(env.log);
     const { actor, shares, replicator } = host;
-    const news = new News(env, actor);
+    const changeLog = new ChangeLog(env, actor);
     const pace = new Pace(env);
     this.#pace = pace;
-    const holdings = new Holdings({ ring, self, actor, shares, news, pace, warn, types: new StoreTypes(host) });
+    const holdings = new Holdings({ ring, self, actor, shares, changeLog, pace, warn, types: new StoreTypes(host) });
     this.#gatheringUntil = Instant.add(env.clock.monotonic(), GATHERING_MS);
     const quorum = {
       env,
       ring,
-      line,
+      rpc,
       holdings,
-      news,
+      changeLog,
       gatheringUntil: this.#gatheringUntil,
       isClosed: () => this.#isClosed,
     };
     this.view = new RingView(ring, holdings);
-    this.#earlier = new EarlierOwners(quorum);
+    this.#earlier = new PreviousOwners(quorum);
     this.#reads = new Reads(quorum, this.#earlier);
-    this.#follow = (followed, follower) => new Following(quorum, followed, follower);
-    this.#news = news;
-    this.#writes = new Writes(quorum, this.#reads, host.standstill, members);
+    this.#follow = (followed, follower) => new ChangeSubscription(quorum, followed, follower);
+    this.#changeLog = changeLog;
+    this.#writes = new Writes(quorum, this.#reads, host.pauses, members);
     this.#listing = new Listing(quorum, this.#reads, this.#earlier);
     this.#exchange = new Exchange({ ...quorum, pace, compareMs });
-    this.#sweep = new Sweep(quorum, this.#writes);
-    const comeback = new Comeback({
+    this.#sweep = new ExpirySweep(quorum, this.#writes);
+    const recovery = new RestartRecovery({
       env,
       ring,
-      line,
+      rpc,
       holdings,
       shares,
       replicator,
@@ -159,11 +159,12 @@ export class Partitions implements Disposable {
       zone,
       epoch: () => members.epoch,
     });
-    this.#planner = new Planner({ env, ring, members, replicator, comeback, line, replaceMs });
-    line.listen(
-      (question) => (question.asked === Asked.edit ? this.#writes.answer(question) : holdings.answerDurably(question)),
+    this.#planner = new Planner({ env, ring, members, replicator, recovery, rpc, replaceMs });
+    rpc.listen(
+      (question) =>
+        question.asked === RequestType.edit ? this.#writes.answer(question) : holdings.answerDurably(question),
       async (body, asked) => {
-        if (asked === Asked.news) return news.answer(body);
+        if (asked === RequestType.changeLog) return changeLog.answer(body);
         const levels = this.#exchange.answerRoots(body);
         return (await holdings.written()) === false ? new Uint8Array(0) : levels;
       },
@@ -216,7 +217,7 @@ export class Partitions implements Disposable {
 
   #inTouch<T>(settings: WriteSettings, call: (settings: WriteSettings) => Promise<T>): Promise<T> {
     if (this.#isClosed) return Promise.reject(stopped());
-    const over = this.#host.standstill.over();
+    const over = this.#host.pauses.over();
     if (over === undefined) return call(settings);
     return within(this.#env, settings.until - this.#env.clock.monotonic(), over).then(() => call(settings));
   }
@@ -388,7 +389,7 @@ export class Partitions implements Disposable {
     this.#exchange[Symbol.dispose]();
     this.#earlier[Symbol.dispose]();
     this.#sweep[Symbol.dispose]();
-    this.#news[Symbol.dispose]();
+    this.#changeLog[Symbol.dispose]();
     this.#planner[Symbol.dispose]();
   }
 

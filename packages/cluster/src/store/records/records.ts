@@ -10,7 +10,7 @@ import { MerkleTree, SHA256 } from '@quorate/patterns/integrity';
 import type { DotContext } from '@quorate/patterns/time';
 import { typeMismatchText } from '../api/type-mismatch.ts';
 import type { Marks } from '../tombstones/tombstone-page.ts';
-import { Gone, marksOf, mayBeMarked, writersOf } from '../tombstones/tombstones.ts';
+import { marksOf, mayBeMarked, Tombstones, writersOf } from '../tombstones/tombstones.ts';
 import {
   type DecodedEntry,
   decoded,
@@ -92,7 +92,7 @@ export class Records {
   /** Of which another process has shown that it lacks them, by namespace and key. */
   readonly #corrections: Map<string, Omit<Change, 'state'>> = new Map();
   /** Writes that count no more, of keys that need not be there. */
-  readonly gone: Gone = new Gone((page) => this.#marks(page));
+  readonly gone: Tombstones = new Tombstones((page) => this.#marks(page));
   /** Hears every change that says something new, before anybody else does. */
   keep: ((change: Change) => void) | undefined;
   /** Hears of a key that has got one more writer. It must not change anything. */

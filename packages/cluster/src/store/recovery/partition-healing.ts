@@ -17,7 +17,7 @@ interface Heard {
   untilMs: number;
 }
 
-export class Reunion {
+export class PartitionHealing {
   readonly #clock: Env['clock'];
   readonly #members: Members;
   readonly #idOf: (member: string) => NodeId;

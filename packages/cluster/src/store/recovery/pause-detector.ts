@@ -16,7 +16,7 @@ const WAIT_MAX_MS = 1000;
 const AGAIN_MS = 20;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-export class Standstill implements Disposable {
+export class PauseDetector implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #transport: PeerTransport;
   readonly #reachable: Set<NodeId> = new Set();

@@ -18,7 +18,7 @@ const ALONE_MS = 7 * 86_400_000;
 /** Who has stood still for longer begins to count that anew. */
 const ASLEEP_MS = 60_000;
 
-export interface ContactOptions {
+export interface SyncHorizonOptions {
   readonly members: Members;
   /** How many others it has compared its data with, since there is a connection. */
   readonly connections: () => number;
@@ -26,9 +26,9 @@ export interface ContactOptions {
   readonly hasPast: boolean;
 }
 
-export class Contact {
+export class SyncHorizon {
   readonly #clock: Env['clock'];
-  readonly #options: ContactOptions;
+  readonly #options: SyncHorizonOptions;
   #asked: { readonly at: number; readonly wallMs: number } | undefined;
   #awakeSince: number;
   /** Until then runs that nobody here knows of may come back with what they have written. */
@@ -36,7 +36,7 @@ export class Contact {
   #doubtedUntil = Number.NEGATIVE_INFINITY;
   #sureMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ clock }: Pick<Env, 'clock'>, options: ContactOptions) {
+  constructor({ clock }: Pick<Env, 'clock'>, options: SyncHorizonOptions) {
     this.#clock = clock;
     this.#options = options;
     this.#awakeSince = clock.monotonic();

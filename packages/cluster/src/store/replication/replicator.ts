@@ -9,8 +9,8 @@ import { answerMerkle } from '@quorate/patterns/integrity';
 import { Channels, type PeerTransport } from '../../transport/index.ts';
 import { SIZE_BYTES_MAX, TIMEOUT_MS, transferTimeMs } from '../api/store-options.ts';
 import type { Change, Records } from '../records/records.ts';
-import type { Standstill } from '../recovery/pause-detector.ts';
-import type { Contact } from '../recovery/sync-horizon.ts';
+import type { PauseDetector } from '../recovery/pause-detector.ts';
+import type { SyncHorizon } from '../recovery/sync-horizon.ts';
 import { diffBuckets, MergeResult, settle } from './anti-entropy.ts';
 import { Batch, type WriteConcern } from './batch.ts';
 import {
@@ -38,12 +38,12 @@ export interface ReplicatorOptions {
   readonly env: Env;
   readonly transport: PeerTransport;
   readonly records: Records;
-  readonly standstill: Pick<Standstill, 'over'>;
+  readonly pauses: Pick<PauseDetector, 'over'>;
   readonly hasDisk?: boolean;
   /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
   readonly written: () => Promise<void> | undefined;
   /** Processes that have compared their data share their reasons to keep what has expired. */
-  readonly contact?: () => Pick<Contact, 'lacksPastMs' | 'lackPast'>;
+  readonly horizon?: () => Pick<SyncHorizon, 'lacksPastMs' | 'lackPast'>;
   /** Between comparisons with somebody drawn by lot. Default 5,000. */
   readonly compareMs?: number | undefined;
 }
@@ -228,7 +228,7 @@ export class Replicator implements Disposable {
     const batch = this.#batch;
     this.#batch = undefined;
     if (batch === undefined) return;
-    const over = batch.isAwaited ? this.#options.standstill.over() : undefined;
+    const over = batch.isAwaited ? this.#options.pauses.over() : undefined;
     if (over === undefined) this.#sendNow(batch);
     else void within(this.#options.env, batch.timeoutMs ?? TIMEOUT_MS, over).then(() => this.#sendNow(batch));
   }
@@ -403,13 +403,13 @@ export class Replicator implements Disposable {
 
   #doubt(): Uint8Array {
     const writer = new ByteWriter(8);
-    writer.uint(Math.floor(this.#options.contact?.().lacksPastMs ?? 0));
+    writer.uint(Math.floor(this.#options.horizon?.().lacksPastMs ?? 0));
     return writer.take();
   }
 
   /** An earlier build says nothing. */
   #shareDoubt(said: ByteReader): void {
-    if (said.remaining > 0) this.#options.contact?.().lackPast(said.uint());
+    if (said.remaining > 0) this.#options.horizon?.().lackPast(said.uint());
   }
 
   #hear(peer: NodeId): void {

@@ -7,19 +7,19 @@ import type { KindName } from '../records/kinds.ts';
 import { type Change, changeOf, Records, type RecordsOptions } from '../records/records.ts';
 import { diffBuckets, MergeResult, settle } from '../replication/anti-entropy.ts';
 import { difference, Question, readChanges } from '../replication/codec.ts';
-import { Writers } from '../tombstones/tombstones.ts';
+import { ActorIds } from '../tombstones/tombstones.ts';
 
 export class Replica {
   readonly run: string;
   readonly records: Records;
   /** Changes that have come, new or not. */
   received = 0;
-  readonly #writers: Writers;
+  readonly #writers: ActorIds;
 
   constructor(run: string, options?: RecordsOptions) {
     this.run = run;
     this.records = new Records(options);
-    this.#writers = new Writers(run);
+    this.#writers = new ActorIds(run);
   }
 
   get digest(): string {

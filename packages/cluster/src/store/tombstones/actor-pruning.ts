@@ -11,7 +11,7 @@ import type { Members } from '../../membership/index.ts';
 import { isAboutShares } from '../disk/shares.ts';
 import { type Entry, nameOf, type RecordName } from '../records/entry.ts';
 import type { Records } from '../records/records.ts';
-import type { Contact } from '../recovery/sync-horizon.ts';
+import type { SyncHorizon } from '../recovery/sync-horizon.ts';
 import { spentOf, writersOf } from './tombstones.ts';
 
 /** Beside two for each process: those who live would else take new names all the time. */
@@ -28,20 +28,20 @@ interface Crowded extends RecordName {
   readonly sinceMs: number;
 }
 
-export interface FormerWritersOptions {
+export interface ActorPruningOptions {
   readonly records: Records;
   readonly members: Pick<Members, 'others'>;
-  readonly contact: Pick<Contact, 'heardUntilMs'>;
+  readonly horizon: Pick<SyncHorizon, 'heardUntilMs'>;
 }
 
-export class FormerWriters implements Disposable {
+export class ActorPruning implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
-  readonly #options: FormerWritersOptions;
+  readonly #options: ActorPruningOptions;
   /** The oldest first. */
   readonly #crowded = new Map<string, Crowded>();
   #timer: Disposable | undefined;
 
-  constructor(env: Pick<Env, 'clock' | 'timers'>, options: FormerWritersOptions) {
+  constructor(env: Pick<Env, 'clock' | 'timers'>, options: ActorPruningOptions) {
     this.#env = env;
     this.#options = options;
     options.records.onWriter = (entry) => this.#notice(entry);
@@ -63,11 +63,11 @@ export class FormerWriters implements Disposable {
     this.#timer ??= this.#later();
   }
 
-  /** For good, once it has begun: `Contact` takes a pause for a standstill. */
+  /** For good, once it has begun: `SyncHorizon` takes a pause for a standstill. */
   #later(): Disposable {
     const { clock, timers } = this.#env;
     return timers.at(Instant.add(clock.monotonic(), LOOK_MS), () => {
-      this.#retire(this.#options.contact.heardUntilMs() - SETTLE_MS);
+      this.#retire(this.#options.horizon.heardUntilMs() - SETTLE_MS);
       this.#timer = this.#later();
     });
   }

@@ -22,7 +22,7 @@ const placeOf = (actor: string): number => Number.parseInt(actor.slice(-PLACE_DI
 export const isNumbered = (actor: string): boolean => actor.includes(NUMBER_MARK) && placeOf(actor) >= 0;
 
 /** The names under which one run of a process writes. */
-export class Writers {
+export class ActorIds {
   readonly #run: string;
   readonly #prefix: string;
   #next = MARKS_PER_PAGE;
@@ -88,7 +88,7 @@ export interface MergedBesideMarks<S> {
   readonly lacked: readonly string[];
 }
 
-export class Gone {
+export class Tombstones {
   readonly #page: (name: string) => Marks;
 
   constructor(page: (name: string) => Marks) {

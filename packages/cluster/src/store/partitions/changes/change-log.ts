@@ -38,7 +38,7 @@ export interface Followed {
   readonly namespace: string;
 }
 
-export class News implements Disposable {
+export class ChangeLog implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #run: string;
   readonly #held: (Followed & Changed)[] = [];

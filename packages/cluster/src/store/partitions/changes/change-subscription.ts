@@ -2,10 +2,18 @@
 import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../../protocol/errors.ts';
-import { Asked, type Line } from '../rpc/partition-rpc.ts';
-import { type Changed, type Followed, type Heard, type News, type Told, toldIn, writeFollowed } from './change-log.ts';
 import { majority } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
+import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
+import {
+  type Changed,
+  type ChangeLog,
+  type Followed,
+  type Heard,
+  type Told,
+  toldIn,
+  writeFollowed,
+} from './change-log.ts';
 
 const ASK_MS = 10_000;
 const AGAIN_MS = 500;
@@ -21,11 +29,11 @@ interface Spreading {
   isReadable: boolean;
 }
 
-export interface FollowingOptions {
+export interface ChangeSubscriptionOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>;
   readonly ring: Ring;
-  readonly line: Line;
-  readonly news: News;
+  readonly rpc: PartitionRpc;
+  readonly changeLog: ChangeLog;
 }
 
 export interface Follower {
@@ -34,8 +42,8 @@ export interface Follower {
   failed(error: CoreError): void;
 }
 
-export class Following implements Disposable {
-  readonly #options: FollowingOptions;
+export class ChangeSubscription implements Disposable {
+  readonly #options: ChangeSubscriptionOptions;
   readonly #followed: Followed;
   readonly #follower: Follower;
   readonly #heard: Map<string, Heard> = new Map();
@@ -47,7 +55,7 @@ export class Following implements Disposable {
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(options: FollowingOptions, followed: Followed, follower: Follower) {
+  constructor(options: ChangeSubscriptionOptions, followed: Followed, follower: Follower) {
     this.#options = options;
     this.#followed = followed;
     this.#follower = follower;
@@ -62,10 +70,10 @@ export class Following implements Disposable {
 
   /** Asks everybody who is not being asked. */
   #look(): void {
-    const { env, ring, line } = this.#options;
+    const { env, ring, rpc } = this.#options;
     if (this.#isClosed) return;
-    for (const name of new Set([line.self, ...ring.keepers.map(({ name }) => name)]))
-      if (!this.#asked.has(name) && line.isUp(name)) void this.#listen(name);
+    for (const name of new Set([rpc.self, ...ring.keepers.map(({ name }) => name)]))
+      if (!this.#asked.has(name) && rpc.isUp(name)) void this.#listen(name);
     this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), AGAIN_MS), () => this.#look());
   }
 
@@ -82,16 +90,16 @@ export class Following implements Disposable {
 
   /** Undefined when it does not answer. */
   async #ask(name: string): Promise<Told | undefined> {
-    const { line, news } = this.#options;
+    const { rpc, changeLog } = this.#options;
     if (this.#isClosed) return undefined;
     const writer = new ByteWriter(64);
-    writer.u8(Asked.news);
+    writer.u8(RequestType.changeLog);
     writeFollowed(this.#followed, this.#heard.get(name) ?? { run: '', count: 0 }, writer);
     const payload = writer.take();
     const answer =
-      name === line.self
-        ? await news.answer(new ByteReader(payload.subarray(1)))
-        : await line.request(name, payload, ASK_MS);
+      name === rpc.self
+        ? await changeLog.answer(new ByteReader(payload.subarray(1)))
+        : await rpc.request(name, payload, ASK_MS);
     return answer instanceof Uint8Array ? toldIn(answer) : undefined;
   }
 

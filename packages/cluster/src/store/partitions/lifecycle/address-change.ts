@@ -6,18 +6,18 @@
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
-import type { Holdings } from '../replicas/holdings.ts';
-import type { Line } from '../rpc/partition-rpc.ts';
 import { keyOf, majority, type Place } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
+import type { Holdings } from '../replicas/holdings.ts';
+import type { PartitionRpc } from '../rpc/partition-rpc.ts';
 
 /** In which others notice that nobody is there any more under the name that this process had. Who answers to it later is somebody else. */
 const RENAMING_MS = 30_000;
 
-interface RenamingOptions {
+interface AddressChangeOptions {
   readonly env: Pick<Env, 'clock'>;
   readonly ring: Ring;
-  readonly line: Pick<Line, 'self'>;
+  readonly rpc: Pick<PartitionRpc, 'self'>;
   readonly holdings: Holdings;
 }
 
@@ -36,8 +36,8 @@ export interface Past {
   readonly kept: ReadonlySet<string>;
 }
 
-export class Renaming {
-  readonly #options: RenamingOptions;
+export class AddressChange {
+  readonly #options: AddressChangeOptions;
   readonly #formerly: string;
   readonly #past: Past;
   /** Under that name, when it came back. */
@@ -49,7 +49,7 @@ export class Renaming {
   /** Somebody has come under that name after this process had given it up. */
   #isTaken = false;
 
-  constructor(options: RenamingOptions, formerly: string, past: Past) {
+  constructor(options: AddressChangeOptions, formerly: string, past: Past) {
     this.#options = options;
     this.#formerly = formerly;
     this.#past = past;
@@ -64,7 +64,7 @@ export class Renaming {
   /** Again and again: of owners that change a placement at once only one has its way. */
   look(others: Others): void {
     if (this.isExpired) return;
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const formerly = this.#formerly;
     const isThere = others.present.has(formerly);
     this.#isTaken ||= isThere && this.#wasVacant;
@@ -73,7 +73,7 @@ export class Renaming {
     const isDue = (place: Place): boolean =>
       isVacant ? this.#kept.has(keyOf(place)) && !this.#hasInherited(place) : this.#isNeeded(place, others);
     const renamed = (names: readonly string[]): readonly string[] => [
-      ...new Set(names.map((name) => (name === formerly ? line.self : name))),
+      ...new Set(names.map((name) => (name === formerly ? rpc.self : name))),
     ];
     for (const place of ring.heldBy(formerly).filter(isDue)) {
       const { owners, next } = ring.at(place)!;
@@ -86,19 +86,19 @@ export class Renaming {
 
   /** Both names are those of owners: were they made one, it would be taken for all who have a copy. */
   #hasInherited(place: Place): boolean {
-    const { ring, line } = this.#options;
-    return this.#past.keepers.has(line.self) && ring.at(place)!.owners.includes(line.self);
+    const { ring, rpc } = this.#options;
+    return this.#past.keepers.has(rpc.self) && ring.at(place)!.owners.includes(rpc.self);
   }
 
   #isNeeded(place: Place, { present, isWhole }: Others): boolean {
-    const { ring, line, holdings } = this.#options;
+    const { ring, rpc, holdings } = this.#options;
     const { owners } = ring.at(place)!;
     const enough = majority(place.replicas);
     const hasIt = this.#past.kept.has(keyOf(place)) && (holdings.at(place)?.level ?? 0) >= enough;
-    if (!hasIt || owners.includes(line.self)) return false;
+    if (!hasIt || owners.includes(rpc.self)) return false;
     const missing = owners.filter((owner) => !present.has(owner));
-    const isFreed = (owner: string): boolean => missing.includes(ring.runOf(owner).was!);
-    const isSure = (owner: string): boolean => isWhole(owner) && ring.runOf(owner).was === undefined;
+    const isFreed = (owner: string): boolean => missing.includes(ring.statusOf(owner).was!);
+    const isSure = (owner: string): boolean => isWhole(owner) && ring.statusOf(owner).was === undefined;
     return owners.some(isFreed) || (missing.length > 0 && owners.filter(isSure).length < enough);
   }
 }

@@ -18,7 +18,7 @@ const ASK_MS = 3000;
 const TWO_CORES =
   'nodes of two clusters share data, and each cluster grants its own locks: stop the nodes of the wrong cluster';
 
-export class CoreLine {
+export class CoreLink {
   readonly #transport: PeerTransport;
   readonly #own: OwnCore | undefined;
   /** The ids of their clusters, by the nodes that can be reached. */

@@ -5,7 +5,7 @@ import { encodeState } from '../../records/entry.ts';
 import { kinds, registerType, type States } from '../../records/kinds.ts';
 import type { Namespace } from '../../records/namespace.ts';
 
-export class Notes {
+export class MetadataMap {
   readonly #host: DataHost;
   readonly #space: Namespace<'register'>;
 

@@ -46,7 +46,7 @@ export function planStep({
     const there = awaited.filter((owner) => present.has(owner));
     const knowing = there.filter((owner) => blank?.has(owner) !== true);
     if (there.length < awaited.length && knowing.length < awaited.length / 2) return [];
-    // They may only have the names of those who have it (`heir.ts`), and whoever took it from them would count as whole.
+    // They may only have the names of those who have it (`inherited.ts`), and whoever took it from them would count as whole.
     if (knowing.length === 0 && there.length === owners.length && sameNames(owners, placed.next)) return [];
     const staying = awaited.filter((owner) => !gone.has(owner));
     const isUnderWay = !sameNames(placed.owners, placed.next) && placed.next.every((owner) => known.has(owner));

@@ -7,9 +7,9 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../../../membership/index.ts';
 import type { Replicator } from '../../replication/replicator.ts';
-import type { Comeback } from '../lifecycle/restart-recovery.ts';
+import type { RestartRecovery } from '../lifecycle/restart-recovery.ts';
+import type { PartitionRpc } from '../rpc/partition-rpc.ts';
 import { CrashLoops } from './crash-loops.ts';
-import type { Line } from '../rpc/partition-rpc.ts';
 import { majority } from './placement.ts';
 import { type PlanRequest, planStep, targetOf } from './plan.ts';
 import type { Ring } from './ring.ts';
@@ -33,8 +33,8 @@ export interface PlannerOptions {
   readonly ring: Ring;
   readonly members: Members;
   readonly replicator: Replicator;
-  readonly comeback: Comeback;
-  readonly line: Pick<Line, 'isUp'>;
+  readonly recovery: RestartRecovery;
+  readonly rpc: Pick<PartitionRpc, 'isUp'>;
   /** How long a process must be away until others take its place. */
   readonly replaceMs?: number | undefined;
 }
@@ -68,7 +68,7 @@ export class Planner implements Disposable {
       if (state.rank !== 'left') return;
       this.#away.set(member, Instant.add(env.clock.monotonic(), Math.min(0, LEFT_MS - this.#replaceMs)));
     });
-    if (options.comeback.isReturning) this.#later();
+    if (options.recovery.isReturning) this.#later();
   }
 
   get #replaceMs(): number {
@@ -94,8 +94,8 @@ export class Planner implements Disposable {
 
   /** Not while it is blank, which is known only of those who take part: it would count as knowing, and an owner that is away would be passed over. */
   #sayLeaving(): void {
-    const { ring, members, comeback } = this.#options;
-    if (!comeback.isBlank) ring.leave(members.self);
+    const { ring, members, recovery } = this.#options;
+    if (!recovery.isBlank) ring.leave(members.self);
   }
 
   get #isKeeper(): boolean {
@@ -105,10 +105,10 @@ export class Planner implements Disposable {
 
   /** This process takes part, and has not got its share: it has just come back, or is to keep more than it does. */
   get isCatchingUp(): boolean {
-    const { ring, members, comeback } = this.#options;
+    const { ring, members, recovery } = this.#options;
     const { self } = members;
     if (this.#timer === undefined || this.#isLeaving || this.#isClosed || ring.replicas.length === 0) return false;
-    if (!this.#isKeeper || comeback.isReturning || comeback.isBlank) return true;
+    if (!this.#isKeeper || recovery.isReturning || recovery.isBlank) return true;
     const fit = this.#fit(this.#gone);
     return ring.replicas.some((replicas) => {
       const current = ring.all(replicas);
@@ -128,9 +128,9 @@ export class Planner implements Disposable {
   }
 
   #later(): void {
-    const { env, comeback } = this.#options;
+    const { env, recovery } = this.#options;
     if (this.#isClosed) return;
-    const isWell = this.#unplaced.length === 0 && !comeback.isReturning && !this.#isAwaited;
+    const isWell = this.#unplaced.length === 0 && !recovery.isReturning && !this.#isAwaited;
     const at = Instant.add(env.clock.monotonic(), isWell ? LOOK_MS : FIRST_LOOK_MS);
     this.#timer?.[Symbol.dispose]();
     this.#timer = env.timers.at(at, () => void this.#look());
@@ -153,7 +153,7 @@ export class Planner implements Disposable {
   }
 
   async #look(): Promise<void> {
-    const { ring, members, comeback, replicator } = this.#options;
+    const { ring, members, recovery, replicator } = this.#options;
     const { self } = members;
     if (!this.#isInformed) this.#isInformed = await replicator.compareWithAll();
     if (this.#isClosed) return;
@@ -163,7 +163,7 @@ export class Planner implements Disposable {
     // What an earlier run of this process has said may arrive only now.
     if (this.#isLeaving && this.#isKeeper) this.#sayLeaving();
     if (!this.#isLeaving || this.#isKeeper)
-      await comeback.look(this.#awaited(present), {
+      await recovery.look(this.#awaited(present), {
         present,
         giveUpMs: GIVE_UP * this.#replaceMs,
         isWhole: (name) => this.isWhole(name),
@@ -179,8 +179,8 @@ export class Planner implements Disposable {
 
   /** One that has crashed counts as there for some seconds, or for ever when it is started again and again. */
   #planning(present: ReadonlySet<string>): string | undefined {
-    const { ring, line } = this.#options;
-    const isWaitedFor = (name: string): boolean => line.isUp(name) || !(this.#crashLoops.has(name) || this.#isAnyGoing);
+    const { ring, rpc } = this.#options;
+    const isWaitedFor = (name: string): boolean => rpc.isUp(name) || !(this.#crashLoops.has(name) || this.#isAnyGoing);
     const names = ring.keepers.map(({ name }) => name).sort();
     return names.find((name) => present.has(name) && isWaitedFor(name));
   }
@@ -194,10 +194,10 @@ export class Planner implements Disposable {
 
   /** Who takes part, and is not given up. Nobody waits for one that was gone again before it had anything. */
   #awaited(present: ReadonlySet<string>): string[] {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const [givenUp, newcomers] = [this.#awayFor(GIVE_UP), this.#newcomers];
     const isAwaited = (name: string): boolean =>
-      !givenUp.has(name) && (!newcomers.has(name) || (present.has(name) && line.isUp(name)));
+      !givenUp.has(name) && (!newcomers.has(name) || (present.has(name) && rpc.isUp(name)));
     return ring.keepers.map(({ name }) => name).filter(isAwaited);
   }
 
@@ -207,13 +207,12 @@ export class Planner implements Disposable {
 
   /** Who is to keep something. */
   #fit(gone: ReadonlySet<string>): PlanRequest['members'] {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const newcomers = this.#newcomers;
-    const former = new Set(ring.keepers.map(({ name }) => ring.runOf(name).was));
-    const isVacated = (name: string): boolean =>
-      former.has(name) && !line.isUp(name) && !ring.named('owners').has(name);
+    const former = new Set(ring.keepers.map(({ name }) => ring.statusOf(name).was));
+    const isVacated = (name: string): boolean => former.has(name) && !rpc.isUp(name) && !ring.named('owners').has(name);
     const isUnfit = (name: string): boolean =>
-      isVacated(name) || (newcomers.has(name) && (!line.isUp(name) || this.#crashLoops.has(name)));
+      isVacated(name) || (newcomers.has(name) && (!rpc.isUp(name) || this.#crashLoops.has(name)));
     return ring.keepers
       .filter(({ name }) => !gone.has(name) && !isUnfit(name))
       .map(({ name, ...about }) => ({ id: name, ...about }));
@@ -227,7 +226,7 @@ export class Planner implements Disposable {
     if (isMinority && ring.replicas.length === 0) return;
     const members = this.#fit(gone);
     const blank = new Set(ring.keepers.flatMap(({ name }) => (this.isWhole(name) ? [] : [name])));
-    const wanted = ring.keepers.flatMap(({ name }) => ring.runOf(name).wants ?? []);
+    const wanted = ring.keepers.flatMap(({ name }) => ring.statusOf(name).wants ?? []);
     const asked = new Set([...this.#used, ...ring.replicas, ...wanted]);
     const from = JSON.stringify([
       [...asked],
@@ -279,7 +278,7 @@ export class Planner implements Disposable {
   /** It is there, and has said in this run that it has what it is to keep. */
   isWhole(name: string): boolean {
     const { ring, members } = this.#options;
-    const { whole } = ring.runOf(name);
+    const { whole } = ring.statusOf(name);
     return whole !== undefined && members.isThere(name, whole);
   }
 
@@ -295,15 +294,14 @@ export class Planner implements Disposable {
 
   /** No move ends while an owner is away, and who goes cannot wait: with him a second one would be missing. */
   #passOver(): void {
-    const { env, ring, line } = this.#options;
+    const { env, ring, rpc } = this.#options;
     if (!this.#isAnyGoing) return this.#passedOver.clear();
     const now = env.clock.monotonic();
     // One that is back takes itself for the one who plans, if its name is the least, and would undo each step of another.
-    const isBack = (name: string): boolean => line.isUp(name) && !this.#crashLoops.has(name);
+    const isBack = (name: string): boolean => rpc.isUp(name) && !this.#crashLoops.has(name);
     for (const [name, until] of this.#passedOver) if (now >= until || isBack(name)) this.#passedOver.delete(name);
     for (const { name } of ring.keepers)
-      if (!line.isUp(name) && ring.heldBy(name).length > 0)
-        this.#passedOver.set(name, Instant.add(now, PASSED_OVER_MS));
+      if (!rpc.isUp(name) && ring.heldBy(name).length > 0) this.#passedOver.set(name, Instant.add(now, PASSED_OVER_MS));
   }
 
   #awayFor(times: number): Set<string> {

@@ -4,12 +4,12 @@
  */
 import type { Env } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
-import type { CoreLine } from './core-link.ts';
+import type { CoreLink } from './core-link.ts';
 import { keyOf, type Place, Placement, placeOf } from './placement.ts';
 
 export interface ProposalsOptions {
   readonly env: Pick<Env, 'tasks' | 'log'>;
-  readonly core: Pick<CoreLine, 'advance'>;
+  readonly core: Pick<CoreLink, 'advance'>;
   readonly known: (place: Place) => Placement | undefined;
   /** Hears what counts: what was proposed, or what somebody else has had committed before. */
   readonly committed: (place: Place, placement: Placement) => void;

@@ -7,8 +7,8 @@ import type { Json } from '@quorate/patterns/crdt';
 import { hashKey, PartitionTable } from '@quorate/patterns/partitioning';
 import type { DataHost } from '../../data-host.ts';
 import { KEEPERS, PLACEMENTS } from '../../records/records.ts';
-import type { CoreLine } from './core-link.ts';
-import { Notes } from './metadata-map.ts';
+import type { CoreLink } from './core-link.ts';
+import { MetadataMap } from './metadata-map.ts';
 import { COMMITTED, keyOf, type Owners, type Place, Placement, placeOf } from './placement.ts';
 import { Proposals } from './proposals.ts';
 
@@ -27,7 +27,7 @@ export interface StorageNode {
 }
 
 /** What is known of one that takes part; all but `whole`, `stops` and `wants` only when it has a disk. */
-export interface KeeperRun {
+export interface NodeStatus {
   /** Another text for each time that it has started, and now and then while it runs. */
   readonly run?: string | undefined;
   /** What it was called before. */
@@ -53,14 +53,14 @@ export interface RingOptions {
   readonly env: Pick<Env, 'tasks' | 'log'>;
   readonly host: DataHost;
   readonly self: string;
-  readonly core: CoreLine;
+  readonly core: CoreLink;
 }
 
 export class Ring {
   readonly #self: string;
-  readonly #placements: Notes;
-  readonly #keepers: Notes;
-  readonly #core: CoreLine;
+  readonly #placements: MetadataMap;
+  readonly #keepers: MetadataMap;
+  readonly #core: CoreLink;
   readonly #proposals: Proposals;
   /** By how many copies. */
   readonly #tables: Map<number, PartitionTable<Placement>> = new Map();
@@ -81,8 +81,8 @@ export class Ring {
       known: (place) => this.at(place),
       committed: (place, placement) => this.#publish(place, placement),
     });
-    this.#placements = new Notes(host, PLACEMENTS);
-    this.#keepers = new Notes(host, KEEPERS);
+    this.#placements = new MetadataMap(host, PLACEMENTS);
+    this.#keepers = new MetadataMap(host, KEEPERS);
     this.#placements.onChange((key) => this.#read(key));
     for (const key of this.#placements.names) this.#read(key);
     this.#keepers.onChange((name) => this.#readKeeper(name));
@@ -140,7 +140,7 @@ export class Ring {
     const [later, lost] = table.entries[place.partition] === placement ? [placement, known] : [known!, placement];
     // After a move each owner has heard those before it. Here one may not have.
     if (lost !== undefined && !later.owners.every((owner) => lost.writers.includes(owner)))
-      this.#noteEarlier(place, lost.writers);
+      this.#addPreviousOwners(place, lost.writers);
     if (table === before) return known!;
     this.#tables.set(place.replicas, table);
     this.#named = {};
@@ -174,16 +174,16 @@ export class Ring {
 
   /** It has the disk of `was`. Those who go by that name now may have nothing, and take themselves for whole once they have heard each other. */
   noteRenamed(name: string, was: string): void {
-    for (const place of this.heldBy(was)) this.#noteEarlier(place, [name]);
+    for (const place of this.heldBy(was)) this.#addPreviousOwners(place, [name]);
   }
 
-  forgetEarlier(place: Place, member: string): void {
+  removePreviousOwner(place: Place, member: string): void {
     const earlier = this.#earlier.get(keyOf(place));
     earlier?.delete(member);
     if (earlier?.size === 0) this.#earlier.delete(keyOf(place));
   }
 
-  onEarlier(listener: () => void): void {
+  onPreviousOwners(listener: () => void): void {
     this.#earlierListeners.add(listener);
   }
 
@@ -194,24 +194,25 @@ export class Ring {
     });
   }
 
-  runOf(name: string): KeeperRun {
-    return (this.#keepers.all(name)[0] ?? {}) as KeeperRun;
+  statusOf(name: string): NodeStatus {
+    return (this.#keepers.all(name)[0] ?? {}) as NodeStatus;
   }
 
-  join({ name, ...about }: KeeperRun & { readonly name: string; readonly zone: string | undefined }): void {
+  join({ name, ...about }: NodeStatus & { readonly name: string; readonly zone: string | undefined }): void {
     const known = Object.entries(about).filter(([, value]) => value !== undefined);
     this.#keepers.set(name, Object.fromEntries(known) as Json);
   }
 
   /** Of this process, while it takes part. */
   want(wants: readonly number[]): void {
-    if (!wants.every((replicas) => this.runOf(this.#self).wants?.includes(replicas))) this.say({ wants });
+    if (!wants.every((replicas) => this.statusOf(this.#self).wants?.includes(replicas))) this.say({ wants });
   }
 
   /** The same. */
-  say(news: KeeperRun): void {
+  say(changeLog: NodeStatus): void {
     const keeper = this.keepers.find(({ name }) => name === this.#self);
-    if (keeper !== undefined) this.join({ ...this.runOf(this.#self), name: keeper.name, zone: keeper.zone, ...news });
+    if (keeper !== undefined)
+      this.join({ ...this.statusOf(this.#self), name: keeper.name, zone: keeper.zone, ...changeLog });
   }
 
   leave(name: string): void {
@@ -226,21 +227,21 @@ export class Ring {
     this.#placements.set(keyOf(place), stored as unknown as Json);
   }
 
-  #noteEarlier(place: Place, members: readonly string[]): void {
+  #addPreviousOwners(place: Place, members: readonly string[]): void {
     if (members.length === 0) return;
     this.#earlier.set(keyOf(place), new Set([...this.earlier(place), ...members]));
     for (const listener of this.#earlierListeners) listener();
   }
 
   #readKeeper(name: string): void {
-    const { was, whole } = this.runOf(name);
+    const { was, whole } = this.statusOf(name);
     if (was !== undefined && whole === undefined) this.noteRenamed(name, was);
   }
 
   #read(key: string): void {
     for (const value of this.#placements.all(key)) {
       const { epoch, by, owners, next, earlier = NOBODY } = value as unknown as Stored;
-      this.#noteEarlier(placeOf(key), earlier);
+      this.#addPreviousOwners(placeOf(key), earlier);
       this.adopt(placeOf(key), new Placement(epoch, by, { owners, next }));
     }
   }

@@ -2,13 +2,13 @@
 import type { DataHost } from '../../data-host.ts';
 import type { KindName } from '../../records/kinds.ts';
 import { TYPES } from '../../records/records.ts';
-import { Notes } from './metadata-map.ts';
+import { MetadataMap } from './metadata-map.ts';
 
 export class StoreTypes {
-  readonly #notes: Notes;
+  readonly #notes: MetadataMap;
 
   constructor(host: DataHost) {
-    this.#notes = new Notes(host, TYPES);
+    this.#notes = new MetadataMap(host, TYPES);
   }
 
   /** None before its first write; several when processes that did not know of each other's have begun it with different ones. */

@@ -12,7 +12,7 @@ const ROUNDS = 60;
 const WRITE_MS = 5000;
 const SUCCESS = [() => true, () => false] as const;
 
-export class Sweep implements Disposable {
+export class ExpirySweep implements Disposable {
   readonly #options: QuorumOptions;
   readonly #writes: Writes;
   #round = 0;
@@ -41,11 +41,11 @@ export class Sweep implements Disposable {
   }
 
   async #look(holding: Holding): Promise<void> {
-    const { ring, line, env } = this.#options;
+    const { ring, rpc, env } = this.#options;
     const owners = ring.at(holding.place)?.owners ?? [];
     // An earlier owner may have put it off.
     if (ring.earlier(holding.place).length > 0) return;
-    if (owners.find((owner) => line.isUp(owner)) !== line.self) return;
+    if (owners.find((owner) => rpc.isUp(owner)) !== rpc.self) return;
     for (const entries of [...holding.records.namespaces]) {
       if (entries.kind !== 'cells') continue;
       for (const { namespace, kind, key, state } of [...entries].filter(({ isHeld }) => isHeld)) {

@@ -17,7 +17,7 @@ interface Whole {
 }
 
 /** The writes to one key that have not ended. */
-class Line {
+class PartitionRpc {
   whole: Whole | undefined;
   /** All that came after it, and the last for each part. */
   readonly since: Set<Promise<unknown>> = new Set();
@@ -29,7 +29,7 @@ class Line {
 }
 
 export class KeyOrder {
-  readonly #lines: Map<string, Line> = new Map();
+  readonly #lines: Map<string, PartitionRpc> = new Map();
   readonly #readsOfTurn: Map<string, Promise<unknown>[]> = new Map();
 
   /** Resolves when the writes that were called so far have ended. Undefined when they have. */
@@ -42,8 +42,8 @@ export class KeyOrder {
    * use a hot key would go one by one.
    */
   read<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const line = this.#lines.get(name);
-    const done = line === undefined ? work() : Promise.allSettled(line.all).then(work);
+    const rpc = this.#lines.get(name);
+    const done = rpc === undefined ? work() : Promise.allSettled(rpc.all).then(work);
     if (this.#readsOfTurn.size === 0) void Promise.resolve().then(() => this.#readsOfTurn.clear());
     const reads = this.#readsOfTurn.get(name) ?? [];
     reads.push(done);
@@ -52,49 +52,54 @@ export class KeyOrder {
   }
 
   write<T>(name: string, scope: Scope, work: () => Promise<T>): Promise<T> {
-    const line = this.#lines.get(name) ?? new Line();
-    this.#lines.set(name, line);
+    const rpc = this.#lines.get(name) ?? new PartitionRpc();
+    this.#lines.set(name, rpc);
     const reads = this.#readsOfTurn.get(name);
-    if (reads !== undefined) void this.#whole(name, line, undefined, () => Promise.allSettled(reads));
+    if (reads !== undefined) void this.#whole(name, rpc, undefined, () => Promise.allSettled(reads));
     this.#readsOfTurn.delete(name);
-    if (scope.kind === 'whole') return this.#whole(name, line, scope.likeness, work) as Promise<T>;
+    if (scope.kind === 'whole') return this.#whole(name, rpc, scope.likeness, work) as Promise<T>;
     const part = scope.kind === 'part' ? scope.part : undefined;
-    const before = [line.whole?.done, part === undefined ? undefined : line.parts.get(part)];
+    const before = [rpc.whole?.done, part === undefined ? undefined : rpc.parts.get(part)];
     const done = Promise.allSettled(before).then(work);
-    line.since.add(done);
-    if (part !== undefined) line.parts.set(part, done);
-    this.#afterwards(name, line, done, () => {
-      line.since.delete(done);
-      if (part !== undefined && line.parts.get(part) === done) line.parts.delete(part);
+    rpc.since.add(done);
+    if (part !== undefined) rpc.parts.set(part, done);
+    this.#afterwards(name, rpc, done, () => {
+      rpc.since.delete(done);
+      if (part !== undefined && rpc.parts.get(part) === done) rpc.parts.delete(part);
     });
     return done;
   }
 
-  #whole(name: string, line: Line, likeness: string | undefined, work: () => Promise<unknown>): Promise<unknown> {
-    const last = line.whole;
-    if (last?.work !== undefined && line.since.size === 0 && likeness !== undefined && last.likeness === likeness) {
+  #whole(
+    name: string,
+    rpc: PartitionRpc,
+    likeness: string | undefined,
+    work: () => Promise<unknown>,
+  ): Promise<unknown> {
+    const last = rpc.whole;
+    if (last?.work !== undefined && rpc.since.size === 0 && likeness !== undefined && last.likeness === likeness) {
       last.work = work;
       return last.done;
     }
-    const done = Promise.allSettled(line.all).then(() => {
+    const done = Promise.allSettled(rpc.all).then(() => {
       const begin = whole.work!;
       whole.work = undefined;
       return begin();
     });
     const whole: Whole = { likeness, done, work };
-    line.whole = whole;
-    line.since.clear();
-    line.parts.clear();
-    this.#afterwards(name, line, done, () => {
-      if (line.whole === whole) line.whole = undefined;
+    rpc.whole = whole;
+    rpc.since.clear();
+    rpc.parts.clear();
+    this.#afterwards(name, rpc, done, () => {
+      if (rpc.whole === whole) rpc.whole = undefined;
     });
     return done;
   }
 
-  #afterwards(name: string, line: Line, done: Promise<unknown>, forget: () => void): void {
+  #afterwards(name: string, rpc: PartitionRpc, done: Promise<unknown>, forget: () => void): void {
     const end = (): void => {
       forget();
-      if (line.whole === undefined && line.since.size === 0) this.#lines.delete(name);
+      if (rpc.whole === undefined && rpc.since.size === 0) this.#lines.delete(name);
     };
     done.then(end, end);
   }

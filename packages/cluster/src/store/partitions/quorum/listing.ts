@@ -4,12 +4,12 @@ import { CoreError } from '../../../protocol/errors.ts';
 import { recordOf, valueOf } from '../../expiry/expiring-record.ts';
 import { KIND_NAMES, type KindName, kinds } from '../../records/kinds.ts';
 import { pause, within } from '../../replication/within.ts';
-import type { EarlierOwners } from './previous-owners.ts';
-import { Asked } from '../rpc/partition-rpc.ts';
 import type { Place } from '../placement/placement.ts';
-import { bodyOf, byNearness, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
 import { PARTITIONS } from '../placement/ring.ts';
-import { sloppily } from './sloppy-quorum.ts';
+import { RequestType } from '../rpc/partition-rpc.ts';
+import type { PreviousOwners } from './previous-owners.ts';
+import { bodyOf, byNearness, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
+import { responsiveSloppyReplicas } from './sloppy-quorum.ts';
 
 /** Partitions that are asked for at once. */
 const AT_ONCE = 16;
@@ -21,9 +21,9 @@ type KeyDigest = ReadonlyMap<string, boolean>;
 export class Listing {
   readonly #options: QuorumOptions;
   readonly #reads: Reads;
-  readonly #earlier: EarlierOwners;
+  readonly #earlier: PreviousOwners;
 
-  constructor(options: QuorumOptions, reads: Reads, earlier: EarlierOwners) {
+  constructor(options: QuorumOptions, reads: Reads, earlier: PreviousOwners) {
     this.#earlier = earlier;
     this.#options = options;
     this.#reads = reads;
@@ -53,15 +53,15 @@ export class Listing {
 
   /** What so many owners say, and before them earlier ones. */
   async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyDigest[]> {
-    const { env, ring, line, gatheringUntil } = this.#options;
+    const { env, ring, rpc, gatheringUntil } = this.#options;
     for (;;) {
       const earlier = ring.earlier(place);
       const owed =
         earlier.length === 0
           ? []
-          : await this.#earlier.ask(place, Asked.keys, this.#question(namespace, kind, 0), settings);
+          : await this.#earlier.ask(place, RequestType.keys, this.#question(namespace, kind, 0), settings);
       const standIns = this.#standIns(place, settings);
-      const owners = [...byNearness(ring.at(place)?.owners ?? [], line), ...standIns];
+      const owners = [...byNearness(ring.at(place)?.owners ?? [], rpc), ...standIns];
       const lists = await this.#inTurn(owners, settings.answers, (owner) =>
         standIns.includes(owner)
           ? this.#ofStandIn(owner, place, this.#question(namespace, kind, 0), settings)
@@ -71,7 +71,7 @@ export class Listing {
       if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
       if (this.#options.isClosed()) throw stopped();
       const now = env.clock.monotonic();
-      const isLasting = now >= gatheringUntil && owners.filter((owner) => line.isUp(owner)).length < settings.answers;
+      const isLasting = now >= gatheringUntil && owners.filter((owner) => rpc.isUp(owner)).length < settings.answers;
       if (isLasting || Instant.add(now, AGAIN_MS) >= settings.until) {
         const message = `the keys of store "${namespace}" cannot be listed: too few processes answer`;
         throw new CoreError('unavailable', message, { retryable: true });
@@ -82,12 +82,14 @@ export class Listing {
 
   /** Only where too few owners are left: one that is just slow knows more. */
   #standIns(place: Place, { isSloppy, answers }: ReadSettings): string[] {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const placement = ring.at(place);
     if (!isSloppy || placement === undefined) return [];
     const { owners } = placement;
-    if (owners.filter((owner) => line.isUp(owner) && !line.isSilent(owner)).length >= answers) return [];
-    return sloppily(placement, place, this.#options, answers).filter((member) => !owners.includes(member));
+    if (owners.filter((owner) => rpc.isUp(owner) && !rpc.isSilent(owner)).length >= answers) return [];
+    return responsiveSloppyReplicas(placement, place, this.#options, answers).filter(
+      (member) => !owners.includes(member),
+    );
   }
 
   /** Until so many have answered. The next is also asked when one is slow. */
@@ -129,7 +131,7 @@ export class Listing {
     body: Uint8Array,
     { until }: ReadSettings,
   ): Promise<KeyDigest | undefined> {
-    const bytes = await this.#ask(owner, { asked: Asked.keys, place, body }, until);
+    const bytes = await this.#ask(owner, { asked: RequestType.keys, place, body }, until);
     return bytes && read(bytes);
   }
 
@@ -141,7 +143,7 @@ export class Listing {
   ): Promise<KeyDigest | undefined> {
     const bytes = await this.#ask(
       member,
-      { asked: Asked.owed, place, body: Uint8Array.of(Asked.keys, ...body) },
+      { asked: RequestType.owed, place, body: Uint8Array.of(RequestType.keys, ...body) },
       until,
     );
     return bytes && (bytes.length > 1 ? read(bytes.subarray(1)) : new Map());
@@ -152,11 +154,11 @@ export class Listing {
     { asked, place, body }: { asked: number; place: Place; body: Uint8Array },
     until: Instant,
   ): Promise<Uint8Array | undefined> {
-    const { env, line, holdings } = this.#options;
+    const { env, rpc, holdings } = this.#options;
     return bodyOf(
-      member === line.self
+      member === rpc.self
         ? holdings.answer({ asked, place, body: new ByteReader(body) })
-        : await line.ask(member, asked, place, body, leftMs(until, env.clock.monotonic())),
+        : await rpc.ask(member, asked, place, body, leftMs(until, env.clock.monotonic())),
     );
   }
 

@@ -8,7 +8,7 @@ import { isNumbered } from '../../tombstones/tombstones.ts';
 import type { Target } from '../replicas/holdings.ts';
 
 /** `answers`: undefined for one that had nothing. */
-export function unasked<K extends KindName>(
+export function missingTombstones<K extends KindName>(
   { kind, besides = [] }: Target<K>,
   answers: readonly (States[K] | undefined)[],
 ): string[] {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { DataNode } from '../../data-node.ts';
 import { SimApps } from '../../testing/apps.fixture.ts';
-import { HandOver } from '../replicas/hinted-handoff.ts';
+import { HandoffDriver } from '../replicas/hinted-handoff.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `key ${10 + at}`);
 const keysOf = (side: string): string[] => KEYS.map((key) => `${side} ${key}`);
@@ -67,7 +67,7 @@ test('what was read from one that was replaced while it was cut off can be remov
   await apps.world.run({ forMs: 15_000 });
   await apps.within('e', (node) => Promise.allSettled(ALL.map((key) => carts(node).add(key, 'tea', { copies: 1 }))));
   await apps.world.run({ forMs: 70_000 });
-  const handingOver = vi.spyOn(HandOver.prototype, 'look').mockImplementation(() => {});
+  const handingOver = vi.spyOn(HandoffDriver.prototype, 'look').mockImplementation(() => {});
   cut[Symbol.dispose]();
   await apps.world.run({ forMs: 60_000 });
   const removed = await apps.within('e', async (node) => {

@@ -7,10 +7,10 @@
 import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { within } from '../../replication/within.ts';
-import type { Holdings } from '../replicas/holdings.ts';
-import { Asked, type Line } from '../rpc/partition-rpc.ts';
 import type { Place } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
+import type { Holdings } from '../replicas/holdings.ts';
+import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
 
 /** Between looks at whether those who have not answered are silent. */
 const LOOK_MS = 50;
@@ -18,10 +18,10 @@ const LOOK_MS = 50;
 const REVIEW_MS = 5000;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-export interface EarlierOwnersOptions {
+export interface PreviousOwnersOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>;
   readonly ring: Ring;
-  readonly line: Line;
+  readonly rpc: PartitionRpc;
   readonly holdings: Holdings;
 }
 
@@ -32,14 +32,14 @@ interface Reading {
   readonly until: Instant;
 }
 
-export class EarlierOwners implements Disposable {
-  readonly #options: EarlierOwnersOptions;
+export class PreviousOwners implements Disposable {
+  readonly #options: PreviousOwnersOptions;
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(options: EarlierOwnersOptions) {
+  constructor(options: PreviousOwnersOptions) {
     this.#options = options;
-    options.ring.onEarlier(() => this.#reviewLater());
+    options.ring.onPreviousOwners(() => this.#reviewLater());
     this.#reviewLater();
   }
 
@@ -50,13 +50,13 @@ export class EarlierOwners implements Disposable {
 
   /** What those say to a question (`state`, `excerpt`, `keys`) who have something that the owners may lack. Undefined when one that is there was not heard, or too many are away. */
   async ask(place: Place, asked: number, body: Uint8Array, settings: Reading): Promise<Uint8Array[] | undefined> {
-    const { env, ring, line } = this.#options;
+    const { env, ring, rpc } = this.#options;
     const writer = new ByteWriter(1 + body.length);
     writer.u8(asked);
     writer.raw(body);
     const question = writer.take();
     const earlier = ring.earlier(place);
-    const awaited = new Set(earlier.filter((member) => line.isUp(member)));
+    const awaited = new Set(earlier.filter((member) => rpc.isUp(member)));
     const away = ring.keepers.filter(({ name }) => earlier.includes(name) && !awaited.has(name));
     // So many may be left out, and each write is still with one that was heard.
     const spare = settings.isSloppy ? earlier.length : place.replicas - settings.answers - away.length;
@@ -68,25 +68,25 @@ export class EarlierOwners implements Disposable {
         awaited.delete(member);
       }),
     );
-    while (awaited.size > spare || [...awaited].some((member) => !line.isSilent(member)))
+    while (awaited.size > spare || [...awaited].some((member) => !rpc.isSilent(member)))
       await within(env, LOOK_MS, all);
     return answers.every((answer) => answer !== undefined) ? answers.filter(({ length }) => length > 0) : undefined;
   }
 
   /** Empty when it has nothing to say, and undefined when that is not known. */
   async #of(member: string, place: Place, question: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
-    const { ring, line, holdings } = this.#options;
+    const { ring, rpc, holdings } = this.#options;
     const placement = ring.at(place);
     const answer =
-      member === line.self
+      member === rpc.self
         ? ({ kind: 'done', body: holdings.owed(place, new ByteReader(question)) } as const)
-        : await line.ask(member, Asked.owed, place, question, timeoutMs);
+        : await rpc.ask(member, RequestType.owed, place, question, timeoutMs);
     if (answer.kind === 'moved') return undefined;
     // It runs without having opened a store, or cannot be reached after all.
     if (answer.kind === 'failed') return answer.outcome === 'not-applied' ? NOTHING : undefined;
     // Who refuses is of a release that does not know the question.
     if (answer.kind === 'done' && answer.body[0] === 1) return answer.body.subarray(1);
-    if (ring.at(place) === placement) ring.forgetEarlier(place, member);
+    if (ring.at(place) === placement) ring.removePreviousOwner(place, member);
     return NOTHING;
   }
 
@@ -97,13 +97,13 @@ export class EarlierOwners implements Disposable {
   }
 
   async #review(): Promise<void> {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const keepers = new Set(ring.keepers.map(({ name }) => name));
     for (const place of ring.contested)
       for (const member of ring.earlier(place)) {
         if (this.#isClosed) return;
-        if (line.isUp(member)) await this.#of(member, place, NOTHING, REVIEW_MS);
-        else if (!keepers.has(member)) ring.forgetEarlier(place, member);
+        if (rpc.isUp(member)) await this.#of(member, place, NOTHING, REVIEW_MS);
+        else if (!keepers.has(member)) ring.removePreviousOwner(place, member);
       }
     this.#timer = undefined;
     this.#reviewLater();

@@ -5,8 +5,8 @@ import type { DataNode } from '../../data-node.ts';
 import { SimApps } from '../../testing/apps.fixture.ts';
 import { targetOf } from '../partitions.ts';
 import { Placement } from '../placement/placement.ts';
+import { ReadCoalescer } from './read-coalescer.ts';
 import { Reads } from './reads.ts';
-import { SharedReads } from './read-coalescer.ts';
 
 /** Time stands still until `due` is run. */
 function still(): { readonly env: Env; readonly due: (() => void)[] } {
@@ -20,7 +20,7 @@ function still(): { readonly env: Env; readonly due: (() => void)[] } {
 
 test('of reads that are asked for at once a few go alone, and the others share one that begins after all have come', async () => {
   const { env, due } = still();
-  const reads = new SharedReads(env);
+  const reads = new ReadCoalescer(env);
   let written = 1;
   const ends: (() => void)[] = [];
   const begin = (): Promise<number> => {
@@ -63,7 +63,7 @@ test('reads are spread over those who keep a key, but where a write may be misse
   const owners = ['a', 'b', 'c'];
   const placement = new Placement(1, 'a', { owners, next: owners });
   const asked: string[] = [];
-  const line = {
+  const rpc = {
     self: 'x',
     isUp: () => true,
     isSilent: () => false,
@@ -74,7 +74,7 @@ test('reads are spread over those who keep a key, but where a write may be misse
   };
   const holdings = { state: () => new Uint8Array(0) };
   const reads = new Reads(
-    { env, ring: { at: () => placement, earlier: () => [] }, line, holdings } as never,
+    { env, ring: { at: () => placement, earlier: () => [] }, rpc, holdings } as never,
     {} as never,
   );
   const counts = async (answers: number, copies: number = 2): Promise<number[]> => {
@@ -87,6 +87,6 @@ test('reads are spread over those who keep a key, but where a write may be misse
   expect(await counts(1)).toEqual([30, 0, 0]);
   expect(await counts(2, 1)).toEqual([30, 30, 0]);
   expect(await counts(1, 3)).toEqual([10, 10, 10]);
-  line.self = 'b';
+  rpc.self = 'b';
   expect(await counts(2)).toEqual([15, 0, 15]);
 });

@@ -10,7 +10,7 @@ const ALONE = 8;
 /** Others wait for so long for each other. */
 const GATHER_MS = 2;
 
-export class SharedReads {
+export class ReadCoalescer {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #underWay: Map<string, number> = new Map();
   readonly #gathering: Map<string, Promise<unknown>> = new Map();

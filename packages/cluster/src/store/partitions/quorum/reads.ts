@@ -12,16 +12,16 @@ import { type KindName, kinds, type States } from '../../records/kinds.ts';
 import { writeChanges } from '../../replication/codec.ts';
 import { pause, within } from '../../replication/within.ts';
 import { observedStateOf, SESSION_AHEAD, type SessionGuard } from '../../sessions/observed-state.ts';
-import { Attempts } from './retries.ts';
-import type { EarlierOwners } from './previous-owners.ts';
-import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from '../replicas/holdings.ts';
-import { type Answer, Asked, type Line } from '../rpc/partition-rpc.ts';
-import type { News } from '../changes/change-log.ts';
+import type { ChangeLog } from '../changes/change-log.ts';
 import { majority, type Place, type Placement } from '../placement/placement.ts';
-import { expectSameType } from '../rpc/refusals.ts';
 import type { Ring } from '../placement/ring.ts';
-import { sloppily, standingIn } from './sloppy-quorum.ts';
-import { unasked } from './missing-tombstones.ts';
+import { type Holdings, nameOf, type Target, writeTarget, writeTexts } from '../replicas/holdings.ts';
+import { type PartitionResponse, type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
+import { expectSameType } from '../rpc/refusals.ts';
+import { missingTombstones } from './missing-tombstones.ts';
+import type { PreviousOwners } from './previous-owners.ts';
+import { Retries } from './retries.ts';
+import { responsiveSloppyReplicas, sloppyReplicas } from './sloppy-quorum.ts';
 
 /** Another owner is asked when one has not answered for so long. */
 export const HEDGE_MS = 200;
@@ -48,9 +48,9 @@ const STOPPED_MS = 500;
 export interface QuorumOptions {
   readonly env: Env;
   readonly ring: Ring;
-  readonly line: Line;
+  readonly rpc: PartitionRpc;
   readonly holdings: Holdings;
-  readonly news: News;
+  readonly changeLog: ChangeLog;
   /** Until then others may be on their way to this process, which has just started: whoever is missing is waited for. */
   readonly gatheringUntil: Instant;
   /** The process has stopped. */
@@ -61,7 +61,7 @@ export const stopped = (): CoreError => new CoreError('stopped', 'this node was 
 
 type Read<S> =
   | { readonly state: S }
-  /** `writers`: see `unasked.ts`. */
+  /** `writers`: see `missingTombstones.ts`. */
   | {
       readonly why: string;
       readonly isLasting: boolean;
@@ -72,17 +72,17 @@ type Read<S> =
 
 export class Reads {
   readonly #options: QuorumOptions;
-  readonly #earlier: EarlierOwners;
+  readonly #earlier: PreviousOwners;
   /** Of writes, too. */
-  readonly attempts: Attempts;
+  readonly retries: Retries;
   #turn = 0;
   /** Copies that were found behind, and mended. */
   repairs = 0;
 
-  constructor(options: QuorumOptions, earlier: EarlierOwners) {
+  constructor(options: QuorumOptions, earlier: PreviousOwners) {
     this.#options = options;
     this.#earlier = earlier;
-    this.attempts = new Attempts(options.env);
+    this.retries = new Retries(options.env);
   }
 
   /** Rejects with `CoreError`, `unavailable`, when too few owners answer. */
@@ -90,7 +90,7 @@ export class Reads {
     const { env, ring, gatheringUntil } = this.#options;
     let asked = settings;
     let target = settings.sight === undefined ? given : { ...given, besides: settings.sight.wanted.context.actors };
-    this.attempts.begin(env.clock.monotonic());
+    this.retries.begin(env.clock.monotonic());
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const placement = ring.at(target.place);
       const earlier = ring.earlier(target.place);
@@ -115,29 +115,29 @@ export class Reads {
       // Nobody was asked, others are to be, or all are only starting.
       const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);
       const isFree = placement === undefined || isMoved || now < gatheringUntil;
-      await (isFree ? pause(env, waitMs) : this.attempts.pause(waitMs, settings.until));
+      await (isFree ? pause(env, waitMs) : this.retries.pause(waitMs, settings.until));
     }
   }
 
   /** How many can be asked. */
   #there(place: Place, { isSloppy }: ReadSettings): number {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const placement = ring.at(place)!;
-    const keeping = isSloppy ? standingIn(placement, place, this.#options) : placement.owners;
-    return keeping.filter((member) => line.isUp(member)).length;
+    const keeping = isSloppy ? sloppyReplicas(placement, place, this.#options) : placement.owners;
+    return keeping.filter((member) => rpc.isUp(member)).length;
   }
 
   async #withEarlier<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<Read<States[K]>> {
     const answers = await this.#earlier.ask(target.place, ...questionOf(target, 0), settings);
     if (answers === undefined) return { why: CONTESTED, isLasting: false };
     const states = answers.map((bytes) => decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
-    const { env, ring, line } = this.#options;
+    const { env, ring, rpc } = this.#options;
     const placement = ring.at(target.place)!;
     const read = await this.#once(target, placement, settings, states);
     if (states.length === 0 || !('state' in read)) return read;
     // They may not reach the owners, which remove only what they have: what has been read must be there.
     const timeoutMs = Math.max(1, settings.until - env.clock.monotonic());
-    const owners = placement.writers.filter((member) => line.isUp(member) && !line.isSilent(member));
+    const owners = placement.writers.filter((member) => rpc.isUp(member) && !rpc.isSilent(member));
     const mended = Promise.all(owners.map((member) => this.#mend(member, target, placement, read.state, timeoutMs)));
     await within(env, Math.min(timeoutMs, HEDGE_MS), mended);
     return read;
@@ -151,12 +151,12 @@ export class Reads {
     earlier: readonly States[K][] = [],
   ): Promise<Read<States[K]>> {
     const { answers, isSloppy, until, sight } = settings;
-    const { env, line } = this.#options;
+    const { env, rpc } = this.#options;
     const keeping = isSloppy
-      ? sloppily(placement, target.place, this.#options, answers)
+      ? responsiveSloppyReplicas(placement, target.place, this.#options, answers)
       : this.#inTurn(placement.owners, target.place, settings);
-    const nodes = byNearness(keeping, line);
-    const up = nodes.filter((member) => line.isUp(member)).length;
+    const nodes = byNearness(keeping, rpc);
+    const up = nodes.filter((member) => rpc.isUp(member)).length;
     if (up < answers)
       return Promise.resolve({
         why: `${answers} of its replicas must respond, and ${up} ${up === 1 ? 'is' : 'are'} reachable`,
@@ -208,14 +208,14 @@ export class Reads {
           return resolve({ why: 'its replicas do not respond', isLasting: false });
         if (now < kernel.deadline!) return lookAt(kernel.deadline!);
         // To go round one that says nothing adds to nobody's load.
-        const mayGoOn = now >= end || turnedTo.some((member) => line.isSilent(member)) || this.attempts.take();
+        const mayGoOn = now >= end || turnedTo.some((member) => rpc.isSilent(member)) || this.retries.take();
         return mayGoOn ? step({ kind: 'tick' }) : lookAt(Math.min(end, now + HEDGE_MS));
       };
       const step = (input: ReadRepairInput<string, States[K]>): void => {
         if (phase === 'left') return;
         if (input.kind === 'state' && phase === 'reading') {
           heard.push(input.state);
-          const writers = unasked(target, heard);
+          const writers = missingTombstones(target, heard);
           if (writers.length > 0) {
             phase = 'left';
             timer?.[Symbol.dispose]();
@@ -255,7 +255,7 @@ export class Reads {
 
   /** Whether somebody stands in by now who did not when a read began. */
   #hasOthers(place: Place, answers: number, before: readonly string[]): boolean {
-    const there = sloppily(this.#options.ring.at(place)!, place, this.#options, answers);
+    const there = responsiveSloppyReplicas(this.#options.ring.at(place)!, place, this.#options, answers);
     return there.some((member) => !before.includes(member));
   }
 
@@ -263,10 +263,10 @@ export class Reads {
   #inTurn(owners: readonly string[], { replicas }: Place, { answers, copies }: ReadSettings): readonly string[] {
     if (!readWriteFacts(replicas, Math.min(answers, replicas), copies).readsSeeWrites) return owners;
     // This process answers itself in any case.
-    const others = owners.filter((owner) => owner !== this.#options.line.self);
+    const others = owners.filter((owner) => owner !== this.#options.rpc.self);
     this.#turn = (this.#turn + 1) % Math.max(1, others.length);
     const turned = [...others.slice(this.#turn), ...others.slice(0, this.#turn)];
-    return others.length === owners.length ? turned : [this.#options.line.self, ...turned];
+    return others.length === owners.length ? turned : [this.#options.rpc.self, ...turned];
   }
 
   async #ask<K extends KindName>(
@@ -275,12 +275,12 @@ export class Reads {
     answers: number,
     timeoutMs: number,
   ): Promise<ReadRepairInput<string, States[K]>> {
-    const { line, holdings } = this.#options;
-    let answer: Uint8Array | Answer;
-    if (from === line.self) answer = holdings.state(target, answers);
+    const { rpc, holdings } = this.#options;
+    let answer: Uint8Array | PartitionResponse;
+    if (from === rpc.self) answer = holdings.state(target, answers);
     else {
       const [asked, body] = questionOf(target, answers);
-      answer = await line.ask(from, asked, target.place, body, timeoutMs);
+      answer = await rpc.ask(from, asked, target.place, body, timeoutMs);
     }
     const bytes = bodyOf(answer);
     if (bytes === undefined) return { kind: 'error', from };
@@ -295,9 +295,9 @@ export class Reads {
     state: States[K],
     timeoutMs: number,
   ): Promise<ReadRepairInput<string, States[K]>> {
-    const { line, holdings } = this.#options;
+    const { rpc, holdings } = this.#options;
     const changes = [{ namespace, kind, key, state: encodeState({ kind, state }) }];
-    if (member === line.self) {
+    if (member === rpc.self) {
       holdings.take(holdings.hold(place), changes);
       const written = holdings.written();
       if (written && !(await isDurableWithin(this.#options.env, timeoutMs, written)))
@@ -305,8 +305,8 @@ export class Reads {
     } else {
       const writer = new ByteWriter(256);
       writeChanges(changes, writer);
-      const asked = placement.writers.includes(member) ? Asked.changes : Asked.lent;
-      const answer = await line.ask(member, asked, place, writer.take(), timeoutMs);
+      const asked = placement.writers.includes(member) ? RequestType.changes : RequestType.lent;
+      const answer = await rpc.ask(member, asked, place, writer.take(), timeoutMs);
       if (answer.kind !== 'done') return { kind: 'error', from: member };
     }
     return { kind: 'repaired', from: member };
@@ -319,11 +319,11 @@ function questionOf(target: Target, answers: number): [asked: number, body: Uint
   writeTarget(target, writer);
   const texts = target.within ?? target.besides;
   if (texts !== undefined) writeTexts(texts, writer);
-  return [target.within === undefined ? Asked.state : Asked.excerpt, writer.take()];
+  return [target.within === undefined ? RequestType.state : RequestType.excerpt, writer.take()];
 }
 
 /** Of an answer of this process or another one; undefined when there is none. Throws `TypeError` when the store is of another type there. */
-export function bodyOf(answer: Uint8Array | Answer): Uint8Array | undefined {
+export function bodyOf(answer: Uint8Array | PartitionResponse): Uint8Array | undefined {
   if (answer instanceof Uint8Array) return answer;
   if (answer.kind === 'refused') expectSameType(answer);
   return answer.kind === 'done' ? answer.body : undefined;
@@ -336,11 +336,11 @@ export function unplaced({ keepers }: Ring, { replicas }: Place): string {
 }
 
 /** This process first; those who are silent, and then those who cannot be reached, last. */
-export function byNearness(members: readonly string[], line: Line): string[] {
+export function byNearness(members: readonly string[], rpc: PartitionRpc): string[] {
   const distance = (member: string): number => {
-    if (member === line.self) return 0;
-    if (!line.isUp(member)) return 3;
-    return line.isSilent(member) ? 2 : 1;
+    if (member === rpc.self) return 0;
+    if (!rpc.isUp(member)) return 3;
+    return rpc.isSilent(member) ? 2 : 1;
   };
   return [...members].sort((a, b) => distance(a) - distance(b));
 }

@@ -2,18 +2,18 @@ import { Instant } from '@quorate/patterns/base';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { pause } from '../../replication/within.ts';
-import type { Answer } from '../rpc/partition-rpc.ts';
 import { Placement } from '../placement/placement.ts';
+import type { PartitionResponse } from '../rpc/partition-rpc.ts';
 import { type QuorumOptions, Reads } from './reads.ts';
 
 const READS = 1000;
 const owners = ['b', 'c', 'd'];
 const placement = new Placement(1, 'b', { owners, next: owners });
-const NOTHING: Answer = { kind: 'done', body: new Uint8Array(0) };
+const NOTHING: PartitionResponse = { kind: 'done', body: new Uint8Array(0) };
 
 interface Owners {
   readonly answerMs: number;
-  answer(nowMs: number): Answer;
+  answer(nowMs: number): PartitionResponse;
   readonly isSilent?: boolean;
 }
 
@@ -24,15 +24,15 @@ async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promis
   let asked = 0;
   const reading = world.node('a').call(async (env) => {
     const startedAt = env.clock.monotonic();
-    const ask = async (): Promise<Answer> => {
+    const ask = async (): Promise<PartitionResponse> => {
       asked += 1;
       await pause(env, answerMs);
       return answer(env.clock.monotonic() - startedAt);
     };
-    const line = { self: 'a', isUp: () => true, isSilent: () => isSilent, ask };
+    const rpc = { self: 'a', isUp: () => true, isSilent: () => isSilent, ask };
     const options = {
       env,
-      line,
+      rpc,
       ring: { at: () => placement, earlier: () => [] },
       gatheringUntil: startedAt,
       isClosed: () => false,
@@ -56,7 +56,7 @@ test('to go round one that is silent takes nothing of the budget', async () => {
 });
 
 test('reads that are refused for long are tried again seldom, and all succeed in the end', async () => {
-  const answer = (nowMs: number): Answer => (nowMs < 1500 ? { kind: 'refused', why: 'not yet' } : NOTHING);
+  const answer = (nowMs: number): PartitionResponse => (nowMs < 1500 ? { kind: 'refused', why: 'not yet' } : NOTHING);
   const { asked, done } = await outcomeOf({ answerMs: 1, answer });
   expect(done).toBe(READS);
   expect(asked).toBeLessThan(9 * READS);

@@ -7,7 +7,7 @@ import { pause } from '../../replication/within.ts';
 /** So often a call is tried again whatever the budget says: it may wait for what no other call brings about. */
 const SPARING_MS = 1000;
 
-export class Attempts {
+export class Retries {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #budget: RetryBudget = new RetryBudget();
 

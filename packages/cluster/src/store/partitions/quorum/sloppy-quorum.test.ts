@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { DataNode } from '../../data-node.ts';
 import { SimApps } from '../../testing/apps.fixture.ts';
-import type { Line } from '../rpc/partition-rpc.ts';
 import { Placement } from '../placement/placement.ts';
 import { PARTITIONS, type Ring } from '../placement/ring.ts';
-import { standingIn } from './sloppy-quorum.ts';
+import type { PartitionRpc } from '../rpc/partition-rpc.ts';
+import { sloppyReplicas } from './sloppy-quorum.ts';
 
 const owners = ['a', 'b', 'c'];
 const placement = new Placement(1, 'a', { owners, next: owners });
@@ -12,9 +12,9 @@ const placement = new Placement(1, 'a', { owners, next: owners });
 /** For each partition, who takes the part of `a` and `b`. */
 function standIns(names: string): string[][] {
   const ring = { keepers: [...names].map((name) => ({ name })) } as unknown as Ring;
-  const line = { isUp: (name: string) => name > 'b' } as unknown as Line;
+  const rpc = { isUp: (name: string) => name > 'b' } as unknown as PartitionRpc;
   return Array.from({ length: PARTITIONS }, (_, partition) =>
-    standingIn(placement, { replicas: 3, partition }, { ring, line }).slice(1),
+    sloppyReplicas(placement, { replicas: 3, partition }, { ring, rpc }).slice(1),
   );
 }
 
@@ -34,9 +34,9 @@ test('where too few are left, those stand in who are there', () => {
 test('one of another zone than that of the copy that is left stands in first', () => {
   const keepers = [...'abcdefgh'].map((name) => ({ name, zone: 'cdef'.includes(name) ? 'east' : 'west' }));
   const ring = { keepers } as unknown as Ring;
-  const line = { isUp: (name: string) => name > 'b' } as unknown as Line;
+  const rpc = { isUp: (name: string) => name > 'b' } as unknown as PartitionRpc;
   for (let partition = 0; partition < PARTITIONS; partition++)
-    expect(standingIn(placement, { replicas: 3, partition }, { ring, line }).join('')).toMatch(/[gh]/);
+    expect(sloppyReplicas(placement, { replicas: 3, partition }, { ring, rpc }).join('')).toMatch(/[gh]/);
 });
 
 const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3, sloppy: true });

@@ -1,13 +1,13 @@
 /** Who takes the part of owners that are away, for stores that say `sloppy`. */
 import { HashRing, hashKey, spread } from '@quorate/patterns/partitioning';
 import { sloppyQuorum } from '@quorate/patterns/quorum';
-import type { Line } from '../rpc/partition-rpc.ts';
 import type { Place, Placement } from '../placement/placement.ts';
 import type { Ring, StorageNode } from '../placement/ring.ts';
+import type { PartitionRpc } from '../rpc/partition-rpc.ts';
 
 interface Known {
   readonly ring: Ring;
-  readonly line: Line;
+  readonly rpc: PartitionRpc;
 }
 
 /** Enough for shares that differ by a quarter. */
@@ -27,11 +27,11 @@ function walk(ring: Ring, keepers: readonly StorageNode[], partition: number): s
 }
 
 /** As many as there are owners: those who are there, and whoever takes the part of the others. */
-export function standingIn(
+export function sloppyReplicas(
   { owners }: Placement,
   { partition }: Place,
-  { ring, line }: Known,
-  isUp: (member: string) => boolean = (member) => line.isUp(member),
+  { ring, rpc }: Known,
+  isUp: (member: string) => boolean = (member) => rpc.isUp(member),
 ): string[] {
   if (owners.every(isUp)) return [...owners];
   const { keepers } = ring;
@@ -44,17 +44,17 @@ export function standingIn(
 }
 
 /** The same, and where fewer than `needed` of them are not silent, those who would stand in for the silent too. Only then: one may just be slow, and what is with a stand-in can be missed. */
-export function sloppily(
+export function responsiveSloppyReplicas(
   placement: Placement,
   place: Place,
   options: Known,
   needed: number,
-  isUp: (member: string) => boolean = (member) => options.line.isUp(member),
+  isUp: (member: string) => boolean = (member) => options.rpc.isUp(member),
 ): string[] {
-  const { line } = options;
-  const there = standingIn(placement, place, options, isUp);
-  const silent = there.filter((member) => line.isSilent(member)).length;
+  const { rpc } = options;
+  const there = sloppyReplicas(placement, place, options, isUp);
+  const silent = there.filter((member) => rpc.isSilent(member)).length;
   if (silent === 0 || there.length - silent >= needed) return there;
-  const answering = standingIn(placement, place, options, (member) => isUp(member) && !line.isSilent(member));
+  const answering = sloppyReplicas(placement, place, options, (member) => isUp(member) && !rpc.isSilent(member));
   return [...new Set([...answering, ...there])];
 }

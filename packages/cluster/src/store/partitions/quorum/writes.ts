@@ -15,16 +15,16 @@ import { isDurableWithin } from '../../disk/disk-timeout.ts';
 import { encodeState } from '../../records/entry.ts';
 import type { KindName } from '../../records/kinds.ts';
 import type { Change } from '../../records/records.ts';
-import type { Standstill } from '../../recovery/pause-detector.ts';
+import type { PauseDetector } from '../../recovery/pause-detector.ts';
 import { MergeResult } from '../../replication/anti-entropy.ts';
 import { writeChanges } from '../../replication/codec.ts';
 import { pause, within } from '../../replication/within.ts';
 import { observedStateOf, SessionGuard } from '../../sessions/observed-state.ts';
 import { nameOf, readTarget, type Target, writeTarget } from '../replicas/holdings.ts';
-import { type Answer, Asked, type Question } from '../rpc/partition-rpc.ts';
-import { byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped, unplaced } from './reads.ts';
+import { type PartitionRequest, type PartitionResponse, RequestType } from '../rpc/partition-rpc.ts';
 import { expectSameType, PROCESS_PAUSED } from '../rpc/refusals.ts';
-import { sloppily, standingIn } from './sloppy-quorum.ts';
+import { byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped, unplaced } from './reads.ts';
+import { responsiveSloppyReplicas, sloppyReplicas } from './sloppy-quorum.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
@@ -36,7 +36,7 @@ export type WriteSettings = ReadSettings;
 export class Writes {
   readonly #options: QuorumOptions;
   readonly #reads: Reads;
-  readonly #standstill: Pick<Standstill, 'doubt'>;
+  readonly #pauses: Pick<PauseDetector, 'doubt'>;
   readonly #members: Pick<Members, 'isThere'>;
   /** Writes that others have asked for, and that are not answered yet. */
   owed = 0;
@@ -44,11 +44,11 @@ export class Writes {
   constructor(
     options: QuorumOptions,
     reads: Reads,
-    standstill: Pick<Standstill, 'doubt'>,
+    pauses: Pick<PauseDetector, 'doubt'>,
     members: Pick<Members, 'isThere'>,
   ) {
     this.#members = members;
-    this.#standstill = standstill;
+    this.#pauses = pauses;
     this.#options = options;
     this.#reads = reads;
   }
@@ -56,10 +56,10 @@ export class Writes {
   /** Rejects with `CoreError`: `not-applied` when nobody was asked to do it, `unknown` when somebody was. */
   async write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
     const { env, gatheringUntil } = this.#options;
-    const { attempts } = this.#reads;
+    const { retries } = this.#reads;
     const startedAt = env.clock.monotonic();
     if (startedAt >= settings.until) throw notWritten(target, 'it timed out while queued behind earlier calls');
-    attempts.begin(startedAt);
+    retries.begin(startedAt);
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const failure = await this.#attempt(target, edit, settings);
       if (failure === undefined) return;
@@ -67,12 +67,12 @@ export class Writes {
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
       // All are only starting, or nobody was asked.
       const isFree = env.clock.monotonic() < gatheringUntil || !this.canBeAsked(target);
-      await (isFree ? pause(env, waitMs) : attempts.pause(waitMs, settings.until));
+      await (isFree ? pause(env, waitMs) : retries.pause(waitMs, settings.until));
     }
   }
 
   /** The answer to another process that wants a key changed here. */
-  async answer({ place, body }: Question): Promise<Uint8Array | Answer> {
+  async answer({ place, body }: PartitionRequest): Promise<Uint8Array | PartitionResponse> {
     const { env } = this.#options;
     const target = readTarget(place, body);
     const edit: Edit = { name: body.text(), args: JSON.parse(body.text()) as Json[], atMs: body.int() };
@@ -86,7 +86,7 @@ export class Writes {
     const until = Instant.add(env.clock.monotonic(), leftMs);
     this.owed += 1;
     try {
-      await this.#make(target, edit, { copies, answers, isSloppy, until, sight }, this.#standstill.doubt());
+      await this.#make(target, edit, { copies, answers, isSloppy, until, sight }, this.#pauses.doubt());
       return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
     } catch (error) {
       // Send only the reason: the requesting process adds the key's name to its own error.
@@ -99,8 +99,8 @@ export class Writes {
   }
 
   canBeAsked({ place }: Target): boolean {
-    const { ring, line } = this.#options;
-    return ring.at(place)?.owners.some((owner) => line.isUp(owner) && !line.isSilent(owner)) === true;
+    const { ring, rpc } = this.#options;
+    return ring.at(place)?.owners.some((owner) => rpc.isUp(owner) && !rpc.isSilent(owner)) === true;
   }
 
   /** Undefined when it is done; else why nothing was, which may be otherwise shortly. Rejects when there is no use in waiting. */
@@ -119,26 +119,32 @@ export class Writes {
 
   /** Why nothing was done, and may be tried again; undefined when it is done. */
   async #try(target: Target, edit: Edit, settings: WriteSettings): Promise<string | undefined> {
-    const { env, ring, line } = this.#options;
+    const { env, ring, rpc } = this.#options;
     const placement = ring.at(target.place)!;
-    const up = byNearness(placement.owners, line)
-      .filter((owner) => line.isUp(owner))
+    const up = byNearness(placement.owners, rpc)
+      .filter((owner) => rpc.isUp(owner))
       .sort((a, b) => Number(this.#isStopping(a)) - Number(this.#isStopping(b)));
     const mayStandIn = settings.isSloppy && !needsState(target.kind, edit);
-    if (up[0] === line.self || (up.length === 0 && mayStandIn)) {
+    if (up[0] === rpc.self || (up.length === 0 && mayStandIn)) {
       await this.#make(target, edit, settings);
       return undefined;
     }
     if (up.length === 0) throw notWritten(target, 'none of its replicas can be reached');
-    let last: Extract<Answer, { kind: 'refused' | 'failed' }> | undefined;
+    let last: Extract<PartitionResponse, { kind: 'refused' | 'failed' }> | undefined;
     for (const owner of up) {
       // What it is given cannot be given to another one when it stays silent: it may have made the change.
-      const unsure = line.ascertain(owner);
+      const unsure = rpc.ascertain(owner);
       if (unsure !== undefined) await within(env, settings.until - env.clock.monotonic(), unsure);
-      if (line.isSilent(owner)) continue;
+      if (rpc.isSilent(owner)) continue;
       const leftMs = Math.ceil(settings.until - env.clock.monotonic());
       if (leftMs <= 0) break;
-      const answer = await line.ask(owner, Asked.edit, target.place, asked(target, edit, settings, leftMs), leftMs);
+      const answer = await rpc.ask(
+        owner,
+        RequestType.edit,
+        target.place,
+        asked(target, edit, settings, leftMs),
+        leftMs,
+      );
       if (answer.kind === 'done') {
         settings.sight?.saw(decodeCrdt(enableWinsFlag, answer.body));
         return undefined;
@@ -157,8 +163,8 @@ export class Writes {
 
   /** What it is asked in its last moment would end as unknown. */
   #isStopping(owner: string): boolean {
-    const { ring, line } = this.#options;
-    const stops = owner === line.self ? undefined : ring.runOf(owner).stops;
+    const { ring, rpc } = this.#options;
+    const stops = owner === rpc.self ? undefined : ring.statusOf(owner).stops;
     return stops !== undefined && this.#members.isThere(owner, stops);
   }
 
@@ -168,7 +174,7 @@ export class Writes {
     settings: WriteSettings,
     mayBeLate?: () => boolean,
   ): Promise<void> {
-    const { ring, line, holdings, news } = this.#options;
+    const { ring, rpc, holdings, changeLog } = this.#options;
     const { place, namespace, kind, key } = target;
     const keys = keysIn(kind, edit);
     if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
@@ -178,7 +184,9 @@ export class Writes {
     if (this.#options.isClosed()) throw stopped();
     const placement = ring.at(place)!;
     const { copies, isSloppy } = settings;
-    const up = isSloppy ? standingIn(placement, place, this.#options) : placement.writers.filter((to) => line.isUp(to));
+    const up = isSloppy
+      ? sloppyReplicas(placement, place, this.#options)
+      : placement.writers.filter((to) => rpc.isUp(to));
     const isPossible = isSloppy ? up.length >= copies : placement.isWritten(new Set(up), copies);
     if (!isPossible) {
       const there =
@@ -199,7 +207,7 @@ export class Writes {
     const change = { namespace, kind, key, state: encodeState({ kind, state: delta }) };
     if (holding.records.merge(space, key, delta, change.state)) {
       holding.version += 1;
-      news.note(place.replicas, change);
+      changeLog.note(place.replicas, change);
     }
     await this.#spread(target, change, settings);
     settings.sight?.saw(observedStateOf(kind, delta));
@@ -207,16 +215,16 @@ export class Writes {
 
   /** Gives a change to all who must have it. Resolves when enough have taken it. */
   #spread(target: Target, change: Change, { copies, isSloppy, until }: WriteSettings): Promise<void> {
-    const { env, ring, line, holdings } = this.#options;
+    const { env, ring, rpc, holdings } = this.#options;
     const { place } = target;
     const writer = new ByteWriter(256);
     writeChanges([change], writer);
     const payload = writer.take();
-    const { attempts } = this.#reads;
+    const { retries } = this.#reads;
     const patienceMs = PATIENCE_MS + transferTimeMs(payload.length);
     const written = holdings.written();
-    const has = new Set(written === undefined ? [line.self] : []);
-    const asked = new Set([line.self]);
+    const has = new Set(written === undefined ? [rpc.self] : []);
+    const asked = new Set([rpc.self]);
     const failed = new Set<string>();
     return new Promise((resolve, reject) => {
       let waiting = 0;
@@ -224,21 +232,21 @@ export class Writes {
         waiting += 1;
         const isKept = await isDurableWithin(env, Math.max(1, until - env.clock.monotonic()), onDisk);
         waiting -= 1;
-        (isKept ? has : failed).add(line.self);
+        (isKept ? has : failed).add(rpc.self);
         look();
       };
       const hasStandIn = (member: string): boolean => {
-        const isUp = (other: string): boolean => other !== member && line.isUp(other) && !failed.has(other);
-        return standingIn(ring.at(place)!, place, this.#options, isUp).length >= copies;
+        const isUp = (other: string): boolean => other !== member && rpc.isUp(other) && !failed.has(other);
+        return sloppyReplicas(ring.at(place)!, place, this.#options, isUp).length >= copies;
       };
       const give = async (member: string): Promise<void> => {
         asked.add(member);
         waiting += 1;
         const leftMs = Math.max(1, until - env.clock.monotonic());
-        const question = ring.at(place)!.writers.includes(member) ? Asked.changes : Asked.lent;
-        const isImpatient = isSloppy && attempts.hasSpare && hasStandIn(member);
+        const question = ring.at(place)!.writers.includes(member) ? RequestType.changes : RequestType.lent;
+        const isImpatient = isSloppy && retries.hasSpare && hasStandIn(member);
         const goRound = (): void => {
-          if (!line.isSilent(member)) attempts.take();
+          if (!rpc.isSilent(member)) retries.take();
           failed.add(member);
           look();
         };
@@ -246,7 +254,7 @@ export class Writes {
         const patience = isImpatient
           ? env.timers.at(Instant.add(env.clock.monotonic(), patienceMs), goRound)
           : undefined;
-        const answer = await line.ask(member, question, place, payload, leftMs);
+        const answer = await rpc.ask(member, question, place, payload, leftMs);
         patience?.[Symbol.dispose]();
         failed.delete(member);
         waiting -= 1;
@@ -257,9 +265,9 @@ export class Writes {
       };
       const look = (): void => {
         const placement = ring.at(place)!;
-        const isUp = (member: string): boolean => line.isUp(member) && !failed.has(member);
+        const isUp = (member: string): boolean => rpc.isUp(member) && !failed.has(member);
         const to = isSloppy
-          ? [...sloppily(placement, place, this.#options, copies, isUp), ...placement.next]
+          ? [...responsiveSloppyReplicas(placement, place, this.#options, copies, isUp), ...placement.next]
           : placement.writers;
         for (const member of to) if (!asked.has(member)) void give(member);
         const isDone = isSloppy ? has.size >= copies : placement.isWritten(has, copies);

@@ -16,13 +16,13 @@ import type { Entry } from '../../records/entry.ts';
 import type { Change, Records } from '../../records/records.ts';
 import { messagesOf, settle } from '../../replication/anti-entropy.ts';
 import { writeBuckets, writeChanges } from '../../replication/codec.ts';
-import { HandOver } from './hinted-handoff.ts';
-import { type Holding, WHOLE } from './holding.ts';
-import { type Holdings, listedOf } from './holdings.ts';
-import { Asked, type Line } from '../rpc/partition-rpc.ts';
-import type { Pace } from './pace.ts';
 import type { Place, Placement } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
+import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
+import { HandoffDriver } from './hinted-handoff.ts';
+import { type Holding, WHOLE } from './holding.ts';
+import { type Holdings, listedOf } from './holdings.ts';
+import type { Pace } from './pace.ts';
 
 const ASK_MS = 5000;
 const SOON_MS = 20;
@@ -38,7 +38,7 @@ const OFFERED_AT_ONCE = 1000;
 export interface ExchangeOptions {
   readonly env: Env;
   readonly ring: Ring;
-  readonly line: Line;
+  readonly rpc: PartitionRpc;
   readonly holdings: Holdings;
   readonly pace: Pace;
   readonly compareMs: number;
@@ -50,7 +50,7 @@ class Interrupted extends Error {}
 export class Exchange implements Disposable {
   readonly #options: ExchangeOptions;
   readonly #comparing: Set<string> = new Set();
-  readonly #handOver: HandOver;
+  readonly #handOver: HandoffDriver;
   #timer: Disposable | undefined;
   #nextAt: Instant = Instant.of(Number.POSITIVE_INFINITY);
   #isClosed = false;
@@ -61,7 +61,7 @@ export class Exchange implements Disposable {
   constructor(options: ExchangeOptions) {
     this.#options = options;
     const give = (holding: Holding, owner: string) => this.#attempt(owner, () => this.#give(holding, owner));
-    this.#handOver = new HandOver({ ...options, give, soon: () => this.soon() });
+    this.#handOver = new HandoffDriver({ ...options, give, soon: () => this.soon() });
     options.ring.onChange(() => this.soon());
     this.soon();
   }
@@ -78,7 +78,7 @@ export class Exchange implements Disposable {
   }
 
   get self(): string {
-    return this.#options.line.self;
+    return this.#options.rpc.self;
   }
 
   /** Partitions of which this process has something, and is not to keep it. */
@@ -93,8 +93,8 @@ export class Exchange implements Disposable {
 
   /** Whether others still need something of this process, or it is to keep something. */
   get isNeeded(): boolean {
-    const { ring, line, holdings } = this.#options;
-    return ring.heldBy(line.self).length > 0 || [...holdings].length > 0;
+    const { ring, rpc, holdings } = this.#options;
+    return ring.heldBy(rpc.self).length > 0 || [...holdings].length > 0;
   }
 
   /** Gives to others what only this process may have. */
@@ -103,20 +103,20 @@ export class Exchange implements Disposable {
     for (const [peer, shared] of this.#shared()) {
       // What is under way may have begun before the last write.
       this.#comparing.delete(peer);
-      if (this.#options.line.isUp(peer)) given.push(this.#guarded(peer, () => this.#compare(peer, shared)));
+      if (this.#options.rpc.isUp(peer)) given.push(this.#guarded(peer, () => this.#compare(peer, shared)));
     }
     await Promise.all(given);
   }
 
   /** What this process has of those partitions that an asker names, and whether it is the same. */
   answerRoots(body: ByteReader): Uint8Array {
-    const { ring, line, holdings } = this.#options;
+    const { ring, rpc, holdings } = this.#options;
     const writer = new ByteWriter(64);
     while (body.remaining > 0) {
       const place = { replicas: body.uint(), partition: body.uint() };
       const [mark, root] = [body.uint(), body.raw(MERKLE_HASH_BYTES)];
       const placement = ring.at(place);
-      if (placement?.mark !== mark || !placement.writers.includes(line.self)) {
+      if (placement?.mark !== mark || !placement.writers.includes(rpc.self)) {
         writer.u8(OTHER_PLACEMENT);
         continue;
       }
@@ -140,26 +140,26 @@ export class Exchange implements Disposable {
   }
 
   #look(): void {
-    const { ring, line, holdings } = this.#options;
+    const { ring, rpc, holdings } = this.#options;
     for (const [peer, shared] of this.#shared())
-      if (line.isUp(peer)) void this.#guarded(peer, () => this.#compare(peer, shared));
+      if (rpc.isUp(peer)) void this.#guarded(peer, () => this.#compare(peer, shared));
     for (const holding of [...holdings]) {
       const placement = ring.at(holding.place);
-      if (placement?.writers.includes(line.self) === true) this.#review(holding, placement);
+      if (placement?.writers.includes(rpc.self) === true) this.#review(holding, placement);
     }
     this.#handOver.look();
   }
 
   /** What this process is to keep, by those who keep it too. */
   #shared(): Map<string, Holding[]> {
-    const { ring, line, holdings } = this.#options;
+    const { ring, rpc, holdings } = this.#options;
     const peers = new Map<string, Holding[]>();
     for (const replicas of ring.replicas)
       for (const [partition, placement] of ring.all(replicas).entries()) {
-        if (placement?.writers.includes(line.self) !== true) continue;
+        if (placement?.writers.includes(rpc.self) !== true) continue;
         const holding = holdings.hold({ replicas, partition });
         for (const member of placement.writers) {
-          if (member === line.self) continue;
+          if (member === rpc.self) continue;
           const shared = peers.get(member);
           if (shared === undefined) peers.set(member, [holding]);
           else shared.push(holding);
@@ -193,9 +193,9 @@ export class Exchange implements Disposable {
   }
 
   async #compare(peer: string, shared: readonly Holding[]): Promise<void> {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const writer = new ByteWriter(shared.length * 24);
-    writer.u8(Asked.roots);
+    writer.u8(RequestType.roots);
     const marks = shared.map(({ place, records }) => {
       const { mark } = ring.at(place)!;
       writer.uint(place.replicas);
@@ -204,11 +204,11 @@ export class Exchange implements Disposable {
       writer.raw(records.tree.hash(0, 0));
       return mark;
     });
-    const levels = await line.request(peer, writer.take(), ASK_MS);
+    const levels = await rpc.request(peer, writer.take(), ASK_MS);
     if (!(levels instanceof Uint8Array)) throw new Interrupted(levels.kind === 'failed' ? levels.why : levels.kind);
     for (const [at, holding] of shared.entries()) {
       const placement = ring.at(holding.place)!;
-      if (placement.mark !== marks[at] || !placement.writers.includes(line.self)) continue;
+      if (placement.mark !== marks[at] || !placement.writers.includes(rpc.self)) continue;
       const level = levels[at] ?? 0;
       if (level === OTHER_PLACEMENT) this.#lookIn(AGAIN_MS);
       else if (level > 0) this.#met(holding, peer, level - 1, placement);
@@ -218,14 +218,14 @@ export class Exchange implements Disposable {
 
   async #settle(holding: Holding, peer: string): Promise<void> {
     this.differences += 1;
-    const { ring, holdings, line } = this.#options;
+    const { ring, holdings, rpc } = this.#options;
     const placement = ring.at(holding.place)!;
     await this.#settleOnce(holding, peer);
     // Here it counts to have all that the other one had: and a key that it has dropped meanwhile may have left its marks in a bucket that was passed.
     if (placement.isMoving || holding.level < WHOLE) await this.#settleOnce(holding, peer);
-    const [level] = await this.#ask(peer, Asked.level, holding.place, new Uint8Array(0));
+    const [level] = await this.#ask(peer, RequestType.level, holding.place, new Uint8Array(0));
     if ((await holdings.written()) === false) throw new Interrupted('the disk has failed');
-    if (ring.at(holding.place) === placement && placement.writers.includes(line.self))
+    if (ring.at(holding.place) === placement && placement.writers.includes(rpc.self))
       this.#met(holding, peer, level!, placement);
   }
 
@@ -238,25 +238,25 @@ export class Exchange implements Disposable {
     for (let at = 0; at < corrections.length; at += OFFERED_AT_ONCE) {
       const writer = new ByteWriter(1024);
       writeChanges(corrections.slice(at, at + OFFERED_AT_ONCE), writer);
-      await other.ask(Asked.changes, writer.take());
+      await other.ask(RequestType.changes, writer.take());
     }
   }
 
   #met(holding: Holding, peer: string, level: number, placement: Placement): void {
-    holding.meet(peer, level, placement, this.#options.line.self);
+    holding.meet(peer, level, placement, this.#options.rpc.self);
     this.#review(holding, placement);
   }
 
   /** Ends a move when all is where it is to be. */
   #review(holding: Holding, placement: Placement): void {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const { owners, next, isMoving } = placement;
     if (!isMoving) return;
     const [added] = next.filter((member) => !owners.includes(member));
     // Who comes says so itself. When one only goes, somebody has to see to it that the others have all: the second time that it has heard them, they have heard it.
-    if ((added ?? next[0]) !== line.self) return;
+    if ((added ?? next[0]) !== rpc.self) return;
     const times = added === undefined ? 2 : 1;
-    const isHeard = (member: string): boolean => member === line.self || holding.timesMet(member, placement) >= times;
+    const isHeard = (member: string): boolean => member === rpc.self || holding.timesMet(member, placement) >= times;
     if (placement.writers.every(isHeard)) ring.change(holding.place, { owners: next, next });
     else this.#lookIn(AGAIN_MS);
   }
@@ -272,20 +272,20 @@ export class Exchange implements Disposable {
         offered.map(({ namespace, key, fingerprint }) => ({ namespace, key, fingerprint: fingerprint! })),
         writer,
       );
-      const wanted = listedOf(await this.#ask(owner, Asked.offer, place, writer.take()));
+      const wanted = listedOf(await this.#ask(owner, RequestType.offer, place, writer.take()));
       for (const part of messagesOf(wanted.flatMap((name) => records.find(name) ?? []))) {
         const given = new ByteWriter(1024);
         writeChanges(part, given);
-        await this.#ask(owner, Asked.changes, place, given.take());
+        await this.#ask(owner, RequestType.changes, place, given.take());
         this.keysGiven += part.length;
       }
     }
   }
 
   async #ask(member: string, asked: number, place: Place, body: Uint8Array): Promise<Uint8Array> {
-    const { line, pace } = this.#options;
+    const { rpc, pace } = this.#options;
     const timeoutMs = ASK_MS + transferTimeMs(body.length);
-    const answer = await pace.ask(member, body.length, () => line.ask(member, asked, place, body, timeoutMs, true));
+    const answer = await pace.ask(member, body.length, () => rpc.ask(member, asked, place, body, timeoutMs, true));
     if (answer.kind === 'done') return answer.body;
     throw new Interrupted(answer.kind === 'moved' ? 'the partition is moving' : answer.why);
   }

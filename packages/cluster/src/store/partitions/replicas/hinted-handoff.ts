@@ -5,11 +5,11 @@
  */
 import type { Env } from '@quorate/env';
 import { HintedHandoff, type HintedHandoffEffect, type HintedHandoffInput } from '@quorate/patterns/replication';
-import type { Holding } from './holding.ts';
-import type { Holdings } from './holdings.ts';
-import type { Line } from '../rpc/partition-rpc.ts';
 import { majority } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
+import type { PartitionRpc } from '../rpc/partition-rpc.ts';
+import type { Holding } from './holding.ts';
+import type { Holdings } from './holdings.ts';
 
 const UNBOUNDED = Number.POSITIVE_INFINITY;
 const LIMITS = {
@@ -21,10 +21,10 @@ const LIMITS = {
   inFlightMax: 16,
 } as const;
 
-export interface HandOverOptions {
+export interface HandoffDriverOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>;
   readonly ring: Ring;
-  readonly line: Line;
+  readonly rpc: PartitionRpc;
   readonly holdings: Holdings;
   /** Resolves with whether the owner has all that was held when it was called. */
   readonly give: (holding: Holding, owner: string) => Promise<boolean>;
@@ -41,8 +41,8 @@ interface Debt {
   isHinted: boolean;
 }
 
-export class HandOver implements Disposable {
-  readonly #options: HandOverOptions;
+export class HandoffDriver implements Disposable {
+  readonly #options: HandoffDriverOptions;
   readonly #kernel: HintedHandoff = new HintedHandoff(LIMITS);
   readonly #debts: WeakMap<Holding, Map<string, Debt>> = new WeakMap();
   readonly #hints: Map<number, Debt> = new Map();
@@ -50,7 +50,7 @@ export class HandOver implements Disposable {
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(options: HandOverOptions) {
+  constructor(options: HandoffDriverOptions) {
     this.#options = options;
   }
 
@@ -60,19 +60,19 @@ export class HandOver implements Disposable {
   }
 
   look(): void {
-    const { line, holdings } = this.#options;
+    const { rpc, holdings } = this.#options;
     for (const [id, { holding, owner }] of [...this.#hints])
       if (!this.#creditors(holding).includes(owner)) this.#step({ kind: 'withdrawn', id });
     for (const holding of [...holdings]) this.#lookAt(holding);
     for (const target of new Set([...this.#hints.values()].map(({ owner }) => owner)))
-      this.#step({ kind: line.isUp(target) ? 'up' : 'down', target });
+      this.#step({ kind: rpc.isUp(target) ? 'up' : 'down', target });
   }
 
   /** Nobody, when it is this process's own. */
   #creditors({ place }: Holding): readonly string[] {
-    const { ring, line } = this.#options;
+    const { ring, rpc } = this.#options;
     const writers = ring.at(place)?.writers ?? [];
-    return writers.includes(line.self) ? [] : writers;
+    return writers.includes(rpc.self) ? [] : writers;
   }
 
   #lookAt(holding: Holding): void {

@@ -2,7 +2,7 @@
 import type { Share, Shares } from '../../disk/shares.ts';
 import type { KindName, States } from '../../records/kinds.ts';
 import type { Change, Records } from '../../records/records.ts';
-import { Writers } from '../../tombstones/tombstones.ts';
+import { ActorIds } from '../../tombstones/tombstones.ts';
 import type { Place, Placement } from '../placement/placement.ts';
 
 /** That of one that has heard all others, or has never been without what they have. */
@@ -18,11 +18,11 @@ export class Holding {
   readonly place: Place;
   /** Who writes here: another one whenever a process begins to hold a partition, so that nobody takes a new write for one that was seen. */
   readonly #actor: string;
-  readonly #writers: Writers;
+  readonly #writers: ActorIds;
   readonly records: Records;
   /** Grows with each change. */
   version = 0;
-  /** See `heir.ts`. */
+  /** See `inherited.ts`. */
   isInherited = false;
   readonly #shares: Shares;
   #level = 0;
@@ -34,7 +34,7 @@ export class Holding {
   constructor({ place, records, level }: Share, actor: string, shares: Shares) {
     this.place = place;
     this.#actor = actor;
-    this.#writers = new Writers(actor);
+    this.#writers = new ActorIds(actor);
     this.records = records;
     this.#shares = shares;
     this.#keptLevel = level;

@@ -9,14 +9,14 @@ import { KIND_NAMES, type KindName, kinds, type States } from '../../records/kin
 import type { Change, Records } from '../../records/records.ts';
 import { diffBuckets, MergeResult } from '../../replication/anti-entropy.ts';
 import { difference, type KeyDigest, readBuckets, readChanges, writeBuckets } from '../../replication/codec.ts';
-import { Holding } from './holding.ts';
-import { type Answer, Asked, type Question } from '../rpc/partition-rpc.ts';
-import type { News } from '../changes/change-log.ts';
-import type { Pace } from './pace.ts';
+import type { ChangeLog } from '../changes/change-log.ts';
 import { keyOf, type Place } from '../placement/placement.ts';
-import type { Refusal } from '../rpc/refusals.ts';
 import type { Ring } from '../placement/ring.ts';
 import type { StoreTypes } from '../placement/store-types.ts';
+import { type PartitionRequest, type PartitionResponse, RequestType } from '../rpc/partition-rpc.ts';
+import type { Refusal } from '../rpc/refusals.ts';
+import { Holding } from './holding.ts';
+import type { Pace } from './pace.ts';
 
 export interface HoldingsOptions {
   readonly ring: Ring;
@@ -24,7 +24,7 @@ export interface HoldingsOptions {
   /** Another one for each run of a process. */
   readonly actor: string;
   readonly shares: Shares;
-  readonly news: News;
+  readonly changeLog: ChangeLog;
   readonly types: StoreTypes;
   readonly pace: Pick<Pace, 'served'>;
   readonly warn: (what: string, details: Readonly<Record<string, string>>) => void;
@@ -34,11 +34,11 @@ const NOT_YET: Refusal = { kind: 'refused', why: 'this process has not received 
 
 /** Questions of those who only want to know what there is. */
 const PROMISING_NOTHING: ReadonlySet<number> = new Set([
-  Asked.state,
-  Asked.excerpt,
-  Asked.keys,
-  Asked.hashes,
-  Asked.owed,
+  RequestType.state,
+  RequestType.excerpt,
+  RequestType.keys,
+  RequestType.hashes,
+  RequestType.owed,
 ]);
 
 /** One key of one store. */
@@ -149,40 +149,40 @@ export class Holdings {
   }
 
   /** Where the asker learns that this process has something, that is on the disk first. */
-  async answerDurably(question: Question): Promise<Uint8Array | Answer> {
+  async answerDurably(question: PartitionRequest): Promise<Uint8Array | PartitionResponse> {
     const answer = this.answer(question);
     const written = PROMISING_NOTHING.has(question.asked) ? undefined : this.written();
     if (written === undefined || (await written)) return answer;
     return { kind: 'failed', outcome: 'unknown', why: 'the disk has failed' };
   }
 
-  answer({ asked, place, body }: Question): Uint8Array | Answer {
-    if (asked === Asked.lent) return this.#given(this.hold(place), readChanges(body));
-    if (asked === Asked.owed) return this.owed(place, body);
-    if (asked === Asked.state || asked === Asked.excerpt) return this.#stateAsked(place, body, asked);
+  answer({ asked, place, body }: PartitionRequest): Uint8Array | PartitionResponse {
+    if (asked === RequestType.lent) return this.#given(this.hold(place), readChanges(body));
+    if (asked === RequestType.owed) return this.owed(place, body);
+    if (asked === RequestType.state || asked === RequestType.excerpt) return this.#stateAsked(place, body, asked);
     if (this.#options.ring.at(place)?.writers.includes(this.#options.self) !== true)
       return { kind: 'refused', why: 'this process is not a replica of the partition' };
     const holding = this.hold(place);
     switch (asked) {
-      case Asked.changes:
+      case RequestType.changes:
         return this.#given(holding, readChanges(body));
-      case Asked.hashes:
+      case RequestType.hashes:
         return answerMerkle(holding.records.tree, body.rest());
-      case Asked.buckets:
+      case RequestType.buckets:
         return difference(diffBuckets(holding.records, body));
-      case Asked.level:
+      case RequestType.level:
         return Uint8Array.of(holding.level);
-      case Asked.keys:
+      case RequestType.keys:
         if (!this.#mayAnswer(place, body.uint())) return NOT_YET;
         return this.#keys(holding, body);
-      case Asked.offer:
+      case RequestType.offer:
         return this.#lacking(holding, readBuckets(body).listed);
       default:
         return { kind: 'refused', why: 'this release does not know that request' };
     }
   }
 
-  /** The answer to `Asked.owed`. */
+  /** The answer to `RequestType.owed`. */
   owed(place: Place, body: ByteReader): Uint8Array {
     const { ring, self } = this.#options;
     const [holding, placement] = [this.at(place), ring.at(place)];
@@ -194,8 +194,8 @@ export class Holdings {
     if (body.remaining === 0) return writer.take();
     const asked = body.u8();
     // How many owners a read hears: this is none.
-    if (asked === Asked.keys) body.uint();
-    const answer = asked === Asked.keys ? this.#keys(holding, body) : this.#stateAsked(place, body, asked);
+    if (asked === RequestType.keys) body.uint();
+    const answer = asked === RequestType.keys ? this.#keys(holding, body) : this.#stateAsked(place, body, asked);
     // Of a store that is of another type here it has nothing to say.
     if (answer instanceof Uint8Array) writer.raw(answer);
     return writer.take();
@@ -206,7 +206,7 @@ export class Holdings {
     // Many at once are what was there before.
     if (taken === MergeResult.new && changes.length === 1) {
       this.#options.pace.served();
-      this.#options.news.note(holding.place.replicas, changes[0]!);
+      this.#options.changeLog.note(holding.place.replicas, changes[0]!);
     }
     return Uint8Array.of(taken);
   }
@@ -224,9 +224,9 @@ export class Holdings {
     return (this.at(place)?.level ?? 0) >= answers && ring.at(place)?.owners.includes(self) === true;
   }
 
-  #stateAsked(place: Place, body: ByteReader, asked: number): Uint8Array | Answer {
+  #stateAsked(place: Place, body: ByteReader, asked: number): Uint8Array | PartitionResponse {
     const [answers, target] = [body.uint(), readTarget(place, body)];
-    const within = asked === Asked.excerpt ? readTexts(body) : undefined;
+    const within = asked === RequestType.excerpt ? readTexts(body) : undefined;
     const besides = body.remaining > 0 ? readTexts(body) : undefined;
     return this.state({ ...target, within, besides }, answers);
   }

@@ -6,7 +6,7 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { HandoffThrottle } from '@quorate/patterns/replication';
 import { pause } from '../../replication/within.ts';
-import type { Answer } from '../rpc/partition-rpc.ts';
+import type { PartitionResponse } from '../rpc/partition-rpc.ts';
 
 const MIB = 1 << 20;
 const RATES = {
@@ -42,7 +42,7 @@ export class Pace {
   }
 
   /** Asks when it is the turn of so many bytes. Those of the answer count, too. */
-  async ask(member: string, sizeBytes: number, ask: () => Promise<Answer>): Promise<Answer> {
+  async ask(member: string, sizeBytes: number, ask: () => Promise<PartitionResponse>): Promise<PartitionResponse> {
     const { clock } = this.#env;
     const now = clock.monotonic();
     if (this.#isHurried || now >= this.#busyUntil) {

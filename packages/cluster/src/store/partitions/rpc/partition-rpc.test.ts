@@ -2,9 +2,9 @@ import { NodeId } from '@quorate/patterns/consensus/raft';
 import { PartitionTable } from '@quorate/patterns/partitioning';
 import { expect, test } from 'vitest';
 import type { PeerTransport } from '../../../transport/index.ts';
-import { Asked, Line } from './partition-rpc.ts';
 import { Placement } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
+import { PartitionRpc, RequestType } from './partition-rpc.ts';
 
 const PLACE = { replicas: 2, partition: 7 };
 const placed = (epoch: number, by: string, names: string) =>
@@ -40,7 +40,7 @@ function talking(asker: Placement, asked: Placement) {
   const suspicions = { isSilent: () => false, expect: () => () => {}, heard: () => {}, ascertain: () => undefined };
   const [here, there] = rings.map(
     (ring, i) =>
-      new Line({ transport, ring, idOf: () => NodeId.of(2), reachable: new Set(), suspicions, self: 'ab'[i]! }),
+      new PartitionRpc({ transport, ring, idOf: () => NodeId.of(2), reachable: new Set(), suspicions, self: 'ab'[i]! }),
   );
   const heard: number[] = [];
   there!.listen(
@@ -51,7 +51,7 @@ function talking(asker: Placement, asked: Placement) {
     () => new Uint8Array(0),
     () => {},
   );
-  return { rings, heard, ask: () => here!.ask('b', Asked.changes, PLACE, new Uint8Array(0), 1000) };
+  return { rings, heard, ask: () => here!.ask('b', RequestType.changes, PLACE, new Uint8Array(0), 1000) };
 }
 
 test('an owner of the past takes nothing, and the asker learns who the owners are', async () => {
@@ -67,7 +67,7 @@ test('who is asked in the knowledge of later owners learns of them first', async
   const later = placed(3, 'c', 'cd');
   const { rings, heard, ask } = talking(later, placed(2, 'a', 'ab'));
   expect(await ask()).toMatchObject({ kind: 'done' });
-  expect(heard).toEqual([Asked.changes]);
+  expect(heard).toEqual([RequestType.changes]);
   expect(rings[1].at(PLACE)).toEqual(later);
 });
 

@@ -10,11 +10,11 @@ import type { PeerFailureDetector } from '../../../membership/index.ts';
 import type { Outcome } from '../../../protocol/errors.ts';
 import { Channels, type PeerTransport, TransportError } from '../../../transport/index.ts';
 import { type Place, Placement } from '../placement/placement.ts';
-import { decodeRefusal, type Refusal } from './refusals.ts';
 import type { Ring } from '../placement/ring.ts';
+import { decodeRefusal, type Refusal } from './refusals.ts';
 
 /** By their number on the wire. A number is never reused. */
-export const Asked = {
+export const RequestType = {
   /** Take these changes, as one who keeps the partition. */
   changes: 0,
   /** Questions of `MerkleDiff`, and what follows: as among those who have all. */
@@ -37,7 +37,7 @@ export const Asked = {
   /** As `state`, of some of the keys that share a record. */
   excerpt: 10,
   /** Which keys of a store have changed since you were asked last? Answered when there are any. Without a placement, too. */
-  news: 11,
+  changeLog: 11,
   /** Do you have something that the owners may lack? One byte; if so, behind it the answer to the `state`, `excerpt` or `keys` that this may carry. */
   owed: 12,
 } as const;
@@ -46,22 +46,24 @@ const NOTHING = new Uint8Array(0);
 
 const Status = { done: 0, moved: 1, refused: 2, failed: 3 } as const;
 
-export type Answer =
+export type PartitionResponse =
   | { readonly kind: 'done'; readonly body: Uint8Array }
   /** The partition is kept by others than the asker thought; who it is has been noted. */
   | { readonly kind: 'moved' }
   | Refusal
   | { readonly kind: 'failed'; readonly outcome: Outcome; readonly why: string };
 
-export interface Question {
+export interface PartitionRequest {
   readonly asked: number;
   readonly place: Place;
   readonly body: ByteReader;
 }
 
-type Answering = (question: Question) => Uint8Array | Answer | Promise<Uint8Array | Answer>;
+type RequestHandler = (
+  question: PartitionRequest,
+) => Uint8Array | PartitionResponse | Promise<Uint8Array | PartitionResponse>;
 
-export interface LineOptions {
+export interface PartitionRpcOptions {
   readonly transport: PeerTransport;
   readonly ring: Ring;
   readonly idOf: (member: string) => NodeId;
@@ -70,11 +72,11 @@ export interface LineOptions {
   readonly self: string;
 }
 
-export class Line {
-  readonly #options: LineOptions;
+export class PartitionRpc {
+  readonly #options: PartitionRpcOptions;
   readonly #ids: Map<string, NodeId> = new Map();
 
-  constructor(options: LineOptions) {
+  constructor(options: PartitionRpcOptions) {
     this.#options = options;
   }
 
@@ -105,7 +107,7 @@ export class Line {
     body: Uint8Array,
     timeoutMs: number,
     isPatient: boolean = false,
-  ): Promise<Answer> {
+  ): Promise<PartitionResponse> {
     const writer = new ByteWriter(128 + body.length);
     writer.u8(asked);
     writer.uint(place.replicas);
@@ -123,7 +125,7 @@ export class Line {
     payload: Uint8Array,
     timeoutMs: number,
     isPatient: boolean = false,
-  ): Promise<Uint8Array | Answer> {
+  ): Promise<Uint8Array | PartitionResponse> {
     const { transport, suspicions } = this.#options;
     const peer = this.#idOf(member);
     return new Promise((resolve) =>
@@ -145,7 +147,7 @@ export class Line {
 
   /** `answer` is called with questions that were asked in the knowledge of who keeps the partition; `unplaced` with those that need none. */
   listen(
-    answer: Answering,
+    answer: RequestHandler,
     unplaced: (body: ByteReader, asked: number) => Uint8Array | Promise<Uint8Array>,
     complain: (error: unknown) => void,
   ): void {
@@ -153,7 +155,7 @@ export class Line {
     const answered = async (payload: Uint8Array): Promise<Uint8Array> => {
       const body = new ByteReader(payload);
       const asked = body.u8();
-      if (asked === Asked.roots || asked === Asked.news) return unplaced(body, asked);
+      if (asked === RequestType.roots || asked === RequestType.changeLog) return unplaced(body, asked);
       const place = { replicas: body.uint(), partition: body.uint() };
       const theirs = body.bytes();
       if (!sameBytes(ring.at(place)?.bytes ?? NOTHING, theirs)) {
@@ -175,7 +177,7 @@ export class Line {
     return known;
   }
 
-  #read(place: Place, answer: Uint8Array): Answer {
+  #read(place: Place, answer: Uint8Array): PartitionResponse {
     const body = answer.subarray(1);
     switch (answer[0]) {
       case Status.done:
@@ -191,7 +193,7 @@ export class Line {
   }
 }
 
-function encoded(result: Uint8Array | Answer): Uint8Array {
+function encoded(result: Uint8Array | PartitionResponse): Uint8Array {
   if (result instanceof Uint8Array) return written(Status.done, result);
   switch (result.kind) {
     case 'done':
