@@ -90,3 +90,15 @@ describe('a router', () => {
     expect(steps).toEqual(['a moved refresh', 'b try-later wait', 'b accept served']);
   });
 });
+
+test('tracks the health of a fallback cell that owns no buckets, also across a new table', () => {
+  const router = new CellRouter(table, { fallbacks: new Map([['a', 'copy']]) });
+  const route = () => router.route(keyIn(0), { mayFallBack: true });
+  router.mark('a', 'down');
+  router.mark('copy', 'down');
+  expect(route()).toEqual({ kind: 'unavailable', cell: 'a' });
+  expect(router.install(table.move('#1', 'b'))).toBe(true);
+  expect(route()).toEqual({ kind: 'unavailable', cell: 'a' });
+  router.mark('copy', 'up');
+  expect(route()).toMatchObject({ kind: 'fall-back', cell: 'copy' });
+});

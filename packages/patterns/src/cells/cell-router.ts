@@ -81,15 +81,20 @@ export class CellRouter {
   install(table: CellTable): boolean {
     if (table.epoch <= this.#table.epoch) return false;
     this.#table = table;
-    // Drop the health state of cells that are no longer in the table.
-    for (const cell of this.#down) if (!table.cells.has(cell)) this.#down.delete(cell);
+    // Drop the health state of cells that can no longer be routed to.
+    for (const cell of this.#down) if (!this.#isKnown(cell)) this.#down.delete(cell);
     return true;
   }
 
   /** Records a cell's health. Cells are initially up. */
   mark(cell: string, health: 'up' | 'down'): void {
     if (health === 'up') this.#down.delete(cell);
-    else if (this.#table.cells.has(cell)) this.#down.add(cell);
+    else if (this.#isKnown(cell)) this.#down.add(cell);
+  }
+
+  /** A fallback cell may own no buckets, in which case it is not in the table. */
+  #isKnown(cell: string): boolean {
+    return this.#table.cells.has(cell) || [...this.#fallbacks.values()].includes(cell);
   }
 
   /** Routes a key. `sends` is the number of earlier sends of this request. */

@@ -99,3 +99,47 @@ test('beyond watchersMax, the earliest watchers are admitted', () => {
   expect(heard).toEqual(['1 created', '2 created', '3 created', '3 too-many-watchers']);
   expect(() => watch.watch(ALL, Number.NaN, () => {})).toThrow('from must be a revision, not NaN');
 });
+
+describe('a watcher that is paused before its first notice', () => {
+  const start = (world: World, range: WatchRange, onNotice = (): void => {}) => {
+    const heard: string[] = [];
+    const watcher = world.watch.watch(range, 0, ({ kind, revision }) => {
+      heard.push(`${kind} ${revision}`);
+      onNotice();
+    });
+    watcher.pause();
+    world.watch.flush();
+    return { heard, watcher };
+  };
+  const EMPTY: WatchRange = { low: 'b', high: 'b', single: false };
+
+  test('receives created with its original revision after it resumes, and then the changes', () => {
+    const world = new World();
+    const { revision } = world.store;
+    const { heard, watcher } = start(world, ALL);
+    world.put('a');
+    world.watch.flush();
+    expect(heard).toEqual([]);
+    watcher.resume();
+    world.watch.flush();
+    expect(heard).toEqual([`created ${revision}`, `events ${revision + 1}`]);
+  });
+
+  test('receives canceled only while it is not paused', () => {
+    const world = new World();
+    const { heard, watcher } = start(world, EMPTY, () => watcher.pause());
+    for (const expected of [['created'], ['created', 'canceled']]) {
+      watcher.resume();
+      world.watch.flush();
+      expect(heard.map((notice) => notice.split(' ')[0])).toEqual(expected);
+    }
+  });
+
+  test('receives nothing after cancel()', () => {
+    const world = new World();
+    const { heard, watcher } = start(world, EMPTY);
+    watcher.resume();
+    watcher.cancel();
+    expect([world.watch.flush(), heard, world.watch.size]).toEqual([false, [], 0]);
+  });
+});

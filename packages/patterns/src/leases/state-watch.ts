@@ -62,6 +62,10 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   /** A lower bound on the revisions that unpaused resting watchers are waiting for. */
   #nextDue = Number.POSITIVE_INFINITY;
   #progress: Watcher<E>[] = [];
+  /** The `created` and `canceled` notices that came due while their watcher was paused. */
+  readonly #deferred = new Map<Watcher<E>, WatchNotice<E>[]>();
+  /** The watchers with deferred notices that have been resumed since the last flush. */
+  readonly #resumed = new Set<Watcher<E>>();
   #size = 0;
   /** The number of watchers that have not received `created` yet. */
   #waiting = 0;
@@ -131,10 +135,11 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     const created = this.#created;
     this.#created = [];
     for (const watcher of created) this.#announce(watcher);
+    for (const watcher of [...this.#resumed]) this.#deliverDeferred(watcher);
     const more = this.#catchUp(budget);
     this.#answerProgress();
     this.#throwFailures();
-    return more || this.#created.length > 0;
+    return more || this.#created.length > 0 || this.#resumed.size > 0;
   }
 
   /** Queues a progress notice. Called by `Watcher`. */
@@ -153,6 +158,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
 
   /** Lets a resting watcher catch up. Called by `Watcher`. */
   wake(watcher: Watcher<E>): void {
+    if (this.#deferred.has(watcher)) this.#resumed.add(watcher);
     if (watcher.state !== 'resting') return;
     this.#delist(watcher);
     this.#enlist(watcher, 'behind');
@@ -160,6 +166,12 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
 
   /** Cancels a watcher without a notice. Called by `Watcher`. */
   remove(watcher: Watcher<E>): void {
+    this.#deferred.delete(watcher);
+    this.#resumed.delete(watcher);
+    this.#detach(watcher);
+  }
+
+  #detach(watcher: Watcher<E>): void {
     if (watcher.state === 'canceled') return;
     if (watcher.state === 'synced') this.#groups.leave(watcher);
     else if (watcher.state === 'waiting') this.#waiting -= 1;
@@ -175,6 +187,22 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     } catch (error) {
       this.remove(watcher);
       this.#failures.push(error);
+    }
+  }
+
+  /** Delivers `created` or `canceled`, or defers it if the watcher is paused. */
+  #tellOrDefer(watcher: Watcher<E>, notice: WatchNotice<E>): void {
+    if (watcher.paused) this.#deferred.set(watcher, [...(this.#deferred.get(watcher) ?? []), notice]);
+    else this.#tell(watcher, notice);
+  }
+
+  #deliverDeferred(watcher: Watcher<E>): void {
+    this.#resumed.delete(watcher);
+    // The watcher may pause or cancel itself in each delivery.
+    while (!watcher.paused && this.#deferred.has(watcher)) {
+      const notices = this.#deferred.get(watcher)!;
+      if (notices.length === 1) this.#deferred.delete(watcher);
+      this.#tell(watcher, notices.shift()!);
     }
   }
 
@@ -240,15 +268,15 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     // Count only the watchers announced so far, so that the earliest ones are admitted.
     const refused = this.#size - this.#waiting > this.#watchersMax;
     this.#enlist(watcher, 'behind');
-    this.#tell(watcher, { kind: 'created', revision: this.#told });
+    this.#tellOrDefer(watcher, { kind: 'created', revision: this.#told });
     if (empty) this.#cancel(watcher, 'empty-range');
     else if (refused) this.#cancel(watcher, 'too-many-watchers');
   }
 
   #cancel(watcher: Watcher<E>, why: CancelReason): void {
     if (watcher.state === 'canceled') return;
-    this.remove(watcher);
-    this.#tell(watcher, { kind: 'canceled', revision: this.#told, why });
+    this.#detach(watcher);
+    this.#tellOrDefer(watcher, { kind: 'canceled', revision: this.#told, why });
   }
 
   /** Advances the lagging watchers round-robin, one batch each. Returns whether any is still behind. */
@@ -280,7 +308,8 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
       this.#delist(watcher);
       this.#enlist(watcher, 'resting');
       if (!watcher.paused) this.#nextDue = Math.min(this.#nextDue, watcher.next);
-    } else if (watcher.next < this.#source.compactRevision) this.#cancel(watcher, 'compacted');
+    } else if (this.#deferred.has(watcher)) this.#deliverDeferred(watcher);
+    else if (watcher.next < this.#source.compactRevision) this.#cancel(watcher, 'compacted');
     else if (watcher.next === this.#told + 1) {
       this.#delist(watcher);
       this.#join(watcher);
@@ -315,7 +344,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     for (const watcher of asked) {
       if (watcher.state === 'canceled') continue;
       const caughtUp = watcher.state === 'synced' || (watcher.state === 'resting' && watcher.next > this.#told);
-      if (!caughtUp || watcher.paused) {
+      if (!caughtUp || watcher.paused || this.#deferred.has(watcher)) {
         this.#progress.push(watcher);
         continue;
       }

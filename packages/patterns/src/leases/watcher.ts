@@ -59,7 +59,7 @@ export class Watcher<E> {
 
   /** Nothing is delivered until `resume`. */
   pause(): void {
-    if (this.paused || this.state === 'canceled') return;
+    if (this.paused) return;
     this.paused = true;
     this.#hub.fallBehind(this);
   }

@@ -10,7 +10,7 @@
  */
 import { hashKey, mix32 } from './key-hash.ts';
 import { nodesWithout, type Placement, type PlacementNode, sortedNodes, weightOf } from './nodes.ts';
-import { type CandidateWalk, ZoneSpread } from './preference-list.ts';
+import { type CandidateWalk, pickInWalkOrder, ZoneSpread } from './preference-list.ts';
 
 export interface HashRingOptions {
   /** Virtual nodes per unit of weight. Every node gets at least one. Default 256. */
@@ -84,7 +84,7 @@ export class HashRing implements Placement {
    */
   preferenceList(key: string, count: number): string[] {
     const walk = new RingWalk(this.#owners, this.#pointAt(hashKey(key)), this.nodes.length);
-    return this.#spread.pick(walk, count).map((place) => this.nodes[place]!.id);
+    return pickInWalkOrder(this.#spread, walk, count).map((place) => this.nodes[place]!.id);
   }
 
   /** Yields each node once, in ring order starting at `hash`. */

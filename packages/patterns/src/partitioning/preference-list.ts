@@ -59,6 +59,23 @@ export class ZoneSpread {
   }
 }
 
+/**
+ * Returns the same candidates as {@link ZoneSpread.pick}, in the order of `walk`. Unlike the order in which they were
+ * picked, that order does not depend on which other candidates exist.
+ */
+export function pickInWalkOrder(zones: ZoneSpread, walk: CandidateWalk, count: number): number[] {
+  const visited: number[] = [];
+  const next = (): number => {
+    const candidate = walk.next();
+    visited.push(candidate);
+    return candidate;
+  };
+  const chosen = zones.pick({ next }, count);
+  if (chosen.every((candidate, at) => candidate === visited[at])) return chosen;
+  const isChosen = new Set(chosen);
+  return visited.filter((candidate) => isChosen.has(candidate));
+}
+
 /** Like {@link ZoneSpread.pick}, for an array of any candidates in order of preference. O(candidates · rounds). */
 export function spread<Candidate>(
   candidates: readonly Candidate[],

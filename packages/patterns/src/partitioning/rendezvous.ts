@@ -11,7 +11,7 @@
  */
 import { hashKey, mix32 } from './key-hash.ts';
 import { nodesWithout, type Placement, type PlacementNode, sortedNodes, weightOf } from './nodes.ts';
-import { type CandidateWalk, ZoneSpread } from './preference-list.ts';
+import { type CandidateWalk, pickInWalkOrder, ZoneSpread } from './preference-list.ts';
 
 export class Rendezvous implements Placement {
   /** Sorted by id. */
@@ -87,8 +87,8 @@ export class Rendezvous implements Placement {
   }
 
   /**
-   * Returns up to `count` nodes for a key's replicas, owner first and spread over zones (see `ZoneSpread`). O(nodes)
-   * per candidate examined.
+   * Returns up to `count` nodes for a key's replicas, owner first and spread over zones (see `ZoneSpread`). Removing
+   * a node does not reorder the others. O(nodes) per candidate examined.
    */
   preferenceList(key: string, count: number): string[] {
     const hash = hashKey(key);
@@ -98,7 +98,7 @@ export class Rendezvous implements Placement {
       const score = scoreOf(hash, seeds[i]!);
       costs[i] = this.#weights.length > 0 ? costOf(score, this.#weights[i]!) : -score;
     }
-    return this.#spread.pick(new CheapestFirst(costs), count).map((place) => this.nodes[place]!.id);
+    return pickInWalkOrder(this.#spread, new CheapestFirst(costs), count).map((place) => this.nodes[place]!.id);
   }
 }
 
