@@ -109,6 +109,18 @@ describe.skipIf(openssl === undefined)('nodes with certificates', () => {
     expect([plain.status, await plain.text()]).toEqual([403, expect.stringMatching(/requires TLS.*use https/)]);
   });
 
+  test('publicMetrics serves /metrics without a client certificate, and nothing else', async () => {
+    const { ca } = authority;
+    const closed = (await startOne()).node.addresses.http;
+    expect((await ask(`https://${closed}/metrics`, { ca }))[0]).toBe(403);
+    const { http, etcd } = (await startOne({ publicMetrics: true })).node.addresses;
+    expect(await ask(`https://${http}/metrics`, { ca })).toEqual([200, expect.stringContaining('quorate_core_')]);
+    for (const path of ['/', '/status', '/cluster', '/metrics/status', '/status?/metrics'])
+      expect([path, (await ask(`https://${http}${path}`, { ca }))[0]]).toEqual([path, 403]);
+    expect((await ask(`https://${etcd}/metrics`, { ca }))[0]).toBe(403);
+    expect((await fetch(`http://${http}/metrics`)).status).toBe(403);
+  });
+
   test('Redis clients must present a certificate too', async () => {
     const [dataPort, redisPort] = (await freePorts(2)) as [number, number];
     await startOne({ dataPort, redisPort, dataKey: [makeSharedKey()] });

@@ -3,6 +3,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { CertificateError, issuerOf, matchesName, subjectOf, validityError } from './certificate-errors.ts';
+import { decodeText } from './text-encoding.ts';
 import { CERTIFICATE } from './trust-anchors.ts';
 
 /** PEM text, or the path of a file that holds it. */
@@ -51,7 +52,7 @@ export async function readMaterial(
   const read = async (what: keyof typeof FILES): Promise<Found | undefined> => {
     const { directory, [what]: given } = sources;
     if (given !== undefined) {
-      const text = typeof given === 'string' ? given : Buffer.from(given).toString('latin1');
+      const text = typeof given === 'string' ? given : pemText(given);
       return text.includes('-----BEGIN') ? { text, source: `tls.${what}` } : await contentOf(text, flag);
     }
     if (directory === undefined) return undefined;
@@ -64,11 +65,23 @@ export async function readMaterial(
   return { cert, key, ca };
 }
 
+/** PEM is ASCII, but the comments around its blocks can be in any encoding. */
+function pemText(bytes: Uint8Array): string {
+  try {
+    return decodeText(bytes, { latin1Fallback: true });
+  } catch (error) {
+    // For a binary format such as DER, the later checks explain that PEM is expected.
+    const text = Buffer.from(bytes).toString('latin1');
+    if (text.includes('-\0-\0-\0-\0-\0')) throw error;
+    return text;
+  }
+}
+
 async function contentOf(path: string, flag: number | undefined): Promise<Found>;
 async function contentOf(path: string, flag: number | undefined, mayLack: boolean): Promise<Found | undefined>;
 async function contentOf(path: string, flag: number | undefined, mayLack = false): Promise<Found | undefined> {
   try {
-    return { text: await readFile(path, { encoding: 'latin1', flag }), source: path };
+    return { text: pemText(await readFile(path, { flag })), source: path };
   } catch (cause) {
     if (mayLack && (cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     const { message, code } = cause as NodeJS.ErrnoException;

@@ -11,6 +11,7 @@ import { resolve } from 'node:path';
 import type { Log } from '../log.ts';
 import { native } from './native-timers.ts';
 import { NONBLOCKING_READ, reloadEvery } from './reload.ts';
+import { decodeText } from './text-encoding.ts';
 
 export interface SharedKeyOptions {
   /** Keys as returned by `makeSharedKey`. The first is used to encrypt, and all are accepted for decryption. */
@@ -209,16 +210,15 @@ const derived = (secret: Uint8Array, salt: Uint8Array | string, use: string): Ui
 async function textOf({ keys = [], file }: SharedKeyOptions, flag?: number): Promise<string> {
   if (file === undefined) return keys.join('\n');
   try {
-    const bytes = await readFile(file, { flag });
-    // PowerShell's `>` writes UTF-16 with a byte order mark.
-    return bytes.toString(bytes[0] === 0xff ? 'utf16le' : 'utf8');
+    // Keys are ASCII, but comments can be in any encoding.
+    return decodeText(await readFile(file, { flag }), { latin1Fallback: true });
   } catch (cause) {
     throw new SharedKeyError(`cannot read the key file: ${(cause as Error).message}`, { cause });
   }
 }
 
 function keysIn(text: string, { file }: SharedKeyOptions): readonly [Key, ...Key[]] {
-  const keys = text.split(/\r?\n/).flatMap((line, at) => {
+  const keys = text.split(/\r\n?|\n/).flatMap((line, at) => {
     const given = line.trim();
     if (given === '' || given.startsWith('#')) return [];
     const secret = bytesOf(given);

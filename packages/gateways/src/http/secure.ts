@@ -22,9 +22,13 @@ export function secure(server: Server, credentials: Credentials): Disposable {
   return port;
 }
 
-/** Returns why the request's connection is not authorised, or undefined if it is. */
-export function objectionTo(request: IncomingMessage): string | undefined {
+/**
+ * Returns why the request's connection is not authorised, or undefined if it is. Like the probes, `publicPaths` need
+ * TLS but no client certificate.
+ */
+export function objectionTo(request: IncomingMessage, publicPaths: readonly string[] = []): string | undefined {
   const caller = callerOf(request.socket);
   if (caller?.objection === undefined) return undefined;
-  return caller.isEncrypted && PROBES.includes(pathOf(request.url ?? '/')) ? undefined : caller.objection;
+  const path = pathOf(request.url ?? '/');
+  return caller.isEncrypted && (PROBES.includes(path) || publicPaths.includes(path)) ? undefined : caller.objection;
 }

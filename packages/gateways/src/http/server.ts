@@ -36,6 +36,8 @@ export interface HttpGatewayOptions {
   readonly live?: LiveOptions | undefined;
   /** Enables TLS. Clients must present a certificate, except for health probes. */
   readonly credentials?: Credentials | undefined;
+  /** With TLS, serves `/metrics` to clients that present no certificate. Default: false. */
+  readonly publicMetrics?: boolean | undefined;
   /** Whether connections between nodes use TLS. Default: false. */
   readonly hasSecurePeers?: boolean | undefined;
   /** Receives changes made through the dashboard, and failed logins. */
@@ -148,10 +150,11 @@ function refusal(error: NodeJS.ErrnoException): string {
 export async function startHttpGateway(core: Core, options: HttpGatewayOptions): Promise<HttpGateway> {
   checkSites(options.allowedSites);
   const live = options.live === undefined ? undefined : new LivePages(core, options.live, options);
+  const publicPaths = options.publicMetrics === true ? ['/metrics'] : [];
   let sites: Sites;
   const server = createServer(TCP_KEEP_ALIVE, (request, response) => {
     const refuse = (status: number, reason: string): void => send(request, response, text(`${reason}\n`, status));
-    if (guard(sites, request, response, refuse)) return;
+    if (guard(sites, request, response, refuse, publicPaths)) return;
     if (live?.answer(pathOf(request.url ?? '/'), request, response) !== true) answer(request, response, core, options);
   });
   const places = new ConnectionLimiter(options.connectionsMax);

@@ -90,20 +90,22 @@ function isSame(one: string, other: string): boolean {
 
 /**
  * Handles the requests that must not reach a route, and returns true for them. It passes malformed requests, missing
- * certificates and disallowed sites to `refuse`, and answers CORS preflights itself.
+ * certificates and disallowed sites to `refuse`, and answers CORS preflights itself. `publicPaths` need no client
+ * certificate.
  */
 export function guard(
   sites: Sites,
   request: IncomingMessage,
   response: ServerResponse,
   refuse: (status: 400 | 403 | 501, reason: string) => void,
+  publicPaths: readonly string[] = [],
 ): boolean {
   const fault = faultOf(request);
   if (fault !== undefined) {
     refuse(fault.status, fault.reason);
     return true;
   }
-  const reason = objectionTo(request) ?? sites.refusal(request);
+  const reason = objectionTo(request, publicPaths) ?? sites.refusal(request);
   if (reason !== undefined) {
     refuse(403, reason);
     return true;

@@ -5,7 +5,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeSharedKey } from '@quorate/env/node';
+import { decodeText, makeSharedKey } from '@quorate/env/node';
 import { SettingsError } from '../config/settings-error.ts';
 import { DATA_KEY_FILE } from '../node/data-keys.ts';
 import type { Holder, Subject } from './make.ts';
@@ -59,7 +59,7 @@ export async function certify(
 function dataKeyIn(directory: string): string {
   const file = join(directory, DATA_KEY_FILE);
   if (!existsSync(file)) write(file, `${makeSharedKey()}\n`, true);
-  return readFileSync(file, 'utf8');
+  return textIn(file);
 }
 
 async function authorityIn(
@@ -83,7 +83,7 @@ async function authorityIn(
 }
 
 function checkedAuthority(certFile: string, keyFile: string): Holder {
-  const [cert, key] = [certFile, keyFile].map((file) => readFileSync(file, 'utf8')) as [string, string];
+  const [cert, key] = [certFile, keyFile].map(textIn) as [string, string];
   const own = readable(certFile, () => new X509Certificate(cert));
   const its = readable(keyFile, () => createPrivateKey(key));
   if (!own.checkPrivateKey(its)) throw new SettingsError(`${keyFile} does not match the certificate in ${certFile}`);
@@ -96,6 +96,10 @@ function checkedAuthority(certFile: string, keyFile: string): Holder {
       `the CA certificate ${certFile} expired on ${own.validTo}: choose another directory to create a new CA, and keep both CAs in ca.crt on every machine until all certificates are replaced`,
     );
   return { cert, key: its.export({ type: 'pkcs8', format: 'pem' }).toString() };
+}
+
+function textIn(file: string): string {
+  return readable(file, () => decodeText(readFileSync(file), { latin1Fallback: true }));
 }
 
 function readable<T>(file: string, read: () => T): T {

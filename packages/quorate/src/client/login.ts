@@ -1,5 +1,6 @@
 /** Reads a user name and password from command-line flags and environment variables. */
 import { readFileSync } from 'node:fs';
+import { decodeText } from '@quorate/env/node';
 import { SettingsError } from '../config/settings-error.ts';
 
 export interface LoginFlags {
@@ -35,13 +36,17 @@ export function loginFrom(environment: Environment): Login | undefined {
   return loginOf({ user, passwordFile }, environment);
 }
 
-export function passwordIn(file: string): string {
+/** Reads a password from a file or file descriptor. Throws `SettingsError` if it is unreadable or empty. */
+export function passwordIn(file: string | number, description: string = 'password'): string {
+  let password: string;
   try {
     // Editors append a newline, which is not part of the password.
-    return readFileSync(file, 'utf8').replace(/\r?\n$/, '');
+    password = decodeText(readFileSync(file)).replace(/\r?\n$/, '');
   } catch (cause) {
-    throw new SettingsError(`cannot read the password file: ${(cause as Error).message}`);
+    throw new SettingsError(`cannot read the ${description} file: ${(cause as Error).message}`);
   }
+  if (password !== '') return password;
+  throw new SettingsError(`the ${description} is empty${typeof file === 'string' ? ` in ${file}` : ''}`);
 }
 
 /**

@@ -1,17 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { LenientJsonError, parseLenientJson, textOf } from './lenient-json.ts';
+import { decodeJsonFile, LenientJsonError, parseLenientJson } from './lenient-json.ts';
 
-const bigEndian = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
-
-test.each<[string, Buffer]>([
-  ['UTF-8', Buffer.from('{"ä": 1}')],
-  ['UTF-8 with a mark', Buffer.from('\ufeff{"ä": 1}')],
-  ['UTF-16', Buffer.from('\ufeff{"ä": 1}', 'utf16le')],
-  ['UTF-16 without a mark', Buffer.from('{"ä": 1}', 'utf16le')],
-  ['UTF-16, big end first', bigEndian('\ufeff{"ä": 1}')],
-  ['big-endian UTF-16 without a mark', bigEndian('{"ä": 1}')],
-])('reads a file encoded as %s', (_, bytes) => {
-  expect(parseLenientJson(textOf(bytes)).value).toEqual({ ä: 1 });
+test('decodes UTF-16, and tolerates Latin-1 only in comments', () => {
+  const valueOf = (text: string, encoding: BufferEncoding) =>
+    parseLenientJson(decodeJsonFile(Buffer.from(text, encoding))).value;
+  expect(valueOf('\ufeff{"ä": 1}', 'utf16le')).toEqual({ ä: 1 });
+  expect(valueOf('// données\n{"a": /* é */ 1}', 'latin1')).toEqual({ a: 1 });
+  expect(() => valueOf('{\n"dataDir": "//données"}', 'latin1')).toThrow('line 2 is not valid UTF-8');
 });
 
 test('parses valid JSON like JSON.parse', () => {

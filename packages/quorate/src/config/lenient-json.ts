@@ -1,8 +1,9 @@
 /**
- * A lenient JSON parser for handwritten files. It accepts a byte-order mark, UTF-16, comments and trailing commas, and
+ * A lenient JSON parser for handwritten files. It accepts a byte order mark, comments and trailing commas, and
  * reports other errors with their line and column. `JSON.parse` accepts none of these, and its error positions vary
  * between Node.js versions.
  */
+import { decodeText } from '@quorate/env/node';
 
 /** A syntax error. `place` is its position, such as `line 3, column 5`. */
 export class LenientJsonError extends Error {
@@ -23,22 +24,21 @@ export interface LenientJson {
   readonly places: ReadonlyMap<string, { readonly key: string; readonly value: string }>;
 }
 
-const UTF16_LITTLE = [0xff, 0xfe];
-const UTF16_BIG = [0xfe, 0xff];
 const DEPTH_MAX = 100;
 
 const BLANK = /(?:[\s\ufeff]+|\/\/[^\n\r]*|\/\*[\s\S]*?\*\/)*/y;
 const STRING = /"(?:[^"\\\n\r]|\\.)*"/y;
+const STRING_OR_COMMENT = /"(?:[^"\\\n\r]|\\.)*"|\/\/[^\n\r]*|\/\*[\s\S]*?\*\//g;
 const SCALAR = /[^\s,:{}[\]"'/]+/y;
 
-/** Decodes a file as UTF-8 or UTF-16, detecting the encoding. */
-export function textOf(bytes: Uint8Array): string {
-  const begins = ([first, second]: readonly (number | undefined)[]): boolean =>
-    bytes[0] === first && bytes[1] === second;
-  // Without a byte-order mark, rely on the first character being ASCII: in UTF-16, one of its bytes is 0.
-  const little = begins(UTF16_LITTLE) || (bytes.length > 1 && bytes[0] !== 0 && bytes[1] === 0);
-  const big = begins(UTF16_BIG) || (bytes.length > 1 && bytes[0] === 0 && bytes[1] !== 0);
-  return new TextDecoder(little ? 'utf-16le' : big ? 'utf-16be' : 'utf-8').decode(bytes);
+/**
+ * Decodes a JSON file. Throws `TextEncodingError` unless it is UTF-8 or UTF-16. Another encoding is tolerated if it
+ * affects only comments.
+ */
+export function decodeJsonFile(bytes: Uint8Array): string {
+  const text = decodeText(bytes, { latin1Fallback: true });
+  const withoutComments = text.replace(STRING_OR_COMMENT, (token) => (token.startsWith('"') ? token : ''));
+  return /\P{ASCII}/u.test(withoutComments) ? decodeText(bytes) : text;
 }
 
 /** Parses lenient JSON. Throws `LenientJsonError` on a syntax error. */

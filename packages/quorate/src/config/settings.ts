@@ -4,13 +4,15 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { findAddress, isLoopback } from '@quorate/cluster/client';
-import { isSite } from '@quorate/gateways/http';
+import { isLoopback } from '@quorate/cluster/client';
 import { hintFor, objectionToNames } from '@quorate/patterns/base';
 import { COMPACTION_MODES, type CompactionMode, historyLimits } from './auto-compaction.ts';
-import { type LenientJson, LenientJsonError, parseLenientJson, textOf } from './lenient-json.ts';
+import { decodeJsonFile, type LenientJson, LenientJsonError, parseLenientJson } from './lenient-json.ts';
+import { type Kind, parseSetting, shown } from './setting-values.ts';
 import { SettingsError } from './settings-error.ts';
 import { type TlsSettings, tlsOptionsOf } from './tls-settings.ts';
+
+export { isAddress } from './setting-values.ts';
 
 /** Default prefixes of the Redis keys that are stored in the Raft cluster. */
 export const CONSISTENT_PREFIXES: readonly string[] = ['consistent:'];
@@ -67,6 +69,8 @@ export interface NodeSettings extends TlsSettings {
   readonly advertise: string | undefined;
   /** Allows unencrypted connections on a non-loopback address, also alongside TLS. Default: false. */
   readonly insecure: boolean;
+  /** With TLS, serves `/metrics` to clients without a certificate, such as Prometheus. Default: false. */
+  readonly publicMetrics?: boolean;
   /** Other origins and host names whose web pages may call the HTTP ports. `*` allows all. Default: none. */
   readonly allowedSites: readonly string[];
   /**
@@ -105,25 +109,6 @@ export interface NodeSettings extends TlsSettings {
   readonly logFormat: 'pretty' | 'json';
 }
 
-const PORT_MAX = 65_535;
-
-type Kind =
-  | 'text'
-  /** Text whose surrounding whitespace is significant. */
-  | 'exact'
-  | 'port'
-  | 'count'
-  | 'bytes'
-  | 'flag'
-  | 'list'
-  | 'names'
-  | 'sites'
-  | 'cluster'
-  | 'retention'
-  /** An etcd version. */
-  | 'version'
-  | readonly string[];
-
 interface Setting {
   readonly kind: Kind;
   readonly help: string;
@@ -134,9 +119,9 @@ interface Setting {
   readonly isSecret?: boolean;
 }
 
-export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
+export const settingTable: { readonly [K in keyof NodeSettings]-?: Setting } = {
   name: { kind: 'text', help: 'name of this node, unique within the cluster', fallback: undefined },
-  dataDir: { kind: 'exact', help: 'directory for the data of this node', fallback: undefined },
+  dataDir: { kind: 'path', help: 'directory for the data of this node', fallback: undefined },
   host: { kind: 'text', help: 'address to listen on', fallback: '127.0.0.1' },
   port: { kind: 'port', help: 'port of the native protocol, for peers and clients', fallback: 7410 },
   httpPort: { kind: 'port', help: 'port for health checks, status, metrics and the dashboard', fallback: 7411 },
@@ -150,7 +135,7 @@ export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
   dataSeeds: { kind: 'list', help: 'data addresses of some other nodes: host:port,…', fallback: [] },
   dataKey: { kind: 'names', help: 'keys that encrypt traffic on the data port: key,…', fallback: [], isSecret: true },
   dataKeyFile: {
-    kind: 'exact',
+    kind: 'path',
     help: 'file with the keys that encrypt traffic on the data port, the same on all nodes (see quorate data-key)',
     fallback: undefined,
     optional: true,
@@ -186,15 +171,15 @@ export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
     fallback: false,
   },
   tls: {
-    kind: 'exact',
+    kind: 'path',
     help: 'directory with tls.crt, tls.key and ca.crt; enables mutual TLS for peers and clients (see quorate certs)',
     fallback: undefined,
     optional: true,
   },
-  tlsCert: { kind: 'exact', help: 'certificate file, instead of tls.crt', fallback: undefined, optional: true },
-  tlsKey: { kind: 'exact', help: 'private key file, instead of tls.key', fallback: undefined, optional: true },
+  tlsCert: { kind: 'path', help: 'certificate file, instead of tls.crt', fallback: undefined, optional: true },
+  tlsKey: { kind: 'path', help: 'private key file, instead of tls.key', fallback: undefined, optional: true },
   tlsCa: {
-    kind: 'exact',
+    kind: 'path',
     help: 'file of trusted CA certificates, instead of ca.crt',
     fallback: undefined,
     optional: true,
@@ -206,6 +191,11 @@ export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
   },
   tlsMinVersion: { kind: ['1.2', '1.3'], help: 'minimum TLS version', fallback: '1.2' },
   tlsAnyClient: { kind: 'flag', help: 'accept clients that present no certificate', fallback: false },
+  publicMetrics: {
+    kind: 'flag',
+    help: 'with TLS, serve /metrics to clients that present no certificate',
+    fallback: false,
+  },
   allowedSites: {
     kind: 'sites',
     help: 'other sites whose web pages may call the HTTP ports: https://app.example,app.example,… or * for all',
@@ -247,7 +237,7 @@ export const settingTable: { readonly [K in keyof NodeSettings]: Setting } = {
     optional: true,
   },
   auditLog: {
-    kind: 'exact',
+    kind: 'path',
     help: 'file for the audit log, with one JSON object per change; - for standard output',
     fallback: undefined,
     optional: true,
@@ -357,7 +347,7 @@ const NO_FILE: SettingsFile = { values: {}, places: new Map() };
 function readSettingsFile(path: string): SettingsFile {
   let file: LenientJson;
   try {
-    file = parseLenientJson(textOf(readFileSync(path)));
+    file = parseLenientJson(decodeJsonFile(readFileSync(path)));
   } catch (cause) {
     const where = cause instanceof LenientJsonError ? `${path}, ${cause.place}` : path;
     throw new SettingsError(`cannot read the configuration file ${where}: ${(cause as Error).message}`, { cause });
@@ -371,96 +361,6 @@ function readSettingsFile(path: string): SettingsFile {
   });
   if (unknown !== undefined) throw new SettingsError(unknown);
   return { values: parsed as Record<string, unknown>, places };
-}
-
-function parseSetting(kind: Kind, value: unknown, origin: string): unknown {
-  const fail = (expected: string): never => {
-    const hint = typeof kind === 'string' || typeof value !== 'string' ? '' : hintFor(value.trim(), kind);
-    throw new SettingsError(`${origin}: expected ${expected}, got ${shown(value)}${hint}`);
-  };
-  const word = typeof value === 'string' ? value.trim().toLowerCase() : value;
-  if (typeof kind !== 'string') {
-    return kind.includes(word as string) ? word : fail(`one of ${kind.join(', ')}`);
-  }
-  switch (kind) {
-    case 'text':
-      return typeof value === 'string' && value.trim() !== '' ? value.trim() : fail('a non-empty string');
-    case 'exact':
-      return typeof value === 'string' && value.length > 0 ? value : fail('a non-empty string');
-    case 'port': {
-      const port = wholeNumber(value);
-      return port >= 0 && port <= PORT_MAX ? port : fail('a port from 0 to 65535');
-    }
-    case 'count': {
-      const count = wholeNumber(value);
-      return count > 0 ? count : fail('a whole number above 0');
-    }
-    case 'bytes':
-      return parseBytes(String(value)) ?? fail('a number of bytes, like 1048576, 512MiB or 2GiB');
-    case 'flag':
-      if (word === true || word === 'true' || word === '1') return true;
-      return word === false || word === 'false' || word === '0' ? false : fail('true or false');
-    case 'retention':
-      return typeof value === 'string' || typeof value === 'number'
-        ? String(value).trim().toLowerCase()
-        : fail('a string or a number');
-    case 'version':
-      return /^3\.([4-9]|[1-9]\d)\.\d{1,3}$/.test(String(value).trim())
-        ? String(value).trim()
-        : fail('an etcd version of 3.4.0 or later, like 3.5.33');
-    case 'list': {
-      const items = itemsOf(value);
-      return items.every(isAddress) ? items : fail('host:port addresses, separated by commas');
-    }
-    case 'names':
-      return itemsOf(value);
-    case 'sites': {
-      const items = itemsOf(value);
-      return items.every(isSite) ? items : fail('origins or host names, separated by commas, or *');
-    }
-    case 'cluster':
-      return parseCluster(value) ?? fail('name=host:port pairs, separated by commas (in a file: an object)');
-  }
-}
-
-/** Parses a comma-separated list, or an array from the configuration file. */
-function itemsOf(value: unknown): string[] {
-  const items = Array.isArray(value) ? value.map(String) : String(value).split(',');
-  return items.map((item) => item.trim()).filter((item) => item !== '' || Array.isArray(value));
-}
-
-/** Formats a value for an error message. Numbers bypass JSON, which cannot represent `NaN` or a bigint. */
-function shown(value: unknown): string {
-  return typeof value === 'number' || typeof value === 'bigint' ? String(value) : JSON.stringify(value);
-}
-
-export const isAddress = (text: string): boolean => findAddress(text) !== undefined;
-
-/** Returns NaN unless the value is an integer. Unlike `Number()`, it rejects an empty string, null and true. */
-function wholeNumber(value: unknown): number {
-  const number = typeof value === 'string' && value.trim() !== '' ? Number(value) : value;
-  return Number.isSafeInteger(number) ? (number as number) : Number.NaN;
-}
-
-function parseBytes(text: string): number | undefined {
-  const match = /^(\d+)\s*(b|kib|mib|gib)?$/.exec(text.trim().toLowerCase());
-  if (match === null) return undefined;
-  const bytes = Number(match[1]) * { b: 1, kib: 1024, mib: 1024 ** 2, gib: 1024 ** 3 }[(match[2] ?? 'b') as 'b'];
-  return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : undefined;
-}
-
-function parseCluster(value: unknown): Record<string, string> | undefined {
-  const pairs: [string, string][] =
-    typeof value === 'object' && value !== null
-      ? Object.entries(value).map(([name, address]) => [name, String(address)])
-      : String(value)
-          .split(',')
-          .filter((pair) => pair.trim() !== '')
-          .map((pair) => [pair.slice(0, pair.indexOf('=')), pair.slice(pair.indexOf('=') + 1)]);
-  const trimmed = pairs.map(([name, address]): [string, string] => [name.trim(), address.trim()]);
-  if (trimmed.some(([name, address]) => name === '' || !isAddress(address))) return undefined;
-  const cluster = Object.fromEntries(trimmed);
-  return Object.keys(cluster).length === pairs.length ? cluster : undefined;
 }
 
 /** Validates combinations of settings. `insecure` is how that setting is spelt in the error message. */

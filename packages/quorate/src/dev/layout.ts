@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { createNodeEnv } from '@quorate/env/node';
+import { createNodeEnv, decodeText } from '@quorate/env/node';
 import type { NodeSettings } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 
@@ -110,7 +110,7 @@ function removeCluster(directory: string, clusterFile: string): void {
 function checkShape(clusterFile: string, wanted: ClusterFile): void {
   let found: Partial<ClusterFile>;
   try {
-    found = (JSON.parse(readFileSync(clusterFile, 'utf8')) ?? {}) as Partial<ClusterFile>;
+    found = (JSON.parse(decodeText(readFileSync(clusterFile))) ?? {}) as Partial<ClusterFile>;
   } catch (cause) {
     throw new SettingsError(`cannot read ${clusterFile}: ${(cause as Error).message}`, { cause });
   }

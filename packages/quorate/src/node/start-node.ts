@@ -192,6 +192,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
         ...gateway,
         ...httpListener,
         credentials: own,
+        publicMetrics: settings.publicMetrics,
         live,
         metrics,
         isStarting,

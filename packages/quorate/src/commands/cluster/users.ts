@@ -1,9 +1,8 @@
 /** The `user`, `role` and `auth` commands, which manage authentication and access control. */
-import { readFileSync } from 'node:fs';
 import { prefixEnd, toBytes, toText } from '@quorate/cluster/client';
 import type { Permission, UserChange } from '@quorate/cluster/core';
 import { Argument, Command, Option } from 'commander';
-import { SettingsError } from '../../config/settings-error.ts';
+import { passwordIn } from '../../client/login.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 
 interface NewPasswordFlags extends ClientFlags {
@@ -26,9 +25,7 @@ const newPassword = (): Option =>
 function passwordFrom({ newPasswordFile = '-' }: NewPasswordFlags): string {
   if (newPasswordFile === '-' && process.stdin.isTTY)
     process.stderr.write('Type the new password, then press Enter and Ctrl-D: ');
-  const password = readFileSync(newPasswordFile === '-' ? 0 : newPasswordFile, 'utf8').replace(/\r?\n$/, '');
-  if (password === '') throw new SettingsError('the new password is empty');
-  return password;
+  return passwordIn(newPasswordFile === '-' ? 0 : newPasswordFile, 'new password');
 }
 
 function userCommand(): Command {

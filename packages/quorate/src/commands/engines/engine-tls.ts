@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { decodeText, TextEncodingError } from '@quorate/env/node';
 import { SettingsError } from '../../config/settings-error.ts';
 import { type ClientTlsFlags, clientTlsOf } from '../../config/tls-settings.ts';
 
@@ -45,8 +46,10 @@ export function engineTlsOf(flags: ClientTlsFlags): EngineTls | undefined {
 function textOf(flag: string, path: string): string {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = decodeText(readFileSync(path), { latin1Fallback: true });
   } catch (error) {
+    if (error instanceof TextEncodingError)
+      throw new SettingsError(`${flag}: ${path} has no certificate or key in PEM format: ${error.message}`);
     throw new SettingsError(`${flag}: ${path} cannot be read (${Object(error).code})`);
   }
   if (!text.includes('-----BEGIN '))

@@ -1,5 +1,6 @@
 /** Translates the TLS parameters of other clients' URLs for mysql2, which would ignore them and connect without TLS. */
 import { readFileSync } from 'node:fs';
+import { decodeText, TextEncodingError } from '@quorate/env/node';
 import { SettingsError } from '../../config/settings-error.ts';
 
 const ENCRYPTED = { rejectUnauthorized: false };
@@ -33,7 +34,7 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   if (requested === undefined || (own !== null && !own.startsWith('{'))) return uri;
   const textOf = (what: string, words: RegExp): string | undefined => {
     const file = pairs.find((pair) => says(pair, words))?.[1];
-    return file && read(`${what} ${file}`, () => readFileSync(file, 'utf8'));
+    return file && read(`${what} ${file}`, () => decodeText(readFileSync(file), { latin1Fallback: true }));
   };
   const key = textOf('the key', KEY);
   const ssl = {
@@ -50,11 +51,12 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   return `${uri.split('?')[0]}?${query}`;
 }
 
-/** Replaces any error with a generic one, because the original might quote a private key. */
+/** Hides the message of a parse error, because it might quote a private key. */
 function read<T>(what: string, reading: () => T): T {
   try {
     return reading();
-  } catch {
-    throw new SettingsError(`--engine: ${what} cannot be read`);
+  } catch (error) {
+    const cause = error instanceof TextEncodingError ? `: ${error.message}` : '';
+    throw new SettingsError(`--engine: ${what} cannot be read${cause}`);
   }
 }

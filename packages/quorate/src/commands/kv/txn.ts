@@ -1,6 +1,8 @@
 /** `txn`: runs a conditional transaction. */
 import { createInterface } from 'node:readline/promises';
+import { buffer } from 'node:stream/consumers';
 import { type Compare, type Transaction, type TxnOperation, type TxnResponse, toText } from '@quorate/cluster/client';
+import { decodeText } from '@quorate/env/node';
 import type { Command } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
@@ -59,11 +61,11 @@ export function txnCommand(): Command {
 
 /** Reads a transaction from standard input. On a terminal, prompts for each of its three parts. */
 async function readParts(): Promise<string> {
-  const isTerminal = process.stdin.isTTY === true;
+  if (process.stdin.isTTY !== true) return await readPipedParts();
   const lines: string[] = [];
   let ended = 0;
   const ask = (): void => {
-    if (isTerminal && ended < PARTS.length) process.stderr.write(`${PARTS[ended]}\n`);
+    if (ended < PARTS.length) process.stderr.write(`${PARTS[ended]}\n`);
   };
   ask();
   const input = createInterface({ input: process.stdin });
@@ -72,10 +74,20 @@ async function readParts(): Promise<string> {
     if (line.trim() !== '') continue;
     ended++;
     ask();
-    if (isTerminal && ended === PARTS.length) break;
+    if (ended === PARTS.length) break;
   }
   input.close();
   return lines.join('\n');
+}
+
+async function readPipedParts(): Promise<string> {
+  try {
+    return decodeText(await buffer(process.stdin))
+      .replace(/\r\n?/g, '\n')
+      .replace(/\n$/, '');
+  } catch (cause) {
+    throw new SettingsError(`cannot read the transaction from standard input: ${(cause as Error).message}`, { cause });
+  }
 }
 
 function linesOf({ succeeded, revision, responses }: TxnResponse): readonly string[] {

@@ -38,6 +38,24 @@ describe('the exit status', () => {
     expect(out[0]).toMatch(/good: linearizable, 2 operations, \d+ ms$/);
     expect(err).toEqual([]);
   });
+  test('is 2 when no client operation is left to check', async () => {
+    const { status, err } = await check([
+      file('none', ':nemesis :info :kill nil', '0 :invoke :read nil', '0 :fail :read nil'),
+    ]);
+    expect([status, err]).toEqual([2, [expect.stringContaining('nothing to check')]]);
+  });
+  test.each(['utf8', 'utf16le', 'latin1'] as const)(
+    'is 1 when values in %s differ only in an accent',
+    async (encoding) => {
+      const path = join(directory, encoding);
+      writeFileSync(
+        path,
+        '0 :invoke :write "é"\r\n0 :ok :write "é"\r\n0 :invoke :read nil\r\n0 :ok :read "è"\r\n',
+        encoding,
+      );
+      expect((await check([path])).status).toBe(1);
+    },
+  );
   test('is 1 when a history is not linearizable, and the output names the operation', async () => {
     const { status, out } = await check([good, bad]);
     expect(status).toBe(1);

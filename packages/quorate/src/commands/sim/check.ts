@@ -1,5 +1,6 @@
 /** `quorate check`: checks recorded histories for linearizability. */
 import { readFile, writeFile } from 'node:fs/promises';
+import { decodeText } from '@quorate/env/node';
 import {
   type CheckResult,
   checkHistory,
@@ -90,7 +91,8 @@ function misuse(files: readonly string[], model: string, timeoutSeconds: number)
 
 async function checkFile(file: string, model: ModelName, timeoutSeconds: number): Promise<Checked> {
   try {
-    const text = await readFile(file, 'utf8');
+    // The checker only compares values, so any single-byte encoding gives the same verdict.
+    const text = decodeText(await readFile(file), { latin1Fallback: true });
     return model === 'register'
       ? judge(file, text, registerVocabulary, registerModel, timeoutSeconds)
       : judge(file, text, kvVocabulary, kvModel, timeoutSeconds);
@@ -116,6 +118,8 @@ function judge<Input, Output, State>(
 ): Judged {
   const start = performance.now();
   const { operations: history, annotations } = readHistory(text, vocabulary);
+  if (history.length === 0)
+    throw new HistoryFormatError(0, 'there is nothing to check: every client operation failed, or there are none');
   const result = checkHistory(history, model, { stop: () => performance.now() - start > timeoutSeconds * 1000 });
   const milliseconds = performance.now() - start;
   const index = result.parts.find((part) => part.verdict === 'illegal')?.refused;

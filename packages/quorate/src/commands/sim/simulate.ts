@@ -20,7 +20,7 @@ import {
   parseFaults,
 } from '@quorate/sim/nemesis';
 import { formatSeed, parseSeed } from '@quorate/sim/random';
-import { textOf } from '../../config/lenient-json.ts';
+import { decodeJsonFile } from '../../config/lenient-json.ts';
 import { SettingsError } from '../../config/settings-error.ts';
 import { parseScenario } from '../../sim/parse-scenario.ts';
 import { labCommandFor } from './replay-command.ts';
@@ -115,7 +115,7 @@ function withUsers(laidOut: LaidOut, users: number): LaidOut {
 
 async function understand<T>(file: string, parse: (text: string) => T): Promise<T> {
   try {
-    return parse(textOf(await readFile(file)));
+    return parse(decodeJsonFile(await readFile(file)));
   } catch (cause) {
     throw new SettingsError(`${file}: ${(cause as Error).message}`, { cause });
   }

@@ -15,7 +15,7 @@ export interface HistoryLine {
   readonly line: number;
   /** The line number plus a fraction that orders several entries on one line. */
   readonly at?: number;
-  /** A number for a client, or a name such as `nemesis` for any other process. */
+  /** The number or name of a client, or of a fault injector such as `nemesis`. */
   readonly process: number | string;
   /** `fail` means that the operation did not happen, and `info` that it may have. */
   readonly type: (typeof TYPES)[number];
@@ -23,6 +23,9 @@ export interface HistoryLine {
   readonly key: Edn | undefined;
   readonly value: Edn | undefined;
 }
+
+/** Whether a process name is that of Jepsen's fault injector. */
+export const isNemesis = (name: string): boolean => /nemesis/i.test(name);
 
 /**
  * Parses an operation log in any format that Jepsen or Knossos writes:
@@ -34,7 +37,8 @@ export interface HistoryLine {
  * Throws `HistoryFormatError`.
  */
 export function readHistoryLines(text: string): readonly HistoryLine[] {
-  const content = text.startsWith('\uFEFF') ? text.slice(1) : text;
+  const unmarked = text.startsWith('\uFEFF') ? text.slice(1) : text;
+  const content = unmarked.replace(/\r(?!\n)/g, '\n');
   if (isJsonHistory(content)) return fromJson(content);
   return /^(?:\s|;.*)*(?:[[(#]|\{(?!\s*"))/.test(content) ? fromEdn(content) : fromLog(content);
 }
@@ -65,6 +69,10 @@ function fromEdn(text: string): readonly HistoryLine[] {
     const map = mapAt(reader, text, position, line);
     const parsed = fromMap(map, line, placeAfter(last, line));
     if (parsed !== undefined) lines.push(parsed);
+  }
+  if (!reader.atEnd()) {
+    const rest = text.slice(0, reader.position).split('\n').length;
+    throw new HistoryFormatError(rest, `expected the end of the file after the closing ${closing}`);
   }
   return lines;
 }
@@ -139,7 +147,8 @@ function fromMessage(
     value = next();
   } catch (error) {
     // Non-client processes may print values that are not valid EDN.
-    if (typeof process === 'number') throw error;
+    if (typeof process === 'number' || (type instanceof Keyword && type.name !== 'info' && !isNemesis(shown(process))))
+      throw error;
     return { line: checked(line, line, { process, type, f, key: undefined, value: undefined }), hasError: true };
   }
   return { line: checked(line, line, { process, type, f, key: undefined, value }), hasError: !reader.atEnd() };
@@ -166,7 +175,8 @@ function checked(
   at: number,
   { process, type, f, key, value }: Readonly<Record<'process' | 'type' | 'f' | 'key' | 'value', Edn | undefined>>,
 ): HistoryLine | undefined {
-  const named = process instanceof Keyword || process instanceof Symbolic ? process.name : process;
+  const name = process instanceof Keyword || process instanceof Symbolic ? process.name : process;
+  const named = typeof name === 'string' && /^(?:0|[1-9]\d{0,14})$/.test(name) ? Number(name) : name;
   if (typeof named !== 'number' && typeof named !== 'string') {
     throw new HistoryFormatError(line, 'expected a process number');
   }

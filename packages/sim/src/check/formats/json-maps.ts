@@ -26,10 +26,16 @@ export function* jsonMaps(text: string): Generator<{ readonly line: number; read
   if (depth > 0) throw new HistoryFormatError(begin.line, 'expected more input: the object is not closed');
 }
 
+const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
+
+/** Turns an unsafe integer into a string, because rounding could make two different values equal. */
+const quoteIfUnsafe = (token: string): string =>
+  /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token;
+
 function mapOf(text: string, line: number): EdnMap {
   let map: Map<string, Edn>;
   try {
-    map = ednOf(JSON.parse(text)) as Map<string, Edn>;
+    map = ednOf(JSON.parse(text.replace(STRING_OR_NUMBER, quoteIfUnsafe))) as Map<string, Edn>;
   } catch (error) {
     throw new HistoryFormatError(line, (error as Error).message);
   }

@@ -1,6 +1,6 @@
 /** The loggers that Jepsen uses for operations: `jepsen.util` until 2026, `jepsen.print` since. */
 const LOGGERS: ReadonlySet<string> = new Set(['jepsen.util', 'jepsen.print']);
-const OPERATION = /^(?:\d+|:?[\w.-]+)\s+:\S/;
+const OPERATION = /^(?::?[\w.-]+\s+:\S|(?:"[^"]*"|\S+)\s+:(?:invoke|ok|fail|info)\s)/;
 
 /** The log line formats that Jepsen has used, oldest first. */
 const PATTERNS: readonly RegExp[] = [
@@ -19,7 +19,7 @@ export interface Message {
 
 /** Extracts the message from a log line or a `history.txt` line. Returns undefined for any other line. */
 export function messageOf(line: string): Message | undefined {
-  if (/^(?:\d+|:[\w.-]+)\s+:(?:invoke|ok|fail|info)\s/.test(line)) return { text: line, isOperation: true };
+  if (/^(?:"[^"]*"|[^\s{[("]\S*)\s+:(?:invoke|ok|fail|info)\s/.test(line)) return { text: line, isOperation: true };
   const { logger, text = '' } = fieldsOf(line) ?? {};
   if (logger === undefined) return undefined;
   return { text, isOperation: LOGGERS.has(logger) && OPERATION.test(text) };

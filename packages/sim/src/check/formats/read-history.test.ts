@@ -295,3 +295,55 @@ describe('operations as JSON objects', () => {
     expect(() => register(`${lines}\nend`)).toThrow(expect.objectContaining({ line: 6 }));
   });
 });
+
+describe('input that must not be misread', () => {
+  const staleRead = (writer: unknown, reader: unknown, first = '1', second = '2') =>
+    [
+      [writer, 'invoke', 'write', first],
+      [writer, 'ok', 'write', first],
+      [writer, 'invoke', 'write', second],
+      [writer, 'ok', 'write', second],
+      [reader, 'invoke', 'read', '0'],
+      [reader, 'ok', 'read', first],
+    ] as const;
+  type Entries = ReturnType<typeof staleRead>;
+  const json = (entries: Entries) =>
+    entries
+      .map(([process, type, f, value]) => `{"process": ${process}, "type": "${type}", "f": "${f}", "value": ${value}}`)
+      .join('\n');
+  const plain = (entries: Entries) => entries.map(([process, type, f, value]) => `${process} :${type} :${f} ${value}`);
+
+  test.each([
+    ['client numbers as strings', json(staleRead('"0"', '"1"'))],
+    ['named clients', json(staleRead('"client-0"', 0))],
+    ['named clients in history.txt', plain(staleRead('writer', '"the reader"')).join('\n')],
+    ['named clients in a log', log(...plain(staleRead(':writer', '"the reader"')))],
+    ['integers beyond 2^53', json(staleRead(0, 1, '9007199254740992', '9007199254740993'))],
+    ['carriage returns as line endings', plain(staleRead(0, 1)).join('\r')],
+  ])('finds a stale read with %s', (_, text) => {
+    const { operations } = register(text);
+    expect([operations.length, checkHistory(operations, registerModel).verdict]).toEqual([3, 'illegal']);
+  });
+
+  test('treats the nemesis, and processes that only log info, as fault injectors', () => {
+    const { annotations } = register(
+      log(':nemesis :invoke :kill nil', ':chaos :info :kill nil', '0 :invoke :read nil'),
+    );
+    expect(annotations.map(({ lane }) => lane)).toEqual(['nemesis', 'chaos']);
+  });
+
+  test('reads nil as a missing key', () => {
+    const get = (type: string) => `{:process 0, :type :${type}, :f :get, :key "a", :value nil}`;
+    expect(kv(`${get('invoke')}\n${get('ok')}`).operations[0]!.output).toEqual({ kind: 'value', value: '' });
+  });
+
+  test('keeps registers with different key fields apart', () => {
+    const { operations } = register('{"process": 0, "type": "invoke", "f": "write", "key": "a", "value": 1}');
+    expect(operations[0]!.input).toEqual({ kind: 'write', key: 'a', value: 1 });
+  });
+
+  test('rejects operations after the closing bracket', () => {
+    const vector = '[{:process 0, :type :invoke, :f :read, :value nil}]';
+    expect(() => register(`${vector}\n${vector}`)).toThrow(expect.objectContaining({ line: 2 }));
+  });
+});

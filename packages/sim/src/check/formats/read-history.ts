@@ -1,6 +1,6 @@
 import type { Operation } from '../operation.ts';
 import { HistoryFormatError } from './history-format-error.ts';
-import { type HistoryLine, readHistoryLines } from './history-lines.ts';
+import { type HistoryLine, isNemesis, readHistoryLines } from './history-lines.ts';
 
 /** An event to draw next to the operations, such as a fault or a server log line. */
 export interface Annotation {
@@ -49,7 +49,7 @@ export function readHistory<Input, Output>(
 ): History<Input, Output> {
   const operations: Operation<Input, Output>[] = [];
   const annotations: Annotation[] = [];
-  const open = new Map<number, Open<Input>>();
+  const open = new Map<number | string, Open<Input>>();
   const add = (
     { invocation, input }: Open<Input>,
     end: Partial<Pick<Operation<Input, Output>, 'output' | 'return'>>,
@@ -64,9 +64,11 @@ export function readHistory<Input, Output>(
     });
   };
   const lines = readHistoryLines(text);
+  // A fault injector may have any name if it only logs `info` entries.
+  const clientNames = new Set(lines.filter(({ type }) => type !== 'info').map(({ process }) => process));
   for (const line of lines) {
     const { process } = line;
-    if (typeof process === 'string') {
+    if (typeof process === 'string' && (isNemesis(process) || !clientNames.has(process))) {
       annotations.push({ lane: process, text: `${line.f} (${line.type})`, from: placeOf(line) });
     } else if (line.type === 'invoke') {
       const busy = open.get(process);

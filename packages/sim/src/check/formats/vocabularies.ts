@@ -7,7 +7,7 @@ import type { Ending, Vocabulary } from './read-history.ts';
 
 /**
  * Register operations: `:read nil`, `:write 3` and `:cas [1 2]`. With several registers (`jepsen.independent`), each
- * value is paired with its key: `:read [8 nil]`, `:write [8 3]`, `:cas [8 [1 2]]`.
+ * value is paired with its key: `:read [8 nil]`, `:write [8 3]`, `:cas [8 [1 2]]`. A `:key` field works too.
  *
  * `:fail` only means that the operation did not happen. It implies nothing about the register's value, because the
  * client may have failed to connect.
@@ -42,7 +42,10 @@ export const registerVocabulary: Vocabulary<RegisterInput, RegisterOutput> = {
  */
 function keyed(line: HistoryLine): { readonly key?: { readonly key: string }; readonly value: Edn | undefined } {
   const { f, value } = line;
-  if (!isVector(value) || value.length !== 2 || (f === 'cas' && !isVector(value[1]))) return { value };
+  if (!isVector(value) || value.length !== 2 || (f === 'cas' && !isVector(value[1]))) {
+    const hasKey = line.key !== undefined && line.key !== null;
+    return hasKey ? { key: { key: String(registerValue(line, line.key)) }, value } : { value };
+  }
   return { key: { key: String(registerValue(line, value[0])) }, value: value[1] };
 }
 
@@ -54,7 +57,7 @@ function registerValue(line: HistoryLine, value: Edn | undefined): RegisterValue
   throw wrong(line, `:${line.f} needs a number, a string or nil`);
 }
 
-/** Key-value operations on strings: `:get`, `:put` and `:append`, each with a `:key`. */
+/** Key-value operations on strings: `:get`, `:put` and `:append`, each with a `:key`. Reading nil means that the key is missing. */
 export const kvVocabulary: Vocabulary<KvInput, KvOutput> = {
   input(line) {
     const { f } = line;
@@ -65,10 +68,9 @@ export const kvVocabulary: Vocabulary<KvInput, KvOutput> = {
   },
   ending(input, line): Ending<KvOutput> {
     if (line.type !== 'ok') return withoutAnswer(line);
-    return {
-      kind: 'answered',
-      output: input.kind === 'get' ? { kind: 'value', value: text(line, 'value') } : { kind: 'done' },
-    };
+    if (input.kind !== 'get') return { kind: 'answered', output: { kind: 'done' } };
+    if (line.value === undefined) throw wrong(line, ':get needs a :value: record a missing key as nil, null or ""');
+    return { kind: 'answered', output: { kind: 'value', value: line.value === null ? '' : text(line, 'value') } };
   },
 };
 
