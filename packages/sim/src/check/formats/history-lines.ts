@@ -107,12 +107,15 @@ function fromMap(map: EdnMap, line: number, at: number): HistoryLine | undefined
   return checked(line, at, parts);
 }
 
+/** Captured console output can contain ANSI colour codes. */
+const COLOUR_CODE = /\p{Cc}\[[\d;]*m/gu;
+
 function fromLog(text: string): readonly HistoryLine[] {
   const lines: HistoryLine[] = [];
   /** True while continuation lines are allowed: log messages and operation errors can span several lines. */
   let isOpen = false;
   for (const [index, raw] of text.split('\n').entries()) {
-    const content = raw.trim();
+    const content = raw.replace(COLOUR_CODE, '').trim();
     const message = messageOf(content);
     if (message === undefined && (isOpen || content === '' || content.startsWith(';'))) continue;
     if (message === undefined) {

@@ -318,6 +318,7 @@ describe('input that must not be misread', () => {
     ['named clients', json(staleRead('"client-0"', 0))],
     ['named clients in history.txt', plain(staleRead('writer', '"the reader"')).join('\n')],
     ['named clients in a log', log(...plain(staleRead(':writer', '"the reader"')))],
+    ['colour codes', log(...plain(staleRead(0, 1))).replaceAll('INFO', '\u001b[32mINFO\u001b[0m')],
     ['integers beyond 2^53', json(staleRead(0, 1, '9007199254740992', '9007199254740993'))],
     ['carriage returns as line endings', plain(staleRead(0, 1)).join('\r')],
   ])('finds a stale read with %s', (_, text) => {
