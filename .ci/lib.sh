@@ -6,7 +6,7 @@
 # a separate process, so one failure does not hide another.
 
 APT_PACKAGES=(curl chromium etcd-server etcd-client postgresql pgbouncer redis-server zookeeper mariadb-server-core
-  mariadb-client-core kcat patroni python3-etcd3 iproute2)
+  mariadb-client-core kcat patroni python3-etcd3 iproute2 procps)
 # Debian has no Consul, MySQL or Valkey, only one PostgreSQL version, and a librdkafka whose mock broker is Kafka 2.
 CONDA_PACKAGES=(consul librdkafka mysql-server=9 postgresql=18 valkey-server)
 # Compatibility checks and regression cases, which are kept beside the repository.

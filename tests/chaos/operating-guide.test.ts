@@ -9,8 +9,7 @@ import { type Block, blocksOf } from './guide/pages.ts';
 const page = (name: string): readonly Block[] =>
   blocksOf(fileURLToPath(new URL(`../../docs/${name}`, import.meta.url)));
 const troubleshooting = page('production/troubleshooting.md');
-// The page marks its Docker and Kubernetes examples as untested.
-const deployment = page('production/deployment.md').filter(({ heading }) => !/^(Docker|Kubernetes)$/.test(heading));
+const deployment = page('production/deployment.md');
 const nodes = page('cluster/running-nodes.md');
 const client = page('cluster/client.md');
 const monitoring = page('production/monitoring.md');
