@@ -3,7 +3,7 @@
  * its SHA-256 digest.
  */
 import { createHash } from 'node:crypto';
-import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, createReadStream, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import type { StoredUsers } from '@quorate/cluster/core';
 import { BoltError, type BoltSource, DatabaseReader, isBolt } from '@quorate/gateways/etcd/snapshot';
 import { type SnapshotFile, SnapshotFileError, verifySnapshotFile } from './snapshot-file.ts';
@@ -25,6 +25,8 @@ export async function openSnapshotFile(
   file: string,
   options: { readonly skipHashCheck: boolean },
 ): Promise<OpenedSnapshot> {
+  if (statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
+    throw new SnapshotFileError(`${file} is a directory: pass a file written by "quorate snapshot save"`);
   using source = new FileSource(file);
   if (!isBolt(source)) return { ...(await verifySnapshotFile(file)), etcdUsers: undefined };
   const contentBytes = await checkedBytes(file, source.sizeBytes, options.skipHashCheck);
