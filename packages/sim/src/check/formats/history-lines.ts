@@ -108,7 +108,7 @@ function fromMap(map: EdnMap, line: number, at: number): HistoryLine | undefined
 }
 
 /** Captured console output can contain ANSI colour codes. */
-const COLOUR_CODE = /\p{Cc}\[[\d;]*m/gu;
+const COLOUR_CODE = new RegExp(`${String.fromCharCode(0x1b)}\\[[\\d;]*m`, 'g');
 
 function fromLog(text: string): readonly HistoryLine[] {
   const lines: HistoryLine[] = [];
