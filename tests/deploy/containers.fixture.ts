@@ -1,5 +1,6 @@
 /**
- * Runs containers without a container engine. Each has its own network, mount, PID and host name namespaces, a read-only
+ * Runs containers without a container engine. Each has its own network, mount, PID and host name namespaces, a
+ * read-only
  * root file system and an unprivileged user. This checkout's build stands in for the image's files, and a shared
  * `/etc/hosts` for DNS. Nothing outside the virtual network is reachable.
  */

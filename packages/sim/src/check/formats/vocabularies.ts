@@ -57,7 +57,10 @@ function registerValue(line: HistoryLine, value: Edn | undefined): RegisterValue
   throw wrong(line, `:${line.f} needs a number, a string or nil`);
 }
 
-/** Key-value operations on strings: `:get`, `:put` and `:append`, each with a `:key`. Reading nil means that the key is missing. */
+/**
+ * Key-value operations on strings: `:get`, `:put` and `:append`, each with a `:key`. Reading nil means that the key is
+ * missing.
+ */
 export const kvVocabulary: Vocabulary<KvInput, KvOutput> = {
   input(line) {
     const { f } = line;
