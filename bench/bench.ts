@@ -32,7 +32,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
-  --only a,b   run only these groups (patterns and ready)
+  --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth)
   --keys N     number of keys (store; default: 1,000,000)`;
 
 interface Options {
@@ -132,8 +132,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
     case 'store':
       return benchStore(
         short
-          ? { runs, keys: keys ?? 10_000, forMs: 300, more: 0 }
-          : { runs, keys: keys ?? 1_000_000, forMs: 2000, more: 4 },
+          ? { runs, keys: keys ?? 10_000, forMs: 300, more: 0, only }
+          : { runs, keys: keys ?? 1_000_000, forMs: 2000, more: 4, only },
         print,
       );
     case 'tls':

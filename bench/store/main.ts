@@ -11,6 +11,8 @@ export interface StoreBenchOptions {
   readonly forMs: number;
   /** The number of nodes to add in the final scale-out measurement. */
   readonly more: number;
+  /** A selection of `writes`, `reads`, `restart` and `growth`. Empty selects all. */
+  readonly only: readonly string[];
 }
 
 interface Side {
@@ -43,14 +45,15 @@ export async function benchStore(options: StoreBenchOptions, print: (text: strin
   const alone: Side = { name: 'Redis, standalone', servers: await startRedis(1, 'everysec') };
   const sides = [redis, quorate, alone];
   const each: Side = { ...redis, name: '… WAIT after each write', wait: { words: WAIT, after: 'each' } };
+  const has = (row: string): boolean => options.only.length === 0 || options.only.includes(row);
   const figures = [
     ...(await space(sides, options.keys, print)),
-    ...(await rates('writes', SET, 1, sides, options, print)),
-    ...(await rates('writes', SET, 16, [...sides, each], options, print)),
-    ...(await rates('reads', GET, 1, sides, options, print)),
-    ...(await rates('reads', GET, 16, sides, options, print)),
-    ...(await restarts(sides, options.runs, print)),
-    ...(options.more === 0 ? [] : await growth([redis, quorate], options.more, print)),
+    ...(has('writes') ? await rates('writes', SET, 1, sides, options, print) : []),
+    ...(has('writes') ? await rates('writes', SET, 16, [...sides, each], options, print) : []),
+    ...(has('reads') ? await rates('reads', GET, 1, sides, options, print) : []),
+    ...(has('reads') ? await rates('reads', GET, 16, sides, options, print) : []),
+    ...(has('restart') ? await restarts(sides, options.runs, print) : []),
+    ...(options.more === 0 || !has('growth') ? [] : await growth([redis, quorate], options.more, print)),
   ];
   print(`\n${table(figures)}`);
   for (const { servers } of sides) await servers.stop();

@@ -221,7 +221,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'the log is truncated beyond the snapshot',
-    file: 'cluster/dist/store/disk/kept-content.js',
+    file: 'cluster/dist/store/disk/durable-content.js',
     find: 'this.#storage.log.release(this.#content.group, mark.index);',
     replace: 'this.#storage.log.release(this.#content.group, this.#journal.lastIndex);',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'crash', 'blackout', 'kill'] },

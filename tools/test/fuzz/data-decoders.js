@@ -6,6 +6,9 @@ import { built, text } from './built.js';
 const { ByteReader, ByteWriter } = await built('patterns/dist/base/index.js');
 const { packetsOf, readPacket } = await built('cluster/dist/membership/packets.js');
 const codec = await built('cluster/dist/store/replication/codec.js');
+const bulk = await built('cluster/dist/store/replication/bulk-copy.js');
+const { readBlock, writeBlock } = await built('cluster/dist/store/records/packed-block.js');
+const { encodeRecord } = await built('cluster/dist/store/records/packed-hash-map.js');
 const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/replicas/holdings.js');
 const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/store/partitions/rpc/refusals.js');
 const epochs = await built('cluster/dist/protocol/epoch-records.js');
@@ -18,6 +21,8 @@ const [one, other] = ['10.0.0.2:7600', '[::1]:7601'];
 const update = { member: one, state: { epoch: 1, sequence: 300, rank: 'suspect' }, accuser: other, goneMs: 5 };
 const message = { kind: 'ping-req', seq: 5, target: one, updates: [update] };
 const changes = [{ namespace: 'n', kind: 'register', key: 'k', state: text('state') }];
+const block = { namespace: 'n', kind: 'set', count: 1, records: encodeRecord('k', new Uint8Array(24)).slice() };
+const updates = [...changes, block];
 const target = { place: { replicas: 3, partition: 1 }, namespace: 'n', kind: 'set', key: 'k' };
 const listed = [{ namespace: 'n', key: 'k', fingerprint: new Uint8Array(64) }];
 
@@ -47,6 +52,28 @@ export const DATA = {
     samples: [encoded((writer) => codec.writeChanges(changes, writer))],
     decode: (input) => codec.readChanges(new ByteReader(input)),
     encode: (value) => encoded((writer) => codec.writeChanges(value, writer)),
+  },
+  'packed blocks': {
+    errors: ['BytesError'],
+    samples: [encoded((writer) => writeBlock(block, writer))],
+    decode: (input) => readBlock(new ByteReader(input)),
+    encode: (value) => encoded((writer) => writeBlock(value, writer)),
+  },
+  'store updates': {
+    errors: ['BytesError'],
+    samples: [encoded((writer) => codec.writeUpdates(updates, writer))],
+    decode: (input) => codec.readUpdates(new ByteReader(input)),
+    encode: (value) => encoded((writer) => codec.writeUpdates(value, writer)),
+  },
+  'bulk copy requests': {
+    errors: ['BytesError'],
+    samples: [bulk.bulkRequest({ sizes: [{ bucket: 7, keys: 300 }], updates }).subarray(2)],
+    decode: (input) => bulk.readBulkRequest(new ByteReader(input), 4096),
+  },
+  'bulk copy responses': {
+    errors: ['BytesError'],
+    samples: [bulk.bulkResponse({ result: 1, counts: [300, 0], covered: 2, updates })],
+    decode: bulk.readBulkResponse,
   },
   'epoch records': {
     errors: ['BytesError'],

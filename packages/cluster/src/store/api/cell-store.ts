@@ -214,6 +214,14 @@ export class CellStore extends Store<'cells'> {
     return this.held;
   }
 
+  /**
+   * Yields the keys in small batches, between which the store may change. Omits keys that consist only of the cell
+   * `exceptOnlyCell`, without decoding them. That name must be one ASCII character.
+   */
+  namesInBatches(exceptOnlyCell?: string): Iterable<string[]> {
+    return this.heldInBatches(exceptOnlyCell);
+  }
+
   /** How many keys hold something. O(1). */
   get size(): number {
     return this.heldCount;

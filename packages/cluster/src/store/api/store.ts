@@ -109,6 +109,11 @@ export abstract class Store<K extends KindName> {
     return this.#namespace.keys;
   }
 
+  /** Like `held`, in small batches between which the store may change. See `Namespace.keysByBucket`. */
+  protected heldInBatches(exceptOnlyCell?: string): Iterable<string[]> {
+    return this.#namespace.keysByBucket(exceptOnlyCell);
+  }
+
   protected get heldCount(): number {
     return this.#namespace.held;
   }

@@ -1,10 +1,9 @@
 /** What another process has left on its disk is merged as if the two had met, while it is read: there may be no memory for both. Not its shares: those are their keeper's. */
 import type { ByteReader } from '@quorate/patterns/base';
-import type { Records } from '../records/records.ts';
-import { readChanges } from '../replication/codec.ts';
-import { COMMON } from './common-data.ts';
-import { readInto } from './content.ts';
-import { partsInLog, type Storage } from './kept-content.ts';
+import { isBlock, type Records } from '../records/records.ts';
+import { type ReadMode, readInto } from './content.ts';
+import { partsInLog, type Storage } from './durable-content.ts';
+import { REPLICATED_GROUP, storedUpdates } from './replicated-data.ts';
 import { isAboutShares } from './shares.ts';
 import { partsIn } from './snapshot.ts';
 
@@ -14,12 +13,12 @@ const KEYS_AT_ONCE = 256;
 export async function* adoption(own: Records, left: Storage): AsyncGenerator<void> {
   const others = new Set<string>();
   let keys = 0;
-  const read = (from: ByteReader): void => {
+  const read = (from: ByteReader, mode: ReadMode): void => {
     while (from.remaining > 0)
-      for (const change of readChanges(from)) {
+      for (const change of storedUpdates(from, mode)) {
         if ((own.kindOf(change.namespace) ?? change.kind) === change.kind) own.receive(change);
         else others.add(change.namespace);
-        keys += 1;
+        keys += isBlock(change) ? change.count : 1;
       }
   };
   const hasSlice = (): boolean => {
@@ -28,8 +27,8 @@ export async function* adoption(own: Records, left: Storage): AsyncGenerator<voi
     keys = 0;
     return true;
   };
-  for await (const part of messagesOf(left)) {
-    readInto({ ...COMMON, read }, part);
+  for await (const part of storedParts(left)) {
+    readInto({ read }, part, false);
     if (hasSlice()) yield;
   }
   for (let bucket = 0; bucket < own.buckets; bucket++) {
@@ -40,14 +39,14 @@ export async function* adoption(own: Records, left: Storage): AsyncGenerator<voi
   if (others.size > 0) throw new TypeError(`${[...others].join(', ')}: stored there with another type`);
 }
 
-async function* messagesOf({ snapshots, log }: Storage): AsyncGenerator<Uint8Array> {
-  const reader = await snapshots.open(COMMON.group);
+async function* storedParts({ snapshots, log }: Storage): AsyncGenerator<Uint8Array> {
+  const reader = await snapshots.open(REPLICATED_GROUP);
   try {
     if (reader !== undefined) yield* partsIn(reader);
   } finally {
     await reader?.[Symbol.asyncDispose]();
   }
-  yield* partsInLog(log.recovered.get(COMMON.group));
+  yield* partsInLog(log.recovered.get(REPLICATED_GROUP));
 }
 
 /** Of keys that were deleted there, only marks may have come. Gives the number of keys. */

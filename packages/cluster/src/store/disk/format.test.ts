@@ -3,6 +3,8 @@ import { inflateSync } from 'node:zlib';
 import { SimDisk } from '@quorate/sim/disk';
 import { expect, test } from 'vitest';
 import { testEnv } from '../../storage/storage.fixture.ts';
+import { viewOf } from '../inspection/show.ts';
+import { fingerprintOf } from '../records/entry.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
 import { StoreDisk } from './store-disk.ts';
 
@@ -67,6 +69,21 @@ test('what release 0.1 has written of partitions can be read', async () => {
     };
   });
   expect(found).toEqual({ name: 'Ann 130', visits: 5, carts: [['tea']], room: { light: { isOn: true } } });
+});
+
+test('format 2 can be read: packed blocks and changes, in a snapshot and in the log', async () => {
+  const env = testEnv(await filled('testdata/format_2.json'));
+  await using disk = await StoreDisk.open(env, { cluster: 'test', directories: ['/data/1'] });
+  const [share] = disk.shares;
+  for (const records of [disk.records, share!.records]) {
+    const names = records.namespace('register', 'register');
+    expect(names.size - names.cached.size).toBeGreaterThan(50);
+    const values = Array.from({ length: 60 }, (_, at) => viewOf('register', records.state(names, `key ${at}`)));
+    expect(values).toEqual(values.map((_, at) => [at === 0 ? 'changed' : `value ${at}`]));
+    // The stored fingerprints must be those that this release computes.
+    for (const entry of names)
+      if (!names.cached.has(entry.key)) expect(entry.fingerprint).toEqual(fingerprintOf(entry, entry.encoded));
+  }
 });
 
 test('values on a disk have times of 256 steps a millisecond: they win against earlier writes, and lose against later ones', async () => {

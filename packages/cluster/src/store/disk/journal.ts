@@ -7,7 +7,7 @@ import type { ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { Deferred } from '../replication/waiting.ts';
-import { begun, type Content, type Write } from './content.ts';
+import { beginPart, type Content, type Write } from './content.ts';
 
 /** That a turn takes in the log besides its changes: more when it is written alone, less among many. */
 const TURN_BYTES = 100;
@@ -94,7 +94,7 @@ export class Journal {
     return {
       index: this.#lastIndex,
       since: this.#env.clock.monotonic(),
-      writer: begun(this.#content),
+      writer: beginPart(),
       waiting: undefined,
     };
   }

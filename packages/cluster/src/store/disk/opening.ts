@@ -13,7 +13,7 @@ import {
   openSnapshotStore,
   StorageError,
 } from '../../storage/index.ts';
-import type { Storage } from './kept-content.ts';
+import type { Storage } from './durable-content.ts';
 
 export interface StoreDiskOptions {
   /** As of the node. */

@@ -7,15 +7,15 @@
 import type { ByteReader } from '@quorate/patterns/base';
 import { GroupId } from '../../storage/index.ts';
 import { keyOf, type Place } from '../partitions/placement/placement.ts';
-import { type Change, changeOf, KEEPERS, PLACEMENTS, Records } from '../records/records.ts';
-import { readChanges, writeChanges } from '../replication/codec.ts';
-import { piecesOf } from './common-data.ts';
-import type { Content, Write } from './content.ts';
+import { KEEPERS, PLACEMENTS, Records, type Update } from '../records/records.ts';
+import { writeUpdates } from '../replication/codec.ts';
+import type { Content, ReadMode, Write } from './content.ts';
+import { piecesOf, replay, storedUpdates } from './replicated-data.ts';
 
 /** 256 buckets: a partition is a small part of all. */
 const TREE_LEVELS = 2;
 /** Of each of the 128 partitions. */
-const OPEN_MAX = 256;
+const CACHED_MAX = 256;
 
 /** What stands on the disk, by number. A number is never reused. */
 const Item = {
@@ -57,7 +57,6 @@ export interface ShareJournal {
 
 export class Shares implements Content {
   readonly group: GroupId = GroupId.of(2);
-  readonly version = 1;
   readonly #common: Records;
   readonly #shares: Map<string, Share> = new Map();
   #run: Run | undefined;
@@ -101,8 +100,8 @@ export class Shares implements Content {
   hold(place: Place): Share {
     const found = this.#shares.get(keyOf(place));
     if (found !== undefined) return found;
-    const records = new Records({ levels: TREE_LEVELS, openMax: OPEN_MAX });
-    records.keep = (change) => this.#keep((to) => writeChange(place, change, to));
+    const records = new Records({ levels: TREE_LEVELS, cachedMax: CACHED_MAX });
+    records.keep = (change) => this.#keep((to) => writeChange(place, [change], to));
     const share: Share = { place, records, level: 0 };
     this.#shares.set(keyOf(place), share);
     return share;
@@ -128,16 +127,16 @@ export class Shares implements Content {
     for (const { place } of [...this.#shares.values()]) this.setLevel(place, 0);
   }
 
-  keepCommon(change: Change): void {
-    this.#keep((to) => writeCommon(change, to));
+  keepCommon(change: Update): void {
+    this.#keep((to) => writeCommon([change], to));
   }
 
-  read(from: ByteReader): void {
+  read(from: ByteReader, mode: ReadMode): void {
     while (from.remaining > 0) {
       const item = from.u8();
       if (item === Item.run) this.#run = { name: from.text(), id: from.text() };
-      else if (item === Item.common) for (const change of readChanges(from)) this.#common.receive(change);
-      else this.#readOf({ replicas: from.uint(), partition: from.uint() }, item, from);
+      else if (item === Item.common) replay(this.#common, storedUpdates(from, mode), mode);
+      else this.#readOf({ replicas: from.uint(), partition: from.uint() }, item, from, mode);
     }
   }
 
@@ -146,20 +145,16 @@ export class Shares implements Content {
     // As they are before their data is looked at, which may say more by then, and never less.
     const shares = [...this.#shares.values()];
     if (run !== undefined) yield (to) => writeRun(run, to);
-    yield* piecesOf(this.#common, (entry, to) => {
-      if (isAboutShares(entry.namespace)) writeCommon(changeOf(entry), to);
-    });
+    yield* piecesOf(this.#common, writeCommon, isAboutShares);
     for (const { place, records, level } of shares) {
-      yield* piecesOf(records, (entry, to) => writeChange(place, changeOf(entry), to));
+      yield* piecesOf(records, (updates, to) => writeChange(place, updates, to));
       yield (to) => writeLevel(place, level, to);
     }
   }
 
-  #readOf(place: Place, item: number, from: ByteReader): void {
-    if (item === Item.changes) {
-      const { records } = this.hold(place);
-      for (const change of readChanges(from)) records.receive(change);
-    } else if (item === Item.level) this.setLevel(place, from.u8());
+  #readOf(place: Place, item: number, from: ByteReader, mode: ReadMode): void {
+    if (item === Item.changes) replay(this.hold(place).records, storedUpdates(from, mode), mode);
+    else if (item === Item.level) this.setLevel(place, from.u8());
     else if (item === Item.dropped) this.drop(place);
     else throw new TypeError(`this release does not know item ${item} of the partition state on disk`);
   }
@@ -175,14 +170,14 @@ function writeRun({ name, id }: Run, to: Parameters<Write>[0]): void {
   to.text(id);
 }
 
-function writeCommon(change: Change, to: Parameters<Write>[0]): void {
+function writeCommon(updates: readonly Update[], to: Parameters<Write>[0]): void {
   to.u8(Item.common);
-  writeChanges([change], to);
+  writeUpdates(updates, to);
 }
 
-function writeChange(place: Place, change: Change, to: Parameters<Write>[0]): void {
+function writeChange(place: Place, updates: readonly Update[], to: Parameters<Write>[0]): void {
   writePlace(Item.changes, place, to);
-  writeChanges([change], to);
+  writeUpdates(updates, to);
 }
 
 function writeLevel(place: Place, level: number, to: Parameters<Write>[0]): void {

@@ -3,7 +3,7 @@
  */
 import { BytesError } from '@quorate/patterns/base';
 import type { SnapshotReader, SnapshotWriter } from '../../storage/index.ts';
-import { begun, type Content } from './content.ts';
+import { beginPart, type Content } from './content.ts';
 
 /** Written at once; and between two of them others have their turn. */
 const PART_BYTES = 128 * 1024;
@@ -11,11 +11,11 @@ const LENGTH_BYTES = 4;
 
 /** Each part is preceded by its length. Resolves with the number of bytes. */
 export async function writeParts(content: Content, writer: SnapshotWriter): Promise<number> {
-  let part = begun(content);
+  let part = beginPart(2 * PART_BYTES);
   let sizeBytes = 0;
   const write = async (): Promise<void> => {
     const bytes = part.take();
-    part = begun(content);
+    part = beginPart(2 * PART_BYTES);
     const length = new DataView(new ArrayBuffer(LENGTH_BYTES));
     length.setUint32(0, bytes.length, true);
     await writer.write(new Uint8Array(length.buffer));

@@ -8,12 +8,11 @@ import type { Env } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
 import { idOf } from '../../protocol/id-of.ts';
 import { hasBegun, readDataDirectoryOwner } from '../../storage/index.ts';
-import { type Change, PRESENCE, Records } from '../records/records.ts';
-import { writeChanges } from '../replication/codec.ts';
+import { PRESENCE, Records, type Update } from '../records/records.ts';
+import { writeUpdates } from '../replication/codec.ts';
 import { adoption } from './adoption.ts';
-import { ReplicatedData } from './common-data.ts';
 import type { Write } from './content.ts';
-import { DurableContent } from './kept-content.ts';
+import { DurableContent } from './durable-content.ts';
 import { noteLoss, readLoss, settleLoss } from './loss.ts';
 import {
   closeStorage,
@@ -24,6 +23,7 @@ import {
   type StoreDiskOptions,
   unreadable,
 } from './opening.ts';
+import { ReplicatedData } from './replicated-data.ts';
 import { isAboutShares, Shares } from './shares.ts';
 
 export class StoreDisk implements AsyncDisposable {
@@ -191,10 +191,10 @@ export class StoreDisk implements AsyncDisposable {
     });
   }
 
-  #keep(change: Change): void {
+  #keep(change: Update): void {
     if (isAboutShares(change.namespace)) return this.shares.keepCommon(change);
     if (change.namespace === PRESENCE) return;
-    this.#common.keep((to) => writeChanges([change], to));
+    this.#common.keep((to) => writeUpdates([change], to));
     this.#cutWhenLong();
   }
 

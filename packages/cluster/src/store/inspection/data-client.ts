@@ -9,7 +9,7 @@ import { OutgoingHandshake } from '../../transport/outgoing-handshake.ts';
 import { FRUGAL_MEMORY, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, type Welcome, WireError } from '../../wire/index.ts';
 import type { InspectionRequest, InspectionResponses } from './questions.ts';
 
-interface Deferred {
+interface PendingRequest {
   resolve(answer: unknown): void;
   reject(error: Error): void;
 }
@@ -24,7 +24,7 @@ export class DataClient implements Disposable {
   readonly #address: string;
   readonly #framed: FramedConnection;
   readonly #timeoutMs: number;
-  readonly #waiting: Deferred[] = [];
+  readonly #waiting: PendingRequest[] = [];
 
   private constructor(env: Env, address: string, timeoutMs: number, framed: FramedConnection, welcome: Welcome) {
     this.#env = env;

@@ -36,9 +36,9 @@ export class Siblings {
 
 function* walk(all: Iterable<Records>): Generator<SeenSiblings | undefined, undefined> {
   for (const { namespaces } of all)
-    for (const { name: store, kind, open } of namespaces)
+    for (const { name: store, kind, cached } of namespaces)
       if (kind === 'register' && !INNER.includes(store))
-        for (const [key, { state }] of open) yield siblingsOf(store, key, state);
+        for (const [key, { state }] of cached) yield siblingsOf(store, key, state);
 }
 
 function siblingsOf(store: string, key: string, state: States[KindName]): SeenSiblings | undefined {

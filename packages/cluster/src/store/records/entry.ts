@@ -1,7 +1,11 @@
-/** One key, in one of two forms: open, as objects that can be read and merged at once; or packed, as bytes, in a tenth of the memory. */
+/**
+ * A key in one of its two forms. A decoded entry consists of objects that can be read and merged directly. A packed
+ * entry consists of bytes, and takes about a tenth of the memory.
+ */
 import { BytesError, ByteWriter, InvariantError } from '@quorate/patterns/base';
-import { decodeCrdt, StateWriter, writeCrdt } from '@quorate/patterns/crdt';
+import { CRDT_FORMAT_VERSION, decodeCrdt, StateReader, StateWriter, writeCrdt } from '@quorate/patterns/crdt';
 import { MERKLE_HASH_BYTES, SHA256 } from '@quorate/patterns/integrity';
+import { DotContext } from '@quorate/patterns/time';
 import { type KindName, kinds, type States } from './kinds.ts';
 
 export interface RecordName {
@@ -9,17 +13,18 @@ export interface RecordName {
   readonly key: string;
 }
 
+/** Returns a string that identifies a key across namespaces. */
 export const nameOf = ({ namespace, key }: RecordName): string => `${namespace.length}:${namespace}${key}`;
 
-/** A key in either form: to be looked at, not to be changed. */
+/** A read-only view of a key in either form. */
 export interface Entry<K extends KindName = KindName> extends RecordName {
   readonly kind: K;
   readonly state: States[K];
-  /** Its state as it travels. */
+  /** The state in its wire encoding. */
   readonly encoded: Uint8Array;
-  /** As the tree has it; undefined while it has none. */
+  /** The fingerprint that the Merkle tree has for this key. Undefined until the key has been added to the tree. */
   readonly fingerprint: Uint8Array | undefined;
-  /** False when all that is left is what was removed. */
+  /** False if the key has no value, and only records what was removed. */
   readonly isHeld: boolean;
 }
 
@@ -31,16 +36,16 @@ export class DecodedEntry<K extends KindName = KindName> implements Entry<K> {
   readonly bucket: number;
   state: States[K];
   fingerprint: Uint8Array | undefined;
-  /** Of its state, when the fingerprint was taken. */
+  /** The size of the encoded state when the fingerprint was computed. */
   bytes = 0;
-  /** Whether it then had several values that were set at once. */
+  /** Whether the key had concurrent values when the fingerprint was computed. */
   hasSiblings = false;
-  /** False for one that is only looked at, and lies packed all the while. */
-  isOpen = false;
-  /** Whether it stands in line to be packed. */
-  isInLine = false;
+  /** False for a temporary copy of a key that stays packed. */
+  isCached = false;
+  /** Whether the entry is in the eviction queue. */
+  isQueued = false;
 
-  constructor(namespace: string, kind: K, key: string, { hash, bucket }: Pick<DecodedEntry, 'hash' | 'bucket'>) {
+  constructor(namespace: string, kind: K, key: string, hash: number, bucket: number) {
     this.namespace = namespace;
     this.kind = kind;
     this.key = key;
@@ -57,31 +62,49 @@ export class DecodedEntry<K extends KindName = KindName> implements Entry<K> {
     return !kinds[this.kind].isNothing(this.state as never);
   }
 
-  /** Nothing of `packed` is kept. */
+  /** Fills this entry from its packed form. Keeps no reference to `packed`. */
   unpack(packed: Packed): this {
-    this.state = decoded(this.kind, packed.subarray(STATE_AT));
+    this.state = decoded(this.kind, stateIn(packed));
     this.fingerprint = packed.slice(1, STATE_AT);
     this.bytes = packed.length - STATE_AT;
     return this;
   }
 }
 
-/** Whether the key holds something, its fingerprint, its state. */
+/**
+ * A packed key: a flags byte, the fingerprint and the encoded state. This layout is stored and sent, so it must not
+ * change.
+ *
+ * Bit 0 of the flags says whether the key has a value. If a key of type `cells` has exactly one cell, with a name of one
+ * ASCII character, the other bits hold that character. This lets a gateway skip its plain strings without decoding.
+ */
 export type Packed = Uint8Array;
 
-export const isHeldIn = (packed: Packed): boolean => packed[0] === 1;
+export const STATE_AT: number = 1 + MERKLE_HASH_BYTES;
 
-const STATE_AT = 1 + MERKLE_HASH_BYTES;
-/** For what is small, and used at once: an array of its own would cost more than all else. */
-const SMALL_BYTES = 1024;
-const writer: ByteWriter = new ByteWriter(SMALL_BYTES);
+export const hasValue = (flags: number): boolean => (flags & 1) === 1;
+export const isOnlyCell = (flags: number, name: string): boolean =>
+  name.length === 1 && flags > 1 && flags >> 1 === name.charCodeAt(0);
+export const fingerprintIn = (packed: Packed): Uint8Array => packed.subarray(1, STATE_AT);
+export const stateIn = (packed: Packed): Uint8Array => packed.subarray(STATE_AT);
 
-/** `encoded`: that of the entry, of which its fingerprint was taken. Good until the next call. */
-export function pack({ isHeld, fingerprint }: DecodedEntry, encoded: Uint8Array): Packed {
-  writer.boolean(isHeld);
-  writer.raw(fingerprint!);
-  writer.raw(encoded);
-  return writer.lend();
+export function flagsOf({ kind, state, isHeld }: Pick<Entry, 'kind' | 'state' | 'isHeld'>): number {
+  if (!isHeld) return 0;
+  const cells = kind === 'cells' ? (state as States['cells']).store.entries : undefined;
+  const name = cells?.size === 1 ? cells.keys()[0]! : '';
+  return name.length === 1 && name < '\x80' ? (name.charCodeAt(0) << 1) | 1 : 1;
+}
+
+/** Small results share one buffer, because allocating an array for each would dominate the cost. */
+const SCRATCH_BYTES = 1024;
+const scratch: ByteWriter = new ByteWriter(SCRATCH_BYTES);
+
+/** Packs an entry whose fingerprint was computed from `encoded`. The result is valid until the next call. */
+export function pack(entry: DecodedEntry, encoded: Uint8Array): Packed {
+  scratch.u8(flagsOf(entry));
+  scratch.raw(entry.fingerprint!);
+  scratch.raw(encoded);
+  return scratch.lend();
 }
 
 export class PackedEntry<K extends KindName = KindName> implements Entry<K> {
@@ -102,33 +125,36 @@ export class PackedEntry<K extends KindName = KindName> implements Entry<K> {
   }
 
   get encoded(): Uint8Array {
-    return this.#packed.subarray(STATE_AT);
+    return stateIn(this.#packed);
   }
 
   get fingerprint(): Uint8Array {
-    return this.#packed.subarray(1, STATE_AT);
+    return fingerprintIn(this.#packed);
   }
 
   get isHeld(): boolean {
-    return isHeldIn(this.#packed);
+    return hasValue(this.#packed[0]!);
   }
 }
 
-/** Of its name, too: many keys have the same state, and a bucket in which one has what the other lacks would look like one in which it is the other way round. */
+/**
+ * Hashes a key's name and state. Many keys have equal states, so without the name two buckets with different keys
+ * could have the same hash.
+ */
 export function fingerprintOf({ namespace, key }: RecordName, encoded: Uint8Array): Uint8Array {
-  const to = encoded.length > SMALL_BYTES ? new ByteWriter(encoded.length + SMALL_BYTES) : writer;
+  const to = encoded.length > SCRATCH_BYTES ? new ByteWriter(encoded.length + SCRATCH_BYTES) : scratch;
   to.text(namespace);
   to.text(key);
   to.raw(encoded);
   return SHA256.of(to.lend()).slice(0, MERKLE_HASH_BYTES);
 }
 
-/** States lie behind one another in its memory, which is kept as long as one of them is: they are on their way somewhere. */
+/** Encoded states are views of a shared buffer, which stays allocated while any of them is in use. */
 let states: StateWriter = new StateWriter();
 const SHARED_BYTES_MAX = 65_536;
 
 export function encodeState<K extends KindName>({ kind, state }: Pick<Entry<K>, 'kind' | 'state'>): Uint8Array {
-  // One that could not be written has left its beginning.
+  // Discard the partial output of an earlier call that threw.
   states.reset();
   writeCrdt(kinds[kind].crdt as never, state as never, states);
   const bytes = states.take();
@@ -136,12 +162,30 @@ export function encodeState<K extends KindName>({ kind, state }: Pick<Entry<K>, 
   return bytes;
 }
 
-/** Throws `TypeError` for what cannot be read. */
+/** Decodes a state. Throws `TypeError` if it is invalid. */
 export function decoded<K extends KindName>(kind: K, state: Uint8Array): States[K] {
   try {
     return decodeCrdt(kinds[kind].crdt as never, state) as States[K];
   } catch (error) {
-    if (!(error instanceof BytesError || error instanceof InvariantError || error instanceof TypeError)) throw error;
-    throw new TypeError(`the received data is not a valid state of type ${kind}`, { cause: error });
+    throw invalidState(kind, error);
   }
+}
+
+/** Whether an encoded state has the current format and the given type. Checks only its header. */
+export const hasStateHeader = (kind: KindName, state: Uint8Array): boolean =>
+  state[0] === CRDT_FORMAT_VERSION && state[1] === kinds[kind].crdt.code;
+
+/** Returns the actors of an encoded causal state, without decoding its values. Throws like {@link decoded}. */
+export function actorsIn(kind: KindName, state: Uint8Array): readonly string[] {
+  try {
+    const reader = new StateReader(state, 2);
+    return DotContext.read(reader, () => reader.name()).actors;
+  } catch (error) {
+    throw invalidState(kind, error);
+  }
+}
+
+function invalidState(kind: KindName, error: unknown): unknown {
+  if (!(error instanceof BytesError || error instanceof InvariantError || error instanceof TypeError)) return error;
+  return new TypeError(`the received data is not a valid state of type ${kind}`, { cause: error });
 }

@@ -1,31 +1,33 @@
-/** The keys of one store, by their bucket of the tree. */
+/** The keys of one store, grouped by their bucket in the Merkle tree. Each key is either cached or packed. */
 import { ByteWriter } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { DecodedEntry, type Entry, isHeldIn, type Packed, PackedEntry } from './entry.ts';
+import { DecodedEntry, type Entry, flagsOf, hasValue, isOnlyCell, type Packed, PackedEntry } from './entry.ts';
 import type { KindName } from './kinds.ts';
-import { PackedHashMap } from './packed-hash-map.ts';
+import type { PackedBlock } from './packed-block.ts';
+import { PackedHashMap, type PackedRecord } from './packed-hash-map.ts';
 
 const HASHES = 2 ** 32;
-/** A shelf for each would cost more than a few keys do; one for all would hold up everybody when it grows. */
-const BUCKETS_PER_SHELF = 16;
+/** One map per bucket would waste memory on small stores, and a single map would block the event loop as it grows. */
+const BUCKETS_PER_SHARD = 16;
+/** A block with at least this many keys is a good enough sample to size its whole shard. */
+const SAMPLE_KEYS_MIN = 64;
 
 export class Namespace<K extends KindName = KindName> {
   readonly name: string;
   readonly kind: K;
-  /** Those that are used often, are large, or have several values. */
-  readonly open: Map<string, DecodedEntry<K>> = new Map();
-  /** Keys that hold something. */
+  /** The decoded keys: those that are used often, are large, or have siblings. */
+  readonly cached: Map<string, DecodedEntry<K>> = new Map();
+  /** The number of keys that have a value. */
   held = 0;
-  /** Those, and the ones of which only what was removed is left. */
+  /** The number of keys, including those that only record a removal. */
   size = 0;
   readonly #seed: number;
-  /** Hashes of one bucket. */
+  /** The number of hashes per bucket. */
   readonly #width: number;
-  /** The open ones again. */
-  readonly #buckets: Map<number, Set<DecodedEntry<K>>> = new Map();
-  /** All others. */
-  readonly #shelves: Map<number, PackedHashMap> = new Map();
+  readonly #cachedByBucket: Map<number, Set<DecodedEntry<K>>> = new Map();
+  /** The packed keys. */
+  readonly #shards: Map<number, PackedHashMap> = new Map();
 
   constructor(name: string, kind: K, buckets: number) {
     this.name = name;
@@ -34,16 +36,25 @@ export class Namespace<K extends KindName = KindName> {
     this.#width = HASHES / buckets;
   }
 
-  /** The keys that hold something, in no order that means anything. */
+  /** The keys that have a value, in no particular order. */
   get keys(): string[] {
-    return this.#used.flatMap((bucket) => this.#heldIn(bucket).map(({ key }) => key));
+    return [...this.keysByBucket()].flat();
   }
 
-  /** About `count` of them, in the order of their hashes, from that one on. `next` is 0 behind the last. */
+  /**
+   * Yields the keys that have a value, one bucket at a time. The namespace may change between buckets. With
+   * `exceptOnlyCell`, omits keys that consist of a single cell with that one-character name.
+   */
+  *keysByBucket(exceptOnlyCell: string = ''): Generator<string[]> {
+    const accepts = (flags: number): boolean => hasValue(flags) && !isOnlyCell(flags, exceptOnlyCell);
+    for (const bucket of this.#usedBuckets) yield this.#select(bucket, accepts).map(({ key }) => key);
+  }
+
+  /** Returns about `count` keys that have a value, in hash order from `from`. `next` is 0 after the last page. */
   page(from: number, count: number): Page<string> {
     const keys: string[] = [];
-    for (let bucket = this.#bucketOf(from); bucket * this.#width < HASHES; bucket++) {
-      const found = this.#heldIn(bucket).filter(({ hash }) => hash >= from);
+    for (let bucket = this.bucketOf(from); bucket * this.#width < HASHES; bucket++) {
+      const found = this.#select(bucket, hasValue).filter(({ hash }) => hash >= from);
       let last = -1;
       for (const { hash, key } of found.sort((a, b) => a.hash - b.hash)) {
         if (keys.length >= count && hash !== last) return { keys, next: hash };
@@ -55,111 +66,142 @@ export class Namespace<K extends KindName = KindName> {
   }
 
   *[Symbol.iterator](): Generator<Entry<K>> {
-    for (const bucket of this.#used) yield* this.in(bucket);
+    for (const bucket of this.#usedBuckets) yield* this.in(bucket);
   }
 
   mayHaveIn(bucket: number): boolean {
-    return this.#buckets.has(bucket) || this.#shelves.has(shelfOf(bucket));
+    return this.#cachedByBucket.has(bucket) || this.#shards.has(shardOf(bucket));
   }
 
+  /** Returns the entries of a bucket. Packed ones are copied, so they stay valid when the namespace changes. */
   in(bucket: number): Entry<K>[] {
-    const entries: Entry<K>[] = [...(this.#buckets.get(bucket) ?? [])];
-    const shelved = this.#shelvedIn(bucket);
-    if (shelved.length === 0) return entries;
-    // They outlast the next change of the shelf.
-    const copies = new ByteWriter(shelved.reduce((sum, { bytes }) => sum + bytes.length, 0));
-    for (const { key, bytes } of shelved) {
+    const entries: Entry<K>[] = this.cachedIn(bucket);
+    const packed = this.#packedIn(bucket);
+    if (packed.length === 0) return entries;
+    const copies = new ByteWriter(packed.reduce((sum, { bytes }) => sum + bytes.length, 0));
+    for (const { key, bytes } of packed) {
       copies.raw(bytes);
       entries.push(new PackedEntry(this.name, this.kind, key, copies.take()));
     }
     return entries;
   }
 
+  cachedIn(bucket: number): DecodedEntry<K>[] {
+    return [...(this.#cachedByBucket.get(bucket) ?? [])];
+  }
+
+  /** Returns a copy of the packed keys of a bucket, or undefined if there are none. */
+  blockOf(bucket: number): PackedBlock | undefined {
+    const copy = this.#shards.get(shardOf(bucket))?.copyBetween(bucket * this.#width, (bucket + 1) * this.#width);
+    return copy === undefined || copy.count === 0 ? undefined : { namespace: this.name, kind: this.kind, ...copy };
+  }
+
+  countIn(bucket: number): number {
+    const packed = this.#shards.get(shardOf(bucket))?.countBetween(bucket * this.#width, (bucket + 1) * this.#width);
+    return (packed ?? 0) + (this.#cachedByBucket.get(bucket)?.size ?? 0);
+  }
+
   find(key: string): Entry<K> | undefined {
-    const open = this.open.get(key);
-    if (open !== undefined) return open;
-    const packed = this.#packed(this.#hashOf(key), key);
+    const cached = this.cached.get(key);
+    if (cached !== undefined) return cached;
+    const packed = this.packed(this.hashOf(key), key);
     return packed && new PackedEntry(this.name, this.kind, key, packed.slice());
   }
 
-  /** Of a key that is not open; it stays packed until it is told to `keepOpen`. Undefined when there has never been one. */
-  unpack(key: string): DecodedEntry<K> | undefined {
-    const hash = this.#hashOf(key);
-    const packed = this.#packed(hash, key);
-    return packed && this.#entryOf(hash, key).unpack(packed);
+  /** Returns a view of a packed key, valid until the namespace changes. */
+  packed(hash: number, key: string): Packed | undefined {
+    return this.#shards.get(shardOf(this.bucketOf(hash)))?.get(hash, key);
   }
 
-  /** Of a key that there has never been. It must be packed or kept open. */
+  /** Returns a decoded copy of a packed key. The key stays packed until the copy is passed to {@link cache}. */
+  unpack(key: string): DecodedEntry<K> | undefined {
+    const hash = this.hashOf(key);
+    const packed = this.packed(hash, key);
+    return packed && this.#newEntry(hash, key).unpack(packed);
+  }
+
+  /** Creates an entry for a new key. The caller must pass it to {@link cache} or {@link pack}. */
   add(key: string): DecodedEntry<K> {
     this.size += 1;
-    return this.#entryOf(this.#hashOf(key), key);
+    return this.#newEntry(this.hashOf(key), key);
   }
 
-  keepOpen(entry: DecodedEntry<K>): void {
+  cache(entry: DecodedEntry<K>): void {
     const { bucket, hash, key } = entry;
-    const number = shelfOf(bucket);
-    const shelf = this.#shelves.get(number);
-    shelf?.delete(hash, key);
-    if (shelf?.size === 0) this.#shelves.delete(number);
-    this.open.set(key, entry);
-    this.#buckets.set(bucket, (this.#buckets.get(bucket) ?? new Set()).add(entry));
-    entry.isOpen = true;
+    const shard = this.#shards.get(shardOf(bucket));
+    shard?.delete(hash, key);
+    if (shard?.size === 0) this.#shards.delete(shardOf(bucket));
+    this.cached.set(key, entry);
+    this.#cachedByBucket.set(bucket, (this.#cachedByBucket.get(bucket) ?? new Set()).add(entry));
+    entry.isCached = true;
   }
 
-  pack(entry: DecodedEntry<K>, packed: Packed): void {
-    const number = shelfOf(entry.bucket);
-    if (entry.isOpen) this.#close(entry);
-    if (!this.#shelves.has(number)) this.#shelves.set(number, new PackedHashMap());
-    this.#shelves.get(number)!.set(entry.hash, entry.key, packed);
+  /** Stores an entry as `record`, an encoded record of a `PackedHashMap`, and removes it from the cache. */
+  pack(entry: DecodedEntry<K>, record: Uint8Array): void {
+    if (entry.isCached) this.#uncache(entry);
+    this.#shard(entry.bucket).setRecord(entry.hash, entry.key, record);
   }
 
-  /** One that is open. */
+  /** Stores one record of `block` under a key that is not cached. The caller updates `size` and `held`. */
+  putRecord(hash: number, key: string, record: Uint8Array, block: PackedBlock): void {
+    const shard = this.#shard(this.bucketOf(hash));
+    // A block is one bucket, and hashing spreads the keys evenly, so the other buckets of the shard will be similar.
+    if (shard.size === 0 && block.count >= SAMPLE_KEYS_MIN) shard.reserve(block.records.length * BUCKETS_PER_SHARD);
+    shard.setRecord(hash, key, record);
+  }
+
+  /** Removes a cached key. */
   drop(entry: DecodedEntry<K>): void {
-    this.#close(entry);
+    this.#uncache(entry);
     this.size -= 1;
   }
 
-  #close(entry: DecodedEntry<K>): void {
-    const others = this.#buckets.get(entry.bucket)!;
-    this.open.delete(entry.key);
-    others.delete(entry);
-    if (others.size === 0) this.#buckets.delete(entry.bucket);
-    entry.isOpen = false;
-  }
-
-  /** Buckets in which there may be something. */
-  get #used(): number[] {
-    const used = new Set(this.#buckets.keys());
-    for (const shelf of this.#shelves.keys())
-      for (let at = 0; at < BUCKETS_PER_SHELF; at++) used.add(shelf * BUCKETS_PER_SHELF + at);
-    return [...used];
-  }
-
-  #heldIn(bucket: number): { readonly hash: number; readonly key: string }[] {
-    const open = [...(this.#buckets.get(bucket) ?? [])].filter(({ isHeld }) => isHeld);
-    return [...open, ...this.#shelvedIn(bucket).filter(({ bytes }) => isHeldIn(bytes))];
-  }
-
-  #shelvedIn(bucket: number): ReturnType<PackedHashMap['between']> {
-    return this.#shelves.get(shelfOf(bucket))?.between(bucket * this.#width, (bucket + 1) * this.#width) ?? [];
-  }
-
-  #packed(hash: number, key: string): Packed | undefined {
-    return this.#shelves.get(shelfOf(this.#bucketOf(hash)))?.get(hash, key);
-  }
-
-  #entryOf(hash: number, key: string): DecodedEntry<K> {
-    return new DecodedEntry(this.name, this.kind, key, { hash, bucket: this.#bucketOf(hash) });
-  }
-
-  #hashOf(key: string): number {
+  hashOf(key: string): number {
     return hashKey(key, this.#seed) >>> 0;
   }
 
-  /** As `MerkleTree.bucketOf`. */
-  #bucketOf(hash: number): number {
+  /** Agrees with `MerkleTree.bucketOf`. */
+  bucketOf(hash: number): number {
     return Math.floor(hash / this.#width);
+  }
+
+  #shard(bucket: number): PackedHashMap {
+    let shard = this.#shards.get(shardOf(bucket));
+    if (shard === undefined) {
+      shard = new PackedHashMap();
+      this.#shards.set(shardOf(bucket), shard);
+    }
+    return shard;
+  }
+
+  #uncache(entry: DecodedEntry<K>): void {
+    const others = this.#cachedByBucket.get(entry.bucket)!;
+    this.cached.delete(entry.key);
+    others.delete(entry);
+    if (others.size === 0) this.#cachedByBucket.delete(entry.bucket);
+    entry.isCached = false;
+  }
+
+  /** The buckets that may contain keys. */
+  get #usedBuckets(): number[] {
+    const used = new Set(this.#cachedByBucket.keys());
+    for (const shard of this.#shards.keys())
+      for (let at = 0; at < BUCKETS_PER_SHARD; at++) used.add(shard * BUCKETS_PER_SHARD + at);
+    return [...used];
+  }
+
+  /** Returns the keys of a bucket whose flags are accepted. See {@link Packed}. */
+  #select(bucket: number, accepts: (flags: number) => boolean): { readonly hash: number; readonly key: string }[] {
+    return [...this.cachedIn(bucket).filter((entry) => accepts(flagsOf(entry))), ...this.#packedIn(bucket, accepts)];
+  }
+
+  #packedIn(bucket: number, accepts?: (flags: number) => boolean): PackedRecord[] {
+    return this.#shards.get(shardOf(bucket))?.between(bucket * this.#width, (bucket + 1) * this.#width, accepts) ?? [];
+  }
+
+  #newEntry(hash: number, key: string): DecodedEntry<K> {
+    return new DecodedEntry(this.name, this.kind, key, hash, this.bucketOf(hash));
   }
 }
 
-const shelfOf = (bucket: number): number => Math.floor(bucket / BUCKETS_PER_SHELF);
+const shardOf = (bucket: number): number => Math.floor(bucket / BUCKETS_PER_SHARD);

@@ -22,7 +22,7 @@ test('a write that a removal has seen does not bring the key back, however late 
   records.receive(clear(records, 'ann'));
   void records.tree;
   const names = records.namespace('names', 'register');
-  expect([...names.open.keys()]).toEqual([]);
+  expect([...names.cached.keys()]).toEqual([]);
   expect(records.receive(written)).toBe(false);
   expect(registerType.value(records.state(names, 'ann'))).toEqual([]);
 });
@@ -42,7 +42,7 @@ test('a key that was deleted can be used again, by the same writer', () => {
 test('what is packed differs in nothing from what stays open, whenever it is packed', () => {
   const random = new SeededStream(parseSeed(7n), 'changes');
   const kind = { register: registerType, counter: counterType, set: setType };
-  const [often, seldom] = [new Records({ openMax: 2 }), new Records()];
+  const [often, seldom] = [new Records({ cachedMax: 2 }), new Records()];
   const late: Change[] = [];
   for (let step = 0; step < 1000; step++) {
     const name = random.pick(Object.keys(kind) as (keyof typeof kind)[]);
@@ -95,34 +95,34 @@ test('trees differ when one has a key and the other its neighbour, with the same
 });
 
 test('few keys are open, and all are there: but for those that are large or have several values', () => {
-  const records = new Records({ openMax: 4 });
+  const records = new Records({ cachedMax: 4 });
   const names = records.namespace('names', 'register');
   const keys = Array.from({ length: 50 }, (_, i) => `key ${i}`);
   records.receive(set(records, 'large', 'x'.repeat(2000)));
   for (const change of [set(records, 'twice', 'a'), set(records, 'twice', 'b')]) records.receive(change);
   for (const key of keys) records.receive(set(records, key, key));
-  expect([...names.open.keys()]).toEqual(['large', 'twice', ...keys.slice(0, 3)]);
+  expect([...names.cached.keys()]).toEqual(['large', 'twice', ...keys.slice(0, 3)]);
   expect(names.keys.sort()).toEqual(['large', 'twice', ...keys].sort());
 
   records.receive(set(records, 'twice', 'a'));
   void records.tree;
   for (const key of keys) expect(registerType.value(records.state(names, key))).toEqual([{ atMs: 1, value: key }]);
   for (const key of keys.slice(-4)) for (const used of [key, 'key 20', key]) records.state(names, used);
-  expect([...names.open.keys()]).toEqual(expect.arrayContaining(['large', 'key 20']));
-  expect([names.open.size, names.open.has('twice')]).toEqual([5, false]);
+  expect([...names.cached.keys()]).toEqual(expect.arrayContaining(['large', 'key 20']));
+  expect([names.cached.size, names.cached.has('twice')]).toEqual([5, false]);
   expect([names.held, names.size, records.withSiblings]).toEqual([52, 52, 0]);
 });
 
 test('keys that are used once each push out none that is used often', () => {
-  const records = new Records({ openMax: 8 });
+  const records = new Records({ cachedMax: 8 });
   const names = records.namespace('names', 'register');
   const keys = Array.from({ length: 100 }, (_, i) => `key ${i}`);
   for (const key of keys) records.receive(set(records, key, 'a'));
   for (const actor of ['b', 'c']) records.receive(set(records, 'busy', actor));
-  const open = [...names.open.keys()];
+  const open = [...names.cached.keys()];
   for (const key of keys) records.receive(set(records, key, 'a'));
   expect(open).toContain('busy');
-  expect([...names.open.keys()]).toEqual(open);
+  expect([...names.cached.keys()]).toEqual(open);
 });
 
 test('pages have each key that stays once, and are the same whichever keys are packed', () => {
@@ -138,7 +138,7 @@ test('pages have each key that stays once, and are the same whichever keys are p
     }
     return found;
   };
-  const found = pages(new Records({ levels: 2, openMax: 10 }));
+  const found = pages(new Records({ levels: 2, cachedMax: 10 }));
   expect(found).toEqual(pages(new Records()));
   expect(Math.max(...found.map(({ length }) => length))).toBe(7);
   const staying = (key: string): boolean => Number(key.slice(4)) >= found.length;
@@ -146,7 +146,7 @@ test('pages have each key that stays once, and are the same whichever keys are p
 });
 
 test('a change counts although its key was packed while it was made', () => {
-  const records = new Records({ openMax: 1 });
+  const records = new Records({ cachedMax: 1 });
   const names = records.namespace('names', 'register');
   records.receive(set(records, 'ann', 'a'));
   const before = records.state(names, 'ann');

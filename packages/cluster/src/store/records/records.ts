@@ -1,199 +1,221 @@
 /**
- * What this process holds of the data that needs no leader: a state for each key of each namespace, and a hash tree over all of them, by which two processes find out in
- * what they differ.
+ * A replica's in-memory data: a CRDT state for each key of each namespace, and a Merkle tree over all of them for
+ * anti-entropy.
  *
- * The tree is brought up to date when it is asked for: a write marks its record, and costs no digest. Keys are open until there are many. From then on one is opened
- * when it is used for the second time within a short while, and packed when so many others have been opened since; the rest is read and changed where it lies packed. One that holds nothing any more is dropped where its writes can be marked as gone (`gone.ts`), and packed elsewhere.
+ * A deleted key is dropped if its writes can be recorded as tombstones (see `tombstones.ts`). Otherwise it stays, with a
+ * state that has no value.
  */
-import { listOf } from '@quorate/patterns/crdt';
-import { MerkleTree, SHA256 } from '@quorate/patterns/integrity';
+import { type MerkleTree, sameBytes } from '@quorate/patterns/integrity';
 import type { DotContext } from '@quorate/patterns/time';
 import { typeMismatchText } from '../api/type-mismatch.ts';
 import type { Marks } from '../tombstones/tombstone-page.ts';
 import { marksOf, mayBeMarked, Tombstones, writersOf } from '../tombstones/tombstones.ts';
 import {
-  type DecodedEntry,
+  actorsIn,
   decoded,
   type Entry,
   encodeState,
-  fingerprintOf,
+  fingerprintIn,
+  hasStateHeader,
+  hasValue,
   nameOf,
-  pack,
+  type Packed,
   type RecordName,
+  stateIn,
 } from './entry.ts';
+import { EntryCache } from './entry-cache.ts';
 import { isCausal, type KindName, kinds, type States } from './kinds.ts';
 import { Namespace } from './namespace.ts';
+import { forEachRecord, type PackedBlock } from './packed-block.ts';
 
 /** 4,096 buckets. */
 const TREE_LEVELS = 3;
-/** Some 20 MB. */
-const OPEN_MAX = 16_384;
-/** So much of the line is packed at a time. */
-const PACKED_SHARE = 1 / 64;
-/** A larger state stays open: each use of it would cost as much as all of it. */
-const PACKED_BYTES_MAX = 1024;
-/** Keys that hold nothing any more and are not dropped yet: some are soon used again. */
+/** About 20 MB of decoded keys. */
+const CACHED_MAX = 16_384;
+/** Deleted keys are dropped in batches of this size. Some of them are written again before that. */
 const EMPTIED_MAX = 1000;
+/** A write is logged in packed form only if that is at most twice the size of its delta, plus this much. */
+const PACKED_LOG_SLACK_BYTES = 64;
 
-/** Pages of marks: see `gone.ts`. */
+/** The namespace of tombstone pages. */
 export const GONE = 'quorate/gone';
-/** Where presence is kept: entries last as long as the process that made them. */
+/** The namespace of presence entries, which last only as long as the process that made them. */
 export const PRESENCE = 'quorate/presence';
-/** Who keeps which partitions, and who takes part. */
+/** The namespace that records the replicas of each partition. */
 export const PLACEMENTS = 'quorate/placements';
+/** The namespace that records which processes store partitions. */
 export const KEEPERS = 'quorate/keepers';
-/** Of which type the stores in partitions are. */
+/** The namespace that records the type of each partitioned store. */
 export const TYPES = 'quorate/types';
 
-/** Of states that are encoded anew at one go: some ten milliseconds. */
-const SLICE_BYTES = 256 * 1024;
-
-/** A change on its way to others, or a whole state: merged in the same way. */
+/** An encoded delta or complete state of one key. Both are merged in the same way. */
 export interface Change extends RecordName {
   readonly kind: KindName;
   readonly state: Uint8Array;
 }
 
+/** A unit of data that is sent to a peer or written to the disk. */
+export type Update = Change | PackedBlock;
+
+export const isBlock = (update: Update): update is PackedBlock => 'records' in update;
+
 export interface Merged<S> {
   readonly before: S;
   readonly change: S;
   readonly merged: S;
-  /** The change as it travels, where that is known. */
+  /** The encoding of `change`, if the caller already has it. */
   readonly bytes?: Uint8Array | undefined;
 }
 
-/** Of one key: what it was, and what was merged into it. */
+/** Receives a key, its previous state, and the change that was merged into it. */
 export type ChangeListener<K extends KindName = KindName> = (key: string, before: States[K], change: States[K]) => void;
 
 export interface RecordsOptions {
-  /** Of the tree: 16^levels buckets. */
+  /** The depth of the Merkle tree, which has 16^levels buckets. */
   readonly levels?: number;
-  /** So many small keys are open at most. */
-  readonly openMax?: number;
+  /** The maximum number of small keys that stay decoded. */
+  readonly cachedMax?: number;
 }
 
 export class Records {
   readonly #namespaces: Map<string, Namespace> = new Map();
-  readonly #tree: MerkleTree;
-  #bytes = 0;
-  #withSiblings = 0;
-  readonly #openMax: number;
-  /** By namespace. Who comes or goes makes a new list: the one that is being told is not to change. */
+  readonly #cache: EntryCache;
+  /** By namespace. The arrays are replaced, never modified, because one may be in the middle of a notification. */
   readonly #listeners: Map<string, readonly ChangeListener[]> = new Map();
-  /** That the tree does not have as they are. */
-  readonly #stale: Set<DecodedEntry> = new Set();
-  /** To be packed, the first ones first. */
-  readonly #line: DecodedEntry[] = [];
-  /** Hashes of packed keys that were used lately. Undefined while there has been room for all. */
-  #lately: Int32Array | undefined;
-  /** The last packed key that was used: one call looks at it several times. */
-  #passing: { readonly entry: DecodedEntry; isWritten: boolean } | undefined;
   readonly #emptied: RecordName[] = [];
-  /** Of which another process has shown that it lacks them, by namespace and key. */
+  /** Keys and tombstone pages that a peer has shown to be out of date, by {@link nameOf}. */
   readonly #corrections: Map<string, Omit<Change, 'state'>> = new Map();
-  /** Writes that count no more, of keys that need not be there. */
-  readonly gone: Tombstones = new Tombstones((page) => this.#marks(page));
-  /** Hears every change that says something new, before anybody else does. */
-  keep: ((change: Change) => void) | undefined;
-  /** Hears of a key that has got one more writer. It must not change anything. */
+  readonly gone: Tombstones = new Tombstones((page) => this.#tombstonePage(page));
+  /**
+   * The write-ahead hook, called for every effective change before any listener. A block holds the key's new state, is
+   * valid only during the call, and must be replayed with {@link restore}.
+   */
+  keep: ((update: Update) => void) | undefined;
+  /** Called when a key gains an actor. It must not modify any data. */
   onWriter: ((entry: Entry) => void) | undefined;
 
-  constructor({ levels = TREE_LEVELS, openMax = OPEN_MAX }: RecordsOptions = {}) {
-    this.#openMax = openMax;
-    this.#tree = new MerkleTree({ levels, digest: SHA256 });
+  constructor({ levels = TREE_LEVELS, cachedMax = CACHED_MAX }: RecordsOptions = {}) {
+    this.#cache = new EntryCache(this.#namespaces, levels, cachedMax);
   }
 
-  /** Throws `TypeError` when there is one of that name and another kind. */
+  /** Returns a namespace, creating it if necessary. Throws `TypeError` if it exists with another kind. */
   namespace<K extends KindName>(name: string, kind: K): Namespace<K> {
     const found = this.#namespaces.get(name);
     if (found === undefined) {
-      const made = new Namespace(name, kind, this.buckets);
-      this.#namespaces.set(name, made as unknown as Namespace);
-      return made;
+      const created = new Namespace(name, kind, this.buckets);
+      this.#namespaces.set(name, created as unknown as Namespace);
+      return created;
     }
     if (found.kind !== kind) throw new TypeError(typeMismatchText(name, found.kind, kind));
     return found as unknown as Namespace<K>;
   }
 
-  /** Undefined when there is no such namespace. */
+  /** Returns undefined if there is no such namespace. */
   kindOf(namespace: string): KindName | undefined {
     return this.#namespaces.get(namespace)?.kind;
   }
 
-  /** All that there are, in no order that means anything. */
   get namespaces(): Iterable<Namespace> {
     return this.#namespaces.values();
   }
 
   state<K extends KindName>(namespace: Namespace<K>, key: string): States[K] {
-    return this.#entry(namespace, key)?.state ?? (kinds[namespace.kind].crdt.empty as States[K]);
+    return this.#cache.get(namespace, key)?.state ?? (kinds[namespace.kind].crdt.empty as States[K]);
   }
 
-  /** Merges a change that was made from a state of that key. False when it says nothing new. `bytes`: the change as it travels, where that is known. */
+  /** Merges a change that was derived from the key's local state. Returns whether the state changed. */
   merge<K extends KindName>(namespace: Namespace<K>, key: string, change: States[K], bytes?: Uint8Array): boolean {
     const before = this.state(namespace, key);
     const merged = kinds[namespace.kind].crdt.merge(before as never, change as never) as States[K];
     return this.replace(namespace, key, { before, change, merged, bytes });
   }
 
-  /** The same for who has merged already. `before`: what the key was then. */
+  /** Like {@link merge}, for a caller that has already computed the result. */
   replace<K extends KindName>(
     namespace: Namespace<K>,
     key: string,
     { before, change, merged, bytes }: Merged<States[K]>,
   ): boolean {
     if (merged === before) return false;
-    const { isNothing } = kinds[namespace.kind];
-    const found = this.#entry(namespace, key);
-    // Who makes a change may have made another one within, or opened so many others that this one was packed.
+    const { name, kind } = namespace;
+    const { isNothing } = kinds[kind];
+    const found = this.#cache.get(namespace, key);
+    // Since reading `before`, the caller may have written the key again or caused its eviction.
     if (found !== undefined && found.state !== before) return this.merge(namespace, key, change, bytes);
-    const entry = found ?? this.#admit(namespace.add(key));
+    const entry = found ?? this.#cache.add(namespace, key);
     entry.state = merged;
     namespace.held += Number(isNothing(before as never)) - Number(isNothing(merged as never));
-    if (entry.isOpen) this.#stale.add(entry);
-    else this.#putBack(entry);
-    const { name, kind } = namespace;
+    const record = this.#cache.written(entry);
+    if (this.keep !== undefined) {
+      const state = bytes ?? encodeState({ kind, state: change });
+      // The packed form is much faster to replay, but would inflate the log for a small change to a large key.
+      if (record !== undefined && record.length <= 2 * state.length + key.length + PACKED_LOG_SLACK_BYTES)
+        this.keep({ namespace: name, kind, count: 1, records: record });
+      else this.keep({ namespace: name, kind, key, state });
+    }
     if (writersOf(entry).length > writersOf({ kind, state: before }).length) this.onWriter?.(entry);
-    this.keep?.({ namespace: name, kind, key, state: bytes ?? encodeState({ kind, state: change }) });
-    for (const listener of this.#listeners.get(namespace.name) ?? []) listener(key, before, change);
+    this.#notify(name, key, before, change);
     if (isNothing(merged as never) && this.#emptied.push({ namespace: name, key }) > EMPTIED_MAX) this.#dropEmptied();
     return true;
   }
 
-  /** Merges what another process sent. Throws `TypeError` for what is of another type here, or cannot be read. */
-  receive({ namespace, kind, key, state }: Change): boolean {
-    return this.take(this.namespace(namespace, kind), key, decoded(kind, state), state);
-  }
-
-  /** The same for what has been read already. `bytes`: as it travels, where that is known. */
-  take<K extends KindName>(found: Namespace<K>, key: string, change: States[K], bytes?: Uint8Array): boolean {
-    const { name: namespace, kind } = found;
-    if (!this.mayBeGone(kind)) return this.merge(found, key, change, bytes);
-    const before = this.state(found, key);
-    const { lacked, ...outcome } = this.gone.merge(kind, before, change);
-    // It may have been packed for the pages that were opened.
-    const isNew =
-      outcome.merged !== before && this.replace(found, key, { before: this.state(found, key), ...outcome, bytes });
-    for (const page of lacked) this.#correct({ namespace: GONE, key: page }, 'marks');
-    if (lacked.length > 0) this.#correct({ namespace, key }, kind);
+  /**
+   * Merges data from another replica, and returns whether any of it was new. Throws `TypeError` if it is invalid or its
+   * store has another type here.
+   */
+  receive(update: Update): boolean {
+    const namespace = this.namespace(update.namespace, update.kind);
+    if (!isBlock(update)) return this.#receiveState(namespace, update.key, update.state);
+    let isNew = false;
+    forEachRecord(update, (key, packed, record) => {
+      if (this.#receivePacked(namespace, key, packed, record, update)) isNew = true;
+    });
     return isNew;
   }
 
-  /** Keeps marks in place of what `spentOf` has said of these keys, however long ago. */
+  /**
+   * Replays this replica's own snapshot or log. Packed states replace what is there, so the updates must be complete and
+   * in their original order. Otherwise use {@link receive}.
+   */
+  restore(update: Update): void {
+    if (!isBlock(update)) return void this.receive(update);
+    const namespace = this.namespace(update.namespace, update.kind);
+    forEachRecord(update, (key, packed, record) => {
+      if (isInstallable(update.kind, packed)) this.#cache.put(namespace, key, packed, record, update);
+      else this.#receiveState(namespace, key, stateIn(packed));
+    });
+  }
+
+  /** Like {@link receive}, for a change that is already decoded. */
+  take<K extends KindName>(namespace: Namespace<K>, key: string, change: States[K], bytes?: Uint8Array): boolean {
+    const { name, kind } = namespace;
+    if (!this.mayBeGone(kind)) return this.merge(namespace, key, change, bytes);
+    const before = this.state(namespace, key);
+    const { lacked, ...outcome } = this.gone.merge(kind, before, change);
+    // Read the state again, because reading tombstone pages may have evicted the key.
+    const isNew =
+      outcome.merged !== before &&
+      this.replace(namespace, key, { before: this.state(namespace, key), ...outcome, bytes });
+    for (const page of lacked) this.#addCorrection({ namespace: GONE, key: page }, 'marks');
+    if (lacked.length > 0) this.#addCorrection({ namespace: name, key }, kind);
+    return isNew;
+  }
+
+  /** Replaces the superseded writes of these keys with tombstones. `spent` may have been computed long ago. */
   retire(keys: readonly (RecordName & { readonly spent: DotContext })[]): void {
-    this.#mark(keys.map(({ spent }) => spent));
+    this.#addTombstones(keys.map(({ spent }) => spent));
     for (const { namespace: name, key } of keys) {
       const namespace = this.#namespaces.get(name)!;
       this.take(namespace, key, kinds[namespace.kind].crdt.empty);
     }
   }
 
-  /** Whether there are marks that may say something about keys of that kind. */
+  /** Whether there are tombstones that could apply to keys of this kind. */
   mayBeGone(kind: KindName): boolean {
     return isCausal(kind) && this.#namespaces.has(GONE);
   }
 
-  /** For those who have sent writes that are gone: all that is here of these keys, after the marks that say so. */
+  /** Returns and clears what to send to peers that sent deleted writes: the tombstones, then the keys' states. */
   takeCorrections(): Change[] {
     if (this.#corrections.size === 0) return [];
     const corrections = [...this.#corrections.values()];
@@ -204,64 +226,45 @@ export class Records {
     });
   }
 
-  /** Calls `listener` with each key of a namespace that changes, by whomever. It must be one for the kind of the namespace. */
+  /** Calls `listener` for each local or remote change in a namespace. It must accept the namespace's kind. */
   onChange(namespace: string, listener: ChangeListener): Disposable {
     const others = (): ChangeListener[] => (this.#listeners.get(namespace) ?? []).filter((each) => each !== listener);
     this.#listeners.set(namespace, [...others(), listener]);
     return { [Symbol.dispose]: () => void this.#listeners.set(namespace, others()) };
   }
 
-  /** Up to date with all that was merged. */
+  /** The Merkle tree. Reading this property brings it and all fingerprints up to date. */
   get tree(): MerkleTree {
     this.#dropEmptied();
     this.measure();
-    return this.#tree;
+    return this.#cache.tree;
   }
 
-  /** Brings `bytes` and `withSiblings` up to date. */
+  /** Brings {@link bytes} and {@link withSiblings} up to date. */
   measure(): void {
-    for (const entry of this.#stale) this.#bringUp(entry);
+    this.#cache.refreshAll();
   }
 
-  /**
-   * Does the most of what `tree` has to, a slice with each step: a few writes to records that many keys share make much of a store stale. Not for those that are larger than
-   * a slice: they may be written again meanwhile.
-   */
-  *slicesOfTree(): Generator<void> {
-    const stale = [...this.#stale].filter(({ bytes }) => bytes <= SLICE_BYTES);
-    if (stale.reduce((sum, { bytes }) => sum + bytes, 0) <= SLICE_BYTES) return;
-    let bytes = SLICE_BYTES;
-    for (const entry of stale) {
-      if (bytes >= SLICE_BYTES) {
-        yield;
-        bytes = 0;
-      }
-      bytes += entry.bytes;
-      if (this.#stale.has(entry) && entry.isHeld) this.#bringUp(entry);
-    }
+  /** Does most of the work of {@link tree} ahead of time, one slice per step. */
+  slicesOfTree(): Generator<void> {
+    return this.#cache.refreshInSlices();
   }
 
-  #bringUp(entry: DecodedEntry): void {
-    if (entry.isHeld) this.#refresh(entry, entry.encoded);
-    else this.#pack(entry);
-    if (entry.isOpen && !entry.isInLine && mayBePacked(entry)) this.#putInLine(entry);
-  }
-
-  /** Of all states, as they travel, when the tree was last up to date. */
+  /** The total size of the encoded states, as of the last update of the tree. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#cache.bytes;
   }
 
-  /** Registers with several values that were set at once, when the tree was last up to date. */
+  /** The number of registers with concurrent values, as of the last update of the tree. */
   get withSiblings(): number {
-    return this.#withSiblings;
+    return this.#cache.withSiblings;
   }
 
   get buckets(): number {
-    return this.#tree.buckets;
+    return this.#cache.tree.buckets;
   }
 
-  /** The first bucket from that one on in which there may be something, or else `buckets`. */
+  /** Returns the first bucket at or after `from` that may contain keys, or {@link buckets} if there is none. */
   usedFrom(from: number): number {
     const { buckets } = this;
     for (let bucket = from; bucket < buckets; bucket++)
@@ -269,127 +272,93 @@ export class Records {
     return buckets;
   }
 
-  /** What a bucket of the tree is made of. */
-  *bucket(number: number): Generator<Entry> {
-    for (const namespace of this.#namespaces.values()) yield* namespace.in(number);
+  /** Yields the entries in a bucket of the tree. */
+  *bucket(bucket: number): Generator<Entry> {
+    for (const namespace of this.#namespaces.values()) yield* namespace.in(bucket);
   }
 
-  find({ namespace: name, key }: RecordName): Entry | undefined {
-    return this.#namespaces.get(name)?.find(key);
+  /** Returns the contents of a bucket for a bulk copy: blocks for packed keys, and changes for cached ones. */
+  exportBucket(bucket: number, includes: (namespace: string) => boolean = () => true): Update[] {
+    return [...this.#namespaces.values()].flatMap((namespace): Update[] => {
+      if (!namespace.mayHaveIn(bucket) || !includes(namespace.name)) return [];
+      const block = namespace.blockOf(bucket);
+      return [...(block === undefined ? [] : [block]), ...namespace.cachedIn(bucket).map(changeOf)];
+    });
   }
 
-  #correct(name: RecordName, kind: KindName): void {
+  /** Returns the number of keys in a bucket. */
+  countIn(bucket: number): number {
+    let count = 0;
+    for (const namespace of this.#namespaces.values()) count += namespace.countIn(bucket);
+    return count;
+  }
+
+  find({ namespace, key }: RecordName): Entry | undefined {
+    return this.#namespaces.get(namespace)?.find(key);
+  }
+
+  #receiveState(namespace: Namespace, key: string, state: Uint8Array): boolean {
+    return this.take(namespace, key, decoded(namespace.kind, state), state);
+  }
+
+  /** A key that is unknown here and has no tombstone needs no merge, so its bytes are stored as they are. */
+  #receivePacked(namespace: Namespace, key: string, packed: Packed, record: Uint8Array, block: PackedBlock): boolean {
+    const { name, kind } = namespace;
+    const state = stateIn(packed);
+    const local = namespace.packed(namespace.hashOf(key), key);
+    if (local !== undefined && sameBytes(fingerprintIn(local), fingerprintIn(packed))) return false;
+    const exists = local !== undefined || namespace.cached.has(key);
+    if (exists || !isInstallable(kind, packed) || this.#hasTombstones(kind, state))
+      return this.#receiveState(namespace, key, state);
+    const change = (this.#listeners.get(name)?.length ?? 0) > 0 ? decoded(kind, state) : undefined;
+    this.#cache.put(namespace, key, packed, record, block);
+    this.keep?.({ namespace: name, kind, count: 1, records: record });
+    if (change !== undefined) this.#notify(name, key, kinds[kind].crdt.empty, change);
+    return true;
+  }
+
+  #hasTombstones(kind: KindName, state: Uint8Array): boolean {
+    return this.mayBeGone(kind) && this.gone.of(actorsIn(kind, state)).actors.length > 0;
+  }
+
+  #notify(namespace: string, key: string, before: States[KindName], change: States[KindName]): void {
+    for (const listener of this.#listeners.get(namespace) ?? []) listener(key, before, change);
+  }
+
+  #addCorrection(name: RecordName, kind: KindName): void {
     this.#corrections.set(nameOf(name), { ...name, kind });
   }
 
-  #marks(page: string): Marks {
+  #tombstonePage(page: string): Marks {
     const pages = this.#namespaces.get(GONE) as Namespace<'marks'> | undefined;
     return pages === undefined ? [] : this.state(pages, page);
   }
 
-  /** Many at a time: most are on the same few pages. */
+  /** Works on many keys at once, because most of their tombstones are on the same few pages. */
   #dropEmptied(): void {
     const contexts: DotContext[] = [];
     for (const { namespace: name, key } of this.#emptied.splice(0)) {
       const namespace = this.#namespaces.get(name)!;
-      const entry = isCausal(namespace.kind) ? this.#entry(namespace, key) : undefined;
+      const entry = isCausal(namespace.kind) ? this.#cache.get(namespace, key) : undefined;
       if (entry === undefined || entry.isHeld) continue;
       const { context } = entry.state as States['set'];
       if (!mayBeMarked(context)) continue;
       contexts.push(context);
-      if (!entry.isOpen) this.#open(entry);
-      this.#stale.delete(entry);
-      this.#bytes -= entry.bytes;
-      this.#withSiblings -= Number(entry.hasSiblings);
-      if (entry.fingerprint !== undefined) this.#tree.remove(entry.bucket, entry.fingerprint);
-      namespace.drop(entry);
+      this.#cache.drop(entry);
     }
-    this.#mark(contexts);
+    this.#addTombstones(contexts);
   }
 
-  #mark(contexts: readonly DotContext[]): void {
+  #addTombstones(contexts: readonly DotContext[]): void {
     for (const [page, marks] of marksOf(contexts)) this.merge(this.namespace(GONE, 'marks'), page, marks);
   }
-
-  /** Undefined when there has never been such a key. */
-  #entry<K extends KindName>(namespace: Namespace<K>, key: string): DecodedEntry<K> | undefined {
-    const last = this.#passing?.entry;
-    if (last?.key === key && last.namespace === namespace.name) return last as DecodedEntry<K>;
-    const open = namespace.open.get(key);
-    if (open !== undefined || namespace.open.size === namespace.size) return open;
-    const unpacked = namespace.unpack(key);
-    return unpacked && this.#admit(unpacked);
-  }
-
-  /** To open every key that is used once in a long while would cost more than all else: the collector copies it twice before it is packed again. */
-  #admit<E extends DecodedEntry>(entry: E): E {
-    const lately = this.#lately;
-    if (lately === undefined || lately[entry.hash % lately.length] === (entry.hash | 0)) this.#open(entry);
-    else {
-      lately[entry.hash % lately.length] = entry.hash;
-      this.#passing = { entry, isWritten: false };
-    }
-    return entry;
-  }
-
-  /** The one that is passing has changed. */
-  #putBack(entry: DecodedEntry): void {
-    const passing = this.#passing!;
-    if (!passing.isWritten && entry.isHeld) {
-      const { encoded } = entry;
-      this.#refresh(entry, encoded);
-      passing.isWritten = true;
-      if (mayBePacked(entry)) return this.#namespaces.get(entry.namespace)!.pack(entry, pack(entry, encoded));
-    }
-    this.#open(entry);
-    this.#stale.add(entry);
-  }
-
-  #open(entry: DecodedEntry): void {
-    if (this.#passing?.entry === entry) this.#passing = undefined;
-    this.#namespaces.get(entry.namespace)!.keepOpen(entry);
-    this.#putInLine(entry);
-  }
-
-  /** Others make room for it: it stays open until the next one comes, at least. */
-  #putInLine(entry: DecodedEntry): void {
-    if (this.#line.length >= this.#openMax)
-      for (const first of this.#line.splice(0, Math.ceil(this.#openMax * PACKED_SHARE))) {
-        first.isInLine = false;
-        if (!first.isOpen || first.bytes > PACKED_BYTES_MAX) continue;
-        this.#lately ??= new Int32Array(this.#openMax);
-        this.#pack(first);
-      }
-    entry.isInLine = true;
-    this.#line.push(entry);
-  }
-
-  /** Unless it turns out that it may not be. */
-  #pack(entry: DecodedEntry): void {
-    const { encoded } = entry;
-    if (this.#stale.has(entry)) this.#refresh(entry, encoded);
-    if (mayBePacked(entry)) this.#namespaces.get(entry.namespace)!.pack(entry, pack(entry, encoded));
-  }
-
-  #refresh(entry: DecodedEntry, encoded: Uint8Array): void {
-    this.#stale.delete(entry);
-    this.#bytes += encoded.length - entry.bytes;
-    entry.bytes = encoded.length;
-    const hasSiblings = entry.kind === 'register' && listOf((entry.state as States['register']).store).length > 1;
-    this.#withSiblings += Number(hasSiblings) - Number(entry.hasSiblings);
-    entry.hasSiblings = hasSiblings;
-    if (entry.fingerprint !== undefined) this.#tree.remove(entry.bucket, entry.fingerprint);
-    entry.fingerprint = fingerprintOf(entry, encoded);
-    this.#tree.add(entry.bucket, entry.fingerprint);
-  }
 }
 
-/** Those with several values stay open, so that an operator who asks for them need not wait until all others are unpacked. */
-function mayBePacked({ bytes, hasSiblings }: DecodedEntry): boolean {
-  return bytes <= PACKED_BYTES_MAX && !hasSiblings;
-}
+/** Keys without a value take the slow path, which drops them if it can. So do states in an unknown format. */
+const isInstallable = (kind: KindName, packed: Packed): boolean =>
+  hasValue(packed[0]!) && hasStateHeader(kind, stateIn(packed));
 
-/** All that is known of a key, as a change. */
+/** Returns a key's complete state as a change. */
 export function changeOf({ namespace, kind, key, encoded }: Entry): Change {
   return { namespace, kind, key, state: encoded };
 }

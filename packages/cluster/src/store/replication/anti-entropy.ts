@@ -1,130 +1,178 @@
-/** How two replicas find out in what they differ, and settle it: hash trees first, then the keys of the buckets that differ, then what one of them lacks. */
+/**
+ * Merkle-tree anti-entropy between two replicas (Dynamo, section 4.7). The initiator works through the tree in rounds.
+ * In each round it:
+ *
+ * 1. compares hashes to find buckets that differ;
+ * 2. copies those that one side mostly lacks (see `bulk-copy.ts`);
+ * 3. lists the keys and fingerprints of the rest, and exchanges the states that differ.
+ */
 import { type ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { MerkleDiff, sameBytes } from '@quorate/patterns/integrity';
 import { hashKey } from '@quorate/patterns/partitioning';
 import { type Entry, nameOf, type RecordName } from '../records/entry.ts';
 import { type Change, changeOf, type Records } from '../records/records.ts';
+import { copyInBulk, type Merge, serveBulkCopy } from './bulk-copy.ts';
 import {
-  type Difference,
+  difference,
   type KeyDigest,
-  Question,
+  MergeResult,
   readBuckets,
   readDifference,
+  SyncRequest,
   writeBuckets,
   writeChanges,
 } from './codec.ts';
 
-/** States in one message, but one that is larger goes too, and so does the rest of a bucket. */
+/** Limits on the states in one message, so that merging it takes about 20 ms. One key or bucket may exceed them. */
 const MESSAGE_BYTES = 1 << 20;
+const MESSAGE_KEYS = 1000;
+/** A request lists no further buckets once it has this many keys. */
+const LISTED_KEYS = 5000;
+/** The number of ranges into which the tree is split when most of it differs. */
+const RANGES = 16;
+/** Above this average bucket size, comparing a bucket's hash a second time is cheaper than listing its keys. */
+const HEAVY_BUCKET_BYTES = 2048;
 
-/** Parts of the tree, where much differs. */
-const STRETCHES = 16;
-/** Of the states in a bucket, on average, from which it costs less to look at its hash again than to list its keys. */
-const HEAVY_BYTES = 2048;
-
-/** What comes of changes that were sent to somebody, as one byte. */
-export const MergeResult = { refused: 0, known: 1, new: 2 } as const;
-
-/** The other one. */
+/** The other replica. */
 export interface SyncPeer {
-  /** Tells this comparison from those with others. */
+  /** Seeds the order in which ranges are visited. It should differ for each pair of replicas. */
   readonly name?: string;
-  ask(question: number, payload: Uint8Array): Promise<Uint8Array>;
-  /** It has not taken all that it was given. */
+  ask(request: number, payload: Uint8Array): Promise<Uint8Array>;
+  /** Called when the peer rejects some of the data that it was sent. */
   refused?(): void;
 }
 
-/**
- * Goes through all buckets once, `bucketsMax` at a time; `take` merges what comes. Afterwards each has all that the other one had when this began. Resolves with whether somebody
- * has learned something.
- */
-export async function settle(
-  records: Records,
-  other: SyncPeer,
-  take: (changes: readonly Change[]) => number,
-  bucketsMax: number,
-): Promise<boolean> {
-  let isNew = false;
-  /** Resolves with where to go on. */
-  const round = async (from: number, to: number): Promise<number> => {
-    const { buckets, next } = await differing(records, other, { from, to, bucketsMax });
-    if (buckets.length === 0) return next;
-    const writer = new ByteWriter(1024);
-    writeBuckets(buckets, listedIn(records, buckets), writer);
-    const { changes, wanted, answered } = readDifference(await other.ask(Question.buckets, writer.take()));
-    if (take(changes) === MergeResult.new) isNew = true;
-    if (await give(records, wanted, other)) isNew = true;
-    return buckets[Math.max(1, answered)] ?? next;
-  };
-  for (const [from, to] of stretchesFrom(await round(0, records.buckets), records.buckets, other.name ?? ''))
-    for (let at = from; at < to; ) at = await round(at, to);
-  return isNew;
-}
-
-/** What is left of a tree. Where nearly all differs, in another order for each: a process that has just come would else fetch the same keys from all others at once. */
-function stretchesFrom(first: number, buckets: number, name: string): [from: number, to: number][] {
-  const width = buckets / STRETCHES;
-  if (first >= width) return [[first, buckets]];
-  return Array.from({ length: STRETCHES }, (_, at) => ({ at, lot: hashKey(name, at) }))
-    .sort((a, b) => a.lot - b.lot)
-    .map(({ at }) => [Math.max(first, at * width), (at + 1) * width]);
-}
-
-interface Stretch {
+interface BucketRange {
   readonly from: number;
   readonly to: number;
-  readonly bucketsMax: number;
 }
 
-interface Found {
+interface DifferingBuckets {
   readonly buckets: readonly number[];
-  /** The first that was not looked at. */
+  /** The first bucket that was not examined. */
   readonly next: number;
 }
 
-/** Most of those that differ while keys are written do so only for a change that is on its way. One that was equal at either look lacks nothing of what was there before both. */
-async function differing(records: Records, other: SyncPeer, stretch: Stretch): Promise<Found> {
-  const first = await look(records, other, stretch);
-  if (first.buckets.length === 0 || records.bytes < records.buckets * HEAVY_BYTES) return first;
-  const second = await look(records, other, { ...stretch, to: first.next });
-  return { buckets: second.buckets.filter((bucket) => first.buckets.includes(bucket)), next: second.next };
+/**
+ * Makes one pass over all buckets, at most `bucketsMax` per round, and passes received data to `merge`. Afterwards each
+ * replica has everything that the other had at the start. Resolves with whether either received anything new.
+ */
+export function settle(records: Records, peer: SyncPeer, merge: Merge, bucketsMax: number): Promise<boolean> {
+  return new Pass(records, peer, merge, bucketsMax).run();
 }
 
-async function look(records: Records, other: SyncPeer, { from, to, bucketsMax }: Stretch): Promise<Found> {
-  const diff = new MerkleDiff(records.tree, { bucketsMax, from });
-  for (let question = diff.question; question !== undefined; question = diff.question) {
-    const answer = await other.ask(Question.hashes, question);
-    void records.tree;
-    diff.accept(answer);
+class Pass {
+  readonly #records: Records;
+  readonly #peer: SyncPeer;
+  readonly #merge: Merge;
+  readonly #bucketsMax: number;
+  #peerSupportsBulk = true;
+  #foundNew = false;
+
+  constructor(records: Records, peer: SyncPeer, merge: Merge, bucketsMax: number) {
+    this.#records = records;
+    this.#peer = peer;
+    this.#merge = merge;
+    this.#bucketsMax = bucketsMax;
   }
-  return { buckets: diff.buckets.filter((bucket) => bucket < to), next: Math.min(diff.next ?? to, to) };
-}
 
-/** Whether any was new there. */
-async function give(records: Records, wanted: readonly RecordName[], other: SyncPeer): Promise<boolean> {
-  let isNew = false;
-  for (const part of messagesOf(wanted.flatMap((name) => records.find(name) ?? []))) {
-    const given = new ByteWriter(1024);
-    writeChanges(part, given);
-    const [taken] = await other.ask(Question.changes, given.take());
-    if (taken === MergeResult.refused) other.refused?.();
-    isNew ||= taken === MergeResult.new;
+  async run(): Promise<boolean> {
+    const { buckets } = this.#records;
+    const first = await this.#round({ from: 0, to: buckets });
+    for (const { from, to } of remainingRanges(first, buckets, this.#peer.name ?? ''))
+      for (let at = from; at < to; ) at = await this.#round({ from: at, to });
+    return this.#foundNew;
   }
-  return isNew;
+
+  /** Resolves with the bucket at which to continue. */
+  async #round(range: BucketRange): Promise<number> {
+    let found = await this.#findDiffering(range);
+    if (await this.#copyInBulk(found.buckets)) found = await this.#findDiffering({ from: range.from, to: found.next });
+    const { buckets, next } = found;
+    if (buckets.length === 0) return next;
+    const { count, digests } = listDigests(this.#records, buckets);
+    const writer = new ByteWriter(1024);
+    writeBuckets(buckets.slice(0, count), digests, writer);
+    const { changes, wanted, answered } = readDifference(await this.#peer.ask(SyncRequest.buckets, writer.take()));
+    if (this.#merge(changes) === MergeResult.new) this.#foundNew = true;
+    await this.#send(wanted);
+    return buckets[Math.max(1, answered)] ?? next;
+  }
+
+  /** Resolves with whether anything was copied. */
+  async #copyInBulk(buckets: readonly number[]): Promise<boolean> {
+    if (buckets.length === 0 || !this.#peerSupportsBulk) return false;
+    const send = (request: Uint8Array): Promise<Uint8Array> => this.#peer.ask(SyncRequest.buckets, request);
+    const outcome = await copyInBulk(this.#records, buckets, send, this.#merge);
+    this.#peerSupportsBulk = outcome !== undefined;
+    for (const result of outcome?.sent ?? []) this.#notePeerResult(result);
+    if (outcome?.received.includes(MergeResult.new) === true) this.#foundNew = true;
+    return outcome?.hasCopied === true;
+  }
+
+  /**
+   * Under write load, most buckets differ only because a change is in flight. A bucket that was equal in either of two
+   * comparisons lacks nothing that was written before both.
+   */
+  async #findDiffering(range: BucketRange): Promise<DifferingBuckets> {
+    const first = await this.#compareHashes(range);
+    if (first.buckets.length === 0 || this.#records.bytes < this.#records.buckets * HEAVY_BUCKET_BYTES) return first;
+    const second = await this.#compareHashes({ from: range.from, to: first.next });
+    return { buckets: second.buckets.filter((bucket) => first.buckets.includes(bucket)), next: second.next };
+  }
+
+  async #compareHashes({ from, to }: BucketRange): Promise<DifferingBuckets> {
+    const diff = new MerkleDiff(this.#records.tree, { bucketsMax: this.#bucketsMax, from });
+    for (let request = diff.question; request !== undefined; request = diff.question) {
+      const response = await this.#peer.ask(SyncRequest.hashes, request);
+      void this.#records.tree;
+      diff.accept(response);
+    }
+    return { buckets: diff.buckets.filter((bucket) => bucket < to), next: Math.min(diff.next ?? to, to) };
+  }
+
+  async #send(wanted: readonly RecordName[]): Promise<void> {
+    for (const changes of messagesOf(wanted.flatMap((name) => this.#records.find(name) ?? []))) {
+      const writer = new ByteWriter(1024);
+      writeChanges(changes, writer);
+      const [result] = await this.#peer.ask(SyncRequest.changes, writer.take());
+      this.#notePeerResult(result);
+    }
+  }
+
+  #notePeerResult(result: number | undefined): void {
+    if (result === MergeResult.refused) this.#peer.refused?.();
+    if (result === MergeResult.new) this.#foundNew = true;
+  }
 }
 
-/** The answer to `Question.buckets`. */
-export function diffBuckets(records: Records, reader: ByteReader): Difference {
-  const { buckets, listed } = readBuckets(reader);
+/**
+ * Splits the rest of the tree into ranges. If the first round got nowhere, nearly everything differs. The order then
+ * depends on `seed`, so that a joining process does not fetch the same keys from all its peers at the same time.
+ */
+function remainingRanges(first: number, buckets: number, seed: string): BucketRange[] {
+  const width = buckets / RANGES;
+  if (first >= width) return [{ from: first, to: buckets }];
+  return Array.from({ length: RANGES }, (_, at) => ({ at, rank: hashKey(seed, at) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ at }) => ({ from: Math.max(first, at * width), to: (at + 1) * width }));
+}
+
+/** Serves a `buckets` request. `merge` receives the data that a bulk copy pushes. */
+export function serveBuckets(records: Records, request: ByteReader, merge: Merge): Uint8Array {
+  const { buckets, listed } = readBuckets(request);
+  if (buckets.length === 0 && request.remaining > 0) return serveBulkCopy(records, request, merge);
   void records.tree;
   const theirs = new Map(listed.map((each) => [nameOf(each), each]));
   const changes: Change[] = [];
   let [bytes, answered] = [0, 0];
   for (const bucket of buckets) {
-    const hasRoom = bytes <= MESSAGE_BYTES;
+    const hasRoom = bytes <= MESSAGE_BYTES && changes.length < MESSAGE_KEYS;
+    if (!hasRoom && theirs.size === 0) break;
     for (const entry of records.bucket(bucket)) {
-      const there = theirs.get(nameOf(entry));
-      if (there !== undefined && sameBytes(there.fingerprint, entry.fingerprint!)) theirs.delete(nameOf(entry));
+      const name = nameOf(entry);
+      const digest = theirs.get(name);
+      if (digest !== undefined && sameBytes(digest.fingerprint, entry.fingerprint!)) theirs.delete(name);
       else if (hasRoom) {
         const change = changeOf(entry);
         bytes += change.state.length;
@@ -134,34 +182,33 @@ export function diffBuckets(records: Records, reader: ByteReader): Difference {
     if (hasRoom) answered += 1;
   }
   const wanted = [...theirs.values()].map(({ namespace, key }) => ({ namespace, key }));
-  return { changes, wanted, answered };
+  return difference({ changes, wanted, answered });
 }
 
-/** States in messages of a size that does not hold up others. */
+/** Splits the states of the entries into messages that are small enough not to delay other work. */
 export function* messagesOf(entries: Iterable<Entry>): Generator<Change[]> {
-  let part: Change[] = [];
+  let message: Change[] = [];
   let bytes = 0;
   for (const entry of entries) {
     const change = changeOf(entry);
-    if (bytes > 0 && bytes + change.state.length > MESSAGE_BYTES) {
-      yield part;
-      part = [];
+    if (message.length === MESSAGE_KEYS || (bytes > 0 && bytes + change.state.length > MESSAGE_BYTES)) {
+      yield message;
+      message = [];
       bytes = 0;
     }
-    part.push(change);
+    message.push(change);
     bytes += change.state.length;
   }
-  if (part.length > 0) yield part;
+  if (message.length > 0) yield message;
 }
 
-/** What is in some buckets. The tree must be up to date. */
-function listedIn(records: Records, buckets: readonly number[]): KeyDigest[] {
+/** Lists the keys of the first `count` buckets, where `count` is at least one. */
+function listDigests(records: Records, buckets: readonly number[]): { count: number; digests: KeyDigest[] } {
   void records.tree;
-  return buckets.flatMap((bucket) =>
-    [...records.bucket(bucket)].map(({ namespace, key, fingerprint }) => ({
-      namespace,
-      key,
-      fingerprint: fingerprint!,
-    })),
-  );
+  const digests: KeyDigest[] = [];
+  let count = 0;
+  while (count < buckets.length && digests.length < LISTED_KEYS)
+    for (const { namespace, key, fingerprint } of records.bucket(buckets[count++]!))
+      digests.push({ namespace, key, fingerprint: fingerprint! });
+  return { count, digests };
 }

@@ -1,43 +1,53 @@
-/** What replicas say to each other. */
+/** The messages that replicas exchange. */
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import { MERKLE_HASH_BYTES } from '@quorate/patterns/integrity';
 import type { RecordName } from '../records/entry.ts';
 import { KIND_NAMES } from '../records/kinds.ts';
-import type { Change } from '../records/records.ts';
+import { readBlock, writeBlock } from '../records/packed-block.ts';
+import { type Change, isBlock, type Update } from '../records/records.ts';
 
-/** By their number on the wire. A number is never reused. */
-export const Question = {
-  /** Take these changes. Answered by nothing. */
+/** The request types, by their number on the wire. Numbers are never reused. */
+export const SyncRequest = {
+  /** Merge these changes. The response is a {@link MergeResult}, sent once they are durable. */
   changes: 0,
-  /** A question of `MerkleDiff`, answered by the hashes. */
+  /** A step of `MerkleDiff`. The response is the requested hashes. */
   hashes: 1,
-  /** What there is in some buckets here; answered by what differs there, and by what is wanted from here. */
+  /** The sender's keys and fingerprints in some buckets. The response is a {@link Difference}. */
   buckets: 2,
-  /** A comparison is over: each has all that the other one had. Said once for a connection. */
+  /** Anti-entropy has finished, so each side has what the other had. Sent once per connection. */
   settled: 3,
 } as const;
 
-/** A key, and the fingerprint of its state. */
+/** The outcome of merging received data, as one byte. */
+export const MergeResult = { refused: 0, known: 1, new: 2 } as const;
+
+/** A key and the fingerprint of its state. */
 export interface KeyDigest extends RecordName {
   readonly fingerprint: Uint8Array;
 }
 
 export interface Difference {
+  /** The responder's states that the requester lacks. */
   readonly changes: readonly Change[];
+  /** The keys whose states the responder wants. */
   readonly wanted: readonly RecordName[];
-  /** Of so many of the buckets, the first ones, all that differs is among the changes. */
+  /** `changes` is complete for this many of the requested buckets. */
   readonly answered: number;
 }
 
-/** How much a process has. It is asked by no changes and a byte behind them, and answers behind its acknowledgement: earlier builds look at neither. */
+/**
+ * How much data a process has. The request is an empty list of changes with one more byte, and the response follows
+ * the acknowledgement. Earlier builds ignore both additions.
+ */
 export interface DataSize {
   readonly keys: number;
   readonly bytes: number;
-  /** As far as it knows, nobody has much more. */
+  /** Whether the process knows of no peer that has much more. */
   readonly isWhole: boolean;
 }
 
 export const SIZE_REQUEST: Uint8Array = Uint8Array.of(0, 1);
+const ACKNOWLEDGEMENT_BYTES = 2;
 
 export function sizeResponse({ keys, bytes, isWhole }: DataSize): Uint8Array {
   const writer = new ByteWriter(24);
@@ -48,32 +58,53 @@ export function sizeResponse({ keys, bytes, isWhole }: DataSize): Uint8Array {
   return writer.take();
 }
 
-/** Undefined for a bare acknowledgement. */
-export function readDataSize(answer: Uint8Array): DataSize | undefined {
-  if (answer.length <= ACKNOWLEDGEMENT_BYTES) return undefined;
-  const reader = new ByteReader(answer.subarray(ACKNOWLEDGEMENT_BYTES));
+/** Returns undefined for a plain acknowledgement. */
+export function readDataSize(response: Uint8Array): DataSize | undefined {
+  if (response.length <= ACKNOWLEDGEMENT_BYTES) return undefined;
+  const reader = new ByteReader(response.subarray(ACKNOWLEDGEMENT_BYTES));
   return { keys: reader.uint(), bytes: reader.uint(), isWhole: reader.boolean() };
 }
 
-const ACKNOWLEDGEMENT_BYTES = 2;
-
 export function writeChanges(changes: readonly Change[], writer: ByteWriter): void {
   writer.uint(changes.length);
-  for (const { namespace, kind, key, state } of changes) {
-    writer.text(namespace);
-    writer.u8(KIND_NAMES.indexOf(kind));
-    writer.text(key);
-    writer.bytes(state);
-  }
+  for (const change of changes) writeChange(change, writer);
 }
 
 export function readChanges(reader: ByteReader): Change[] {
-  return Array.from({ length: reader.count(4) }, () => {
-    const namespace = reader.text();
-    const kind = KIND_NAMES[reader.u8()];
-    if (kind === undefined) throw new BytesError('a data type that this release does not know', 0);
-    return { namespace, kind, key: reader.text(), state: reader.bytes() };
-  });
+  const changes: Change[] = [];
+  for (let left = reader.count(4); left > 0; left--) changes.push(readChange(reader));
+  return changes;
+}
+
+function writeChange({ namespace, kind, key, state }: Change, writer: ByteWriter): void {
+  writer.text(namespace);
+  writer.u8(KIND_NAMES.indexOf(kind));
+  writer.text(key);
+  writer.bytes(state);
+}
+
+function readChange(reader: ByteReader): Change {
+  const namespace = reader.text();
+  const kind = KIND_NAMES[reader.u8()];
+  if (kind === undefined) throw new BytesError('unknown data type', reader.offset);
+  return { namespace, kind, key: reader.text(), state: reader.bytes() };
+}
+
+/** Writes a list of changes and packed blocks. Release 0.1 cannot read it. */
+export function writeUpdates(updates: readonly Update[], writer: ByteWriter): void {
+  writer.uint(updates.length);
+  for (const update of updates) {
+    writer.boolean(isBlock(update));
+    if (isBlock(update)) writeBlock(update, writer);
+    else writeChange(update, writer);
+  }
+}
+
+export function readUpdates(reader: ByteReader): Update[] {
+  const updates: Update[] = [];
+  for (let left = reader.count(4); left > 0; left--)
+    updates.push(reader.boolean() ? readBlock(reader) : readChange(reader));
+  return updates;
 }
 
 export function writeBuckets(buckets: readonly number[], listed: readonly KeyDigest[], writer: ByteWriter): void {

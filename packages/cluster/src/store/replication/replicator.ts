@@ -8,18 +8,18 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { answerMerkle } from '@quorate/patterns/integrity';
 import { Channels, type PeerTransport } from '../../transport/index.ts';
 import { SIZE_BYTES_MAX, TIMEOUT_MS, transferTimeMs } from '../api/store-options.ts';
-import type { Change, Records } from '../records/records.ts';
+import { type Change, isBlock, type Records, type Update } from '../records/records.ts';
 import type { PauseDetector } from '../recovery/pause-detector.ts';
 import type { SyncHorizon } from '../recovery/sync-horizon.ts';
-import { diffBuckets, MergeResult, settle } from './anti-entropy.ts';
+import { serveBuckets, settle } from './anti-entropy.ts';
 import { Batch, type WriteConcern } from './batch.ts';
 import {
   type DataSize,
-  difference,
-  Question,
+  MergeResult,
   readChanges,
   readDataSize,
   SIZE_REQUEST,
+  SyncRequest,
   sizeResponse,
   writeChanges,
 } from './codec.ts';
@@ -195,7 +195,7 @@ export class Replicator implements Disposable {
 
   /** Undefined when it does not say. */
   dataSizeOf(peer: NodeId): Promise<DataSize | undefined> {
-    return this.#ask(peer, Question.changes, SIZE_REQUEST)
+    return this.#ask(peer, SyncRequest.changes, SIZE_REQUEST)
       .then(readDataSize)
       .catch(() => undefined);
   }
@@ -209,7 +209,7 @@ export class Replicator implements Disposable {
     const given = [...this.#reachable].map(async (peer) => {
       if (!(await this.#compareAnew(peer)) || this.#refusing.has(peer)) return undefined;
       // Changes are acknowledged once all before them is written.
-      return this.#ask(peer, Question.changes, payload).catch(() => undefined);
+      return this.#ask(peer, SyncRequest.changes, payload).catch(() => undefined);
     });
     const answers = (await Promise.all(given)).filter((answer) => answer !== undefined);
     const going = answers.filter((answer) => answer[1] === GOING).length;
@@ -239,7 +239,7 @@ export class Replicator implements Disposable {
     const counts = ([taken, how]: Uint8Array): boolean =>
       taken !== MergeResult.refused && !(how === IN_MEMORY && batch.needsDisks);
     const writer = new ByteWriter(1024);
-    if (isAwaited) writer.u8(Question.changes);
+    if (isAwaited) writer.u8(SyncRequest.changes);
     writeChanges(batch.changes, writer);
     const payload = writer.take();
     let asked = this.#reachable.size;
@@ -271,10 +271,10 @@ export class Replicator implements Disposable {
   }
 
   /** One that cannot be taken holds up no other. */
-  #take(changes: readonly Change[]): number {
+  #take(changes: readonly Update[]): number {
     const { records } = this.#options;
     let taken: number = MergeResult.known;
-    this.counts.changesReceived += changes.length;
+    for (const change of changes) this.counts.changesReceived += isBlock(change) ? change.count : 1;
     for (const change of changes)
       try {
         if (records.receive(change) && taken === MergeResult.known) taken = MergeResult.new;
@@ -290,11 +290,15 @@ export class Replicator implements Disposable {
     return taken;
   }
 
-  #complain({ namespace, key }: Change, reason: string): void {
+  #complain(update: Update, reason: string): void {
+    const { namespace } = update;
     const { clock, log } = this.#options.env;
     if (clock.monotonic() - (this.#complaints.get(namespace) ?? Number.NEGATIVE_INFINITY) < COMPLAIN_MS) return;
     this.#complaints.set(namespace, clock.monotonic());
-    log.warn('a replicated change was rejected', { key, reason });
+    log.warn('a replicated change was rejected', {
+      ...(isBlock(update) ? { store: namespace } : { key: update.key }),
+      reason,
+    });
   }
 
   /** Lets the process do other things while its tree is brought up to date. Undefined when there is little to do. */
@@ -309,7 +313,7 @@ export class Replicator implements Disposable {
   }
 
   #answer(from: NodeId, payload: Uint8Array, reply: (payload: Uint8Array) => void): void {
-    const freshened = payload[0] === Question.hashes ? this.#freshened() : undefined;
+    const freshened = payload[0] === SyncRequest.hashes ? this.#freshened() : undefined;
     if (freshened === undefined) return this.#answerNow(from, payload, reply);
     const kept = new Uint8Array(payload);
     void freshened.then(() => this.#closed || this.#answerNow(from, kept, reply));
@@ -319,17 +323,17 @@ export class Replicator implements Disposable {
     this.#guarded(`a request from node ${from} failed`, () => {
       const reader = new ByteReader(payload);
       switch (reader.u8()) {
-        case Question.changes: {
+        case SyncRequest.changes: {
           const changes = readChanges(reader);
           const taken = this.#take(changes);
           const stock = reader.remaining > 0 ? this.stock?.() : undefined;
           return stock === undefined ? this.#acknowledge(changes, taken, reply) : reply(sizeResponse(stock));
         }
-        case Question.hashes:
+        case SyncRequest.hashes:
           return reply(answerMerkle(this.#options.records.tree, reader.rest()));
-        case Question.buckets:
-          return reply(difference(diffBuckets(this.#options.records, reader)));
-        case Question.settled:
+        case SyncRequest.buckets:
+          return reply(serveBuckets(this.#options.records, reader, (updates) => this.#take(updates)));
+        case SyncRequest.settled:
           reply(this.#doubt());
           this.#shareDoubt(reader);
           return this.#hear(from);
@@ -392,7 +396,7 @@ export class Replicator implements Disposable {
       else this.#refusing.delete(peer);
       this.counts.comparisons += 1;
       if (isNew) this.counts.differences += 1;
-      if (!this.#heard.has(peer)) this.#shareDoubt(new ByteReader(await other.ask(Question.settled, this.#doubt())));
+      if (!this.#heard.has(peer)) this.#shareDoubt(new ByteReader(await other.ask(SyncRequest.settled, this.#doubt())));
       this.#hear(peer);
       return true;
     } catch (error) {

@@ -4,9 +4,9 @@ import { answerMerkle } from '@quorate/patterns/integrity';
 import { deltaOf } from '../api/edits.ts';
 import { encodeState } from '../records/entry.ts';
 import type { KindName } from '../records/kinds.ts';
-import { type Change, changeOf, Records, type RecordsOptions } from '../records/records.ts';
-import { diffBuckets, MergeResult, settle } from '../replication/anti-entropy.ts';
-import { difference, Question, readChanges } from '../replication/codec.ts';
+import { type Change, changeOf, isBlock, Records, type RecordsOptions, type Update } from '../records/records.ts';
+import { serveBuckets, settle } from '../replication/anti-entropy.ts';
+import { MergeResult, readChanges, SyncRequest } from '../replication/codec.ts';
 import { ActorIds } from '../tombstones/tombstones.ts';
 
 export class Replica {
@@ -14,6 +14,10 @@ export class Replica {
   readonly records: Records;
   /** Changes that have come, new or not. */
   received = 0;
+  /** How many of those arrived in packed blocks. */
+  receivedPacked = 0;
+  /** Whether to respond like release 0.1, which ignores the extension for bulk copies. */
+  isReleased = false;
   readonly #writers: ActorIds;
 
   constructor(run: string, options?: RecordsOptions) {
@@ -40,17 +44,27 @@ export class Replica {
     return { namespace: kind, kind, key, state: encodeState({ kind, state }) };
   }
 
-  take(changes: readonly Change[]): number {
-    this.received += changes.length;
+  take(changes: readonly Update[]): number {
+    for (const change of changes) this.receivedPacked += isBlock(change) ? change.count : 0;
+    for (const change of changes) this.received += isBlock(change) ? change.count : 1;
     return changes.filter((change) => this.records.receive(change)).length > 0 ? MergeResult.new : MergeResult.known;
   }
 
-  /** `meanwhile` is called with each question. */
+  /** All keys in the form of a bulk copy. */
+  get exported(): Update[] {
+    const { records } = this;
+    void records.tree;
+    return Array.from({ length: records.buckets }, (_, bucket) => records.exportBucket(bucket)).flat();
+  }
+
+  /** Runs one pass of anti-entropy as the initiator. `meanwhile` is called before each request. */
   async compareWith(other: Replica, meanwhile: () => void = () => {}): Promise<void> {
     const ask = async (question: number, payload: Uint8Array): Promise<Uint8Array> => {
       meanwhile();
-      if (question === Question.hashes) return answerMerkle(other.records.tree, payload);
-      if (question === Question.buckets) return difference(diffBuckets(other.records, new ByteReader(payload)));
+      if (question === SyncRequest.hashes) return answerMerkle(other.records.tree, payload);
+      if (question === SyncRequest.buckets && other.isReleased && payload[0] === 0) return Uint8Array.of(0, 0, 0);
+      if (question === SyncRequest.buckets)
+        return serveBuckets(other.records, new ByteReader(payload), (updates) => other.take(updates));
       return Uint8Array.of(other.take(readChanges(new ByteReader(payload))));
     };
     await settle(this.records, { name: other.run, ask }, (changes) => this.take(changes), 8);

@@ -71,7 +71,7 @@ test.each(Array.from({ length: 80 }, (_, seed) => seed))(
   'replicas that drop keys and former writers come to what one has that keeps them all: seed %i',
   async (seed) => {
     const random = new SeededStream(parseSeed(BigInt(seed)), 'steps');
-    const options = { levels: 1, openMax: 3 };
+    const options = { levels: 1, cachedMax: 3 };
     const replicas = ['a', 'b', 'c'].map((run) => new Replica(run, options));
     const model = new Records();
     const sent: Change[] = [];

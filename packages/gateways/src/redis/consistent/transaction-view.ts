@@ -38,6 +38,7 @@ export class TransactionView {
     this.#cells = new Map(this.#before);
     const store: KeyCells = {
       names: [...snapshots.keys()],
+      namesInBatches: () => [[...snapshots.keys()]],
       size: snapshots.size,
       page: () => ({ keys: [...snapshots.keys()], next: 0 }),
       read: (key) => this.#of(key),

@@ -14,7 +14,7 @@ type KeyListener = (key: string, value: Value) => void;
 /** What a keyspace needs of its store. */
 export type KeyCells = Pick<
   CellStore,
-  'names' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
+  'names' | 'namesInBatches' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
 >;
 
 interface KeyspaceOptions {
@@ -133,12 +133,19 @@ export class Keyspace implements Disposable {
 
   /** Calls `listener` with each key that the store has now, also those that have expired. `rest`: lets others have a turn. */
   async review(listener: KeyListener, rest: () => Promise<void>): Promise<void> {
-    for (const [at, key] of this.#store.names.entries()) {
-      if ((at + 1) % SCAN_BATCH === 0) await rest();
-      const cells = this.#store.read(key);
-      const value = this.#valueOf(key, cells);
-      if (value.type === 'none' && cells.size > 0) this.#hidden.add(key);
-      listener(key, value);
+    let work = 0;
+    // A plain string has no expiry and is never hidden. Skipping those saves most of the start-up time.
+    for (const keys of this.#store.namesInBatches('s')) {
+      for (const key of keys) {
+        const cells = this.#store.read(key);
+        const value = this.#valueOf(key, cells);
+        if (value.type === 'none' && cells.size > 0) this.#hidden.add(key);
+        listener(key, value);
+      }
+      work += keys.length + 1;
+      if (work < SCAN_BATCH) continue;
+      work = 0;
+      await rest();
     }
   }
 

@@ -13,7 +13,7 @@ import { type ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { MERKLE_HASH_BYTES, sameBytes } from '@quorate/patterns/integrity';
 import { transferTimeMs } from '../../api/store-options.ts';
 import type { Entry } from '../../records/entry.ts';
-import type { Change, Records } from '../../records/records.ts';
+import type { Change, Records, Update } from '../../records/records.ts';
 import { messagesOf, settle } from '../../replication/anti-entropy.ts';
 import { writeBuckets, writeChanges } from '../../replication/codec.ts';
 import type { Place, Placement } from '../placement/placement.ts';
@@ -233,7 +233,7 @@ export class Exchange implements Disposable {
   async #settleOnce(holding: Holding, peer: string): Promise<void> {
     const corrections: Change[] = [];
     const other = { ask: (asked: number, body: Uint8Array) => this.#ask(peer, asked, holding.place, body) };
-    const take = (changes: readonly Change[]): number => this.#options.holdings.take(holding, changes, corrections);
+    const take = (changes: readonly Update[]): number => this.#options.holdings.take(holding, changes, corrections);
     await settle(holding.records, other, take, BUCKETS_AT_ONCE);
     for (let at = 0; at < corrections.length; at += OFFERED_AT_ONCE) {
       const writer = new ByteWriter(1024);

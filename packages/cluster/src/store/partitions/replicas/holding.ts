@@ -1,7 +1,7 @@
 /** What this process has of one partition, and how much it knows about what the others have of it. */
 import type { Share, Shares } from '../../disk/shares.ts';
 import type { KindName, States } from '../../records/kinds.ts';
-import type { Change, Records } from '../../records/records.ts';
+import type { Records, Update } from '../../records/records.ts';
 import { ActorIds } from '../../tombstones/tombstones.ts';
 import type { Place, Placement } from '../placement/placement.ts';
 
@@ -69,7 +69,7 @@ export class Holding {
     this.#shares.setLevel(this.place, this.#level);
   }
 
-  receive(change: Change): boolean {
+  receive(change: Update): boolean {
     const isNew = this.records.receive(change);
     if (isNew) this.version += 1;
     return isNew;

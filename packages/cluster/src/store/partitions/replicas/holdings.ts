@@ -6,9 +6,9 @@ import type { Shares } from '../../disk/shares.ts';
 import { excerptOf, keysOf } from '../../expiry/expiring-record.ts';
 import { type Entry, encodeState } from '../../records/entry.ts';
 import { KIND_NAMES, type KindName, kinds, type States } from '../../records/kinds.ts';
-import type { Change, Records } from '../../records/records.ts';
-import { diffBuckets, MergeResult } from '../../replication/anti-entropy.ts';
-import { difference, type KeyDigest, readBuckets, readChanges, writeBuckets } from '../../replication/codec.ts';
+import type { Change, Records, Update } from '../../records/records.ts';
+import { serveBuckets } from '../../replication/anti-entropy.ts';
+import { type KeyDigest, MergeResult, readBuckets, readChanges, writeBuckets } from '../../replication/codec.ts';
 import type { ChangeLog } from '../changes/change-log.ts';
 import { keyOf, type Place } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
@@ -100,7 +100,7 @@ export class Holdings {
   }
 
   /** One that cannot be taken holds up no other. `corrections`: gets what their sender seems to lack. */
-  take(holding: Holding, changes: readonly Change[], corrections: Change[] = []): number {
+  take(holding: Holding, changes: readonly Update[], corrections: Change[] = []): number {
     let taken: number = MergeResult.known;
     for (const change of changes)
       try {
@@ -108,7 +108,7 @@ export class Holdings {
       } catch (error) {
         if (!(error instanceof TypeError)) throw error;
         taken = MergeResult.refused;
-        this.#options.warn('a replicated change was rejected', { key: change.key, reason: error.message });
+        this.#options.warn('a replicated change was rejected', { store: change.namespace, reason: error.message });
       }
     for (const correction of holding.records.takeCorrections()) corrections.push(correction);
     return taken;
@@ -169,7 +169,7 @@ export class Holdings {
       case RequestType.hashes:
         return answerMerkle(holding.records.tree, body.rest());
       case RequestType.buckets:
-        return difference(diffBuckets(holding.records, body));
+        return serveBuckets(holding.records, body, (updates) => this.take(holding, updates));
       case RequestType.level:
         return Uint8Array.of(holding.level);
       case RequestType.keys:

@@ -101,14 +101,16 @@ export class DurableContent {
     const reader = await snapshots.open(group);
     if (reader !== undefined) {
       this.#snapshotBytes = reader.sizeBytes;
-      await this.#readAll(partsIn(reader));
+      await this.#readAll(partsIn(reader), true);
       await reader[Symbol.asyncDispose]();
     }
     const found = log.recovered.get(group);
-    await this.#readAll(partsInLog(found));
     const mark = snapshots.latest(group);
     const lastIndex = found?.entries.at(-1)?.index ?? 0;
     this.#loss = found === undefined ? log.damage : (found.damage ?? gapBefore(found, mark));
+    // A damaged log may lack the latest write of a key, so what is left of it must not overwrite the snapshot.
+    const isComplete = this.#loss === undefined;
+    await this.#readAll(partsInLog(found, isComplete ? reader?.mark.index : undefined), isComplete);
     // Beyond what was lost: a log that ends before what it has called committed is damaged at every start.
     const reached = Math.max(lastIndex, mark?.index ?? 0, this.#loss === undefined ? 0 : (found?.commit ?? 0));
     this.#journal = new Journal(this.#env, log, this.#content, reached);
@@ -116,10 +118,10 @@ export class DurableContent {
   }
 
   /** In slices: a node's core runs already, and its probes are asked. */
-  async #readAll(parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
+  async #readAll(parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, isComplete: boolean): Promise<void> {
     let bytes = 0;
     for await (const part of parts) {
-      readInto(this.#content, part);
+      readInto(this.#content, part, isComplete);
       bytes += part.length;
       if (bytes < SLICE_BYTES) continue;
       bytes = 0;
@@ -153,9 +155,9 @@ export class DurableContent {
 }
 
 /** Also those behind damage. */
-export function* partsInLog(found: RecoveredGroup | undefined): Generator<Uint8Array> {
+export function* partsInLog(found: RecoveredGroup | undefined, afterIndex: number = 0): Generator<Uint8Array> {
   for (const entry of [...(found?.entries ?? []), ...(found?.beyond ?? [])])
-    if (entry.kind === 'data') yield entry.data;
+    if (entry.kind === 'data' && entry.index > afterIndex) yield entry.data;
 }
 
 /** The log begins behind a snapshot that is no longer there. */

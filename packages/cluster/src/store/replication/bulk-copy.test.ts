@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { isBlock } from '../records/records.ts';
+import { Replica } from '../testing/replica.fixture.ts';
+
+const OPTIONS = { levels: 1, cachedMax: 8 };
+const KEYS = Array.from({ length: 800 }, (_, at) => `key ${at}`);
+
+function fullAndEmpty(): [full: Replica, empty: Replica] {
+  const full = new Replica('a', OPTIONS);
+  for (const key of KEYS) full.edit('register', key, 'set', key);
+  return [full, new Replica('b', OPTIONS)];
+}
+
+const countOf = ({ records }: Replica): number => records.namespace('register', 'register').held;
+
+test.each(['pull', 'push'])('a replica that lacks most keys gets them in packed form, once each (%s)', async (how) => {
+  const [full, empty] = fullAndEmpty();
+  empty.edit('register', 'key 5', 'set', 'concurrent');
+  empty.edit('register', 'own', 'set', 1);
+  await (how === 'pull' ? empty.compareWith(full) : full.compareWith(empty));
+  expect(empty.digest).toBe(full.digest);
+  expect([countOf(empty), empty.records.bytes, empty.records.withSiblings]).toEqual([801, full.records.bytes, 1]);
+  expect(empty.receivedPacked).toBeGreaterThan(780);
+  expect(empty.received).toBeLessThan(810);
+});
+
+test.each(['pull', 'push'])('a peer of release 0.1 exchanges only plain changes (%s)', async (how) => {
+  const [full, empty] = fullAndEmpty();
+  const [initiator, responder] = how === 'pull' ? [empty, full] : [full, empty];
+  responder.isReleased = true;
+  await initiator.compareWith(responder);
+  expect([empty.digest, empty.receivedPacked]).toEqual([full.digest, 0]);
+});
+
+test('a replica that missed a few writes receives only those', async () => {
+  const [full, other] = fullAndEmpty();
+  await other.compareWith(full);
+  other.received = 0;
+  for (const key of KEYS.slice(0, 50)) full.edit('register', key, 'set', 'new');
+  await other.compareWith(full);
+  expect([other.digest, other.received]).toEqual([full.digest, 50]);
+});
+
+test('a block from a stale replica does not bring back deleted keys', async () => {
+  const [stale, current] = fullAndEmpty();
+  await current.compareWith(stale);
+  for (const key of KEYS.slice(1)) current.edit('register', key, 'clear');
+  void current.records.tree;
+  expect(current.records.namespace('register', 'register').size).toBe(1);
+  current.take(stale.exported);
+  expect(countOf(current)).toBe(1);
+  await current.compareWith(stale);
+  expect([countOf(current), countOf(stale)]).toEqual([1, 1]);
+});
+
+test('listeners and the log see each key of a block once', () => {
+  const [full, empty] = fullAndEmpty();
+  const replayed = new Replica('c', OPTIONS);
+  const seen: string[] = [];
+  empty.records.onChange('register', (key) => seen.push(key));
+  empty.records.keep = (update) => replayed.records.restore(update);
+  for (const _ of [1, 2]) empty.take(full.exported);
+  expect(seen.sort()).toEqual([...KEYS].sort());
+  expect(replayed.digest).toBe(full.digest);
+});
+
+test('a block of another type, or with states in an unknown format, is rejected', () => {
+  const [full, empty] = fullAndEmpty();
+  const block = full.exported.find(isBlock)!;
+  expect(() => empty.records.receive({ ...block, kind: 'set' })).toThrow('not a valid state of type set');
+  expect(() => empty.records.receive(block)).toThrow('holds values of type set');
+});
