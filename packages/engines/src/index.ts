@@ -1,5 +1,5 @@
-export type { Cache } from './cache/cache.ts';
-export type { CacheGetOptions, CacheLoader, CacheOptions } from './cache/options.ts';
+export type { Cache } from './features/cache/cache.ts';
+export type { CacheGetOptions, CacheLoader, CacheOptions } from './features/cache/options.ts';
 export { type CloseOptions, Coordinator } from './coordinator.ts';
 export type {
   Ended,
@@ -19,7 +19,7 @@ export type {
   SpendOptions,
   TakeOptions,
   Verdict,
-} from './deprecated.ts';
+} from './api/deprecated.ts';
 export type {
   Engine,
   Joined,
@@ -33,29 +33,29 @@ export type {
   Stored,
   Taken,
   TakeRequest,
-} from './deprecated-ports.ts';
-export { EngineError, type EngineErrorCode, type EngineErrorReason } from './engine-error.ts';
-export { type IdempotencyMiddleware, idempotency } from './http/idempotency.ts';
-export type { IdempotencyOptions } from './http/requests.ts';
-export type { Ids, IdsOptions } from './ids/ids.ts';
-export type { ScheduleOptions } from './jobs/calendar.ts';
-export type { JobRun, JobStatus } from './jobs/history.ts';
-export type { Job, JobContext, JobHandler, JobOptions } from './jobs/job.ts';
-export type { JobOutcome, MissedRunPolicy } from './jobs/job-record.ts';
-export type { ConsumeOptions, RateLimiter, RateLimiterOptions, RateLimitResult, WaitOptions } from './limit/limit.ts';
-export { limitDispatch } from './limit/limit-dispatch.ts';
-export { type Fetch, limitFetch } from './limit/limit-fetch.ts';
-export type { Semaphore, SemaphoreOptions } from './limit/semaphore.ts';
-export type { HeldLock } from './lists/locks.ts';
-export type { ListOptions } from './lists/options.ts';
-export type { SagaStatus } from './lists/sagas.ts';
-export type { Election } from './lock/election.ts';
-export type { LockHandle } from './lock/held.ts';
-export type { MultiLock, MultiLockHandle } from './lock/joint-lock.ts';
-export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './lock/lock.ts';
-export type { Access, ReadWriteLock, ReadWriteLockOptions } from './lock/read-write-lock.ts';
-export type { OnceOptions } from './once/once.ts';
-export type { OperationCall, OperationDetails, OperationKind } from './operations/operation.ts';
+} from './ports/deprecated.ts';
+export { EngineError, type EngineErrorCode, type EngineErrorReason } from './runtime/errors/engine-error.ts';
+export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency.ts';
+export type { IdempotencyOptions } from './integrations/http/requests.ts';
+export type { Ids, IdsOptions } from './features/ids/ids.ts';
+export type { ScheduleOptions } from './features/cron/calendar.ts';
+export type { JobRun, JobStatus } from './features/cron/history.ts';
+export type { Job, JobContext, JobHandler, JobOptions } from './features/cron/job.ts';
+export type { JobOutcome, MissedRunPolicy } from './features/cron/job-record.ts';
+export type { ConsumeOptions, RateLimiter, RateLimiterOptions, RateLimitResult, WaitOptions } from './features/rate-limit/limit.ts';
+export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
+export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
+export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
+export type { HeldLock } from './features/inspection/locks.ts';
+export type { ListOptions } from './features/inspection/options.ts';
+export type { SagaStatus } from './features/inspection/sagas.ts';
+export type { Election } from './features/lock/election.ts';
+export type { LockHandle } from './features/lock/lock-handle.ts';
+export type { MultiLock, MultiLockHandle } from './features/lock/multi-lock.ts';
+export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
+export type { Access, ReadWriteLock, ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
+export type { OnceOptions } from './features/once/once.ts';
+export type { OperationCall, OperationDetails, OperationKind } from './runtime/tracing/operation.ts';
 export type {
   DeadLetter,
   DeadLetterOptions,
@@ -65,8 +65,8 @@ export type {
   Outbox,
   RelayOptions,
   TxOf,
-} from './outbox/outbox.ts';
-export type { OutboxStatus } from './outbox/outbox-store.ts';
+} from './features/outbox/outbox.ts';
+export type { OutboxStatus } from './ports/outbox-store.ts';
 export type {
   AcquireRequest,
   AcquireResult,
@@ -84,13 +84,13 @@ export type {
   StoredRecord,
   TokenBucket,
   TransactionalStore,
-} from './ports.ts';
-export type { Instance, Instances, InstancesOptions } from './registry/instances.ts';
-export type { RegisterOptions, Registration } from './registry/registration.ts';
-export type { Settings, SettingsOptions } from './registry/settings.ts';
-export type { RecoverOptions, SagaOptions, SagaRunOptions, Sagas, StepVerdict, StuckSaga } from './saga/sagas.ts';
-export type { Step, StepCall, StepTools, StepUndo } from './saga/steps.ts';
-export type { SagaResult } from './saga/worker.ts';
+} from './ports/backend.ts';
+export type { Instance, Instances, InstancesOptions } from './features/registry/instances.ts';
+export type { RegisterOptions, Registration } from './features/registry/registration.ts';
+export type { Settings, SettingsOptions } from './features/registry/settings.ts';
+export type { RecoverOptions, SagaOptions, SagaRunOptions, Sagas, StepVerdict, StuckSaga } from './features/saga/sagas.ts';
+export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
+export type { SagaResult } from './features/saga/worker.ts';
 export type {
   ExpiryOptions,
   SessionOption,
@@ -109,6 +109,6 @@ export type {
   SharedTypes,
   Sharing,
   WatchableStore,
-} from './sharing.ts';
-export type { TypedCoordinator } from './typed-coordinator.ts';
-export type { EngineEnv } from './world.ts';
+} from './ports/sharing.ts';
+export type { TypedCoordinator } from './api/typed-coordinator.ts';
+export type { EngineEnv } from './runtime/async/time.ts';

@@ -21,7 +21,7 @@ export declare class Lock {
     constructor(wiring: Wiring);
 }`,
 };
-const paths = ['packages/engines/src/index.ts', 'packages/engines/src/memory/index.ts'];
+const paths = ['packages/engines/src/index.ts', 'packages/engines/src/backends/memory/index.ts'];
 const pages = referencePages({ paths } as unknown as Repo, (path) => DECLARATIONS[path]!);
 const sectionsOf = (page: string) => pages.get(page)!.match(/(?<=^### ).+/gm);
 

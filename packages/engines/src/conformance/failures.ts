@@ -1,5 +1,5 @@
 /** Cases for failures: lost responses, unresponsive backends, restarts and cancellation. */
-import { pause } from '../world.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 

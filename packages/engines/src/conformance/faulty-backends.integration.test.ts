@@ -2,10 +2,10 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import type { MemoryBackend } from '../memory/index.ts';
-import { MemorySubject } from '../memory/subject.fixture.ts';
-import type { AcquireRequest, AcquireResult, Backend, Fence, LeaseStore, RecordStore } from '../ports.ts';
-import type { EngineEnv } from '../world.ts';
+import type { MemoryBackend } from '../backends/memory/index.ts';
+import { MemorySubject } from '../backends/memory/subject.fixture.ts';
+import type { AcquireRequest, AcquireResult, Backend, Fence, LeaseStore, RecordStore } from '../ports/backend.ts';
+import type { EngineEnv } from '../runtime/async/time.ts';
 import { engineConformance } from './index.ts';
 
 type InjectBug = (engine: MemoryBackend, env: EngineEnv) => Backend;

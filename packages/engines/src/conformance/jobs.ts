@@ -1,5 +1,5 @@
 /** Cases for scheduled jobs. */
-import { pause } from '../world.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
 

@@ -1,5 +1,5 @@
 /** Cases for semaphores, read-write locks and rate limits. */
-import { drawId, pause } from '../world.ts';
+import { drawId, pause } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 

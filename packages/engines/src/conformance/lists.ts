@@ -1,7 +1,7 @@
 /** Cases for the listings of locks, outboxes and sagas. */
 
-import type { OutboxEngine } from '../outbox/outbox-store.ts';
-import { pause } from '../world.ts';
+import type { OutboxEngine } from '../ports/outbox-store.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 

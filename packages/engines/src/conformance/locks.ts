@@ -1,6 +1,6 @@
 /** Cases for lock ownership: mutual exclusion, fencing tokens and guarded transactions. */
-import type { LockHandle } from '../lock/held.ts';
-import { pause } from '../world.ts';
+import type { LockHandle } from '../features/lock/lock-handle.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 

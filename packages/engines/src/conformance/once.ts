@@ -1,7 +1,7 @@
 /** Cases for idempotency keys: the work runs once, and every caller receives its result. */
-import type { Claim } from '../once/claims.ts';
-import type { RecordStore } from '../ports.ts';
-import { drawId, pause } from '../world.ts';
+import type { Claim } from '../features/once/claims.ts';
+import type { RecordStore } from '../ports/backend.ts';
+import { drawId, pause } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 

@@ -1,7 +1,7 @@
 /** Cases for the transactional outbox. */
-import type { Delivery, Outbox } from '../outbox/outbox.ts';
-import type { OutboxEngine } from '../outbox/outbox-store.ts';
-import { pause } from '../world.ts';
+import type { Delivery, Outbox } from '../features/outbox/outbox.ts';
+import type { OutboxEngine } from '../ports/outbox-store.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 

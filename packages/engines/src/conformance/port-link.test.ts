@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Coordinator } from '../coordinator.ts';
-import { inTime } from '../in-time.ts';
-import { simulated } from '../simulated.fixture.ts';
+import { inTime } from '../runtime/intercept.ts';
+import { simulated } from '../api/simulated.fixture.ts';
 import { PortLink } from './port-link.ts';
 
 test('synchronous backend methods stay synchronous behind a link or a timeout', () =>

@@ -1,9 +1,9 @@
-import { Bells } from '../bells.ts';
-import { type Engine, withCurrentNames, withFormerNames } from '../deprecated-ports.ts';
-import { EngineError } from '../engine-error.ts';
-import { AT_ONCE } from '../in-time.ts';
-import type { OutboxEngine } from '../outbox/outbox-store.ts';
-import type { Backend } from '../ports.ts';
+import { Bells } from '../runtime/async/notifier.ts';
+import { type Engine, withCurrentNames, withFormerNames } from '../ports/deprecated.ts';
+import { EngineError } from '../runtime/errors/engine-error.ts';
+import { AT_ONCE } from '../runtime/intercept.ts';
+import type { OutboxEngine } from '../ports/outbox-store.ts';
+import type { Backend } from '../ports/backend.ts';
 import type { Link, LinkMode } from './subject.ts';
 
 /** Injects faults between a coordinator and a backend in the same process, without a network. */

@@ -1,5 +1,5 @@
 /** Cases for shared settings, service discovery and id generation. */
-import { pause } from '../world.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineSubject, withClients } from './subject.ts';
 

@@ -1,7 +1,7 @@
 /** Cases for sagas. */
-import type { Step } from '../saga/steps.ts';
-import type { SagaResult } from '../saga/worker.ts';
-import { pause } from '../world.ts';
+import type { Step } from '../features/saga/steps.ts';
+import type { SagaResult } from '../features/saga/worker.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectEqual } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
 

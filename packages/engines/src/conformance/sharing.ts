@@ -3,8 +3,8 @@
  */
 import type { ConformanceCase } from '@quorate/env/conformance';
 import { decodeCrdt, encodeCrdt, text } from '@quorate/patterns/crdt';
-import type { SharedExpiring, Sharing } from '../sharing.ts';
-import { type EngineEnv, pause } from '../world.ts';
+import type { SharedExpiring, Sharing } from '../ports/sharing.ts';
+import { type EngineEnv, pause } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
 
 /** One application process in the shared data conformance suite. */

@@ -1,5 +1,5 @@
 /** Cases for records, logs, meters and the cache. */
-import { pause } from '../world.ts';
+import { pause } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 

@@ -1,6 +1,6 @@
 import type { ConformanceCase } from '@quorate/env/conformance';
 import type { Coordinator } from '../coordinator.ts';
-import type { EngineEnv } from '../world.ts';
+import type { EngineEnv } from '../runtime/async/time.ts';
 
 /**
  * The fault mode of a {@link Link}.

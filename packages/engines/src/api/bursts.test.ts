@@ -1,0 +1,133 @@
+import type { Env } from '@quorate/env';
+import { World } from '@quorate/sim/world';
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../coordinator.ts';
+import { MemoryBackend } from '../backends/memory/index.ts';
+import { LossyLink } from '../backends/memory/lossy-link.fixture.ts';
+import { pause } from '../runtime/async/time.ts';
+
+const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
+
+/** Two instances, each with one connection, on which a question and an answer take `turnMs` each, one after the other. */
+async function behindOneConnection(
+  turnMs: number,
+  run: (env: Env, ...instances: Coordinator[]) => Promise<void>,
+): Promise<void> {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const called = node.call((env) => {
+    const engine = new MemoryBackend(env);
+    const instance = (): Coordinator => {
+      let freeAt = 0;
+      const delayMs = (): number => {
+        const now = env.clock.monotonic();
+        freeAt = Math.max(freeAt, now) + turnMs;
+        return freeAt - now;
+      };
+      return new Coordinator(new LossyLink(env, node, () => false, delayMs).before(engine), env);
+    };
+    return run(env, instance(), instance());
+  });
+  await world.settle(called, 3_600_000);
+}
+
+test('a thousand jobs that are due together all run, once', () =>
+  behindOneConnection(2, async (env, shared) => {
+    const ran: string[] = [];
+    const options = { everyMs: 180_000, ttlMs: 3000 };
+    await Promise.all(KEYS.map((name) => shared.job(name, options, () => ran.push(name))));
+    while (ran.length === 0) await pause(env, 10_000);
+    await pause(env, 90_000);
+    expect(ran.toSorted()).toEqual(KEYS.toSorted());
+    await shared.close();
+  }));
+
+test('a thousand keys that two instances ask for at once are fetched once each', () =>
+  behindOneConnection(2, async (_env, ...instances) => {
+    const loaded: string[] = [];
+    const errors: unknown[] = [];
+    const options = { freshMs: 600_000, loadMs: 60_000, onError: (_: string, error: unknown) => errors.push(error) };
+    const caches = instances.map((shared) => shared.cache('c', (key) => loaded.push(key), options));
+    await Promise.all(caches.flatMap((cache) => KEYS.map((key) => cache.get(key))));
+    expect(errors).toEqual([]);
+    expect(loaded.toSorted()).toEqual(KEYS.toSorted());
+  }));
+
+test.each([
+  ['silent', 1e6, 2500],
+  ['slow', 5, 20_000],
+])('when the engine is %s, the last of a thousand keys does not wait for all before it', (_how, turnMs, withinMs) =>
+  behindOneConnection(turnMs, async (env, shared) => {
+    const cache = shared.cache('c', (key) => key, { freshMs: 600_000 });
+    const since = env.clock.monotonic();
+    expect(await Promise.all(KEYS.map((key) => cache.get(key)))).toEqual(KEYS);
+    expect(env.clock.monotonic() - since).toBeLessThan(withinMs);
+  }),
+);
+
+test('who waits behind other keys is not told that nobody could fetch his', () =>
+  behindOneConnection(1, async (env, ...instances) => {
+    const load = (key: string): Promise<string> => pause(env, 300).then(() => key);
+    const caches = instances.map((shared) => shared.cache('c', load, { freshMs: 600_000, loadMs: 400 }));
+    const all = await Promise.all(caches.map((cache) => Promise.all(KEYS.map((key) => cache.get(key)))));
+    expect(all).toEqual([KEYS, KEYS]);
+  }));
+
+test('after close a cache has no lease, and takes none, whatever was under way', () =>
+  behindOneConnection(1, async (env, leaving, staying) => {
+    const options = { freshMs: 600_000 };
+    const keys = KEYS.slice(0, 200);
+    const slow = leaving.cache('c', (key) => pause(env, 5000).then(() => key), options);
+    const asked = Promise.all(keys.map((key) => slow.get(key)));
+    await pause(env, 10);
+    await leaving.close();
+    const asks = vi.spyOn(leaving.backend.leases, 'acquire');
+    const releases = vi.spyOn(leaving.backend.leases, 'release');
+    const since = env.clock.monotonic();
+    const cache = staying.cache('c', (key) => key, options);
+    await Promise.all(keys.map((key) => cache.get(key)));
+    expect(env.clock.monotonic() - since).toBeLessThan(3000);
+    expect(await asked).toEqual(keys);
+    expect([asks.mock.calls, releases.mock.calls]).toEqual([[], []]);
+  }));
+
+test('jobs wait while runningMax run, miss nothing by that, and wait no longer after close', () =>
+  behindOneConnection(1, async (env, shared) => {
+    let [running, most, ran] = [0, 0, 0];
+    const work = async (): Promise<void> => {
+      most = Math.max(most, ++running);
+      await pause(env, 30_000);
+      running -= 1;
+      ran += 1;
+    };
+    const options = { everyMs: 600_000, missed: 'none', runningMax: 3 } as const;
+    const jobs = await Promise.all(KEYS.slice(0, 20).map((name) => shared.job(name, options, work)));
+    while (ran === 0) await pause(env, 1000);
+    await pause(env, 300_000);
+    expect([most, ran]).toEqual([3, 20]);
+    while (running === 0) await pause(env, 1000);
+    await shared.close({ timeoutMs: 40_000 });
+    await Promise.all(jobs.map((job) => job.stop()));
+    expect(ran).toBe(23);
+  }));
+
+test('jobs that wait are not taken for missed by an instance that comes later, and keep no others waiting', () =>
+  behindOneConnection(1, async (env, first, later) => {
+    const ran: string[] = [];
+    const start = (shared: Coordinator, names: readonly string[], runningMax: number) => {
+      const options = { everyMs: 3_000_000, missed: 'none', runningMax } as const;
+      return Promise.all(names.map((name) => shared.job(name, options, () => pause(env, 60_000 + ran.push(name)))));
+    };
+    const names = KEYS.slice(0, 10);
+    await start(first, names, 2);
+    await start(first, ['other'], 1);
+    while (ran.length === 0) await pause(env, 5000);
+    await pause(env, 1000);
+    expect(ran).toContain('other');
+    await pause(env, 90_000);
+    await start(later, names, 2);
+    await pause(env, 300_000);
+    expect(ran.toSorted()).toEqual([...names, 'other']);
+    await Promise.all([first.close(), later.close()]);
+  }));

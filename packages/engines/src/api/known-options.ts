@@ -1,0 +1,66 @@
+import { checkKnown, type Names } from '../runtime/validation/arguments.ts';
+import type { CacheOptions } from '../features/cache/options.ts';
+import type { IdsOptions } from '../features/ids/ids.ts';
+import type { JobOptions } from '../features/cron/job.ts';
+import type { RateLimiterOptions } from '../features/rate-limit/limit.ts';
+import type { SemaphoreOptions } from '../features/semaphore/semaphore.ts';
+import type { LockOptions } from '../features/lock/lock.ts';
+import { READ_WRITE_LOCK, type ReadWriteLockOptions } from '../features/lock/read-write-lock.ts';
+import type { OnceOptions } from '../features/once/once.ts';
+import type { InstancesOptions } from '../features/registry/instances.ts';
+import type { RegisterOptions } from '../features/registry/registration.ts';
+import type { SettingsOptions } from '../features/registry/settings.ts';
+import type { SagaOptions } from '../features/saga/sagas.ts';
+
+/** What each thing that is shared can be told. */
+interface Known {
+  lock: LockOptions;
+  lockAll: LockOptions;
+  readWriteLock: ReadWriteLockOptions;
+  semaphore: SemaphoreOptions;
+  limit: RateLimiterOptions;
+  job: JobOptions;
+  once: OnceOptions;
+  cache: CacheOptions;
+  ids: IdsOptions;
+  settings: SettingsOptions<unknown>;
+  register: RegisterOptions;
+  instances: InstancesOptions<unknown>;
+  sagas: SagaOptions;
+}
+
+const LOCK = { ttlMs: true, timeoutMs: true } as const;
+const FOLLOW = { onChange: true, pollMs: true } as const;
+
+const KNOWN: { readonly [Call in keyof Known]: Names<Known[Call]> } = {
+  lock: LOCK,
+  lockAll: LOCK,
+  readWriteLock: READ_WRITE_LOCK,
+  semaphore: { ...LOCK, size: true },
+  limit: { perSecond: true, burst: true, max: true, windowMs: true, timeoutMs: true, onFailure: true },
+  job: {
+    ...LOCK,
+    cron: true,
+    timeZone: true,
+    everyMs: true,
+    missed: true,
+    attemptsMax: true,
+    historyMax: true,
+    runMaxMs: true,
+    runningMax: true,
+    baseMs: true,
+    capMs: true,
+    onError: true,
+  },
+  once: { body: true, tx: true, ttlMs: true, timeoutMs: true, keepMs: true },
+  cache: { freshMs: true, staleMs: true, staleIfErrorMs: true, loadMs: true, entriesMax: true, onError: true },
+  ids: { processesMax: true, ttlMs: true },
+  settings: FOLLOW,
+  register: { id: true, ttlMs: true },
+  instances: FOLLOW,
+  sagas: { version: true, before: true, ttlMs: true, keepMs: true },
+};
+
+export function checkOptions(call: keyof Known, options: object | undefined): void {
+  checkKnown(call, options, KNOWN[call]);
+}

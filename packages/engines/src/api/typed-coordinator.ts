@@ -1,0 +1,19 @@
+import type { Coordinator } from '../coordinator.ts';
+import type { OnceOptions } from '../features/once/once.ts';
+import type { SagaOptions, Sagas } from '../features/saga/sagas.ts';
+import type { Step } from '../features/saga/steps.ts';
+
+/**
+ * A coordinator whose callbacks receive the driver's own transaction type, `Own`, so that they can pass it to your
+ * existing functions. Transactions that you pass in only need to match `Tx`.
+ */
+export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
+  /** See {@link Coordinator.once}. */
+  once<T>(key: string, fn: (tx: Own) => T | Promise<T>, options?: OnceOptions<Tx>): Promise<T>;
+  /** See {@link Coordinator.sagas}. */
+  sagas<I = unknown, R = unknown>(
+    name: string,
+    steps: readonly Step<Own, I, NoInfer<R>>[],
+    options?: SagaOptions<Own, I, NoInfer<R>>,
+  ): Sagas<Tx, I, R>;
+}

@@ -1,0 +1,67 @@
+import type { ConnectionOptions } from 'node:tls';
+import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
+import { ownEnv } from '../../runtime/process/process-env.ts';
+import { JsonKeyspace } from './json-keyspace.ts';
+
+const OPTIONS: Names<EtcdOptions> = {
+  endpoints: true,
+  username: true,
+  password: true,
+  tls: true,
+  prefix: true,
+  env: true,
+};
+
+/** etcd makes a shorter lease longer: with its usual heartbeats, to 2 seconds. */
+const TTL_MIN_MS = 2000;
+
+/** Options of {@link etcd}. */
+export interface EtcdOptions extends KeyspaceOptions {
+  /**
+   * Client URLs of the members, such as `http://127.0.0.1:2379`. If one does not respond, the next is tried. Required.
+   */
+  readonly endpoints: readonly string[];
+  /** The user to log in as, if authentication is enabled. */
+  readonly username?: string;
+  /** The password of `username`. */
+  readonly password?: string;
+  /** TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates. */
+  readonly tls?: ConnectionOptions;
+}
+
+/** The backend behind {@link etcd}. */
+export class EtcdBackend extends KeyspaceEngine {
+  readonly #keyspace: JsonKeyspace;
+
+  constructor(options: EtcdOptions) {
+    checkKnown('etcd', options, OPTIONS);
+    warnIfInherited(options, 'prefix');
+    const { endpoints, username, password, tls, env = ownEnv(), ...keyspace } = options;
+    if ((username === undefined) !== (password === undefined))
+      throw invalid('username and password must be set together');
+    const credentials = username === undefined ? undefined : { username, password: password! };
+    const json = new JsonKeyspace(endpoints, credentials, tls);
+    super('etcd', json, { ...keyspace, env }, TTL_MIN_MS);
+    this.#keyspace = json;
+  }
+
+  disconnect(): void {
+    this.#keyspace.disconnect();
+  }
+}
+
+/**
+ * Creates a coordinator on etcd 3.4 or later, using its JSON gateway. It connects on first use, and idle connections do
+ * not keep the process alive.
+ *
+ * @example
+ * const shared = etcd({ endpoints: ['http://127.0.0.1:2379'] });
+ */
+export function etcd(options: EtcdOptions): Coordinator {
+  if (typeof options !== 'object' || options === null)
+    throw invalid("etcd() needs an options object: etcd({ endpoints: ['http://127.0.0.1:2379'] })");
+  return new Coordinator(new EtcdBackend(options), options.env ?? ownEnv());
+}

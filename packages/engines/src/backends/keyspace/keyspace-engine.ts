@@ -1,0 +1,47 @@
+import { checkName } from '../../runtime/validation/arguments.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import type { Backend, Guarantees, LogStore, RecordStore } from '../../ports/backend.ts';
+import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { ExpiryLeases } from './expiry-leases.ts';
+import type { Keyspace } from './keyspace.ts';
+import { KeyspaceLeases } from './keyspace-leases.ts';
+import { KeyspaceLogs, KeyspaceRecords } from './keyspace-store.ts';
+
+/** Delay before a watch that has ended is restarted. */
+const WATCH_AGAIN_MS = 250;
+
+/** Options shared by the etcd and Quorate backends. */
+export interface KeyspaceOptions {
+  /** Prefix of all keys. Default `quorate`. */
+  readonly prefix?: string;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
+  readonly env?: EngineEnv;
+}
+
+/**
+ * The backend logic shared by etcd and Quorate clusters. It has no rate limits, because every call would need a quorum
+ * write.
+ */
+export class KeyspaceEngine implements Backend {
+  readonly name: string;
+  readonly guarantees: Guarantees;
+  readonly leases: KeyspaceLeases;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+
+  constructor(
+    name: string,
+    keyspace: Keyspace,
+    { prefix = 'quorate', env }: KeyspaceOptions & { readonly env: EngineEnv },
+    ttlMinMs: number,
+  ) {
+    if (checkName(prefix, 'prefix') === '')
+      throw invalid('prefix must not be empty, or keys could collide with those of other programs');
+    this.name = name;
+    this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'ordered', ttlMinMs };
+    this.leases = new KeyspaceLeases(keyspace, prefix);
+    const place = { keyspace, leases: this.leases, expiries: new ExpiryLeases(keyspace, env), prefix };
+    this.records = new KeyspaceRecords(place, () => pause(env, WATCH_AGAIN_MS));
+    this.logs = new KeyspaceLogs(place);
+  }
+}

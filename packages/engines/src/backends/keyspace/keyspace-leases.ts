@@ -1,0 +1,185 @@
+/**
+ * A name is a line of keys, one for each attempt, which live by leases. Who has the oldest one has the name, and its
+ * create revision is the token. So places are
+ * kept in order, and a key that is gone never comes back under the same token.
+ */
+import { createHash } from 'node:crypto';
+import { LruMap } from '@quorate/patterns/resilience';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
+import { RENEWAL_PATIENCE } from '../support/renewal-timeout.ts';
+import { type Keyspace, type KeyValue, NOTHING, one, type Range } from './keyspace.ts';
+
+/** A place is renewed as often as a lease. */
+const RENEW_PART = 3;
+const ASKED_MAX = 10_000;
+
+interface Line {
+  readonly mine?: KeyValue;
+  readonly first?: KeyValue;
+}
+
+/** Leases with a fair wait queue, on etcd or a Quorate cluster. */
+export class KeyspaceLeases implements LeaseStore {
+  readonly isTimeFixed = true;
+  readonly maxConcurrentAcquires = 64;
+  readonly #keyspace: Keyspace;
+  readonly #prefix: string;
+  /**
+   * The last lease of each key, also after its release: an attempt may come again. One that is forgotten here begins
+   * with its first id again.
+   */
+  readonly #granted = new LruMap<bigint>(ASKED_MAX);
+  #replaced = 0;
+  /**
+   * Those who have lost a race and asked for the end of their lease, without an answer. It may still come, so they must
+   * not win any more.
+   */
+  readonly #withdrawn = new LruMap<true>(ASKED_MAX);
+
+  constructor(keyspace: Keyspace, prefix: string) {
+    this.#keyspace = keyspace;
+    this.#prefix = prefix;
+  }
+
+  async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
+    const line = this.#line(name);
+    const own = line + attempt;
+    const busy = { kind: 'busy', retryAfterMs: ttlMs / RENEW_PART } as const;
+    if (this.#withdrawn.get(own) === true) return this.#withdraw(name, attempt).then(() => busy);
+    // Who waits needs a place in any case.
+    let { mine, first }: Line = waits && this.#granted.get(own) === undefined ? {} : await this.#look(line, own);
+    let fresh: bigint | undefined;
+    if (mine === undefined) {
+      if (first !== undefined && !waits) return busy;
+      fresh = await this.#freshLease(own, ttlMs);
+      if (fresh === undefined) return { ...busy, retryAfterMs: 0 };
+      ({ mine, first } = await this.#look(line, own, fresh));
+    }
+    const { lease } = mine!;
+    this.#granted.set(own, lease);
+    if (lease !== fresh && !(await this.#keepAlive(lease, ttlMs))) return { ...busy, retryAfterMs: 0 };
+    if (first?.key === own) return { kind: 'taken', token: first.createRevision };
+    if (!waits) await this.#withdraw(name, attempt);
+    return busy;
+  }
+
+  /**
+   * One that has its whole time from now. An id that has ended is not granted again: a server that lags repeats its
+   * revocation, which would end the new one unseen.
+   */
+  async #freshLease(own: string, ttlMs: number): Promise<bigint | undefined> {
+    const before = this.#granted.get(own);
+    if (before !== undefined && (await this.#keepAlive(before, ttlMs))) return before;
+    const lease = leaseOf(before === undefined ? own : `${own} ${++this.#replaced}`);
+    this.#granted.set(own, lease);
+    const isGranted = await this.#keyspace.grant(lease, Math.ceil(ttlMs / 1000));
+    return isGranted || (await this.#keepAlive(lease, ttlMs)) ? lease : undefined;
+  }
+
+  async #withdraw(name: string, attempt: string): Promise<void> {
+    const own = this.#line(name) + attempt;
+    this.#withdrawn.set(own, true);
+    await this.release(name, attempt);
+    this.#withdrawn.delete(own);
+  }
+
+  /** The own key, and the oldest in the line. `lease`: puts the own one first, unless it is there. */
+  async #look(line: string, own: string, lease?: bigint): Promise<Line> {
+    const look = [one(own), oldestOf(line)];
+    const isNew = { key: own, target: 'create', result: 'equal', revision: 0n } as const;
+    const put = { kind: 'put', key: own, value: NOTHING } as const;
+    const { found } = await (lease === undefined
+      ? this.#keyspace.txn([], look)
+      : this.#keyspace.txn([isNew], [{ ...put, lease }, ...look], look));
+    const [mine, first] = found.map(([each]) => each);
+    return { ...(mine && { mine }), ...(first && { first }) };
+  }
+
+  async renew(name: string, token: bigint, ttlMs: number, _mayShorten?: boolean, attempt?: string): Promise<boolean> {
+    const held = await this.#first(name, ttlMs * RENEWAL_PATIENCE);
+    if (attempt !== undefined && held?.key !== this.#line(name) + attempt) return false;
+    return held?.createRevision === token && this.#keepAlive(held.lease, ttlMs);
+  }
+
+  async release(name: string, attempt: string): Promise<boolean> {
+    const own = this.#line(name) + attempt;
+    const [first, last] = [leaseOf(own), this.#granted.get(own)];
+    const wasThere = await this.#keyspace.revoke(last ?? first);
+    if (last === first) return wasThere;
+    // Of an attempt that has had several, or of another process: its key tells.
+    const [left] = (await this.#keyspace.txn([], [one(own)])).found[0]!;
+    return (left !== undefined && (await this.#keyspace.revoke(left.lease))) || wasThere;
+  }
+
+  /** Watches the wait queue, and yields only when `attempt` has reached its front or has lost its position. */
+  async *released(name: string, signal: AbortSignal, attempt: string = ''): AsyncGenerator<void, void> {
+    const line = this.#line(name);
+    const own = line + attempt;
+    const { revision, found } = await this.#keyspace.txn([], [keysOf(line)]);
+    const keys = new Set(found[0]!.map(({ key }) => key));
+    const isFirst = (): boolean => keys.values().next().value === own;
+    if (isFirst()) yield;
+    for await (const batch of this.#keyspace.changes(line, revision + 1n, signal)) {
+      if (batch === undefined) return yield;
+      for (const change of batch.changes)
+        if (change.revision === undefined) keys.delete(change.key);
+        else keys.add(change.key);
+      if (batch.changes.some((change) => change.revision === undefined) && (isFirst() || !keys.has(own))) yield;
+    }
+  }
+
+  async holder(name: string): Promise<bigint | undefined> {
+    return (await this.#first(name))?.createRevision;
+  }
+
+  async held(prefix: string): Promise<readonly HeldLease[]> {
+    const start = `${this.#prefix}/lock/`;
+    const held = new Map<string, { name: string; token: bigint; waiting: number }>();
+    for (const { key, createRevision } of (await this.#keyspace.txn([], [keysOf(start)])).found[0]!) {
+      const name = decodeURIComponent(key.slice(start.length, key.lastIndexOf('/')));
+      const first = held.get(name);
+      if (first !== undefined) first.waiting += 1;
+      else if (name.startsWith(prefix)) held.set(name, { name, token: createRevision, waiting: 0 });
+    }
+    return [...held.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Returns the key that exists for as long as the lease is held. */
+  async find({ name, token }: Fence): Promise<KeyValue | undefined> {
+    const first = await this.#first(name);
+    return first?.createRevision === token ? first : undefined;
+  }
+
+  async #first(name: string, patienceMs?: number): Promise<KeyValue | undefined> {
+    return (await this.#keyspace.txn([], [oldestOf(this.#line(name))], [], patienceMs)).found[0]?.[0];
+  }
+
+  async #keepAlive(lease: bigint, ttlMs: number): Promise<boolean> {
+    const seconds = await this.#keyspace.keepAlive(lease, ttlMs * RENEWAL_PATIENCE);
+    if (seconds === 0 || seconds * 1000 >= ttlMs) return seconds > 0;
+    throw new EngineError(
+      'unsupported',
+      `the duration of a ${seconds} s lease cannot be increased: use the same ttlMs each time`,
+    );
+  }
+
+  #line(name: string): string {
+    return `${this.#prefix}/lock/${encodeURIComponent(name)}/`;
+  }
+}
+
+const keysOf = (start: string): Range => ({
+  kind: 'range',
+  from: start,
+  within: start,
+  sortBy: 'create',
+  keysOnly: true,
+});
+
+const oldestOf = (line: string): Range => ({ kind: 'range', from: line, within: line, sortBy: 'create', limit: 1 });
+
+/** Chosen here, so that it can be given back without having heard of it, and a lost answer costs nothing. */
+export function leaseOf(key: string): bigint {
+  return (createHash('sha256').update(key).digest().readBigUInt64BE() >> 12n) + 1n;
+}

@@ -1,0 +1,74 @@
+import type { Env } from '@quorate/env';
+import type { SimNode } from '@quorate/sim/world';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { pause } from '../../runtime/async/time.ts';
+import type { MemoryBackend } from './memory-engine.ts';
+
+/** Requests and answers take their time, each in the process that it reaches, and some never arrive. */
+export class LossyLink {
+  readonly #env: Env;
+  readonly #server: SimNode;
+  readonly #isLost: () => boolean;
+  readonly #delayMs: () => number;
+
+  constructor(env: Env, server: SimNode, isLost: () => boolean, delayMs: () => number) {
+    this.#env = env;
+    this.#server = server;
+    this.#isLost = isLost;
+    this.#delayMs = delayMs;
+  }
+
+  async ask<T>(call: () => Promise<T>): Promise<T> {
+    const broken = async (): Promise<never> => {
+      await pause(this.#env, 20);
+      throw new EngineError('unavailable', 'the connection broke');
+    };
+    if (this.#isLost()) return broken();
+    await pause(this.#server.env, this.#delayMs());
+    const answer = await call().then(
+      (value) => ({ value }),
+      (error: unknown) => ({ error }),
+    );
+    if (this.#isLost()) return broken();
+    await pause(this.#env, this.#delayMs());
+    if ('error' in answer) throw answer.error;
+    return answer.value;
+  }
+
+  /** The engine, seen through this link. It gives no hints. `taken`: told of each lease that the server gives. */
+  before(engine: MemoryBackend, taken: (token: bigint) => void = () => {}): Backend {
+    const { name, guarantees, leases } = engine;
+    const ports = {
+      name,
+      guarantees,
+      records: this.#through(engine.records),
+      logs: this.#through(engine.logs),
+      meters: this.#through(engine.meters),
+      outboxes: this.#through(engine.outboxes),
+      now: () => this.ask(() => engine.now()),
+      leases: {
+        acquire: (request) =>
+          this.ask(async () => {
+            const answer = await leases.acquire(request);
+            if (answer.kind === 'taken') taken(answer.token);
+            return answer;
+          }),
+        renew: (name, token, ttlMs) => this.ask(() => leases.renew(name, token, ttlMs)),
+        release: (...parameters) => this.ask(() => leases.release(...parameters)),
+      },
+    } satisfies Backend & Pick<MemoryBackend, 'outboxes'>;
+    return ports;
+  }
+
+  #through<Port extends object>(port: Port): Port {
+    return new Proxy(port, {
+      get: (_target, name) => {
+        const method = Reflect.get(port, name) as unknown;
+        if (typeof method !== 'function') return method;
+        if (name === 'watch') return undefined;
+        return (...parameters: unknown[]) => this.ask(() => method.apply(port, parameters));
+      },
+    });
+  }
+}

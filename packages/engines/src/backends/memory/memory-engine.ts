@@ -1,0 +1,67 @@
+import type { Clock } from '@quorate/env';
+import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import { MemoryLeases } from './memory-leases.ts';
+import { MemoryMeters } from './memory-meters.ts';
+import { MemoryOutboxes } from './memory-outboxes.ts';
+import { MemoryRecords } from './memory-records.ts';
+
+class MemoryLogs implements LogStore {
+  readonly #leases: MemoryLeases;
+  readonly #logs = new Map<string, Uint8Array[]>();
+
+  constructor(leases: MemoryLeases) {
+    this.#leases = leases;
+  }
+
+  async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
+    this.#leases.check(under);
+    const entries = this.#logs.get(log) ?? [];
+    if (BigInt(entries.length) !== position) return false;
+    entries.push(new Uint8Array(entry));
+    this.#logs.set(log, entries);
+    return true;
+  }
+
+  async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
+    const start = Number(from);
+    return (this.#logs.get(log) ?? []).slice(start, start + limit).map((entry) => entry.slice());
+  }
+
+  async remove(log: string, under?: Fence): Promise<void> {
+    this.#leases.check(under);
+    this.#logs.delete(log);
+  }
+}
+
+/** The backend behind `memory()`. Its data lives in this process and is lost when it exits. */
+export class MemoryBackend implements OutboxEngine<never> {
+  readonly name = 'memory';
+  readonly guarantees: Guarantees = {
+    guard: 'same-store',
+    afterFailover: 'may-forget',
+    waiters: 'unfair',
+    watch: 'hint',
+    ttlMinMs: 10,
+  };
+  readonly leases: MemoryLeases;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters: RateLimitStore;
+  readonly outboxes: OutboxStore<never>;
+
+  readonly #clock: Clock;
+
+  constructor(env: { readonly clock: Clock }) {
+    this.#clock = env.clock;
+    this.leases = new MemoryLeases(env.clock);
+    this.records = new MemoryRecords(env.clock, this.leases);
+    this.logs = new MemoryLogs(this.leases);
+    this.meters = new MemoryMeters(env.clock);
+    this.outboxes = new MemoryOutboxes(this.leases);
+  }
+
+  async now(): Promise<number> {
+    return this.#clock.wall();
+  }
+}

@@ -1,0 +1,107 @@
+import { Outbox } from '@quorate/patterns/transactions';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type {
+  AsideMessage,
+  NumberedMessage,
+  OutboxMessage,
+  OutboxStatus,
+  OutboxStore,
+} from '../../ports/outbox-store.ts';
+import { countFitting, cutAt } from '../../features/outbox/read-size.ts';
+import type { Fence } from '../../ports/backend.ts';
+import type { MemoryLeases } from './memory-leases.ts';
+
+/** Outboxes of one process. There are no transactions: what is sent is there at once. */
+export class MemoryOutboxes implements OutboxStore<never> {
+  readonly #leases: MemoryLeases;
+  readonly #outboxes = new Map<string, Outbox<OutboxMessage>>();
+  /** Messages that were set aside, by their ids; not those behind them. */
+  readonly #aside = new Map<string, AsideMessage>();
+
+  constructor(leases: MemoryLeases) {
+    this.#leases = leases;
+  }
+
+  async append(_tx: never, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
+    const stored = this.#outbox(outbox);
+    for (const message of messages)
+      if (stored.append(message.key, message) === undefined)
+        throw new EngineError(
+          'unavailable',
+          `outbox ${outbox} is full: check that its relay is running and delivering`,
+        );
+  }
+
+  async read(
+    outbox: string,
+    position: number,
+    limit: number,
+    under: Fence,
+    key: string | undefined,
+    _readTo?: number,
+    sizeMax?: number,
+  ): Promise<readonly NumberedMessage[]> {
+    this.#leases.check(under);
+    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax);
+  }
+
+  async readOf(
+    outbox: string,
+    position: number,
+    limit: number,
+    keys: readonly string[] | undefined,
+    sizeMax: number = Number.POSITIVE_INFINITY,
+  ): Promise<readonly NumberedMessage[]> {
+    const found = this.#outbox(outbox)
+      .after(position, limit, keys)
+      .map((entry) => ({ ...entry.message, position: entry.position }));
+    const sizes = found.map(({ body }) => body.length);
+    const count = countFitting(sizes, sizeMax);
+    return count < found.length ? cutAt(found, count) : found;
+  }
+
+  async remove(outbox: string, positions: readonly number[]): Promise<void> {
+    for (const position of positions) this.#outbox(outbox).remove(position);
+  }
+
+  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
+    this.#leases.check(under);
+    const [entry] = this.#outbox(outbox).after(position - 1, 1);
+    if (entry?.position !== position) return this.#outbox(outbox).park(position, holdsKey, why);
+    this.#outbox(outbox).park(position, holdsKey, why);
+    this.#aside.set(entry.message.id, { ...entry.message, why, holdsKey });
+    return true;
+  }
+
+  async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {
+    const entries = [...this.#outbox(outbox).parked.values()].flatMap((parked) => parked.entries);
+    const aside = entries.sort((a, b) => a.position - b.position).map(({ message }) => this.#aside.get(message.id));
+    return aside.filter((each) => each !== undefined).slice(0, limit);
+  }
+
+  async list(): Promise<readonly OutboxStatus[]> {
+    const all = [...this.#outboxes].map(([name, outbox]) => {
+      const entries = [...outbox.parked.values()].flatMap((parked) => parked.entries);
+      const parked = entries.filter(({ message }) => this.#aside.has(message.id)).length;
+      return { name, waiting: outbox.size + entries.length - parked, parked };
+    });
+    return all.filter(({ waiting, parked }) => waiting + parked > 0).sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  async unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+    const stored = this.#outbox(outbox);
+    const entries = stored.parked.get(key)?.entries ?? [];
+    const ids = new Set(entries.map(({ message }) => message.id).filter((id) => this.#aside.delete(id)));
+    const count = stored.unpark(key);
+    if (drops)
+      for (const { position, message } of stored.after(0, stored.size).slice(-count))
+        if (ids.has(message.id)) stored.remove(position);
+    return ids.size;
+  }
+
+  #outbox(name: string): Outbox<OutboxMessage> {
+    const outbox = this.#outboxes.get(name) ?? new Outbox<OutboxMessage>({ parkedMax: Number.POSITIVE_INFINITY });
+    this.#outboxes.set(name, outbox);
+    return outbox;
+  }
+}

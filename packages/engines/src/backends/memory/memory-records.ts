@@ -1,0 +1,105 @@
+import type { Clock } from '@quorate/env';
+import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { type PutAnswer, putAnswer } from '../../ports/put-result.ts';
+import type { MemoryLeases } from './memory-leases.ts';
+import { type RecordChange, RecordChanges } from './record-changes.ts';
+
+/** Below this nothing is looked for that may go. */
+const SWEEP_MIN = 16;
+/** Or after so long: a burst may be followed by few. */
+const SWEEP_MS = 60_000;
+
+export class MemoryRecords implements RecordStore {
+  readonly #changes = new RecordChanges();
+  readonly #clock: Clock;
+  readonly #leases: MemoryLeases;
+  readonly #records = new Map<string, StoredRecord>();
+  /** When each may go. */
+  readonly #ends = new Map<string, number>();
+  #sweepAt = SWEEP_MIN;
+  #sweptMs = 0;
+  #revision = 0n;
+
+  constructor(clock: Clock, leases: MemoryLeases) {
+    this.#clock = clock;
+    this.#leases = leases;
+  }
+
+  async expire(key: string, afterMs: number): Promise<void> {
+    this.#setEnd(key, afterMs);
+  }
+
+  #setEnd(key: string, afterMs: number): void {
+    const now = this.#clock.monotonic();
+    this.#ends.set(key, now + afterMs);
+    if (this.#ends.size < this.#sweepAt && now - this.#sweptMs < SWEEP_MS) return;
+    this.#sweptMs = now;
+    for (const [each, end] of this.#ends) if (end <= now) this.#delete(each);
+    this.#sweepAt = Math.max(SWEEP_MIN, 2 * this.#ends.size);
+  }
+
+  async removeIfOver(key: string): Promise<boolean> {
+    const isOver =
+      (this.#ends.get(key) ?? Number.POSITIVE_INFINITY) <= this.#clock.monotonic() && this.#records.has(key);
+    if (isOver) this.#delete(key);
+    return isOver;
+  }
+
+  watch(prefix: string, signal: AbortSignal): AsyncIterable<RecordChange> {
+    const present = this.#under(prefix).sort((a, b) => (a.revision < b.revision ? -1 : 1));
+    return this.#changes.follow(prefix, present, signal);
+  }
+
+  #delete(key: string): void {
+    this.#ends.delete(key);
+    if (this.#records.delete(key)) this.#changes.add({ key, revision: undefined });
+  }
+
+  async get(key: string): Promise<StoredRecord | undefined> {
+    const stored = this.#records.get(key);
+    return stored && { ...stored, value: stored.value.slice() };
+  }
+
+  async put(
+    key: string,
+    value: Uint8Array | undefined,
+    ifRevision: bigint,
+    under?: Fence,
+    expiry?: 'kept' | number,
+  ): Promise<PutAnswer> {
+    this.#leases.check(under);
+    const present = this.#records.get(key)?.revision ?? 0n;
+    if (present !== ifRevision) return putAnswer(false, present, expiry);
+    if (value === undefined) {
+      this.#delete(key);
+      return putAnswer(true, 0n, expiry);
+    }
+    // An end may have been noted after the record before was removed.
+    if (present === 0n) this.#ends.delete(key);
+    this.#revision += 1n;
+    // A copy, which `slice` of a Buffer is not.
+    this.#records.set(key, { value: new Uint8Array(value), revision: this.#revision });
+    this.#changes.add({ key, revision: this.#revision });
+    if (typeof expiry === 'number') this.#setEnd(key, expiry);
+    return putAnswer(true, this.#revision, expiry);
+  }
+
+  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
+    return this.#under(prefix).sort((a, b) => compareBytes(a.key, b.key));
+  }
+
+  #under(prefix: string): { key: string; revision: bigint }[] {
+    const found = [];
+    for (const [key, { revision }] of this.#records) if (key.startsWith(prefix)) found.push({ key, revision });
+    return found;
+  }
+}
+
+/** UTF-16 sorts characters beyond the first 65,536 before some of those within. */
+function compareBytes(a: string, b: string): number {
+  const [left, right] = [encoder.encode(a), encoder.encode(b)];
+  const at = left.findIndex((byte, index) => byte !== right[index]);
+  return at < 0 ? left.length - right.length : left[at]! - (right[at] ?? -1);
+}
+
+const encoder = new TextEncoder();

@@ -1,0 +1,258 @@
+/**
+ * Messages in a table, of which one relay at a time numbers what has been committed. What is new is found by a read that locks nothing: a statement that changes what it
+ * finds would wait for transactions that have not ended. For the same reason rows are changed only through `#each`. A relay opens no transaction: should it stand
+ * still within one, the server would keep its locks for hours, and nobody could take over.
+ */
+import type { Transactions } from '../../features/once/transactions.ts';
+import type {
+  AsideMessage,
+  NumberedMessage,
+  OutboxMessage,
+  OutboxStatus,
+  OutboxStore,
+} from '../../ports/outbox-store.ts';
+import { countFitting, cutAt } from '../../features/outbox/read-size.ts';
+import type { Fence } from '../../ports/backend.ts';
+import { untilDone } from './client.ts';
+import { ALL, bytes, INSERT, SELECT_BY_KEYS, unchecked } from './expressions.ts';
+import { ZERO_IF_WITHIN } from './within.ts';
+
+type Row = Readonly<Record<string, unknown>>;
+type Ask = (
+  sql: string,
+  values?: readonly unknown[],
+) => Promise<{ readonly rows: readonly Row[]; readonly count: number }>;
+
+export interface MysqlOutboxParts<Tx> {
+  /** Of messages, of the last number that each outbox has given, and of the tokens of leases. */
+  readonly tables: { readonly outbox: string; readonly number: string; readonly fence: string };
+  readonly ask: Ask;
+  /** In a transaction of the application. */
+  within(tx: Tx): Ask;
+  writeWithin(tx: Tx, sql: string, values: readonly unknown[]): Promise<void>;
+  readonly transactions: Transactions<Tx>;
+  /** On a single connection a relay would read what the application has not committed. */
+  expectPool(): void;
+  /** Rejects when that lease is lost. */
+  check(under: Fence): Promise<void>;
+}
+
+/** Text as bytes: whatever the connection's character set. */
+export const outboxStatements = ({ outbox, number }: MysqlOutboxParts<never>['tables']): string[] => [
+  `create table if not exists ${outbox} (
+  seq bigint primary key auto_increment, name varbinary(600) not null, id binary(24) not null, word varbinary(600) not null,
+  body longblob not null, sent_at timestamp not null default current_timestamp, pos bigint, why longblob, holds tinyint not null default 0,
+  index next (name, pos), index held (name, holds, word)) engine = InnoDB`,
+  `create table if not exists ${number} (name varbinary(600) primary key, last bigint not null) engine = InnoDB`,
+];
+
+/** In one statement. */
+const ROWS_MAX = 250;
+
+/** Tables of those numbers, each `wanted` at its `place` among all, from 1. */
+function* listsOf(numbers: readonly number[]): Generator<string> {
+  const selects = numbers.map((wanted, at) => `select ${at + 1} as place, ${wanted} as wanted`);
+  for (let at = 0; at < selects.length; at += ROWS_MAX)
+    yield `(${selects.slice(at, at + ROWS_MAX).join(' union all ')}) list`;
+}
+
+const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
+  id: String(id),
+  key: String(word),
+  body: String(body),
+});
+
+const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
+
+const valuesOf = ({ name, token }: Fence): unknown[] => [bytes(name), Number(token)];
+
+export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
+  readonly #parts: MysqlOutboxParts<Tx>;
+  /** The messages of an outbox whose keys are not held, in order. Left to itself a server reads and sorts all that waits, each time. */
+  readonly #free: string;
+  /** One row unless another has had the lease since, which nobody can take during the statement. Its parameters: `valuesOf`. */
+  readonly #fenced: string;
+
+  constructor(parts: MysqlOutboxParts<Tx>) {
+    this.#parts = parts;
+    const { outbox, fence } = parts.tables;
+    this.#fenced = `(select 1 as held from ${fence} where name = ? and token = ? limit 1 lock in share mode) fenced`;
+    this.#free = `${outbox} o force index (next) where name = ?
+and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.holds = 1 and h.word = o.word limit 1) is null`;
+  }
+
+  async append(tx: Tx, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
+    const rows = messages.map(({ id, key, body }) => [bytes(outbox), bytes(id), bytes(key), bytes(body)]);
+    const { tables, writeWithin } = this.#parts;
+    const list = rows.map((_, at) => `(?, ${at === 0 ? ZERO_IF_WITHIN : 0})`).join();
+    await writeWithin(tx, `${INSERT} into ${tables.outbox} (name, id, word, body, holds) values ${list}`, rows);
+  }
+
+  async read(
+    outbox: string,
+    position: number,
+    limit: number,
+    under: Fence,
+    key: string | undefined,
+    readTo: number = 0,
+    sizeMax?: number,
+  ): Promise<readonly NumberedMessage[]> {
+    const { ask, tables } = this.#parts;
+    const fresh = `select seq, (select last from ${tables.number} where name = ?) as last
+from ${this.#free} and pos is null order by seq limit ?`;
+    const { rows: found } = await ask(fresh, [bytes(outbox), bytes(outbox), limit]);
+    if (found.length > 0) await this.#number(outbox, under, found, readTo);
+    return this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax);
+  }
+
+  /** Bodies that would fit in any case come at once. Of others first the sizes. */
+  async readOf(
+    outbox: string,
+    position: number,
+    limit: number,
+    keys: readonly string[] | undefined,
+    sizeMax: number = Number.MAX_SAFE_INTEGER,
+  ): Promise<readonly NumberedMessage[]> {
+    // MariaDB would make a join of a long list.
+    const ofKeys = keys === undefined ? '' : 'and (word in (?)) is true';
+    const values = [bytes(outbox), position, ...(keys === undefined ? [] : [keys.map(bytes)])];
+    const read = async (columns: string, most: number): Promise<readonly Row[]> => {
+      const next = `select pos, id, word, ${columns} from ${this.#free} and pos > ? and why is null ${ofKeys} order by pos limit ?`;
+      return (await this.#parts.ask(next, [...values, most])).rows;
+    };
+    const share = Math.floor(sizeMax / Math.max(1, limit));
+    const seen = await read(`length(body) as size, if(length(body) <= ${share}, body, null) as body`, limit);
+    const sizes = seen.map(({ size }) => Number(size));
+    if (sizes.every((size) => size <= share)) return seen.map(numberedOf);
+    const count = countFitting(sizes, sizeMax);
+    const found = (await read('body', count)).map(numberedOf);
+    return count < sizes.length ? cutAt(found, count) : found;
+  }
+
+  /** Each part only if nobody has numbered or parked since: what was given up may still be under way, and a failover may have lost the part before. */
+  async #number(outbox: string, under: Fence, found: readonly Row[], readTo: number): Promise<void> {
+    const { tables, ask, check, expectPool } = this.#parts;
+    const name = bytes(outbox);
+    expectPool();
+    let last = Number(found[0]!['last'] ?? 0);
+    if (last === 0) await ask(`${INSERT} ignore into ${tables.number} (name, last) values (?, 0)`, [name]);
+    // The counter comes last: with it before the list, MySQL changes only the first message.
+    const number = (rows: string): string => `update ${this.#fenced}
+straight_join (select name from ${tables.number} where name = ? and last = ? limit 1 for update) seen
+straight_join ${rows} straight_join ${tables.number} n force index (primary) on n.name = seen.name
+set n.last = ?, pos = ? + place where pos is null`;
+    for (let at = 0; at < found.length; at += ROWS_MAX) {
+      const [part, from] = [found.slice(at, at + ROWS_MAX), Math.max(last, readTo)];
+      const values = [...valuesOf(under), name, last, from + part.length, from];
+      if ((await this.#each(ask, part, number, values)).count === 0) return check(under);
+      last = from + part.length;
+    }
+  }
+
+  async remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void> {
+    const delivered = ids && new Set(ids);
+    const found = (await this.#at(outbox, positions)).filter(({ id }) => delivered?.has(String(id)) ?? true);
+    await this.#delete(this.#parts.ask, found);
+  }
+
+  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
+    const { tables, ask, check, expectPool } = this.#parts;
+    expectPool();
+    const found = await this.#at(outbox, [position]);
+    // The counter ends numberings that were given up: they would go on with this key after it has been retried.
+    const park = (rows: string): string => `update ${this.#fenced} straight_join ${rows}
+left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.last + 1, why = ?, holds = ? where pos = ?`;
+    const values = [...valuesOf(under), bytes(outbox), bytes(why), holdsKey ? 1 : 0, position];
+    const isFound = (await this.#each(ask, found, park, values)).count > 0;
+    if (!isFound) await check(under);
+    return isFound;
+  }
+
+  /**
+   * A statement about those rows, each of which is reached by its key, and has its `place` among them, from 1. For `where seq in (…)` a server reads a small table whole, and for a
+   * search it locks the gaps: either would wait for transactions of the application that have sent, and make them wait, or fail, when they send again.
+   */
+  async #each(
+    ask: Ask,
+    rows: readonly Row[],
+    about: (rows: string) => string,
+    values?: readonly unknown[],
+  ): ReturnType<Ask> {
+    const all = { rows: [] as Row[], count: 0 };
+    for (const list of listsOf(rows.map(({ seq }) => Number(seq)))) {
+      const joined = `${list} straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
+      const answer = await ask(unchecked(about(joined)), values);
+      all.rows.push(...answer.rows);
+      all.count += answer.count;
+    }
+    return all;
+  }
+
+  /** By their range, or one by one where a backlog lies between them. For `pos in (…)` a server reads all that waits. */
+  async #at(outbox: string, positions: readonly number[]): Promise<readonly Row[]> {
+    const { tables, ask } = this.#parts;
+    const wanted = new Set(positions);
+    const sorted = [...wanted].sort((a, b) => a - b);
+    const [first, last] = [sorted[0] ?? 0, sorted.at(-1) ?? 0];
+    const table = `${tables.outbox} force index (next)`;
+    if (last - first <= 4 * sorted.length) {
+      const among = `select seq, pos, id from ${table} where name = ? and pos between ? and ? ${ALL}`;
+      const { rows } = await ask(among, [bytes(outbox), first, last]);
+      return rows.filter(({ pos }) => wanted.has(Number(pos)));
+    }
+    const found: Row[] = [];
+    for (const list of listsOf(sorted)) {
+      const each = `${SELECT_BY_KEYS} seq, pos, id from ${list} straight_join ${table} on name = ? and pos = wanted ${ALL}`;
+      found.push(...(await ask(each, [bytes(outbox)])).rows);
+    }
+    return found;
+  }
+
+  async #delete(ask: Ask, rows: readonly Row[]): Promise<void> {
+    await this.#each(ask, rows, (joined) => `delete ${this.#parts.tables.outbox} from ${joined} where why is null`);
+  }
+
+  async list(): Promise<readonly OutboxStatus[]> {
+    const { ask, tables } = this.#parts;
+    const list = `select name, sum(why is null) as waiting, count(why) as parked, min(unix_timestamp(sent_at)) as since
+from ${tables.outbox} group by name order by name ${ALL}`;
+    const { rows } = await ask(list);
+    return rows.map((row) => ({
+      name: String(row['name']),
+      waiting: Number(row['waiting']),
+      parked: Number(row['parked']),
+      since: Number(row['since']) * 1000,
+    }));
+  }
+
+  async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {
+    const { tables, ask } = this.#parts;
+    const parked = `select id, word, body, why, holds from ${tables.outbox} where name = ? and why is not null order by pos limit ?`;
+    const { rows } = await ask(parked, [bytes(outbox), Math.ceil(limit)]);
+    return rows.map((row) => ({ ...messageOf(row), why: String(row['why']), holdsKey: Number(row['holds']) === 1 }));
+  }
+
+  /** It may lock rows that the relay removes or numbers, in another order: the server undoes one of the two then. */
+  unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+    return untilDone(() => this.#unpark(outbox, key, drops));
+  }
+
+  async #unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+    const { tables, within, transactions } = this.#parts;
+    const ofKey = `select seq from ${tables.outbox} force index (held) where name = ? and holds in (0, 1) and word = ?`;
+    const values = [bytes(outbox), bytes(key)];
+    const { rows: found } = await this.#parts.ask(`${ofKey} and why is not null ${ALL}`, values);
+    if (found.length === 0) return 0;
+    return transactions.run(async (tx) => {
+      const ask = within(tx);
+      const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null ${ALL} for update`;
+      const { rows: aside } = await this.#each(ask, found, lock);
+      // Those behind what was held were numbered and not read: they are numbered again.
+      const isHeld = aside.some(({ holds }) => Number(holds) === 1);
+      const again = isHeld ? (await ask(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;
+      await this.#each(ask, again, (rows) => `update ${rows} set pos = null, why = null, holds = 0`);
+      if (drops) await this.#delete(ask, aside);
+      return aside.length;
+    });
+  }
+}

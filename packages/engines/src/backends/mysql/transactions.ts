@@ -1,0 +1,180 @@
+/**
+ * Transactions on the application's own pool. MySQL ends one by itself, as for a deadlock, and would then commit each statement that follows, also those that wait in the
+ * connection already. So they run with autocommit off, and a savepoint shows at the end whether it still is the transaction that was begun.
+ */
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { Loan, lend } from '../sql/transaction-scope.ts';
+import { anotherTransaction, type Claimed, type Pinned, type Transactions, undoing } from '../../features/once/transactions.ts';
+import type { StoredRecord } from '../../ports/backend.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import {
+  asked,
+  type MysqlCallbackClient,
+  type MysqlClient,
+  type MysqlPromiseClient,
+  queryOf,
+  saysReadOnly,
+  undoneBy,
+} from './client.ts';
+import { bytes, either, GROWN, INSERT } from './expressions.ts';
+import { warningOfOpenTransactions } from './open-transactions.ts';
+import { storedIn } from './stored.ts';
+import { lacksSavepoint, queryWithin } from './within.ts';
+
+/** Names that are claimed share so many rows, so that a claim never has to insert one, and wait. */
+export const CLAIMS = 10_000;
+
+interface PoolConnection extends MysqlPromiseClient {
+  readonly connection?: {
+    readonly _paused?: boolean;
+    readonly _closing?: boolean;
+    readonly stream?: { destroy(error: Error): void };
+  };
+  release(): void;
+  destroy(): void;
+}
+interface Pool extends MysqlPromiseClient {
+  getConnection(): Promise<PoolConnection>;
+}
+
+/** Whatever the server's `completion_type`. */
+const PLAINLY = 'and no chain no release';
+const BEGUN = 'quorate_begun';
+const TRIED = 'where name = ? and rev = 0 and value = ?';
+
+function endedEarly(error: unknown): unknown {
+  if (!lacksSavepoint(error)) return error;
+  const message =
+    'the work ended its transaction, so its result was not stored: remove commit, rollback and statements that commit implicitly, and do not swallow errors';
+  return new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
+}
+
+/** Throws for a single connection. */
+export function poolOf(client: MysqlClient): Pool {
+  const pool = ((client as Partial<MysqlCallbackClient>).promise?.() ?? client) as Partial<Pool>;
+  if (pool.getConnection !== undefined) return pool as Pool;
+  const message =
+    'a single connection supports only one transaction at a time: pass a pool to mysql(), or pass your transaction as tx';
+  throw new EngineError('unsupported', message);
+}
+
+export class MysqlTransactions implements Transactions<MysqlClient> {
+  readonly #client: MysqlClient;
+  readonly #env: EngineEnv;
+  readonly #record: string;
+  /** By which a call knows its own row: a repetition may have got the same connection. */
+  readonly #marks = new WeakMap<Claimed, unknown>();
+  #calls = 0;
+  readonly #claim: string;
+  /** Locks, for in a serializable transaction a plain read would wait for who has the claim. */
+  readonly #anyClaim: string;
+
+  constructor(env: EngineEnv, client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
+    this.#client = client;
+    this.#env = env;
+    this.#record = record;
+    this.#claim = `select place from ${claim} where place = mod(crc32(?), ${CLAIMS}) for update skip locked`;
+    this.#anyClaim = `select place from ${claim} limit 1 for update skip locked`;
+  }
+
+  /** No field: who logs an engine would print its password. */
+  get client(): MysqlClient {
+    return this.#client;
+  }
+
+  async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {
+    const pool = poolOf(this.client);
+    const connection = await asked(() => pool.getConnection());
+    const query = queryOf(connection, 'client');
+    const loan = new Loan();
+    const tx = lend(loan, connection, ['query', 'execute', 'prepare'], undoneBy);
+    let isEnded = false;
+    let onlyReads = false;
+    try {
+      await warningOfOpenTransactions(this.client, query)('set autocommit = 0');
+      await query(`savepoint ${BEGUN}`);
+      const result = await work(tx).finally(loan.end);
+      await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
+        throw loan.undone ?? endedEarly(error);
+      });
+      await query(`commit ${PLAINLY}`);
+      isEnded = true;
+      return result;
+    } catch (error) {
+      onlyReads = saysReadOnly(error);
+      throw error;
+    } finally {
+      const giveBack = async (): Promise<void> => {
+        if (!isEnded) await query(`rollback ${PLAINLY}`);
+        await query('set autocommit = 1');
+        // As the pool does after a statement of its own: the next connection may be to the new primary.
+        if (onlyReads) connection.destroy();
+        else connection.release();
+      };
+      await this.#waitFor(
+        giveBack().catch(() => connection.destroy()),
+        connection,
+      );
+    }
+  }
+
+  /**
+   * For some seconds. A connection that is only slow keeps its place: its session would wait on beside a new one. One that waits
+   * for the reader of a stream, now or later, may never answer.
+   */
+  async #waitFor(givenBack: Promise<void>, connection: PoolConnection): Promise<void> {
+    if (await undoing(this.#env, () => givenBack)) return;
+    const { _paused, _closing, stream } = connection.connection ?? {};
+    // As a network would. Its own `destroy` closes only one direction: the server would send on, and queries stay pending.
+    if (_paused)
+      stream?.destroy(new Error('the connection was closed because the failed work of once() left a stream unread'));
+    else if (!_closing) void this.#waitFor(givenBack, connection);
+  }
+
+  /** Two names that share a row exclude each other for a moment, no more. */
+  async claim(tx: MysqlClient, name: string): Promise<boolean> {
+    const query = queryWithin(tx);
+    if ((await query(this.#claim, [bytes(name)])).count > 0) return true;
+    if ((await query(this.#anyClaim)).count > 0) return false;
+    throw new EngineError('not-prepared', 'the table quorate_claim is empty: call prepare() again');
+  }
+
+  /**
+   * No plain read: the first one fixes what the transaction sees, and work that waits for a row of its own would not see what it has waited for. A read that locks, and
+   * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead. In a transaction of the caller it stays there, for `pin`.
+   */
+  async find(tx: MysqlClient, name: string, claimed: Claimed): Promise<StoredRecord | undefined> {
+    const { isMine, isNew } = claimed;
+    const query = isNew ? queryOf(tx, 'tx') : queryWithin(tx);
+    const [key, mark] = [bytes(name), bytes(String(++this.#calls))];
+    this.#marks.set(claimed, mark);
+    const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
+    const insert = `${INSERT} ignore into ${this.#record} (name, value, rev) values (?, ?, 0)`;
+    if (!isMine || (await query(insert, [key, mark])).count === 0) {
+      const stored = storedIn((await query(read, [key])).rows);
+      if (stored !== undefined || !isMine) return stored;
+      // Such a row, which somebody has committed.
+      await query(`update ${this.#record} set value = ? where name = ? and rev = 0`, [mark, key]);
+    }
+    if (!isNew || (await query(`delete from ${this.#record} ${TRIED}`, [key, mark])).count > 0) return undefined;
+    // So MariaDB may answer what `kill query` has met.
+    throw new EngineError('unavailable', 'MySQL: a statement was interrupted', { outcome: 'not-applied' });
+  }
+
+  /** The row of `find` is gone with its transaction. */
+  async pin(tx: MysqlClient, name: string, claimed: Claimed): Promise<Pinned> {
+    const [query, key, mark] = [queryWithin(tx), bytes(name), this.#marks.get(claimed)];
+    // Also outside: the work may have committed it.
+    const drop = (): Promise<unknown> => queryOf(tx, 'tx')(`delete from ${this.#record} ${TRIED}`, [key, mark]);
+    const add = async (value: Uint8Array): Promise<boolean> => {
+      const update = `update ${this.#record} set value = ?, rev = ${GROWN('0')} ${TRIED}`;
+      if ((await query(update, [Buffer.from(value), key, mark])).count > 0) return true;
+      if ((await query(`select 1 from ${this.#record} where name = ? and rev > 0`, [key])).count > 0) return false;
+      throw anotherTransaction();
+    };
+    return { add, drop };
+  }
+}
+
+const sharing = (waits: boolean): string =>
+  waits ? 'lock in share mode' : `${either('lock in share mode', 'for share')} skip locked`;

@@ -1,0 +1,170 @@
+/** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
+
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { type Ask, Loan } from '../sql/transaction-scope.ts';
+import { settled } from '../../runtime/async/settled.ts';
+import { watchCancels } from './cancelled-waits.ts';
+import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
+import { ownTransactions } from './unsafe-clients.ts';
+
+export interface PostgresJs extends PostgresJsClient {
+  readonly options?: { readonly max_pipeline?: number; readonly max?: number };
+  begin(work: (tx: PostgresJsClient) => Promise<void>): Promise<unknown>;
+}
+
+/** Goes to its field `handler` when it is first awaited. Its text is in `strings`. */
+interface LazyQuery {
+  [field: PropertyKey]: unknown;
+  /** Of a batch. */
+  readonly parts?: readonly LazyQuery[];
+  reject(error: unknown): void;
+}
+
+type Scope = (sql: object) => unknown;
+
+/** The default of `max_pipeline`. */
+const PIPELINE = 100;
+const STRAY_ROUNDS = 20;
+
+const isVersion3 = ({ options }: PostgresJs): boolean =>
+  options?.max_pipeline !== undefined && !('scheduler' in options);
+
+export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
+  if (isVersion3(sql) && sql.options!.max_pipeline! < PIPELINE) {
+    const message =
+      'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool and loses later writes: use postgres.js 4 or pg';
+    throw new EngineError('unsupported', message);
+  }
+  const loan = new Loan();
+  let isEnded = false;
+  let done: { readonly result: T } | undefined;
+  let expectKept: (() => void) | undefined;
+  let failure: { readonly error: unknown } | undefined;
+  // When the transaction has ended without the client, that must not hear of the end of the work: it would send a commit or rollback into that of somebody else.
+  const unheardIfEnded = (): Promise<never> | undefined => (isEnded ? new Promise(() => {}) : undefined);
+  const end = (): void => {
+    isEnded = true;
+    loan.end();
+  };
+  const kept = async (tx: PostgresJsClient, endWith: (committed: Promise<void>) => void): Promise<void> => {
+    try {
+      done = { result: await work(lend(loan, tx, unheardIfEnded)) };
+      expectKept = watchCancels(sql);
+      if (isEnded || !isVersion3(sql)) return;
+      end();
+      endWith(commit(tx));
+    } catch (error) {
+      failure = { error };
+      throw error;
+    } finally {
+      loan.end();
+      await unheardIfEnded();
+    }
+  };
+  const transact = (): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      sql
+        .begin((tx) => kept(tx, resolve))
+        .finally(end)
+        .catch((error) =>
+          failure === undefined && error?.code === 'UNSAFE_TRANSACTION' ? endStray(sql) : Promise.reject(error),
+        )
+        .then(resolve, reject);
+    });
+  await asked(transact).catch((error: unknown) => {
+    throw failure === undefined ? error : failure.error;
+  });
+  expectKept?.();
+  return done!.result;
+}
+
+/**
+ * Version 3 does not set aside a connection whose pipeline its `begin` has filled: all that the pool sends there later is confirmed, and never committed. Nobody can name that
+ * connection, so all are told in turn.
+ */
+async function endStray(sql: PostgresJs): Promise<never> {
+  const message =
+    'postgres.js 3 began a transaction on a shared connection because its pipelines are full, so other writes on it are not durable until that transaction commits: use postgres.js 4 or pg';
+  process.emitWarning(message, { code: 'QUORATE_POOL' });
+  // Once a statement has failed there, it takes nothing but its end.
+  let hasFailed = false;
+  const wasOpen = async (): Promise<boolean> => {
+    if (hasFailed) return Object(await sql.unsafe('commit')).command === 'ROLLBACK';
+    return (await sql.unsafe(`${IS_WITHIN}; commit`)).flat().some((row) => Object.values(row).includes(true));
+  };
+  for (let round = 0; round < STRAY_ROUNDS; round++) {
+    const ends = await settled(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
+    if (ends.some((end) => end.status === 'fulfilled' && end.value)) break;
+    hasFailed ||= ends.some((end) => end.status === 'rejected' && end.reason?.code === '25P02');
+  }
+  throw new EngineError('unavailable', message, { outcome: 'not-applied' });
+}
+
+/** That of version 3 is a prepared statement, which fails behind a pooler, and it takes the rollback that follows for success. The connection goes back to the pool by itself. */
+async function commit(tx: PostgresJsClient): Promise<void> {
+  expectCommitted(await tx.unsafe('commit'));
+}
+
+function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => unknown, isNested: boolean = false): Sql {
+  const savepoint = async (own: Ask, parameters: readonly unknown[]): Promise<unknown> => {
+    const refusal = loan.refusal('savepoint');
+    if (refusal !== undefined) throw refusal;
+    return new Promise((resolve, reject) => {
+      const within = (scope: Scope) => async (inner: object) => {
+        try {
+          const result = scope(lend(loan, inner, unheardIfEnded, true));
+          return await (Array.isArray(result) ? Promise.all(result) : result);
+        } catch (error) {
+          const unheard = unheardIfEnded();
+          if (unheard !== undefined) reject(error);
+          await unheard;
+          throw error;
+        }
+      };
+      const scoped = parameters.map((each) => (typeof each === 'function' ? within(each as Scope) : each));
+      (own(...scoped) as Promise<unknown>).then(resolve, reject);
+    });
+  };
+  const lent = new Proxy(sql, {
+    apply: (target, _, parameters) => guarded(loan, (target as Ask)(...parameters)),
+    get(target, property) {
+      const own = Reflect.get(target, property) as Ask;
+      if (own === undefined) return own;
+      if (property === 'rollback' && !isNested) return () => refusedRollback(loan);
+      if (property === 'savepoint' || property === 'begin')
+        return (...parameters: unknown[]) => savepoint(own, parameters);
+      if (property !== 'unsafe' && property !== 'file' && property !== 'batch') return own;
+      return (...parameters: unknown[]) => guarded(loan, own.apply(target, parameters));
+    },
+  });
+  ownTransactions.add(lent);
+  return lent;
+}
+
+/** The client's own need not be awaited; `once` rejects in any case. */
+function refusedRollback(loan: Loan): Promise<never> {
+  const refused = Promise.reject(loan.refusal('rollback'));
+  refused.catch(() => {});
+  return refused;
+}
+
+/** Bun's client has the same fields, under symbols. */
+const fieldOf = (query: LazyQuery, name: string): PropertyKey =>
+  Object.getOwnPropertySymbols(query).find(({ description }) => description === name) ?? name;
+
+const beginningOf = (query: LazyQuery): unknown => [query[fieldOf(query, 'strings')]].flat()[0];
+
+/** `made`: a query, or a name or values for one. */
+function guarded(loan: Loan, made: unknown): unknown {
+  const query = made as LazyQuery;
+  const field = fieldOf(query, 'handler');
+  const handler = query[field];
+  if (typeof handler !== 'function') return made;
+  query[field] = new Proxy(handler, {
+    apply(send, _, parameters) {
+      const refusal = (query.parts ?? [query]).map((part) => loan.refusal(beginningOf(part))).at(-1);
+      return refusal === undefined ? Reflect.apply(send, query, parameters) : query.reject(refusal);
+    },
+  });
+  return query;
+}

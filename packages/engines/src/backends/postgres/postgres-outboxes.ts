@@ -1,0 +1,206 @@
+/**
+ * Messages in a table, of which one relay at a time numbers what has been committed: a transaction may commit long after it has written, and what is read by the order
+ * of writing passes it by. Lists go as JSON, which `pg` and postgres.js send alike.
+ */
+import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
+import type {
+  AsideMessage,
+  NumberedMessage,
+  OutboxMessage,
+  OutboxStatus,
+  OutboxStore,
+} from '../../ports/outbox-store.ts';
+import { cutAt } from '../../features/outbox/read-size.ts';
+import type { Fence } from '../../ports/backend.ts';
+import { codeOf, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
+import { MICROSECONDS } from './expressions.ts';
+import type { Tables } from './schema.ts';
+
+const messageOf = (row: Row): OutboxMessage => ({
+  id: row['id'] as string,
+  key: row['key'] as string,
+  body: row['body'] as string,
+});
+
+const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
+
+function expectTurn(row: Row | undefined, outbox: string, under: Fence): asserts row is Row {
+  if (row?.['may'] !== true) throw leaseLost(under);
+  if (row['turn'] !== false) return;
+  const message = `outbox ${outbox} is waiting for an earlier statement of its relay, which is still running: see pg_stat_activity`;
+  throw new EngineError('timed-out', message, { outcome: 'not-applied' });
+}
+
+const UNTRANSLATABLE = '22P05';
+
+export class PostgresOutboxes implements OutboxStore<PostgresClient> {
+  readonly #query: Query;
+  readonly #append: string;
+  readonly #appendOne: string;
+  readonly #number: string;
+  readonly #readOf: string;
+  readonly #remove: string;
+  readonly #park: string;
+  readonly #parked: string;
+  readonly #unpark: string;
+  readonly #list: string;
+
+  constructor(query: Query, { outbox, number, lease, impatient }: Tables) {
+    this.#query = query;
+    const sequence = `'${number.replaceAll("'", "''")}'`;
+    const held = (n: number, when: string): string =>
+      `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
+    // A numbering that was given up may still be under way. It would commit smaller numbers than the next, or number a key that was parked and retried since.
+    const turn = `turn as materialized (select pg_try_advisory_xact_lock(hashtextextended($1, ${sequence}::regclass::oid::bigint)) as has from held)`;
+    // As a filter: a join would compare each message with each parked one, where the server expects few.
+    const isFree = `(not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)) is true`;
+    // Along the index, and no further than is asked for. A limit that the planner cannot see makes it choose that also when it believes that little waits; else it reads and sorts all.
+    const onward = `(select * from ${outbox} where name = $1 and pos > $2::bigint order by pos limit (select null::int)) m`;
+    this.#appendOne = `insert into ${outbox} (name, id, key, body) values ($1, $2, $3, $4::text::json)`;
+    this.#append = `insert into ${outbox} (name, id, key, body)
+select $1, one->>'id', one->>'key', body
+from rows from (json_array_elements($2::text::json), json_array_elements($3::text::json)) with ordinality as given (one, body, n) order by n`;
+    // Nothing is locked or written while there is nothing new. An update does not see what another has numbered since: hence it looks at `pos` again, and by `coalesce`, which
+    // keeps the index of new messages out of it: a server that believes that there are few would go through all of them for each one. Numbers are given first, once, and
+    // found without a join: in a table that was empty when it was last analyzed, that would compare each message with each number.
+    // Messages are fetched apart, for a statement keeps its locks until its whole answer has been taken.
+    this.#number = `with fresh as materialized (
+  select seq from ${outbox} m where name = $1 and pos is null and ${isFree} order by seq limit $3::int
+), held as materialized (${held(4, 'exists (select from fresh)')}),
+${turn},
+numbers as materialized (
+  select seq, nextval(${sequence}) as pos from (select seq from fresh where (select has from turn) order by seq) f
+), behind as materialized (select from numbers where pos <= $6::bigint limit 1), numbered as (
+  update ${outbox} o set pos = (array(select pos from numbers))[array_position(array(select seq from numbers), o.seq)]
+  where o.seq = any (array(select seq from numbers)) and coalesce(o.pos, 0) = 0 and not exists (select from behind)
+)
+select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind,
+  exists (select from fresh) or exists (select from ${onward}) as waits, (select has from turn) as turn`;
+    // `is true` keeps the keys a hashed filter on the way along the index: as a join, a server that believes that little waits would search once for each. Bodies are
+    // unpacked only up to the first that does not fit.
+    this.#readOf = `with found as materialized (
+  select pos, id, key, body from ${onward} where why is null and ${isFree}
+    and ($4::text is null or (key in (select json_array_elements_text($4::text::json) collate "C")) is true) order by pos limit $3::int
+), fitting as materialized (
+  select n - 1 as count from (
+    select row_number() over w as n, sum(octet_length(body::text)) over w as size from found window w as (order by pos rows unbounded preceding)
+  ) s where size > $5::bigint and n > 1 limit 1
+)
+select pos::text as pos, id, key, body::text as body, exists (select from fitting) as cut
+from (select * from found order by pos limit (select count from fitting)) f order by f.pos`;
+    this.#remove = `delete from ${outbox}
+where ${impatient} and name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))
+  and ($3::text is null or (id::text in (select json_array_elements_text($3::text::json))) is true)`;
+    this.#park = `with held as materialized (${held(5, 'true')}), ${turn}, parked as (
+  update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and (select has from turn) returning 1)
+select exists (select from held) as may, exists (select from parked) as found, (select has from turn) as turn`;
+    this.#parked = `select id, key, body::text as body, why, holds from ${outbox}
+where name = $1 and why is not null order by pos limit $2::bigint`;
+    this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
+  ${MICROSECONDS('min(sent_at)')} as since
+from ${outbox} group by name order by name`;
+    // Those behind what was held were numbered and not read: they are numbered again.
+    this.#unpark = `with aside as materialized (
+  select seq, holds from ${outbox} where name = $1 and key = $2 and why is not null for update
+), dropped as (
+  delete from ${outbox} where $3::boolean and seq in (select seq from aside)
+), again as (
+  update ${outbox} set pos = null, why = null, holds = false
+  where name = $1 and key = $2 and pos is not null
+    and case when seq in (select seq from aside) then not $3::boolean else exists (select from aside where holds) end
+)
+select count(*)::int as count from aside`;
+  }
+
+  async append(tx: PostgresClient, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
+    if (messages.length === 1) {
+      const [{ id, key, body }] = messages as [OutboxMessage];
+      return void (await queryWithin(tx)(this.#appendOne, [outbox, id, key, body]));
+    }
+    const ids = messages.map(({ id, key }) => ({ id, key }));
+    // JSON already, and apart: PostgreSQL takes nothing out of an object in which a text has the character NUL.
+    const bodies = messages.map(({ body }) => body);
+    await queryWithin(tx)(this.#append, [outbox, JSON.stringify(ids), `[${bodies}]`]);
+  }
+
+  async read(
+    outbox: string,
+    position: number,
+    limit: number,
+    under: Fence,
+    key: string | undefined,
+    readTo: number = 0,
+    sizeMax?: number,
+  ): Promise<readonly NumberedMessage[]> {
+    const fence = [under.name, String(under.token)];
+    const [row] = await this.#query(this.#number, [outbox, String(position), limit, ...fence, String(readTo)]);
+    expectTurn(row, outbox, under);
+    if (row['behind'] === true)
+      throw new EngineError(
+        'mismatch',
+        `the positions of outbox ${outbox} have moved backwards, for example after a failover`,
+      );
+    return row['waits'] === true
+      ? this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax)
+      : [];
+  }
+
+  async readOf(
+    outbox: string,
+    position: number,
+    limit: number,
+    keys: readonly string[] | undefined,
+    sizeMax?: number,
+  ): Promise<readonly NumberedMessage[]> {
+    const wanted = keys === undefined ? null : JSON.stringify(keys);
+    const rows = await this.#query(this.#readOf, [
+      outbox,
+      String(position),
+      limit,
+      wanted,
+      sizeMax?.toString() ?? null,
+    ]);
+    const found = rows.map(numberedOf);
+    return rows[0]?.['cut'] === true ? cutAt(found, found.length) : found;
+  }
+
+  async remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void> {
+    await this.#query(this.#remove, [
+      outbox,
+      JSON.stringify(positions),
+      ids === undefined ? null : JSON.stringify(ids),
+    ]);
+  }
+
+  async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
+    const park = (text: string): ReturnType<Query> =>
+      this.#query(this.#park, [outbox, String(position), text, holdsKey, under.name, String(under.token)]);
+    const [row] = await park(why.replaceAll('\0', '')).catch((error: unknown) => {
+      // A reason may have letters that the database's encoding lacks, and must not end the relay.
+      if (codeOf(Object(error).cause) !== UNTRANSLATABLE) throw error;
+      return park(why.replace(/[^ -~]/gu, '?'));
+    });
+    expectTurn(row, outbox, under);
+    return row['found'] === true;
+  }
+
+  async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {
+    const rows = await this.#query(this.#parked, [outbox, Math.ceil(limit)]);
+    return rows.map((row) => ({ ...messageOf(row), why: row['why'] as string, holdsKey: row['holds'] === true }));
+  }
+
+  async list(): Promise<readonly OutboxStatus[]> {
+    const rows = await this.#query(this.#list);
+    return rows.map((row) => ({
+      name: row['name'] as string,
+      waiting: Number(row['waiting']),
+      parked: Number(row['parked']),
+      since: Math.floor(Number(row['since']) / 1000),
+    }));
+  }
+
+  async unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+    const [row] = await this.#query(this.#unpark, [outbox, key, drops]);
+    return Number(row?.['count'] ?? 0);
+  }
+}

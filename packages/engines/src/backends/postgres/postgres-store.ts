@@ -1,0 +1,246 @@
+/** Records and logs in tables. A write `under` a lease locks that lease's row in the same statement, as the guard of a transaction does. */
+import { leaseLost } from '../../runtime/errors/engine-error.ts';
+import { inProgress } from '../../features/once/answers.ts';
+import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { type PutAnswer, putAnswer } from '../../ports/put-result.ts';
+import { bytesOf, digitsOf, isNull, type Query, type Row } from './client.ts';
+import { BEGUN, beginning, END, GROWN } from './expressions.ts';
+import type { Tables } from './schema.ts';
+
+/** `with held as (…)`: one row if the lease is held, or if none is asked for. `n`: the number of its first parameter. */
+const held = ({ lease, impatient }: Tables, n: number): string => `held as materialized (
+  select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null for key share
+), may as materialized (select 1 where ${impatient} and ($${n}::text is null or exists (select from held)))`;
+
+const fenceOf = (under: Fence | undefined): unknown[] => [under?.name ?? null, String(under?.token ?? 0n)];
+
+function checked(rows: readonly Row[], under: Fence | undefined): Row {
+  const [row] = rows;
+  if (row?.['may'] === true) return row;
+  // Without a lease to judge, every write may.
+  throw leaseLost(under!);
+}
+
+/** Whether there is a table for the ends of records, which `prepare` of earlier versions did not create. Until there is, each new record asks again. */
+export type HasEnds = (query: Query) => Promise<boolean>;
+
+export function hasEndsIn({ expiry }: Tables): HasEnds {
+  let isThere = false;
+  return async (query) => {
+    isThere ||= (await query('select to_regclass($1) is not null as done', [expiry]))[0]?.['done'] === true;
+    return isThere;
+  };
+}
+
+/** In other transactions a look at the rows of others may be a conflict. */
+const SEES_ANEW = `current_setting('transaction_isolation') like 'read %'`;
+
+/** For each that is added. */
+const SWEPT = 10;
+const BUSY_MAX = 10;
+
+/** Parts of a `with` that remove some whose time is up, but for `$1`. Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`. */
+const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): string => `due as materialized (
+  select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit ${most} for update skip locked
+), old as materialized (
+  select key from ${record} where key = any (array(select key from due)) for update skip locked
+), over as materialized (
+  select name from ${lease} where name = any (array(select key from due)) and until < clock_timestamp() for update skip locked
+), removed as (delete from ${record} where key = any (array(select key from old))
+), ended as (delete from ${lease} where name = any (array(select name from over))
+), forgotten as (delete from ${expiry} where key = any (array(select key from due))
+  and (key in (select key from old) or not exists (select from ${record} r where r.key = ${expiry}.key)))`;
+
+export class PostgresRecords implements RecordStore {
+  readonly #query: Query;
+  readonly #record: string;
+  readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
+  /** With the record's end, of `$6`. */
+  readonly #ending: (isNew: boolean) => string;
+  readonly #outside: PostgresRecords | undefined;
+  readonly #expire: string;
+  readonly #sweep: string;
+  readonly #removeIfOver: string;
+  readonly #isOver: string;
+  readonly #hasEnds: HasEnds;
+  #sweepsOwed = 0;
+
+  /** `hasEnds`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
+  constructor(query: Query, tables: Tables, hasEnds: HasEnds, outside?: PostgresRecords) {
+    const { record, expiry, impatient } = tables;
+    this.#outside = outside;
+    this.#query = query;
+    this.#record = record;
+    this.#hasEnds = hasEnds;
+    const written = (
+      statement: string,
+      also = '',
+      may = held(tables, 4),
+    ): string => `with ${may}, written as (${statement} returning rev)${also}
+select exists (select from may) as may, (select rev::text from written) as rev`;
+    // Named, it fails without its key; but also, rarely, beside a `reindex concurrently`, which would end a transaction.
+    const column = outside === undefined ? '(key)' : '';
+    const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict ${column} do nothing`;
+    const update = `update ${record} set value = decode($2::text, 'hex'), rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`;
+    // A record that was removed leaves its end, which is not that of the next one. Waits for nobody: who has locked it removes it.
+    const anew = `, ended as (delete from ${expiry} where key = (
+  select key from ${expiry} where key = $1 and exists (select from written) for update skip locked))`;
+    const same = `may as materialized (select 1 where ${BEGUN} = $4)`;
+    this.#statements = {
+      add: written(insert, '', same),
+      addAnew: written(insert, anew, same),
+      insert: written(insert),
+      insertAnew: written(insert, anew),
+      update: written(update),
+      remove: written(
+        `delete from ${record} where key = $1 and $2::text is null and rev = $3::bigint and exists (select from may)`,
+      ),
+    };
+    this.#removeIfOver = `with due as materialized (
+  select key from ${expiry} where ${impatient} and key = $1 and until < clock_timestamp() for update skip locked
+), ended as (delete from ${expiry} where key = any (array(select key from due))
+), removed as (delete from ${record} where key = any (array(select key from due)) returning 1)
+select exists (select from removed) as done, not exists (select from due)
+  and exists (select from ${expiry} where key = $1 and until < statement_timestamp()) as busy`;
+    this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
+    this.#sweep = `with ${swept(tables, '$2::int')} select`;
+    // Within a transaction it would keep the rows of others locked, or fail at those that were removed since it began to look.
+    const rest =
+      outside === undefined
+        ? `, ${swept(tables, SWEPT)} select true as done from noted`
+        : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
+    // What is read runs first: were its own row waited for with those of others locked, two would wait for each other.
+    const noted = (until: string): string => `noted as (
+  insert into ${expiry} (key, until) select $1, ${until}
+  on conflict (key) do update set until = excluded.until returning 1
+)`;
+    this.#expire = `with ${noted(`${END('$2')} where ${impatient}`)}${rest}`;
+    this.#ending = (isNew) => {
+      const also = `, ${noted(`${END('$6')} from written`)}, ${swept(tables, SWEPT)}`;
+      return `${written(isNew ? insert : update, also)}, exists (select from noted) as done`;
+    };
+  }
+
+  /** Rejects with `in-progress` when another transaction takes longer to remove it than a sweep does. */
+  async removeIfOver(key: string): Promise<boolean> {
+    for (let attempt = 1; ; attempt++) {
+      const [row] = await this.#query(this.#removeIfOver, [key]);
+      if (row?.['busy'] !== true) return row?.['done'] === true;
+      if (attempt === BUSY_MAX) throw inProgress(key);
+      await this.#query('select 1 as done from pg_sleep(0.02)');
+    }
+  }
+
+  async isOver(key: string): Promise<boolean> {
+    return (await this.#query(this.#isOver, [key])).length > 0;
+  }
+
+  /** Who adds one takes some away whose time is up, so that there is never much to do. */
+  async expire(key: string, afterMs: number): Promise<void> {
+    const [row] = await this.#query(this.#expire, [key, afterMs]);
+    // Not awaited: its connection may be this one, once that is free.
+    if (row?.['done'] === false) void this.#outside!.#sweepInTurn();
+  }
+
+  /** With one connection, for all who have asked while it waited for that. What it fails to remove is left to the next. */
+  async #sweepInTurn(): Promise<void> {
+    if (++this.#sweepsOwed > 1) return;
+    while (this.#sweepsOwed > 0) {
+      const owed = this.#sweepsOwed;
+      await this.#query(this.#sweep, ['', SWEPT * owed]).catch(() => {});
+      this.#sweepsOwed -= owed;
+    }
+  }
+
+  async get(key: string): Promise<StoredRecord | undefined> {
+    const [row] = await this.#query(`select value, rev::text as rev from ${this.#record} where key = $1`, [key]);
+    return row && { value: bytesOf(row['value']), revision: BigInt(row['rev'] as string) };
+  }
+
+  async put(
+    key: string,
+    value: Uint8Array | undefined,
+    ifRevision: bigint,
+    under?: Fence,
+    expiry?: 'kept' | number,
+  ): Promise<PutAnswer> {
+    const isNew = ifRevision === 0n;
+    // Within a transaction the two are one step anyway.
+    const mayEnd = typeof expiry === 'number' && value !== undefined && this.#outside === undefined;
+    const end = mayEnd && (await this.#hasEnds(this.#query)) ? [expiry] : [];
+    // Removing what should not be there changes nothing: only a lease is to be judged.
+    if (!(isNew && value === undefined) || under !== undefined) {
+      const statement = end.length > 0 ? this.#ending(isNew) : await this.#writing(value, isNew);
+      const parameters = [key, value ? digitsOf(value) : null, String(ifRevision), ...fenceOf(under), ...end];
+      const { rev } = checked(await this.#query(statement, parameters), under);
+      if (typeof rev === 'string') return putAnswer(true, value === undefined ? 0n : BigInt(rev), end[0]);
+    }
+    const revision = (await this.get(key))?.revision ?? 0n;
+    return putAnswer(isNew && value === undefined && revision === 0n, revision, end[0]);
+  }
+
+  async #writing(value: Uint8Array | undefined, isNew: boolean): Promise<string> {
+    const { insert, insertAnew, update, remove } = this.#statements;
+    return value === undefined ? remove : !isNew ? update : (await this.#hasEnds(this.#query)) ? insertAnew : insert;
+  }
+
+  /** Whether a new record was stored. Undefined, and nothing is, when the transaction is not the one that has `BEGUN` then. */
+  async addWithin(begun: string, key: string, value: Uint8Array): Promise<boolean | undefined> {
+    const { add, addAnew } = this.#statements;
+    const [row] = await this.#query((await this.#hasEnds(this.#query)) ? addAnew : add, [
+      key,
+      digitsOf(value),
+      '0',
+      begun,
+    ]);
+    return row?.['may'] === true ? typeof row['rev'] === 'string' : undefined;
+  }
+
+  async firstKey(from: string): Promise<string | undefined> {
+    const [row] = await this.#query(`select key from ${this.#record} where key >= $1 order by key limit 1`, [from]);
+    return row?.['key'] as string | undefined;
+  }
+
+  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
+    const [begins, bounds] = beginning('key', prefix);
+    const rows = await this.#query(
+      `select key, rev::text as rev from ${this.#record} where ${begins} order by key`,
+      bounds,
+    );
+    return rows.map(({ key, rev }) => ({ key: key as string, revision: BigInt(rev as string) }));
+  }
+}
+
+export class PostgresLogs implements LogStore {
+  readonly #query: Query;
+  readonly #append: string;
+  readonly #read: string;
+  readonly #remove: string;
+
+  constructor(query: Query, tables: Tables) {
+    const { log } = tables;
+    this.#query = query;
+    this.#append = `with ${held(tables, 4)}, written as (
+  insert into ${log} (log, pos, entry) select $1, $2::bigint, decode($3::text, 'hex') from may
+  where $2::bigint = 0 or exists (select from ${log} where log = $1 and pos = $2::bigint - 1)
+  on conflict do nothing returning pos)
+select exists (select from may) as may, (select 1 from written) as done`;
+    this.#remove = `with ${held(tables, 2)}, removed as (delete from ${log} where log = $1 and exists (select from may))
+select exists (select from may) as may`;
+    this.#read = `select entry from ${log} where log = $1 and pos >= $2::bigint order by pos limit $3::bigint`;
+  }
+
+  async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
+    const rows = await this.#query(this.#append, [log, String(position), digitsOf(entry), ...fenceOf(under)]);
+    return !isNull(checked(rows, under)['done']);
+  }
+
+  async remove(log: string, under?: Fence): Promise<void> {
+    checked(await this.#query(this.#remove, [log, ...fenceOf(under)]), under);
+  }
+
+  async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
+    const rows = await this.#query(this.#read, [log, String(from), limit]);
+    return rows.map(({ entry }) => bytesOf(entry));
+  }
+}

@@ -1,0 +1,180 @@
+import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { warnOfForgetting } from '../sql/durability-warning.ts';
+import type { TransactionalEngine, Transactions } from '../../features/once/transactions.ts';
+import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import { ownEnv } from '../../runtime/process/process-env.ts';
+import { has, hasOnlyOne, metered } from '../sql/pool.ts';
+import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
+import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
+import { hearErrors } from '../support/error-listener.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import {
+  isShared,
+  KEYS_ADVICE,
+  type PgClient,
+  type PgPool,
+  type PostgresClient,
+  type PostgresJsClient,
+  type PostgresJsPool,
+  type Query,
+  queryOf,
+  queryWithin,
+  unwrapped,
+} from './client.ts';
+import { MICROSECONDS } from './expressions.ts';
+import { PostgresLeases } from './postgres-leases.ts';
+import { PostgresLine } from './postgres-line.ts';
+import { PostgresMeters } from './postgres-meters.ts';
+import { PostgresOutboxes } from './postgres-outboxes.ts';
+import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
+import { createdBy, migrationOf, schemaOf, tablesIn, withoutNotices } from './schema.ts';
+import { owning, type PostgresSubscriber, turnsOn } from './subscriber.ts';
+import { PostgresTransactions } from './transactions.ts';
+import { warnOfBinary, warnOfOpenTransactions } from './unsafe-clients.ts';
+
+const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, env: true };
+
+/** Options of {@link postgres}. */
+export interface PostgresOptions {
+  /** The schema that holds Quorate's tables. By default, the connection's `search_path` decides. */
+  readonly schema?: string;
+  /**
+   * Whether to use prepared statements, which saves planning time. A pooler in transaction mode must support them, as
+   * PgBouncer 1.21 and later does with `max_prepared_statements`. Default false.
+   */
+  readonly prepares?: boolean;
+  /**
+   * A dedicated connection for `LISTEN`, so that lock waiters are notified instead of polling. It must not go through a
+   * pooler in transaction mode. None by default.
+   *
+   * Pass a connected `pg.Client`, a postgres.js client, or a function that creates a `pg.Client`. With a function, a
+   * lost connection is replaced, and `close()` ends it.
+   */
+  readonly subscriber?: PostgresSubscriber;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
+  readonly env?: EngineEnv;
+}
+
+/** The backend behind {@link postgres}. */
+export class PostgresBackend implements TransactionalEngine<PostgresClient>, OutboxEngine<PostgresClient> {
+  readonly name = 'postgres';
+  readonly guarantees: Guarantees = {
+    guard: 'caller-transaction',
+    // Kept only where a synchronous standby takes over.
+    afterFailover: 'may-forget',
+    waiters: 'unfair',
+    watch: 'hint',
+    ttlMinMs: 10,
+  };
+  readonly leases: PostgresLeases;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters: RateLimitStore;
+  readonly joined: TransactionalStore<PostgresClient>;
+  readonly transactions: Transactions<PostgresClient>;
+  readonly outboxes: OutboxStore<PostgresClient>;
+  readonly migration: string;
+  readonly #query: Query;
+  readonly #created: readonly string[];
+
+  constructor(client: PostgresClient, options: PostgresOptions = {}) {
+    checkKnown('postgres', options, OPTIONS);
+    const { schema, prepares = false, subscriber, env = ownEnv() } = options;
+    warnIfMisread('prepares', prepares, Boolean(prepares));
+    const query = queryOf(client, 'client', prepares);
+    warnOfOpenTransactions(client);
+    warnOfBinary(client);
+    const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client));
+    const tablesWithin = tablesIn(schema);
+    const hasEnds = hasEndsIn(tables);
+    const records = new PostgresRecords(query, tables, hasEnds);
+    const outside = isShared(client) ? records : undefined;
+    const recordsIn = (tx: PostgresClient): PostgresRecords =>
+      new PostgresRecords(queryWithin(tx), tablesWithin, hasEnds, outside);
+    this.#query = query;
+    this.migration = migrationOf(schema, tables);
+    this.#created = createdBy(schema, this.migration).filter(
+      (name) => subscriber !== undefined || name !== tables.waiting,
+    );
+    const line = subscriber && new PostgresLine(query, tables, ...turnsOn(subscriber, env));
+    this.leases = new PostgresLeases(query, tables, line, client);
+    this.records = records;
+    this.logs = new PostgresLogs(query, tables);
+    const limits = metered(client, query, prepares);
+    this.meters = new PostgresMeters(
+      limits.query,
+      tables,
+      () => env.random.stream('engine places').float(),
+      limits.pool,
+    );
+    this.transactions = new PostgresTransactions(env, client, tables.record, recordsIn);
+    // Planned each time: the table goes from empty to millions between two analyses.
+    this.outboxes = new PostgresOutboxes(queryOf(client, 'client'), tables);
+    this.joined = {
+      guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
+      records: recordsIn,
+      logs: (tx) => new PostgresLogs(queryWithin(tx), tablesWithin),
+    };
+  }
+
+  async now(): Promise<number> {
+    const [row] = await this.#query(`select ${MICROSECONDS('clock_timestamp()')} as now`);
+    return Number(row?.['now']) / 1000;
+  }
+
+  /** Creates missing tables. It checks first, so it succeeds without DDL privileges, or on a standby, if all exist. */
+  async prepare(): Promise<void> {
+    const found = `select current_setting('synchronous_commit') as commits, bool_and(c.oid is not null) as done, string_agg(name, ', ') filter (
+  where relkind = 'r' and not exists (select from pg_index join pg_attribute on attrelid = indrelid and attnum = any (indkey)
+    where indrelid = c.oid and indisunique and indisvalid and attname in ('name', 'key', 'log', 'seq'))) as keyless
+from json_array_elements_text($1::text::json) name left join pg_class c on c.oid = to_regclass(name)`;
+    const [row] = await this.#query(found, [JSON.stringify(this.#created)]);
+    if (row?.['commits'] === 'off') warnOfForgetting('PostgreSQL', 'synchronous_commit = off');
+    // Without them two would hold one lock.
+    if (typeof row?.['keyless'] === 'string')
+      throw new EngineError('not-prepared', `PostgreSQL: no primary key on ${row['keyless']}, ${KEYS_ADVICE}`);
+    if (row?.['done'] === true) return;
+    // Beside the others: in the first schema of `search_path`, new tables would hide them.
+    const [used] = await this.#query(schemaOf('$1::text'), [this.#created[0]]);
+    const schema = used?.['nspname'] as string | undefined;
+    await this.#query(withoutNotices(schema === undefined ? this.migration : migrationOf(schema, tablesIn(schema))));
+  }
+}
+
+/**
+ * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool. It works behind a pooler in transaction
+ * mode, opens no connections of its own, and holds none while waiting for a lock. Call `prepare()` to create its
+ * tables.
+ *
+ * @example
+ * const shared = postgres(new pg.Pool());
+ * await shared.prepare();
+ */
+export function postgres<Own extends PgClient>(
+  client: PgPool<Own>,
+  options?: PostgresOptions,
+): TypedCoordinator<PgClient, Own>;
+export function postgres(client: PgClient, options?: PostgresOptions): Coordinator<PgClient>;
+export function postgres<Own extends PostgresJsClient>(
+  client: PostgresJsPool<Own>,
+  options?: PostgresOptions,
+): TypedCoordinator<PostgresJsClient, PostgresJsClient & Own>;
+export function postgres(client: PostgresJsClient, options?: PostgresOptions): Coordinator<PostgresJsClient>;
+export function postgres(client: PostgresClient, options?: PostgresOptions): Coordinator<PostgresClient>;
+export function postgres(given: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
+  const client = unwrapped(given);
+  const own = owning(options?.subscriber);
+  if (own !== undefined) for (const name of ['schema', 'prepares'] as const) warnIfInherited(options, name);
+  const engine = new PostgresBackend(client, own === undefined ? options : { ...options, subscriber: own.connect });
+  // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
+  const pool = has(client, 'totalCount') ? client : undefined;
+  const ears = hearErrors(pool, options.subscriber);
+  return new Coordinator(engine, options.env ?? ownEnv(), {
+    [Symbol.dispose]() {
+      own?.[Symbol.dispose]();
+      ears[Symbol.dispose]();
+    },
+  });
+}

@@ -1,0 +1,92 @@
+import { EventEmitter } from 'node:events';
+import { expect, test, vi } from 'vitest';
+import { ownEnv } from '../../runtime/process/process-env.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { Turns } from '../support/release-subscription.ts';
+import { pause } from '../../runtime/async/time.ts';
+import { owning, subscribeBy, turnsOn } from './subscriber.ts';
+
+class Connection extends EventEmitter {
+  isOpen = true;
+  query = async (): Promise<void> => {};
+  unref = vi.fn();
+
+  async end(): Promise<void> {
+    this.isOpen = false;
+    setImmediate(() => this.emit('end'));
+  }
+}
+
+const { signal } = new AbortController();
+
+test('a connection that cannot listen is ended when the next one is there, which is not taken for ended', async () => {
+  const made = [new Connection(), new Connection()];
+  made[0]!.query = () => Promise.reject(new Error('cannot execute LISTEN during recovery'));
+  const next = [...made];
+  const turns = new Turns(subscribeBy(owning(() => next.shift()!)!.connect, 'turns'));
+  await expect(turns.of('a', signal).next()).rejects.toThrow('during recovery');
+  void turns.of('a', signal).next();
+  for (const _ of [1, 2]) await new Promise(setImmediate);
+  expect([made.map(({ isOpen }) => isOpen), turns.isLive]).toEqual([[false, true], true]);
+});
+
+test('a connection that is made while everything is being closed is ended', async () => {
+  const made = new Connection();
+  const own = owning(async () => made)!;
+  const connecting = own.connect();
+  own[Symbol.dispose]();
+  await expect(connecting).rejects.toMatchObject({ code: 'closed' });
+  expect([made.isOpen, made.unref.mock.calls.length]).toEqual([false, 1]);
+});
+
+test('what the application has connected itself stays its own', () => {
+  const postgresJs = Object.assign(() => new Connection(), { listen: async () => {} });
+  expect([owning(new Connection()), owning(postgresJs)]).toEqual([undefined, undefined]);
+});
+
+test('engines that come and go on one subscriber leave one listener, on one channel', () => {
+  const made = new Connection();
+  const all = [1, 2, 3].map(() => turnsOn(made, ownEnv()));
+  for (const [turns] of all) void turns.of('a', signal).next();
+  expect([made.listenerCount('notification'), new Set(all.map(([, channel]) => channel)).size]).toEqual([1, 1]);
+});
+
+test('a client that a function has only made is connected, and may break at once', async () => {
+  const made = Object.assign(new Connection(), { _connecting: false, _connected: false });
+  const connect = vi.fn(async () => made.emit('error', new Error('terminating connection')));
+  const ended = vi.fn();
+  await subscribeBy(() => Object.assign(made, { connect }), 'turns')(() => {}, ended);
+  expect([connect.mock.calls.length, ended.mock.calls.length]).toEqual([1, 1]);
+});
+
+test('a subscriber that keeps failing is one warning, with the reason', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const turns = new Turns(() => Promise.reject(new Error('role "ann" does not exist')));
+  const counts: number[] = [];
+  for (const times of [5, 50]) {
+    for (let i = 0; i < times; i++) await Promise.allSettled([turns.of('a', signal).next()]);
+    counts.push(warn.mock.calls.length);
+  }
+  expect(counts).toEqual([0, 1]);
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('does not exist'), { code: 'QUORATE_POOL' });
+});
+
+test('one that fails is made twice a second, however many wait', () =>
+  simulated(async (_shared, env) => {
+    const make = vi.fn(() => Promise.reject(new Error('role "ann" does not exist')));
+    const [turns] = turnsOn(make, env);
+    for (let i = 0; i < 200; i++) await Promise.allSettled([turns.of(`${i}`, signal).next(), pause(env, 10)]);
+    expect(make).toHaveBeenCalledTimes(4);
+  }));
+
+test('one whose stream has no unref is ended all the same, and one of a pool is left to that', async () => {
+  const [own, lent] = [new Connection(), Object.assign(new Connection(), { release: vi.fn() })];
+  own.unref.mockImplementation(() => {
+    throw new TypeError('this.stream.unref is not a function');
+  });
+  for (const each of [own, lent]) {
+    using owned = owning(() => each)!;
+    await owned.connect();
+  }
+  expect([own.isOpen, lent.unref.mock.calls, lent.release.mock.calls]).toEqual([false, [], [[true]]]);
+});

@@ -1,0 +1,30 @@
+import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
+import { ownEnv } from '../../runtime/process/process-env.ts';
+import { ClientKeyspace, type QuorateClient } from './client.ts';
+
+const OPTIONS: Names<KeyspaceOptions> = { prefix: true, env: true };
+
+/** Leases have whole seconds. */
+const TTL_MIN_MS = 1000;
+
+/** The backend behind {@link quorate}. */
+export class QuorateBackend extends KeyspaceEngine {
+  constructor(client: QuorateClient, options: KeyspaceOptions = {}) {
+    checkKnown('quorate', options, OPTIONS);
+    warnIfInherited(options, 'prefix');
+    super('quorate', new ClientKeyspace(client), { ...options, env: options.env ?? ownEnv() }, TTL_MIN_MS);
+  }
+}
+
+/**
+ * Creates a coordinator on a Quorate cluster. `client` comes from `connect()`, or from `node.client()` in a process
+ * with an embedded node. Closing the coordinator leaves the client open.
+ *
+ * @example
+ * const shared = quorate(node.client());
+ */
+export function quorate(client: QuorateClient, options: KeyspaceOptions = {}): Coordinator {
+  return new Coordinator(new QuorateBackend(client, options), options.env ?? ownEnv());
+}

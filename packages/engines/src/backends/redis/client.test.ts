@@ -1,0 +1,247 @@
+import { EventEmitter } from 'node:events';
+import { expect, test, vi } from 'vitest';
+import { certificateFault } from '../net/certificates.ts';
+import { connectionsOf } from './client.ts';
+import { type NodeRedisClient, type RedisClient, redis } from './index.ts';
+
+const MEMORY = 'maxmemory:0\r\nmaxmemory_policy:noeviction\r\n';
+
+/** A client of `redis` whose server says that about its memory, and then answers as told. */
+function clientOf(memory: string, answer: () => Promise<unknown> = async () => 1): NodeRedisClient {
+  const evalSha = (_sha1: string, { arguments: args }: { arguments: string[] }) =>
+    args.length === 0 ? Promise.resolve(memory) : answer();
+  return { eval: () => Promise.reject(new Error('never')), evalSha };
+}
+
+test.each(["READONLY You can't write against a read only replica.", 'ERR Script attempted to access a non local key'])(
+  'a cluster that has sent a script to a replica is made to look for the master: %s',
+  async (message) => {
+    const renameNX = vi.fn(() => Promise.reject(new Error('ERR no such key')));
+    const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(message))), masters: [], renameNX };
+    await expect(redis(cluster).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+    const [[from, to]] = renameNX.mock.calls as unknown as [[string, string]];
+    expect([from, to]).toEqual([expect.stringContaining('x'), from]);
+  },
+);
+
+test.each([
+  ['nothing', undefined],
+  ['an address', 'redis://localhost'],
+  ['a function, which has a `call` of its own,', () => {}],
+  ['a client that knows no scripts by their digest', { eval: async () => 1 }],
+])('%s is no client, and the error says what is', (_what, client) => {
+  expect(() => redis(client as never)).toThrow('client must be a Redis or Cluster of ioredis');
+});
+
+test('a subscriber that cannot subscribe is none, and the error says what is', () => {
+  const subscriber = clientOf(MEMORY) as never;
+  expect(() => redis(clientOf(MEMORY), { subscriber })).toThrow('subscriber must be a client from duplicate()');
+});
+
+test.each(['', 'a}', '{a'])('the prefix %j is refused: a cluster could not keep its keys together', (prefix) => {
+  expect(() => redis(clientOf(MEMORY), { prefix })).toThrow('prefix must be a non-empty string without braces');
+});
+
+test.each([
+  ['READONLY You can’t write against a read only replica.', 'unavailable', 'not-applied'],
+  ['ERR Error running script (call to f_0): @user_script:1: -OOM command not allowed', 'unavailable', 'not-applied'],
+  ['ERR max number of clients reached', 'unavailable', 'not-applied'],
+  ['ERR Script attempted to execute a write command while the cluster is down and readonly', 'unavailable', 'unknown'],
+  ['ERR Script attempted to access a slot not served', 'unavailable', 'unknown'],
+  ['connect ECONNREFUSED 127.0.0.1:6379', 'unavailable', 'unknown'],
+  ['ERR Connection timed out', 'unavailable', 'unknown'],
+  ['Socket closed unexpectedly', 'unavailable', 'unknown'],
+  ['WRONGTYPE Operation against a key holding the wrong kind of value', 'refused', 'not-applied'],
+  ['MOVED 3999 127.0.0.1:6381', 'refused', 'not-applied'],
+])('the error “%s” is %s', async (message, code, outcome) => {
+  const client = clientOf(MEMORY, () => Promise.reject(new Error(message)));
+  await expect(redis(client).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code, outcome });
+});
+
+test.each(['one server', 'a cluster'])(
+  'a call that ioredis drops ends, but not one that waits for a connection: %s',
+  async (kind) => {
+    const call = vi.fn(async (): Promise<unknown> => MEMORY);
+    const options = { autoResendUnfulfilledCommands: false };
+    const connection = Object.assign(new EventEmitter(), { call, status: 'ready', options });
+    const cluster = {
+      call,
+      options: { redisOptions: options, clusterNodeRetryStrategy: () => 1 },
+      nodes: () => [connection],
+    };
+    const client = kind === 'a cluster' ? cluster : connection;
+    const { leases } = redis(client).backend;
+    await leases.renew('x', 1n, 1);
+    const answers: ((answer: number) => void)[] = [];
+    call.mockImplementation(() => new Promise((resolve) => answers.push(resolve)));
+    const dropped = leases.renew('x', 1n, 1);
+    await vi.waitFor(() => expect(answers).toHaveLength(1));
+    connection.emit('close');
+    await expect(dropped).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+    const waiting = leases.renew('x', 1n, 1);
+    await vi.waitFor(() => expect(answers).toHaveLength(2));
+    connection.emit('close');
+    answers[1]!(1);
+    expect(await waiting).toBe(true);
+  },
+);
+
+test('a script that the server does not know is sent in full', async () => {
+  const sent: string[] = [];
+  const client: RedisClient = {
+    async call(command, ...args) {
+      if (args.length === 3) return MEMORY;
+      sent.push(command);
+      if (command === 'evalsha') throw new Error('NOSCRIPT No matching script. Please use EVAL.');
+      return 1;
+    },
+  };
+  expect(await redis(client).backend.leases.renew('x', 1n, 1)).toBe(true);
+  expect(sent).toEqual(['evalsha', 'eval']);
+});
+
+test('a server that deletes any key when it is full is refused, until that is changed or accepted', async () => {
+  let policy = 'allkeys-lru';
+  const client = clientOf('');
+  const { evalSha } = client;
+  client.evalSha = async (sha1, options) =>
+    options.arguments.length === 0 ? `maxmemory:1000\r\nmaxmemory_policy:${policy}\r\n` : evalSha(sha1, options);
+  const shared = redis(client);
+  const renew = (): Promise<boolean> => shared.backend.leases.renew('x', 1n, 1);
+  await expect(shared.prepare()).rejects.toThrow('set its maxmemory-policy to noeviction, not allkeys-lru');
+  await expect(renew()).rejects.toMatchObject({ code: 'refused', retryable: false });
+  await redis(client, { eviction: 'accept' }).prepare();
+  policy = 'noeviction';
+  expect(await renew()).toBe(true);
+});
+
+test('a server that deletes locks when it is full is used with a warning', async () => {
+  const warned = new Promise<Error>((resolve) => process.once('warning', resolve));
+  await redis(clientOf('maxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n')).prepare();
+  expect((await warned).message).toContain('evicts held locks');
+});
+
+test('a cluster of ioredis that gathers commands by itself gets each script in a pipeline of its own', async () => {
+  const outcomes: [unknown, unknown][] = [
+    [null, 1],
+    [new Error('WRONGTYPE'), null],
+    [new Error('ASK 15712 127.0.0.1:6381'), null],
+  ];
+  const cluster = {
+    isCluster: true,
+    options: { enableAutoPipelining: true },
+    call: () => Promise.reject(new Error('All keys in the pipeline should belong to the same slots allocation group')),
+    pipeline: () => ({ call: () => ({ exec: async () => [outcomes.shift()] }) }),
+  };
+  const { leases } = redis(cluster, { eviction: 'accept' }).backend;
+  expect(await leases.renew('x', 1n, 1)).toBe(true);
+  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'refused' });
+  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+test.each([new (class RedisLegacyClient {})(), { options: { legacyMode: true } }])(
+  'a client with callbacks is refused',
+  (marks) => {
+    expect(() => redis(Object.assign(marks, clientOf(MEMORY)))).toThrow('client is in legacy callback mode');
+  },
+);
+
+test.each([Object.assign(new Error('The client is closed'), { name: 'ClientClosedError' }), new Error('WRONGPASS no')])(
+  'a server that could not be asked what it deletes is asked again: %s',
+  async (error) => {
+    const client = clientOf('maxmemory:1000\r\nmaxmemory_policy:allkeys-lru\r\n');
+    const asking = vi.spyOn(client, 'evalSha').mockRejectedValue(error);
+    const shared = redis(client);
+    await expect(shared.prepare()).rejects.toThrow(error.message);
+    asking.mockRestore();
+    await expect(shared.prepare()).rejects.toThrow('not allkeys-lru');
+  },
+);
+
+test('a user who may not ask what the server deletes is warned, and served', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const client = clientOf(MEMORY);
+  vi.spyOn(client, 'evalSha').mockRejectedValue(new Error("NOPERM this user has no permissions to run 'info'"));
+  await redis(client).prepare();
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('cannot check the eviction policy'), { code: 'QUORATE_REDIS_EVICTION' }],
+  ]);
+});
+
+test('a cluster of redis 4 is told the key by which it finds the node', async () => {
+  const sendCommand = vi.fn(async (_key: string, _onlyReads: boolean, _command: string[]) => 1);
+  await redis({ ...clientOf(MEMORY), getSlotMaster() {}, sendCommand } as RedisClient).backend.leases.renew('x', 1n, 1);
+  expect(sendCommand).toHaveBeenLastCalledWith(
+    '{quorate}:lease:x',
+    false,
+    expect.arrayContaining(['{quorate}:lease:x']),
+  );
+});
+
+test('what falls into a MULTI of the application has an unknown outcome', async () => {
+  const { leases } = redis(clientOf(MEMORY, async () => 'QUEUED')).backend;
+  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+});
+
+test('an address in place of a client is shown without its password', () => {
+  expect(() => redis('redis://app:secret@db' as never)).toThrow("not 'redis://…@db'");
+  expect(() => redis('db?password=secret' as never)).toThrow("not 'db?password=…'");
+});
+
+test('a certificate that is refused is not taken for a missing right to ask about eviction', async () => {
+  const client = clientOf('maxmemory:1\r\nmaxmemory_policy:allkeys-lru\r\n');
+  const asked = vi
+    .spyOn(client, 'evalSha')
+    .mockRejectedValue(certificateFault('Redis', 'db', { code: 'CERT_UNTRUSTED' }));
+  const shared = redis(client);
+  await expect(shared.prepare()).rejects.toThrow('certificate');
+  asked.mockRestore();
+  await expect(shared.prepare()).rejects.toThrow('noeviction');
+});
+
+test('the Sentinel client of redis is not trusted to keep the order of calls', () => {
+  const clients = [clientOf(MEMORY), { ...clientOf(MEMORY), getSentinelNode() {} }];
+  expect(clients.map(connectionsOf)).toEqual(['one', 'several']);
+});
+
+test('a client that selects another database is one warning', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const client = { ...clientOf(MEMORY, async () => 1), status: 'ready', condition: { select: 2 } };
+  const { leases } = redis(client).backend;
+  for (client.condition.select of [2, 2, 3, 4]) await leases.renew('x', 1n, 1);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('from database 2 to 3'), { code: 'QUORATE_POOL' }]]);
+});
+
+test.each([
+  ['ready', [], 'not-applied'],
+  ['ready', ['close', 'ready'], 'unknown'],
+  ['connecting', ['close', 'ready'], 'not-applied'],
+  ['connecting', ['ready', 'close', 'ready'], 'unknown'],
+])('what is asked when %s, and refused after %j, is %s', async (status, events, outcome) => {
+  for (const isCluster of [false, true]) {
+    const refuse = async (): Promise<never> => {
+      for (const event of events) server.emit(event);
+      throw new Error('LOADING the data');
+    };
+    const server = Object.assign(new EventEmitter(), clientOf(MEMORY, refuse), { status });
+    const client = isCluster ? { ...clientOf(MEMORY, refuse), status, nodes: () => [server] } : server;
+    await expect(redis(client).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
+  }
+});
+
+test('close may be told not to wait', async () => {
+  await expect(redis(clientOf(MEMORY)).close({ timeoutMs: 0 })).resolves.toBeUndefined();
+});
+
+test('a subscriber with callbacks is refused to who listens', async () => {
+  const subscriber = { async subscribe() {}, options: { legacyMode: true } };
+  await using shared = redis(clientOf(MEMORY), { subscriber });
+  await expect(shared.channel('news')[Symbol.asyncIterator]().next()).rejects.toThrow(
+    'subscriber is in legacy callback mode',
+  );
+});
+
+test.each(['ASK', 'MOVED'])('a cluster that gives up with %s while its slot moves is unavailable', async (code) => {
+  const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(`${code} 1 127.0.0.1:1`))), masters: [] };
+  await expect(redis(cluster).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+});

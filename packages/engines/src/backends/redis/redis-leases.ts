@@ -1,0 +1,167 @@
+/** A lease is a key that the server deletes when its time is up. */
+import { Awaited } from '../support/contended-leases.ts';
+import { allHeld } from '../../features/inspection/all-held.ts';
+import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
+import { TURN_MISSED_MS, TURN_MS, type Turns } from '../support/release-subscription.ts';
+import { type Run, scriptOf } from './client.ts';
+import type { Keys } from './keys.ts';
+
+/**
+ * The larger of the last one + 1 and the time in microseconds, so that it grows also on a server that has forgotten the last one. `tostring` would lose digits; as
+ * written here it is exact until the year 2255.
+ */
+export const GROWN = `
+local function grown(key)
+  local time = redis.call('time')
+  local last = tonumber(redis.call('get', key) or '0')
+  local next = string.format('%.0f', math.max(time[1] * 1000000 + time[2], last + 1))
+  redis.call('set', key, next)
+  return next
+end
+`;
+
+/**
+ * KEYS lease, last, waiting; ARGV attempt, ttl, and '' when it will not ask again, 'told' when it hears of its turn. Gives the token, or the time that is left to another,
+ * its token, and 1 when the attempt had no place in the line before.
+ */
+const TAKE = scriptOf(`${GROWN}
+local owner, token = unpack(redis.call('hmget', KEYS[1], 'owner', 'token'))
+if owner and owner ~= ARGV[1] then
+  if ARGV[3] ~= '' then redis.call('hsetnx', KEYS[1], 'awaited', '1') end
+  local joined = 0
+  if ARGV[3] == 'told' then
+    local time = redis.call('time')
+    local at = string.format('%.0f', time[1] * 1000000 + time[2])
+    joined = redis.call('zadd', KEYS[3], 'nx', at, ARGV[1])
+    redis.call('pexpire', KEYS[3], string.format('%.0f', math.max(tonumber(ARGV[2]), ${4 * TURN_MISSED_MS})))
+  end
+  return {false, redis.call('pttl', KEYS[1]), token, joined}
+end
+if not owner then
+  token = grown(KEYS[2])
+  redis.call('hset', KEYS[1], 'owner', ARGV[1], 'token', token)
+  -- Nobody has handed it on: a place that stayed in the line would get a turn later.
+  if ARGV[3] == 'told' and redis.call('zrem', KEYS[3], ARGV[1]) == 1 and redis.call('exists', KEYS[3]) == 1 then
+    redis.call('hset', KEYS[1], 'awaited', '1')
+  end
+end
+redis.call('pexpire', KEYS[1], ARGV[2])
+return {token, 0}`);
+
+/** KEYS lease; ARGV token, ttl. */
+const RENEW = scriptOf(`
+if redis.call('hget', KEYS[1], 'token') ~= ARGV[1] then return 0 end
+return redis.call('pexpire', KEYS[1], ARGV[2])`);
+
+/**
+ * KEYS lease, waiting, last; ARGV attempt, channel, time in ms for the first in line, who has the lease from then on and is told so. Gives 2 when somebody waits who only asks
+ * now and then.
+ */
+const RELEASE = scriptOf(`${GROWN}
+local owner, awaited = unpack(redis.call('hmget', KEYS[1], 'owner', 'awaited'))
+if owner ~= ARGV[1] then return redis.call('zrem', KEYS[2], ARGV[1]) end
+redis.call('del', KEYS[1])
+if not awaited then return 1 end
+redis.call('zrem', KEYS[2], ARGV[1])
+local first = redis.call('zrange', KEYS[2], 0, 0)[1]
+-- Who may not publish gets an error, and leaves it to those who ask.
+if not first or type(redis.pcall('publish', ARGV[2], first)) ~= 'number' then return 2 end
+redis.call('zrem', KEYS[2], first)
+redis.call('hset', KEYS[1], 'owner', first, 'token', grown(KEYS[3]))
+if redis.call('exists', KEYS[2]) == 1 then redis.call('hset', KEYS[1], 'awaited', '1') end
+redis.call('pexpire', KEYS[1], ARGV[3])
+return 1`);
+
+/**
+ * KEYS how all leases begin: the client may put something of its own before all keys, and before nothing else; and one that is there, so that a slot which moves is refused instead of
+ * seen in part. ARGV cursor, how the names begin, as a pattern. Some of them at
+ * a time, so that others are served in between. Gives the next cursor, and name, token, time left, …
+ */
+const HELD = scriptOf(`
+local start = string.gsub(KEYS[1], '[%*%?%[%]\\\\]', '\\\\%0')
+local answer = redis.call('scan', ARGV[1], 'match', start .. ARGV[2] .. '*', 'count', 1000)
+local found = {answer[1]}
+for _, key in ipairs(answer[2]) do
+  local token = redis.call('hget', key, 'token')
+  if token then
+    found[#found + 1] = string.sub(key, #KEYS[1] + 1)
+    found[#found + 1] = token
+    found[#found + 1] = redis.call('pttl', key)
+  end
+end
+return found`);
+
+/** KEYS lease. */
+const HOLDER = scriptOf(`return redis.call('hget', KEYS[1], 'token') or ''`);
+
+const whole = (ms: number): string => String(Math.ceil(ms));
+
+export class RedisLeases implements LeaseStore {
+  readonly maxConcurrentAcquires = 256;
+  readonly #run: Run;
+  readonly #keys: Keys;
+  readonly #hadWaiters = new Awaited();
+  /** Attempts that have been told to wait. */
+  readonly #standing = new Awaited();
+  readonly #turns: Turns | undefined;
+  readonly released?: NonNullable<LeaseStore['released']>;
+
+  constructor(run: Run, keys: Keys, turns?: Turns) {
+    this.#run = run;
+    this.#keys = keys;
+    this.#turns = turns;
+    if (turns !== undefined) this.released = (_name, signal, attempt) => turns.of(attempt!, signal);
+  }
+
+  async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
+    const keys = [this.#keys.lease(name), this.#keys.last, this.#keys.waiting(name)];
+    const willNotify = this.#turns !== undefined;
+    const willHear = waits && this.#turns?.isLive === true;
+    const answer = await this.#run(TAKE, keys, [attempt, whole(ttlMs), waits ? (willNotify ? 'told' : 'asks') : '']);
+    const [token, leftMs, holder, joined] = answer as unknown[];
+    if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
+    this.#standing.set(attempt, waits && token === null);
+    if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };
+    // Who does not wait is told all that is left: a cache goes by that.
+    const mostMs = waits && willNotify ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
+    const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), mostMs);
+    return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), willNotify: willHear };
+  }
+
+  async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
+    return Number(await this.#run(RENEW, [this.#keys.lease(name)], [String(token), whole(ttlMs)])) === 1;
+  }
+
+  async release(name: string, attempt: string): Promise<boolean> {
+    this.#standing.set(attempt, false);
+    const keys = [this.#keys.lease(name), this.#keys.waiting(name), this.#keys.last];
+    const released = Number(await this.#run(RELEASE, keys, [attempt, this.#keys.turns, String(TURN_MS)]));
+    this.#hadWaiters.set(name, released === 2);
+    return released > 0;
+  }
+
+  hadWaiters(name: string): boolean {
+    return this.#hadWaiters.has(name);
+  }
+
+  async holder(name: string): Promise<bigint | undefined> {
+    return BigInt(String(await this.#run(HOLDER, [this.#keys.lease(name)]))) || undefined;
+  }
+
+  held(prefix: string): Promise<readonly HeldLease[]> {
+    return allHeld(this, prefix);
+  }
+
+  async heldPart(prefix: string, from: string = '0'): Promise<{ held: HeldLease[]; next: string | undefined }> {
+    const keys = [this.#keys.lease(''), this.#keys.last];
+    const pattern = prefix.replace(/[\\*?[\]]/g, '\\$&');
+    const [next, ...found] = ((await this.#run(HELD, keys, [from, pattern])) as unknown[]).map(String);
+    const held: HeldLease[] = [];
+    for (let i = 0; i < found.length; i += 3) {
+      const token = BigInt(found[i + 1]!);
+      // A token is the time at which it was given.
+      held.push({ name: found[i]!, token, since: Number(token / 1000n), leftMs: Number(found[i + 2]) });
+    }
+    return { held, next: next === '0' ? undefined : next };
+  }
+}

@@ -1,0 +1,235 @@
+/**
+ * Records and logs. Each write carries an id that is stored with it: ioredis sends a command again when the connection broke before the answer, and the
+ * second run must not say that somebody else was faster.
+ */
+import { leaseLost } from '../../runtime/errors/engine-error.ts';
+import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { type PutAnswer, putAnswer } from '../../ports/put-result.ts';
+import { type Run, saysFull, scriptOf } from './client.ts';
+import type { Keys } from './keys.ts';
+import { GROWN } from './redis-leases.ts';
+import { fromText, toText } from './stored-bytes.ts';
+
+/** KEYS lease, …; ARGV its token, or '' when none is asked for. */
+const LOST = `ARGV[1] ~= '' and redis.call('hget', KEYS[1], 'token') ~= ARGV[1]`;
+
+/** Gives `added`, if there is one, its end, and removes so many records at most whose time is up. */
+const SWEEP = `
+local function sweep(revisions, values, index, expiry, most, added, ms)
+  local time = redis.call('time')
+  local now = time[1] * 1000 + math.floor(time[2] / 1000)
+  if added then redis.call('zadd', expiry, string.format('%.0f', now + ms), added) end
+  local over = redis.call('zrangebyscore', expiry, '-inf', string.format('%.0f', now), 'limit', 0, most)
+  for _, key in ipairs(over) do
+    redis.call('hdel', revisions, key)
+    redis.call('hdel', values, key)
+    redis.call('zrem', index, key)
+    redis.call('zrem', expiry, key)
+  end
+  return #over
+end`;
+
+/** Who adds one takes some away, so that there is never much to do. */
+const SWEPT = 10;
+
+/**
+ * KEYS lease, last, revisions, values, index, removal, expiry; ARGV token, key, expected revision, id, value or '' to remove, perhaps its time in ms. Gives {result, revision}. With a
+ * record goes the id of its writer; that of who removed it is kept for longer than a client tries to send something. A new record has not the end of the one
+ * before. A full server lets a script pass whose first write removes: so does a new record under a lease, which is the result of work that has been done.
+ */
+const PUT = scriptOf(`${GROWN}${SWEEP}
+local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
+if id == ARGV[4] then return {1, present} end
+if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
+if ${LOST} then return {-1, present} end
+if present ~= ARGV[3] then return {0, present} end
+if ARGV[5] == '' or (present == '0' and ARGV[1] ~= '') then redis.call('zrem', KEYS[7], ARGV[2]) end
+if ARGV[5] == '' then
+  redis.call('hdel', KEYS[3], ARGV[2])
+  redis.call('hdel', KEYS[4], ARGV[2])
+  redis.call('zrem', KEYS[5], ARGV[2])
+  redis.call('set', KEYS[6], '', 'px', 600000)
+  return {1, '0'}
+end
+local revision = grown(KEYS[2])
+redis.call('hset', KEYS[3], ARGV[2], revision .. ' ' .. ARGV[4])
+redis.call('hset', KEYS[4], ARGV[2], ARGV[5])
+if present == '0' then
+  redis.call('zadd', KEYS[5], 0, ARGV[2])
+  redis.call('zrem', KEYS[7], ARGV[2])
+end
+if ARGV[6] then sweep(KEYS[3], KEYS[4], KEYS[5], KEYS[7], ${SWEPT}, ARGV[2], ARGV[6]) end
+return {1, revision}`);
+
+/** KEYS revisions, values, index, expiry; ARGV key, time in ms. */
+const EXPIRE = scriptOf(`${SWEEP}
+return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], ${SWEPT}, ARGV[1], ARGV[2])`);
+const MAKE_ROOM = scriptOf(`${SWEEP}
+return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], 1000)`);
+
+/** A server that is full takes no new record, by which old ones would go; but it lets them be removed. What it has refused is asked once more if any were. */
+export function makingRoom(run: Run, { revisions, values, index, expiry }: Keys): Run {
+  let making: Promise<unknown> | undefined;
+  return (...question) =>
+    run(...question).catch(async (error: unknown) => {
+      if (!saysFull(error)) throw error;
+      making ??= run(MAKE_ROOM, [revisions, values, index, expiry]).finally(() => {
+        making = undefined;
+      });
+      if (Number(await making.catch(() => 0)) === 0) throw error;
+      return run(...question);
+    });
+}
+
+/** KEYS revisions, values, index, expiry; ARGV key. */
+const REMOVE_IF_OVER = scriptOf(`
+local time = redis.call('time')
+local over = redis.call('zscore', KEYS[4], ARGV[1])
+if not over or tonumber(over) > time[1] * 1000 + math.floor(time[2] / 1000) then return 0 end
+redis.call('hdel', KEYS[2], ARGV[1])
+redis.call('zrem', KEYS[3], ARGV[1])
+redis.call('zrem', KEYS[4], ARGV[1])
+return redis.call('hdel', KEYS[1], ARGV[1])`);
+
+/** KEYS revisions, values; ARGV key. */
+const GET = scriptOf(`
+local revision = redis.call('hget', KEYS[1], ARGV[1])
+return revision and {string.match(revision, '^%d+'), redis.call('hget', KEYS[2], ARGV[1])}`);
+
+/** The server does nothing else while a script runs. */
+const PAGE = 5000;
+
+/** KEYS revisions, index; ARGV prefix, lower bound. No UTF-8 contains the byte 255. Gives key, revision, key, revision, … */
+const LIST = scriptOf(`
+local found = {}
+for _, key in ipairs(redis.call('zrangebylex', KEYS[2], ARGV[2], '(' .. ARGV[1] .. '\\255', 'limit', 0, ${PAGE})) do
+  found[#found + 1] = key
+  found[#found + 1] = string.match(redis.call('hget', KEYS[1], key), '^%d+')
+end
+return found`);
+
+/** KEYS index; ARGV key. */
+const FIRST = scriptOf(`return redis.call('zrangebylex', KEYS[1], '[' .. ARGV[1], '+', 'limit', 0, 1)`);
+
+/** KEYS lease, log; ARGV token, position, id and entry. */
+const APPEND = scriptOf(`
+local length = redis.call('llen', KEYS[2])
+local position = tonumber(ARGV[2])
+if position < length and redis.call('lindex', KEYS[2], position) == ARGV[3] then return 1 end
+if ${LOST} then return -1 end
+if position ~= length then return 0 end
+redis.call('rpush', KEYS[2], ARGV[3])
+return 1`);
+
+/** KEYS lease, log; ARGV token. */
+const REMOVE = scriptOf(`if ${LOST} then return -1 end
+return redis.call('del', KEYS[2])`);
+
+/** KEYS log; ARGV first, last. */
+const READ = scriptOf(`return redis.call('lrange', KEYS[1], ARGV[1], ARGV[2])`);
+
+function checkHeld(result: unknown, under: Fence | undefined): void {
+  if (under !== undefined && Number(result) === -1) throw leaseLost(under);
+}
+
+const tokenOf = (under: Fence | undefined): string => (under === undefined ? '' : String(under.token));
+
+/** New for each write. */
+type DrawId = () => string;
+
+export class RedisRecords implements RecordStore {
+  readonly isVolatile = true;
+  readonly #run: Run;
+  readonly #keys: Keys;
+  readonly #drawId: DrawId;
+
+  constructor(run: Run, keys: Keys, drawId: DrawId) {
+    this.#run = run;
+    this.#keys = keys;
+    this.#drawId = drawId;
+  }
+
+  async get(key: string): Promise<StoredRecord | undefined> {
+    const { revisions, values } = this.#keys;
+    const found = (await this.#run(GET, [revisions, values], [key])) as [unknown, unknown] | null;
+    return found === null ? undefined : { value: fromText(String(found[1])), revision: BigInt(String(found[0])) };
+  }
+
+  async put(
+    key: string,
+    value: Uint8Array | undefined,
+    ifRevision: bigint,
+    under?: Fence,
+    expiry?: 'kept' | number,
+  ): Promise<PutAnswer> {
+    const { last, revisions, values, index, lease, removal, expiry: ends } = this.#keys;
+    const id = this.#drawId();
+    const keys = [lease(under?.name ?? ''), last, revisions, values, index, removal(id), ends];
+    const args = [tokenOf(under), key, String(ifRevision), id, value === undefined ? '' : toText(value)];
+    if (typeof expiry === 'number') args.push(String(expiry));
+    const [result, revision] = (await this.#run(PUT, keys, args)) as [unknown, unknown];
+    checkHeld(result, under);
+    return putAnswer(Number(result) === 1, BigInt(String(revision)), expiry);
+  }
+
+  async expire(key: string, afterMs: number): Promise<void> {
+    const { revisions, values, index, expiry } = this.#keys;
+    await this.#run(EXPIRE, [revisions, values, index, expiry], [key, String(afterMs)]);
+  }
+
+  async removeIfOver(key: string): Promise<boolean> {
+    const { revisions, values, index, expiry } = this.#keys;
+    return Number(await this.#run(REMOVE_IF_OVER, [revisions, values, index, expiry], [key])) === 1;
+  }
+
+  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
+    const { revisions, index } = this.#keys;
+    const listed: { key: string; revision: bigint }[] = [];
+    for (let from = `[${prefix}`; ; from = `(${listed.at(-1)!.key}`) {
+      const found = (await this.#run(LIST, [revisions, index], [prefix, from])) as unknown[];
+      for (let at = 0; at < found.length; at += 2)
+        listed.push({ key: String(found[at]), revision: BigInt(String(found[at + 1])) });
+      if (found.length < 2 * PAGE) return listed;
+    }
+  }
+
+  async firstKey(from: string): Promise<string | undefined> {
+    return ((await this.#run(FIRST, [this.#keys.index], [from])) as unknown[]).map(String)[0];
+  }
+}
+
+export class RedisLogs implements LogStore {
+  readonly #run: Run;
+  readonly #keys: Keys;
+  readonly #drawId: DrawId;
+
+  constructor(run: Run, keys: Keys, drawId: DrawId) {
+    this.#run = run;
+    this.#keys = keys;
+    this.#drawId = drawId;
+  }
+
+  async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
+    const keys = [this.#keys.lease(under?.name ?? ''), this.#keys.log(log)];
+    const stored = `${this.#drawId()} ${toText(entry)}`;
+    const result = await this.#run(APPEND, keys, [tokenOf(under), String(position), stored]);
+    checkHeld(result, under);
+    return Number(result) === 1;
+  }
+
+  async remove(log: string, under?: Fence): Promise<void> {
+    const keys = [this.#keys.lease(under?.name ?? ''), this.#keys.log(log)];
+    checkHeld(await this.#run(REMOVE, keys, [tokenOf(under)]), under);
+  }
+
+  async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
+    // To the server, -1 is the end.
+    if (limit < 1) return [];
+    const range = [String(from), String(from + BigInt(limit) - 1n)];
+    const entries = (await this.#run(READ, [this.#keys.log(log)], range)) as unknown[];
+    return entries.map((entry) => {
+      const text = String(entry);
+      return fromText(text.slice(text.indexOf(' ') + 1));
+    });
+  }
+}

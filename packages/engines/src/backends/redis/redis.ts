@@ -1,0 +1,170 @@
+import type { Json } from '@quorate/patterns/crdt';
+import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { type CloseOptions, Coordinator } from '../../coordinator.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { ownEnv } from '../../runtime/process/process-env.ts';
+import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
+import { hearErrors } from '../support/error-listener.ts';
+import { drawId, type EngineEnv } from '../../runtime/async/time.ts';
+import { type RedisClient, type Run, runOf, scriptOf, stretchOf } from './client.ts';
+import { checkEviction, type OnEviction } from './eviction.ts';
+import { type Keys, keysIn } from './keys.ts';
+import { checkOneServer } from './one-server.ts';
+import { RedisLeases } from './redis-leases.ts';
+import { RedisMeters } from './redis-meters.ts';
+import { makingRoom, RedisLogs, RedisRecords } from './redis-store.ts';
+import { RedisSharing } from './sharing/redis-sharing.ts';
+import { type RedisSubscriber, turnsOn } from './subscriber.ts';
+
+const OPTIONS: Names<RedisOptions> = { prefix: true, eviction: true, subscriber: true, env: true };
+
+/** Options of {@link redis}. */
+export interface RedisOptions {
+  /**
+   * Prefix of all keys. Default `quorate`. In Redis Cluster, all locks, records and logs of a prefix are on one node,
+   * so use several prefixes to spread a large load.
+   */
+  readonly prefix?: string;
+  /**
+   * What to do if the server's `maxmemory-policy` can evict keys: `refuse`, `warn` or `accept`. Checked once, before
+   * the first call. The default is `refuse` for `allkeys-*` policies and `warn` for `volatile-*` policies.
+   */
+  readonly eviction?: OnEviction;
+  /**
+   * A dedicated pub/sub connection, such as `client.duplicate()`, so that lock waiters are notified instead of polling.
+   * Its user needs access to the channel `{<prefix>}:turns`. None by default.
+   */
+  readonly subscriber?: RedisSubscriber;
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
+  readonly env?: EngineEnv;
+}
+
+/** In milliseconds. KEYS any: in a cluster, the node that has it. */
+const NOW = scriptOf(`
+local time = redis.call('time')
+return string.format('%.0f', time[1] * 1000 + time[2] / 1000)`);
+
+/** The backend behind {@link redis}. */
+export class RedisBackend implements Backend {
+  readonly name = 'redis';
+  readonly guarantees: Guarantees = {
+    guard: 'same-store',
+    // A replica takes over with what has reached it.
+    afterFailover: 'may-forget',
+    waiters: 'unfair',
+    watch: 'hint',
+    ttlMinMs: 10,
+  };
+  readonly leases: LeaseStore;
+  readonly records: RecordStore;
+  readonly logs: LogStore;
+  readonly meters: RateLimitStore;
+  readonly #check: () => Promise<void>;
+  readonly #asksInfo: boolean;
+  readonly #run: Run;
+  readonly #keys: Keys;
+  /** The implementation of shared data, presence and pub/sub. */
+  readonly sharing: RedisSharing;
+
+  constructor(client: RedisClient, options: RedisOptions = {}) {
+    checkKnown('redis', options, OPTIONS);
+    const { prefix = 'quorate', eviction, subscriber, env = ownEnv() } = options;
+    if (eviction !== undefined && !['refuse', 'warn', 'accept'].includes(eviction))
+      throw invalid(`eviction must be 'refuse', 'warn' or 'accept', not ${shown(eviction)}`);
+    const keys = keysIn(prefix);
+    const ask = runOf(client);
+    // Who only shares data may have rights for the keys of stores alone.
+    this.#check = onceDone(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction));
+    const run: Run = async (...question) => {
+      await this.#check();
+      return ask(...question);
+    };
+    this.#asksInfo = eviction !== 'accept';
+    this.#run = run;
+    this.#keys = keys;
+    const draw = (): string => drawId(env);
+    const write = makingRoom(run, keys);
+    this.leases = new RedisLeases(write, keys, subscriber && turnsOn(subscriber, keys.turns));
+    this.records = new RedisRecords(write, keys, draw);
+    this.logs = new RedisLogs(write, keys, draw);
+    this.meters = new RedisMeters(write, keys);
+    this.sharing = new RedisSharing(env, run, prefix, subscriber, stretchOf(client));
+  }
+
+  async now(): Promise<number> {
+    return Number(await this.#run(NOW, [this.#keys.last]));
+  }
+
+  /** Checks the server and creates nothing. Rejects if its eviction policy is refused, or a proxy ignores hash tags. */
+  async prepare(): Promise<void> {
+    await this.#check();
+    if (this.#asksInfo) await checkOneServer(this.#run, this.#keys);
+  }
+}
+
+/** What several ask for at once is done once; after a failure the next one tries again. */
+function onceDone(work: () => Promise<void>): () => Promise<void> {
+  let done: Promise<void> | undefined;
+  return () => {
+    done ??= work().catch((error: unknown) => {
+      done = undefined;
+      throw error;
+    });
+    return done;
+  };
+}
+
+/** A coordinator that also offers the shared data, presence and pub/sub of `startNode({ core: false })`, on Redis. */
+export class RedisCoordinator extends Coordinator implements Sharing {
+  readonly #sharing: RedisSharing;
+
+  constructor(engine: RedisBackend, env: EngineEnv, own?: Disposable) {
+    super(engine, env, own);
+    this.#sharing = engine.sharing;
+  }
+
+  /** Returns a named key-value store. `type` selects the kind of value, and defaults to `register`. */
+  store<K extends keyof SharedTypes = 'register', T = Json>(
+    name: string,
+    options?: { readonly type?: K | undefined },
+  ): SharedTypes<T>[K] {
+    return this.#sharing.store(name, options);
+  }
+
+  /** Returns a session that has no effect, because one server sees all writes. It exists so that code is portable. */
+  session(_token?: string | null): SharedSession {
+    return this.#sharing.session();
+  }
+
+  /** Returns the members of a room across all processes. */
+  presence<T = Json>(room: string): SharedPresence<T> {
+    return this.#sharing.presence(room);
+  }
+
+  /** Returns a pub/sub channel. Listening requires the `subscriber` option. */
+  channel<T = Json>(name: string): SharedChannel<T> {
+    return this.#sharing.channel(name);
+  }
+
+  /** Shuts down gracefully. See {@link Coordinator.close}. */
+  override async close(options?: CloseOptions): Promise<void> {
+    const closed = super.close(options);
+    const closeSharing = (): Promise<void> => this.#sharing.close(options?.timeoutMs);
+    await Promise.all([closed, this.grace?.then(closeSharing) ?? closeSharing()]);
+  }
+}
+
+/**
+ * Creates a coordinator on Redis or Valkey, using your ioredis or `redis` client, which may be a cluster client. It
+ * opens no connections of its own, and blocks none while waiting for a lock.
+ *
+ * @example
+ * const shared = redis(new Redis());
+ */
+export function redis(client: RedisClient, options: RedisOptions = {}): RedisCoordinator {
+  const engine = new RedisBackend(client, options);
+  // Errors of ioredis that nobody hears end no process, and it prints them itself.
+  const clients = [client, options.subscriber].filter((each) => each && !('call' in each));
+  return new RedisCoordinator(engine, options.env ?? ownEnv(), hearErrors(...clients));
+}

@@ -1,0 +1,72 @@
+import { Instant } from '@quorate/patterns/base';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { simulated } from '../../../api/simulated.fixture.ts';
+import { type EngineEnv, pause } from '../../../runtime/async/time.ts';
+import { Ears } from './ears.ts';
+import { FollowedRooms } from './followed-rooms.ts';
+
+test('a room that cannot be read for ten seconds is one warning, and another only after it was read', () =>
+  simulated(async (_shared, env) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    let isRefused = false;
+    const rooms = new FollowedRooms(env, new Ears(undefined), 'rooms', async () => {
+      if (isRefused) throw new EngineError('refused', 'NOPERM');
+      return new Map();
+    });
+    const following = rooms.follow('lobby', () => {});
+    const warnings: number[] = [];
+    for (const refusedMs of [8000, 8000, 60_000, 12_000]) {
+      isRefused = true;
+      await pause(env, refusedMs);
+      isRefused = false;
+      await pause(env, 2000);
+      warnings.push(warn.mock.calls.length);
+    }
+    following[Symbol.dispose]();
+    expect(warnings).toEqual([0, 0, 1, 2]);
+    expect(warn.mock.calls[0]![0]).toMatch(/"lobby" could not be read .*: NOPERM$/);
+  }));
+
+test.each(['silent', 'refusing'])('after a %s server, only who does not come back has left', (how) =>
+  simulated(async (_shared, env) => {
+    const roomOf = (ids: string) => new Map([...ids].map((id) => [id, null]));
+    const read = vi.fn(async () => roomOf('ab'));
+    const seen = new Set<string>();
+    using _following = new FollowedRooms(env, new Ears(undefined), 'rooms', read).follow('lobby', (view) => {
+      if (!(view instanceof EngineError)) seen.add([...view.keys()].join(''));
+    });
+    if (how === 'silent') read.mockImplementationOnce(() => pause(env, 11_000).then(() => roomOf('')));
+    else read.mockRejectedValueOnce(new EngineError('unavailable', 'MISCONF'));
+    read.mockResolvedValueOnce(roomOf('')).mockResolvedValue(roomOf('a'));
+    await pause(env, 25_000);
+    expect([...seen]).toEqual(['ab', 'a']);
+  }),
+);
+
+test('a reading that gets no answer is warned of after ten seconds', () =>
+  simulated(async (_shared, env) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const rooms = new FollowedRooms(env, new Ears(undefined), 'rooms', () => new Promise(() => {}));
+    using _following = rooms.follow('lobby', () => {});
+    await pause(env, 9000);
+    expect(warn).not.toHaveBeenCalled();
+    await pause(env, 2000);
+    expect(warn).toHaveBeenCalledOnce();
+  }));
+
+test('a process that has slept hears its answer before it warns', () =>
+  simulated(async (_shared, env) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const wakesAt = Instant.add(env.clock.monotonic(), 60_000);
+    const timers: EngineEnv['timers'] = {
+      at: (when, fire) => env.timers.at(Instant.add(when, Math.max(0, wakesAt - when)), fire),
+    };
+    const read = vi.fn(async () => new Map()).mockImplementationOnce(() => pause(env, 60_010).then(() => new Map()));
+    const see = vi.fn();
+    using _following = new FollowedRooms({ ...env, timers }, new Ears(undefined), 'rooms', read).follow('lobby', see);
+    await pause(env, 70_000);
+    expect(see).toHaveBeenCalled();
+    expect(warn).not.toHaveBeenCalled();
+  }));

@@ -1,0 +1,324 @@
+/** Data that all processes find on one server: each key under one of Redis's own, and an index of those that there are. */
+
+import { objectionToNames, textKey, wellFormedKey } from '@quorate/patterns/base';
+import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
+import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { checkAbove } from '../../../runtime/validation/arguments.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { ExpiryOptions, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet, WatchableStore } from '../../../ports/sharing.ts'; // biome-ignore format: one import
+import { type EngineEnv, limited } from '../../../runtime/async/time.ts';
+import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
+import type { Ears } from './ears.ts';
+import type { KeyOrder } from './key-order.ts';
+import type { Places } from './places.ts';
+import { Sweep, tellEnded } from './sweep.ts';
+import { onceOnly, type Writer } from './writer.ts';
+
+/** KEYS value, index, the writer's numbers; ARGV channel, key, and what the change needs. Whoever may not publish gets an error, and the change stays. */
+export const changeOf = (change: string): Script =>
+  orderedScriptOf(`
+local time = redis.call('time')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local function kept(ends)
+  redis.call('zadd', KEYS[2], ends or '+inf', ARGV[2])
+end
+local function gone()
+  if redis.call('exists', KEYS[1]) == 0 then redis.call('zrem', KEYS[2], ARGV[2]) end
+end
+-- Value and name end at the same moment: Redis has a value for all of its last millisecond.
+local function keptFor(ms)
+  redis.call('pexpireat', KEYS[1], string.format('%.0f', now + ms))
+  kept(now + ms + 1)
+end
+${onceOnly(change)}
+if result ~= 0 then redis.pcall('publish', ARGV[1], ARGV[2]) end
+return result`);
+
+const SET = changeOf(`redis.call('set', KEYS[1], ARGV[3])
+kept()`);
+const ADD = changeOf(`redis.call('incrby', KEYS[1], ARGV[3])
+kept()`);
+const SET_ADD = changeOf(`redis.call('sadd', KEYS[1], ARGV[3])
+kept()`);
+const SET_REMOVE = changeOf(`redis.call('srem', KEYS[1], ARGV[3])
+gone()`);
+const MAP_SET = changeOf(`redis.call('hset', KEYS[1], ARGV[3], ARGV[4])
+kept()`);
+const MAP_REMOVE = changeOf(`redis.call('hdel', KEYS[1], ARGV[3])
+gone()`);
+/** Also tells of a value that has ended, of which no sweep will once its name is gone. */
+const DELETE = changeOf(`result = redis.call('del', KEYS[1])
+if redis.call('zrem', KEYS[2], ARGV[2]) > result then redis.pcall('publish', ARGV[1], ARGV[2]) end`);
+/** Redis takes away what has ended by itself, and this its name, of which it tells. */
+const SET_UNTIL = changeOf(`${tellEnded('KEYS[2]')}
+if ARGV[4] == '' then
+  redis.call('set', KEYS[1], ARGV[3])
+  kept()
+else
+  redis.call('set', KEYS[1], ARGV[3], 'px', ARGV[4])
+  keptFor(ARGV[4])
+end`);
+const TOUCH = changeOf(`if redis.call('exists', KEYS[1]) == 0 then
+  result = 0
+elseif ARGV[3] == '' then
+  redis.call('persist', KEYS[1])
+  kept()
+else
+  keptFor(ARGV[3])
+end`);
+
+/** KEYS value. */
+export const GET: Script = orderedScriptOf(`return redis.call('get', KEYS[1])`);
+const SET_GET = orderedScriptOf(`return redis.call('smembers', KEYS[1])`);
+const SET_HAS = orderedScriptOf(`return redis.call('sismember', KEYS[1], ARGV[1])`);
+const MAP_GET = orderedScriptOf(`return redis.call('hgetall', KEYS[1])`);
+/** KEYS index. */
+const KEYS = orderedScriptOf(`
+local time = redis.call('time')
+return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(time[2] / 1000)), '+inf')`);
+
+/** With those that mean something only in the processes themselves. */
+const OPTIONS = ['timeoutMs', 'session', 'copies', 'answers', 'waitForDisk', 'waitForPeers'];
+const warned = new WeakSet<Writer>();
+
+const byText = (a: string, b: string): number => (a < b ? -1 : 1);
+
+/** What all stores of one process have in common. */
+export interface StoreParts {
+  readonly env: EngineEnv;
+  readonly run: Run;
+  readonly ears: Ears;
+  readonly writer: Writer;
+  readonly order: KeyOrder;
+  readonly stretch: Stretch;
+}
+
+export abstract class RedisStore<V> implements WatchableStore<V> {
+  readonly name: string;
+  readonly #env: EngineEnv;
+  readonly #run: Run;
+  readonly #places: Places;
+  readonly #ears: Ears;
+  protected readonly order: KeyOrder;
+  readonly #stretch: Stretch;
+  protected readonly writer: Writer;
+
+  constructor(name: string, places: Places, { env, run, ears, writer, order, stretch }: StoreParts) {
+    this.name = name;
+    this.#env = env;
+    this.#run = run;
+    this.#places = places;
+    this.#ears = ears;
+    this.order = order;
+    this.#stretch = stretch;
+    this.writer = writer;
+  }
+
+  abstract get(key: string, options?: SessionOption): Promise<V>;
+
+  getMany(keys: Iterable<string>, options?: SessionOption): Promise<V[]> {
+    return getMany(keys, (key) => this.get(key, options));
+  }
+
+  scan(prefix?: string, options?: SessionOption): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
+    return scan(
+      () => this.keys(prefix, options),
+      (key) => this.get(key, options) as Promise<Exclude<V, undefined>>,
+    );
+  }
+
+  deleteMany(keys: Iterable<string>, options?: SessionOption): Promise<void> {
+    return deleteMany(keys, (key) => this.delete(key, options));
+  }
+
+  async keys(prefix: string = '', options?: SessionOption): Promise<string[]> {
+    return this.inTime(options, () => this.#keys(prefix));
+  }
+
+  async #keys(prefix: string): Promise<string[]> {
+    await this.order.ended();
+    const parts = await Promise.all(this.#places.indexes.map((index) => this.#run(KEYS, [index])));
+    return (parts as unknown[][])
+      .flat()
+      .map(String)
+      .filter((key) => key.startsWith(prefix))
+      .sort(byText);
+  }
+
+  async delete(key: string, options?: SessionOption): Promise<boolean> {
+    return (await this.change(DELETE, key, options)) > 0;
+  }
+
+  changes(): AsyncIterableIterator<{ readonly key: string }> {
+    return this.#ears.feed(`changes of store "${this.name}"`, (feed) => {
+      const listening = this.#ears.listen(
+        this.#places.channel,
+        (key) => feed.push({ key }, key.length),
+        (error) => feed.fail(error),
+      );
+      const sweep = this.hasEnds ? new Sweep(this.#env, this.#run, this.#places) : undefined;
+      return {
+        [Symbol.dispose]: () => {
+          sweep?.[Symbol.dispose]();
+          listening[Symbol.dispose]();
+        },
+      };
+    });
+  }
+
+  /** What it promises, a sentence each. */
+  describe(): string[] {
+    return [
+      'Redis holds all data and serves every read: a read sees every acknowledged write, except after a failover to a replica.',
+      'A write is acknowledged when the server has applied it: its durability depends on the Redis configuration (appendfsync, replicas).',
+    ];
+  }
+
+  /** Its values may end by themselves. */
+  protected get hasEnds(): boolean {
+    return false;
+  }
+
+  /** What was asked for stays in its line, and may still be done. */
+  protected inTime<R>(options: SessionOption | undefined, call: () => Promise<R>): Promise<R> {
+    if (options !== undefined) this.#warnOfUnused(options);
+    const timeoutMs = options?.timeoutMs;
+    if (timeoutMs === undefined) return call();
+    return limited(this.#env, checkAbove('timeoutMs', timeoutMs, 0), `store "${this.name}"`, call);
+  }
+
+  /** A value with `{ ttl }` would stay for ever without a word. */
+  #warnOfUnused(options: object): void {
+    if (warned.has(this.writer)) return;
+    const objection =
+      typeof options === 'object'
+        ? objectionToNames(Object.keys(options ?? {}), this.hasEnds ? [...OPTIONS, 'ttlMs'] : OPTIONS)
+        : `options must be an object, not ${shown(options)}`;
+    if (objection === undefined) return;
+    warned.add(this.writer);
+    process.emitWarning(`store "${this.name}": ${objection}`, { code: 'QUORATE_OPTIONS' });
+  }
+
+  protected async ask(
+    script: Script,
+    key: string,
+    options: SessionOption | undefined,
+    ...args: string[]
+  ): Promise<unknown> {
+    const { value } = this.#places.of(wellFormedKey(key, 'a key'));
+    return this.inTime(options, () => this.order.run(value, 'reads', () => this.#run(script, [value], args)));
+  }
+
+  protected async change(
+    script: Script,
+    key: string,
+    options: SessionOption | undefined,
+    ...args: string[]
+  ): Promise<number> {
+    const name = wellFormedKey(key, 'a key');
+    const { value, index } = this.#places.of(name);
+    const keys = [value, index, `${index}/${this.writer.actor}`];
+    const send = (numbers: readonly string[]): Promise<unknown> =>
+      this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
+    const group = this.#stretch() ?? (script === ADD ? 'additions' : undefined);
+    return Number(await this.inTime(options, () => this.order.run(value, group, () => this.writer.numbered(send))));
+  }
+}
+
+const textOf = (value: unknown): string => JSON.stringify(frozenJson(value, 'a value'));
+const valueOf = <T>(text: unknown): T | undefined =>
+  text === null || text === undefined ? undefined : (JSON.parse(String(text)) as T);
+
+export class RedisRegister<T = Json> extends RedisStore<T | undefined> implements SharedRegister<T> {
+  override async get(key: string, options?: SessionOption): Promise<T | undefined> {
+    return valueOf(await this.ask(GET, key, options));
+  }
+
+  async getAll(key: string, options?: SessionOption): Promise<T[]> {
+    const value = await this.get(key, options);
+    return value === undefined ? [] : [value];
+  }
+
+  async set(key: string, value: T, options?: SessionOption): Promise<void> {
+    await this.change(SET, key, options, textOf(value));
+  }
+
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: SessionOption): Promise<void> {
+    return setMany(entries, (key, value) => this.set(key, value, options));
+  }
+}
+
+export class RedisCounter extends RedisStore<number> implements SharedCounter {
+  override async get(key: string, options?: SessionOption): Promise<number> {
+    return Number((await this.ask(GET, key, options)) ?? 0);
+  }
+
+  async add(key: string, by: number = 1, options?: SessionOption): Promise<void> {
+    if (!Number.isSafeInteger(by)) throw invalid(`the amount added to "${key}" must be an integer, not ${shown(by)}`);
+    if (by !== 0) await this.change(ADD, key, options, String(by));
+  }
+}
+
+/** Half of a surrogate pair is never stored, and would be sent as another character. */
+const mayBeThere = (name: string, what: string): boolean => !/\p{Surrogate}/u.test(textKey(name, what));
+
+export class RedisSet extends RedisStore<string[]> implements SharedSet {
+  override async get(key: string, options?: SessionOption): Promise<string[]> {
+    return ((await this.ask(SET_GET, key, options)) as unknown[]).map(String).sort(byText);
+  }
+
+  async has(key: string, item: string, options?: SessionOption): Promise<boolean> {
+    return mayBeThere(item, 'an element') && Number(await this.ask(SET_HAS, key, options, String(item))) === 1;
+  }
+
+  async add(key: string, item: string, options?: SessionOption): Promise<void> {
+    await this.change(SET_ADD, key, options, wellFormedKey(item, 'an element'));
+  }
+
+  async remove(key: string, item: string, options?: SessionOption): Promise<void> {
+    if (mayBeThere(item, 'an element')) await this.change(SET_REMOVE, key, options, String(item));
+  }
+}
+
+export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements SharedMap<T> {
+  override async get(key: string, options?: SessionOption): Promise<Record<string, T>> {
+    const found = ((await this.ask(MAP_GET, key, options)) as unknown[]).map(String);
+    const entries = Array.from({ length: found.length / 2 }, (_, i) => [found[2 * i]!, found[2 * i + 1]!] as const);
+    return Object.fromEntries(entries.sort(([a], [b]) => byText(a, b)).map(([name, text]) => [name, JSON.parse(text)]));
+  }
+
+  async set(key: string, name: string, value: T, options?: SessionOption): Promise<void> {
+    await this.change(MAP_SET, key, options, wellFormedKey(name, 'a name'), textOf(value));
+  }
+
+  async remove(key: string, name: string, options?: SessionOption): Promise<void> {
+    if (mayBeThere(name, 'a name')) await this.change(MAP_REMOVE, key, options, String(name));
+  }
+}
+
+export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implements SharedExpiring<T> {
+  protected override get hasEnds(): boolean {
+    return true;
+  }
+
+  override async get(key: string, options?: SessionOption): Promise<T | undefined> {
+    return valueOf(await this.ask(GET, key, options));
+  }
+
+  async set(key: string, value: T, options?: ExpiryOptions): Promise<void> {
+    await this.change(SET_UNTIL, key, options, textOf(value), leftOf(options));
+  }
+
+  setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiryOptions): Promise<void> {
+    return setMany(entries, (key, value) => this.set(key, value, options));
+  }
+
+  async touch(key: string, options: ExpiryOptions): Promise<boolean> {
+    return (await this.change(TOUCH, key, options, leftOf(options))) > 0;
+  }
+}
+
+/** What is longer than the server can count is for ever all the same. */
+function leftOf({ ttlMs }: ExpiryOptions = {}): string {
+  return ttlMs === undefined ? '' : String(Math.min(Math.ceil(checkAbove('ttlMs', ttlMs, 0)), Number.MAX_SAFE_INTEGER));
+}

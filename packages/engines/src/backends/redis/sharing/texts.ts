@@ -1,0 +1,104 @@
+/** Texts that many edit at once. The server cannot merge them: an edit is worked out here, and stored if nobody else was faster. */
+import { createHash } from 'node:crypto';
+import { wellFormedKey } from '@quorate/patterns/base';
+import { type ChangedPart, changedPart, decodeCrdt, encodeCrdt, type TextState, text } from '@quorate/patterns/crdt';
+import { invalid } from '../../../runtime/errors/engine-error.ts';
+import type { SessionOption, SharedTexts } from '../../../ports/sharing.ts';
+import { changeOf, GET, RedisStore } from './stores.ts';
+
+/** ARGV: digest of what was there, what is to be, and 1 when that is an empty text: then it only remembers what was removed. */
+const REPLACE = changeOf(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
+-- First: a server that is full refuses nothing after it.
+if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) end
+redis.call('set', KEYS[1], ARGV[4])
+if ARGV[5] ~= '1' then kept() end`);
+
+export class RedisTexts extends RedisStore<string> implements SharedTexts {
+  override async get(key: string, options?: SessionOption): Promise<string> {
+    return text.value(await this.#read(key, options));
+  }
+
+  async insert(key: string, index: number, inserted: string, options?: SessionOption): Promise<void> {
+    await this.#type(key, options, () => ({ index, count: 0, inserted }));
+  }
+
+  async remove(key: string, index: number, count: number, options?: SessionOption): Promise<void> {
+    await this.#type(key, options, () => ({ index, count, inserted: '' }));
+  }
+
+  async set(key: string, value: string, options?: SessionOption): Promise<void> {
+    await this.#type(key, options, (state) => changedPart(text.value(state), value));
+  }
+
+  async save(key: string, options?: SessionOption): Promise<Uint8Array> {
+    return encodeCrdt(text, await this.#read(key, options));
+  }
+
+  async merge(key: string, received: Uint8Array, options?: SessionOption): Promise<void> {
+    const state = readReceived(received);
+    await this.#edit(key, options, () => state);
+  }
+
+  override async delete(key: string, options?: SessionOption): Promise<boolean> {
+    let length = 0;
+    await this.#edit(key, options, (state) => {
+      length = text.length(state);
+      return text.delete(state, 0, length);
+    });
+    return length > 0;
+  }
+
+  #type(key: string, options: SessionOption | undefined, partOf: (state: TextState) => ChangedPart): Promise<void> {
+    return this.#edit(key, options, (state) => this.writer.authors.replace(this.#idOf(key), state, partOf(state)));
+  }
+
+  #idOf(key: string): string {
+    return JSON.stringify([this.name, wellFormedKey(key, 'a key')]);
+  }
+
+  async #read(key: string, options: SessionOption | undefined): Promise<TextState> {
+    return readText(await this.#inTurn(key, options, () => this.ask(GET, key, undefined)));
+  }
+
+  #edit(key: string, options: SessionOption | undefined, deltaOf: (state: TextState) => TextState): Promise<void> {
+    return this.#inTurn(key, options, () => this.#replace(key, deltaOf));
+  }
+
+  /** A call takes several rounds to the server, each of which stands in the line of its key: so this line has another name. */
+  #inTurn<T>(key: string, options: SessionOption | undefined, call: () => Promise<T>): Promise<T> {
+    const line = this.#idOf(key);
+    return this.inTime(options, () => this.order.run(line, undefined, call));
+  }
+
+  async #replace(key: string, deltaOf: (state: TextState) => TextState): Promise<void> {
+    for (;;) {
+      const stored = await this.ask(GET, key, undefined);
+      const before = readText(stored);
+      const after = text.merge(before, deltaOf(before));
+      if (after === before) return;
+      const bytes = storedOf(after);
+      if (bytes === storedOf(text.empty)) return;
+      const digest = createHash('sha1')
+        .update(String(stored ?? ''))
+        .digest('hex');
+      if ((await this.change(REPLACE, key, undefined, digest, bytes, text.length(after) === 0 ? '1' : '0')) > 0) return;
+    }
+  }
+}
+
+const storedOf = (state: TextState): string => Buffer.from(encodeCrdt(text, state)).toString('base64');
+
+function readText(stored: unknown): TextState {
+  if (stored === null || stored === undefined) return text.empty;
+  return decodeCrdt(text, new Uint8Array(Buffer.from(String(stored), 'base64')));
+}
+
+function readReceived(received: Uint8Array): TextState {
+  try {
+    return decodeCrdt(text, received);
+  } catch (error) {
+    throw Object.assign(invalid('the bytes are not the output of changes() or save() of a sharedText'), {
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,128 @@
+/** The connections over which waiters hear of their turn, by their shapes. */
+import { type EventEmitter, errorMonitor } from 'node:events';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { type Subscribe, Turns } from '../support/release-subscription.ts';
+import { Faults } from './faults.ts';
+
+/** A connection from `duplicate()` of ioredis. */
+export interface IoredisSubscriber {
+  subscribe(channel: string): Promise<unknown>;
+  unsubscribe?(channel: string): Promise<unknown>;
+  on(event: 'message', listener: (channel: string, message: string) => void): unknown;
+  call(command: string, ...args: (string | number)[]): Promise<unknown>;
+}
+
+/** A connected client from `duplicate()` of the `redis` package. */
+export interface NodeRedisSubscriber {
+  subscribe(channel: string, listener: (message: string) => void): Promise<unknown>;
+  unsubscribe?(channel: string, listener: (message: unknown) => void): Promise<unknown>;
+}
+
+/** A dedicated pub/sub connection. */
+export type RedisSubscriber = IoredisSubscriber | NodeRedisSubscriber;
+
+const warnedOf = new WeakSet<NodeRedisSubscriber>();
+
+/** One that nobody has connected keeps the question until somebody does: that may be never. */
+export function listenBy(
+  subscriber: NodeRedisSubscriber,
+  channel: string,
+  hear: (message: string) => void,
+): Promise<unknown> {
+  // Only here: a program that never listens runs with it.
+  if (Object(subscriber).options?.legacyMode === true)
+    return Promise.reject(
+      invalid('subscriber is in legacy callback mode: pass its v4 property, or a client without legacyMode'),
+    );
+  if ((subscriber as { isOpen?: unknown }).isOpen === false && !warnedOf.has(subscriber)) {
+    warnedOf.add(subscriber);
+    process.emitWarning(
+      'the Redis subscriber receives no messages until it is connected: pass await client.duplicate().connect()',
+      {
+        code: 'QUORATE_SUBSCRIBER',
+      },
+    );
+  }
+  const client = subscriber as Partial<Connecting>;
+  const isAway = client.isOpen === true && client.isReady === false && client.isPubSubActive === false;
+  if (!isAway) return subscriber.subscribe(channel, hear);
+  return whenBack(client as Connecting).then(() => subscriber.subscribe(channel, hear));
+}
+
+/** A client of `redis` with one connection. */
+interface Connecting extends EventEmitter {
+  readonly isOpen: boolean;
+  readonly isReady: boolean;
+  readonly isPubSubActive: boolean;
+}
+
+const awaited = new WeakMap<Connecting, Promise<void>>();
+
+/** With RESP2, one that gets its first subscription while it connects anew loses messages, or throws where nobody can catch it. */
+function whenBack(client: Connecting): Promise<void> {
+  const events = ['ready', 'end', errorMonitor];
+  const back =
+    awaited.get(client) ??
+    new Promise<void>((resolve, reject) => {
+      const look = (): void => {
+        if (client.isOpen && !client.isReady) return;
+        for (const event of events) client.off(event, look);
+        awaited.delete(client);
+        if (client.isReady) resolve();
+        else reject(new EngineError('unavailable', 'Redis: the subscriber was closed before it reconnected'));
+      };
+      for (const event of events) client.on(event, look);
+    });
+  awaited.set(client, back);
+  return back;
+}
+
+/** From 5.8 to 5.11, one that gets a subscription during its handshake fails at its own `INFO`, and drops all that it was asked. */
+export function subscribeWith(subscriber: IoredisSubscriber, channel: string): Promise<unknown> {
+  const subscribe = (): Promise<unknown> => Faults.of(subscriber).during(() => subscriber.subscribe(channel));
+  const client = subscriber as unknown as EventEmitter & { readonly status?: string };
+  if (client.status !== 'connect') return subscribe();
+  const over =
+    handshakes.get(client) ??
+    new Promise<void>((resolve) => {
+      const end = (): void => {
+        for (const event of HANDSHAKE_ENDS) client.off(event, end);
+        handshakes.delete(client);
+        resolve();
+      };
+      for (const event of HANDSHAKE_ENDS) client.on(event, end);
+    });
+  handshakes.set(client, over);
+  return over.then(subscribe);
+}
+
+const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
+const handshakes = new WeakMap<object, Promise<void>>();
+
+/** By channel. Engines come and go, and must not each leave a listener. */
+const turnsBy = new WeakMap<RedisSubscriber, Map<string, Turns>>();
+const hearsBy = new WeakMap<IoredisSubscriber, Map<string, (attempt: string) => void>>();
+
+export function turnsOn(subscriber: RedisSubscriber, channel: string): Turns {
+  const all = turnsBy.get(subscriber) ?? new Map<string, Turns>();
+  const turns = all.get(channel) ?? new Turns(subscribeBy(subscriber, channel));
+  turnsBy.set(subscriber, all.set(channel, turns));
+  // The application may have closed and opened it since.
+  turns.doubt();
+  return turns;
+}
+
+/** Both subscribe again by themselves when they have lost their connection. */
+function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
+  const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
+  if (typeof subscribe !== 'function')
+    throw invalid(`subscriber must be a client from duplicate(), not ${shown(subscriber)}`);
+  if (typeof call !== 'function') return (hear) => listenBy(subscriber as NodeRedisSubscriber, channel, hear);
+  const client = subscriber as IoredisSubscriber;
+  return (hear) => {
+    const hears = hearsBy.get(client) ?? new Map<string, typeof hear>();
+    if (hears.size === 0) client.on('message', (from, attempt) => hears.get(from)?.(attempt));
+    hearsBy.set(client, hears.set(channel, hear));
+    return subscribeWith(client, channel);
+  };
+}

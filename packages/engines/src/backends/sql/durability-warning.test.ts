@@ -1,0 +1,26 @@
+import { expect, test, vi } from 'vitest';
+import { mysql } from '../mysql/index.ts';
+import { postgres } from '../postgres/index.ts';
+
+const onPostgres = (commits: string) =>
+  postgres({ query: async () => ({ rows: [{ done: true, commits }], rowCount: 1 }) });
+
+/** It answers the first question only. */
+const onMysql = (flushes: number, syncs: number) =>
+  mysql({
+    query: async ({ sql }: { sql: string }) =>
+      sql.includes('@@autocommit') ? [[{ keeps: 1, flushes, syncs }], []] : Promise.reject(new Error('away')),
+  } as never);
+
+test.each([
+  ['synchronous_commit off', onPostgres('off'), 1],
+  ['synchronous_commit local', onPostgres('local'), 0],
+  ['innodb_flush_log_at_trx_commit 0', onMysql(0, 1), 1],
+  ['innodb_flush_log_at_trx_commit 2', onMysql(2, 1), 1],
+  ['sync_binlog 0', onMysql(1, 0), 1],
+  ['innodb_flush_log_at_trx_commit 1', onMysql(1, 1), 0],
+])('prepare() warns once of a server that forgets in a crash: %s', async (_setting, shared, count) => {
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  await Promise.allSettled([shared.prepare(), shared.prepare()]);
+  expect(warn.mock.calls.filter(([text]) => `${text}`.includes('a crash'))).toHaveLength(count);
+});

@@ -1,0 +1,52 @@
+import { expect, test, vi } from 'vitest';
+import type { LockHandle } from '../../features/lock/lock-handle.ts';
+import { obstacleOf, takesMaxOn, warnOfOnly } from './pool.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+const pg = (idleCount: number, waitingCount: number, max = 2) => ({ idleCount, waitingCount, options: { max } });
+const mysql2 = (free: number, waiting: number, connectionLimit = 2) => ({
+  config: { connectionLimit },
+  _freeConnections: { length: free },
+  _connectionQueue: { length: waiting },
+});
+
+test.each([
+  ['pg', pg(0, 1), pg(0, 0), pg(1, 1)],
+  ['mysql2', mysql2(0, 1), mysql2(0, 0), mysql2(1, 1)],
+  ['mysql2/promise', { pool: mysql2(0, 1) }, { pool: mysql2(0, 0) }, { pool: mysql2(1, 1) }],
+])('a pool of %s is an obstacle when somebody waits for one of its connections', (_what, full, ...others) => {
+  expect(obstacleOf(full)).toContain('none of the 2 connections');
+  for (const each of [...others, { options: { max: 1 } }]) expect(obstacleOf(each)).toBeUndefined();
+});
+
+test('a transaction on the only connection is warned of once, when a lock is held', async () => {
+  const warnings: string[] = [];
+  const warned = (warning: Error): void => void warnings.push(warning.message);
+  process.on('warning', warned);
+  const held = new Set([{ name: 'report' } as LockHandle<never>]);
+  const only = [pg(0, 0, 1), mysql2(0, 0, 1), { pool: mysql2(0, 0, 1) }, { options: { max: 1 } }];
+  for (const client of [...only, ...only, pg(0, 0), mysql2(0, 0, 0), {}]) warnOfOnly(client, held);
+  warnOfOnly(pg(0, 0, 1), new Set());
+  await new Promise((resolve) => setImmediate(resolve));
+  process.off('warning', warned);
+  expect(warnings).toEqual(only.map(() => expect.stringContaining('while this process holds report')));
+});
+
+test('a job that loses its lease while the pool has no connection is one warning, and one that ends in order is none', () =>
+  simulated(async (shared, env, { leases }) => {
+    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    Object.assign(leases, { unavailableReason: 'no connection is free' });
+    await shared.job('report', { everyMs: 60_000 }, () => pause(env, 20_000));
+    await pause(env, 180_000);
+    expect(warnings).not.toHaveBeenCalled();
+    vi.spyOn(leases, 'renew').mockReturnValue(new Promise(() => {}));
+    await pause(env, 180_000);
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('runningMax'), { code: 'QUORATE_POOL' }]]);
+    await shared.close();
+    warnings.mockRestore();
+  }));
+
+test('a single connection is asked as little as the smallest pool, and a client of unknown size as a usual one', () => {
+  expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(takesMaxOn)).toEqual([16, 16, 16, 40]);
+});

@@ -1,0 +1,126 @@
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+
+export type Ask = (...parameters: unknown[]) => unknown;
+
+const ENDED = 'the transaction has ended: await all queries inside the function that received tx';
+const NESTED =
+  'the work of once() already runs in a transaction: remove commit, rollback, begin and ORM transaction() calls, or begin the transaction first and pass it as { tx }';
+
+/** Statements that begin or end a transaction. What hides from this is noticed when the answer is stored. */
+const CONTROLS =
+  /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|--|\/\*|$)/i;
+
+/** The statement was not sent. */
+export const isRefusedControl = ({ reason }: EngineError): boolean => reason === 'nested-transaction';
+
+export const isControl = (text: unknown): boolean => typeof text === 'string' && CONTROLS.test(text);
+
+/**
+ * The connection of a pool as one transaction has it. It goes back when that ends, so that a query which nobody awaited would run within the transaction of somebody else, and be rolled
+ * back with it, or spoil it. So queries that come later are refused, and so are those that would keep the work without its answer.
+ */
+export class Loan {
+  #isOver = false;
+  /** Why the transaction can only be rolled back, if a query has shown that. */
+  undone: EngineError | undefined;
+  /** Or a stream, of `pg`. One that was left open waits for this process, and so for ever. */
+  hadCursor = false;
+
+  /** Why that statement must not be sent. */
+  refusal(text: unknown): EngineError | undefined {
+    if (this.#isOver) return invalid(ENDED);
+    if (isControl(text)) this.undone ??= new EngineError('invalid-argument', NESTED, { reason: 'nested-transaction' });
+    return this.undone;
+  }
+
+  readonly end = (): void => {
+    this.#isOver = true;
+  };
+}
+
+/** Methods of mysql2 that stand for a statement. */
+const SHORTHANDS = new Map<unknown, string>([
+  ['beginTransaction', 'begin'],
+  ['commit', 'commit'],
+  ['rollback', 'rollback'],
+]);
+
+/** With mysql2 each of them would hand the open transaction to the pool's next user. */
+const GIVINGS_BACK = new Set<unknown>(['release', 'end', Symbol.dispose, Symbol.asyncDispose]);
+const keep = async (callback?: unknown): Promise<void> => void (typeof callback === 'function' && callback());
+
+/** A connection of `pg` or `mysql2`, for as long as the loan lasts. */
+export function lend<C extends object>(
+  loan: Loan,
+  connection: C,
+  asks: readonly string[],
+  /** For an error with which the server has ended the transaction by itself: what later queries are refused with. */
+  undoneBy?: (error: unknown) => EngineError | undefined,
+): C {
+  const watched = async (asked: unknown): Promise<unknown> => {
+    try {
+      const answer = await asked;
+      // A prepared statement.
+      const { execute } = Object(answer) as { execute?: Ask };
+      return execute === undefined ? answer : Object.assign(answer as object, { execute: lent(answer, execute) });
+    } catch (error) {
+      loan.undone ??= undoneBy!(error);
+      throw error;
+    }
+  };
+  const lent =
+    (owner: unknown, ask: Ask): Ask =>
+    (...parameters) => {
+      const { text, sql, submit } = Object(parameters[0]) as Readonly<Record<string, unknown>>;
+      const refusal = loan.refusal(text ?? sql ?? parameters[0]);
+      if (refusal !== undefined) return refuse(refusal, parameters.at(-1));
+      loan.hadCursor ||= submit !== undefined;
+      if (undoneBy === undefined) return ask.apply(owner, parameters);
+      const callback = parameters.at(-1);
+      if (typeof callback !== 'function') return watched(ask.apply(owner, parameters));
+      // A connection of mysql2 that gives promises would never call it.
+      return void watched(ask.apply(owner, parameters.slice(0, -1))).then(
+        (answer) => callback(null, ...(answer as unknown[])),
+        (error) => callback(error),
+      );
+    };
+  /** By the work, as to log its queries. On the connection they would outlast the loan. */
+  const replaced = new Map<unknown, unknown>();
+  const isLent = (property: string | symbol): boolean =>
+    asks.includes(property as string) || GIVINGS_BACK.has(property) || SHORTHANDS.has(property);
+  const tx: C = new Proxy(connection, {
+    defineProperty(target, property, descriptor) {
+      if (isLent(property)) replaced.set(property, descriptor.value);
+      return isLent(property) || Reflect.defineProperty(target, property, descriptor);
+    },
+    deleteProperty: (target, property) => replaced.delete(property) || Reflect.deleteProperty(target, property),
+    // Spies take what they wrap from here.
+    getOwnPropertyDescriptor(target, property) {
+      const own = Reflect.getOwnPropertyDescriptor(target, property);
+      if (!isLent(property) || !(property in target) || own?.configurable === false) return own;
+      return {
+        value: Reflect.get(tx, property),
+        writable: true,
+        configurable: true,
+        enumerable: own?.enumerable === true,
+      };
+    },
+    get(target, property) {
+      if (replaced.has(property)) return replaced.get(property);
+      const own = Reflect.get(target, property, target);
+      // It goes back when the transaction has ended, and no sooner.
+      if (own !== undefined && GIVINGS_BACK.has(property)) return keep;
+      if (own !== undefined && SHORTHANDS.has(property))
+        return () => Promise.reject(loan.refusal(SHORTHANDS.get(property)));
+      return asks.includes(property as string) ? lent(target, own as Ask) : own;
+    },
+  });
+  return tx;
+}
+
+/** Knex asks with a callback, and would neither hear of a promise nor handle it. */
+function refuse(refusal: EngineError, callback: unknown): Promise<never> | undefined {
+  if (typeof callback !== 'function') return Promise.reject(refusal);
+  void Promise.resolve(refusal).then(callback as Ask);
+  return undefined;
+}

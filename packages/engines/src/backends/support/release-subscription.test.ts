@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import { Turns } from './release-subscription.ts';
+
+interface Listening {
+  hear(attempt: string): void;
+  ended(): void;
+}
+
+function listened(): { readonly turns: Turns; readonly all: Listening[] } {
+  const all: Listening[] = [];
+  const turns = new Turns(async (hear, ended) => all.push({ hear, ended }));
+  return { turns, all };
+}
+
+test('who begins to listen a moment late still hears of its turn', async () => {
+  const { turns, all } = listened();
+  const { signal } = new AbortController();
+  const first = turns.of('a', signal).next();
+  await Promise.resolve();
+  all[0]!.hear('b');
+  expect(await turns.of('b', signal).next()).toEqual({ value: undefined, done: false });
+  all[0]!.hear('a');
+  expect(await first).toEqual({ value: undefined, done: false });
+  expect([all.length, turns.isLive]).toEqual([1, true]);
+});
+
+test('a connection that has ended sends all away once, and the next one who waits subscribes again', async () => {
+  const { turns, all } = listened();
+  const { signal } = new AbortController();
+  const waiting = turns.of('a', signal).next();
+  await new Promise(setImmediate);
+  all[0]!.ended();
+  expect(await waiting).toEqual({ value: undefined, done: true });
+  expect(turns.isLive).toBe(false);
+  const again = turns.of('a', signal).next();
+  await new Promise(setImmediate);
+  all[0]!.ended();
+  expect([all.length, turns.isLive]).toEqual([2, true]);
+  all[1]!.hear('a');
+  expect(await again).toEqual({ value: undefined, done: false });
+});
+
+test('who has missed a turn asks more often, until it hears again', () => {
+  const { turns, all } = listened();
+  void turns.of('a', new AbortController().signal).next();
+  turns.missed();
+  expect(turns.pauseMaxMs).toBe(150);
+  all[0]!.hear('a');
+  expect(turns.pauseMaxMs).toBe(500);
+});

@@ -1,0 +1,238 @@
+/** One connection to one server, for one session. Answers come in the order of the requests: one that does not ends it. */
+import { connect, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
+import type { AddressBook } from '../net/address-book.ts';
+import { Bells } from '../../runtime/async/notifier.ts';
+import { certificateFault, namedFor } from '../net/certificates.ts';
+import { EngineError, type EngineErrorReason, messageOf } from '../../runtime/errors/engine-error.ts';
+import { nextXid, Op, WireReader, WireWriter } from './wire.ts';
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface Access {
+  readonly addresses: readonly Address[];
+  readonly book: AddressBook;
+  /** `name:password`. */
+  readonly digest: string | undefined;
+  /** Undefined: in plain text. */
+  readonly tls: ConnectionOptions | undefined;
+  /** To more than their `jute.maxbuffer` servers say nothing, but cut the connection. */
+  readonly requestMaxBytes: number;
+}
+
+/** What a session is known by. `id` 0n: a new one is wanted, or this one is over. */
+export interface Ticket {
+  readonly id: bigint;
+  readonly password: Uint8Array;
+  readonly timeoutMs: number;
+}
+
+/** What the server said no to. */
+export class ZooKeeperRefusal extends Error {
+  readonly code: number;
+
+  constructor(code: number) {
+    super(`code ${code}`);
+    this.code = code;
+  }
+}
+
+interface Waiting {
+  /** Of the request. */
+  readonly xid?: number;
+  readonly bytes?: number;
+  resolve(reader: WireReader, zxid: bigint): void;
+  reject(error: unknown): void;
+}
+
+/** How Node.js reports that the other side closed the socket. */
+const CLOSED_BY_PEER = /EPIPE|ECONNRESET|disconnected before/;
+const NOTIFICATION = -1;
+const AUTH = -4;
+export const CONNECT_MS = 1500;
+
+export class Connection {
+  /** Rings with the path of a node whose watch was triggered, once. */
+  readonly events: Bells = new Bells();
+  readonly #socket: Socket;
+  readonly #waiting: Waiting[] = [];
+  /** Joined only when a frame is whole: a list of names may have many megabytes. */
+  #chunks: Buffer[] = [];
+  #missingBytes = 0;
+  #xid = 0;
+  #failure: EngineError | undefined;
+  readonly #fail: (why: string, fault?: EngineError, reason?: EngineErrorReason) => void;
+  #silentMs = CONNECT_MS;
+  /** While an answer is waited for. Not the socket's own: each further question would put that off. */
+  #silence: NodeJS.Timeout | undefined;
+
+  private constructor(address: Address, { tls, book, requestMaxBytes }: Access) {
+    const { lookup } = book;
+    this.#socket =
+      tls === undefined
+        ? connect({ lookup, ...address })
+        : connectSecurely({ lookup, ...namedFor(address.host, tls), ...address });
+    this.#socket.setNoDelay(true);
+    let peer: string | undefined;
+    this.#socket.once('connect', () => {
+      peer = this.#socket.remoteAddress;
+    });
+    // The hello leaves only then, and this process may have been busy before.
+    for (const step of ['lookup', 'connect', 'secureConnect']) this.#socket.once(step, () => this.#awaitAnswer());
+    const where = `${address.host}:${address.port}`;
+    const fail = (why: string, fault?: EngineError, reason?: EngineErrorReason): void => {
+      if (this.#waiting.length > 0) book.failed(peer);
+      // Whoever reads this did not ask yet, or does not know what became of it.
+      this.#failure ??=
+        fault ?? new EngineError('unavailable', `ZooKeeper: ${where}: ${why}`, { reason, outcome: 'not-applied' });
+      this.#socket.destroy();
+      clearTimeout(this.#silence);
+      this.events.end();
+      const { code, message, cause } = this.#failure;
+      const lost = new EngineError(code, message, { reason: this.#failure.reason, cause });
+      for (const waiting of this.#waiting.splice(0))
+        waiting.reject((waiting.bytes ?? 0) > requestMaxBytes ? tooLarge(message, requestMaxBytes) : lost);
+    };
+    this.#socket.on('error', (error) => {
+      const reason = CLOSED_BY_PEER.test(messageOf(error)) ? 'connection-closed' : undefined;
+      fail(messageOf(error), tls && certificateFault('ZooKeeper', where, error), reason);
+    });
+    this.#socket.on('close', () => fail('the connection was closed', undefined, 'connection-closed'));
+    this.#fail = fail;
+    this.#socket.on('data', (chunk) => {
+      try {
+        this.#hear(chunk);
+      } catch (error) {
+        fail(`malformed response: ${messageOf(error)}`);
+      }
+    });
+  }
+
+  /** `silentMs`: how long an answer may take before the connection is given up. */
+  static async open(
+    address: Address,
+    ticket: Ticket,
+    access: Access,
+    silentMs: number,
+  ): Promise<{ readonly connection: Connection; readonly ticket: Ticket }> {
+    const { digest } = access;
+    const connection = new Connection(address, access);
+    const hello = new WireWriter().int(0).long(0n).int(ticket.timeoutMs).long(ticket.id).bytes(ticket.password);
+    const answered = new Promise<WireReader>((resolve, reject) => connection.#waiting.push({ resolve, reject }));
+    connection.#awaitAnswer();
+    connection.#socket.write(hello.boolean(false).frame());
+    const answer = await answered;
+    answer.int();
+    const [timeoutMs, id, password] = [answer.int(), answer.long(), answer.bytes()];
+    connection.#silentMs = silentMs;
+    // Any name is taken: whatever follows is refused if the name is not allowed to do it.
+    if (digest !== undefined && id !== 0n) {
+      const auth = new WireWriter().int(AUTH).int(Op.auth).int(0).text('digest').text(digest);
+      connection.#socket.write(auth.frame());
+    }
+    return { connection, ticket: { id, password, timeoutMs } };
+  }
+
+  get isClosed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /** Open, and no answer is waited for. */
+  get isIdle(): boolean {
+    return !this.isClosed && this.#waiting.length === 0;
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+
+  ask<T>(type: number, write: (writer: WireWriter) => void, read: (reader: WireReader, zxid: bigint) => T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#failure !== undefined) return reject(this.#failure);
+      this.#xid = nextXid(this.#xid);
+      const writer = new WireWriter().int(this.#xid).int(type);
+      write(writer);
+      // A process that waits for an answer must live on.
+      this.#socket.ref();
+      const frame = writer.frame();
+      this.#waiting.push({
+        xid: this.#xid,
+        bytes: frame.length,
+        resolve: (reader, zxid) => resolve(read(reader, zxid)),
+        reject,
+      });
+      if (this.#waiting.length === 1) this.#awaitAnswer();
+      this.#socket.write(frame);
+    });
+  }
+
+  #awaitAnswer(): void {
+    clearTimeout(this.#silence);
+    // What came while this process stood still is read first.
+    const look = (): void =>
+      void setImmediate(
+        () =>
+          this.#silence === timer && this.#waiting.length > 0 && this.#fail('no response', undefined, 'no-response'),
+      );
+    const timer = setTimeout(look, this.#silentMs).unref();
+    this.#silence = timer;
+  }
+
+  #hear(chunk: Buffer): void {
+    this.#awaitAnswer();
+    this.#chunks.push(chunk);
+    this.#missingBytes -= chunk.length;
+    if (this.#missingBytes > 0) return;
+    let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
+    for (;;) {
+      const end = 4 + (rest.length < 4 ? 0 : rest.readInt32BE(0));
+      this.#missingBytes = end - rest.length;
+      if (this.#missingBytes > 0) break;
+      this.#receiveFrame(rest.subarray(4, end));
+      rest = rest.subarray(end);
+    }
+    this.#chunks = rest.length === 0 ? [] : [rest];
+  }
+
+  #receiveFrame(frame: Buffer): void {
+    const reader = new WireReader(frame);
+    // The answer to the greeting has no header.
+    if (this.#xid === 0 && this.#waiting.length === 1) return this.#next()!.resolve(reader, 0n);
+    const [xid, zxid, code] = [reader.int(), reader.long(), reader.int()];
+    if (xid === NOTIFICATION) {
+      reader.int();
+      reader.int();
+      this.events.ring(reader.text());
+      return;
+    }
+    if (xid === AUTH && code !== 0) {
+      const why = 'ZooKeeper: the server does not accept digest authentication';
+      return this.#fail(why, new EngineError('refused', why, { outcome: 'not-applied' }));
+    }
+    if (xid < 0) return;
+    const [waiting] = this.#waiting;
+    if (waiting?.xid !== xid) return this.#fail('a response arrived out of order');
+    if (code === 0) waiting.resolve(reader, zxid);
+    else waiting.reject(new ZooKeeperRefusal(code));
+    // Only now: if it cannot be read, its caller fails with the others.
+    this.#next();
+  }
+
+  #next(): Waiting | undefined {
+    const waiting = this.#waiting.shift();
+    if (this.#waiting.length === 0) this.#socket.unref();
+    return waiting;
+  }
+}
+
+function tooLarge(message: string, maxBytes: number): EngineError {
+  const advice =
+    'store less data per record or log, or raise jute.maxbuffer on the servers and set requestMaxBytes to match';
+  return new EngineError('refused', `${message} during a request of more than ${maxBytes} bytes: ${advice}`, {
+    reason: 'too-large',
+    outcome: 'unknown',
+  });
+}

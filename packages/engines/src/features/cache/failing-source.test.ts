@@ -1,0 +1,150 @@
+import { describe, expect, test } from 'vitest';
+import { Coordinator } from '../../coordinator.ts';
+import type { AcquireRequest } from '../../ports/backend.ts';
+import { pause } from '../../runtime/async/time.ts';
+import { type Instance, simulated } from './instances.fixture.ts';
+
+describe('a cache', () => {
+  test('gives the old value to a new instance for all of staleMs, though its source has failed', () =>
+    simulated(3, async (env, ...instances) => {
+      let loads = 0;
+      const load = async (): Promise<string> => (loads++ === 0 ? 'old' : Promise.reject(new Error('away')));
+      for (const { shared } of instances) {
+        expect(await shared.cache('c', load, { freshMs: 1000, staleMs: 600_000 }).get('a')).toBe('old');
+        await pause(env, 120_000);
+      }
+      expect(loads).toBe(3);
+    }));
+
+  test('a source that fails is asked once a second for all, and the old value stands in while it may', () =>
+    simulated(3, async (env, ...instances) => {
+      let loads = 0;
+      let isDown = false;
+      const errors: string[] = [];
+      const load = (): number => {
+        loads += 1;
+        if (isDown) throw new Error('down');
+        return loads;
+      };
+      const onError = (key: string, error: unknown): void => void errors.push(`${key} ${(error as Error).message}`);
+      const options = { freshMs: 1000, staleIfErrorMs: 10_000, onError };
+      const caches = instances.map(({ shared }) => shared.cache('a', load, options));
+      const get = (): Promise<unknown[]> =>
+        Promise.all(caches.map((cache) => cache.get('x').catch((error: Error) => error.message)));
+      expect(await get()).toEqual([1, 1, 1]);
+      isDown = true;
+      await pause(env, 2000);
+      for (let i = 0; i < 50; i++) {
+        expect(await get()).toEqual([1, 1, 1]);
+        await pause(env, 100);
+      }
+      expect(loads).toBeLessThan(12);
+      expect(errors[0]).toBe('x down');
+      await pause(env, 10_000);
+      expect(await get()).toEqual(Array(3).fill('down'));
+      isDown = false;
+      await pause(env, 1500);
+      expect(new Set(await get()).size).toBe(1);
+    }));
+
+  test.each([
+    [600_000, 'old'],
+    [0, expect.stringContaining('exceeded loadMs')],
+  ])(
+    'a source that hangs is asked by one, and with staleIfErrorMs %i all get what that one gets',
+    (staleIfErrorMs, expected) =>
+      simulated(6, async (env, ...instances) => {
+        const options = { freshMs: 100, staleIfErrorMs, loadMs: 2000 };
+        await instances[0]!.shared.cache('a', () => 'old', options).get('x');
+        await pause(env, 300);
+        let loads = 0;
+        const load = (): Promise<string> => new Promise(() => loads++);
+        const got = instances.map(({ shared }) =>
+          shared
+            .cache('a', load, options)
+            .get('x')
+            .catch(({ message }) => message),
+        );
+        expect([await Promise.all(got), loads]).toEqual([Array(6).fill(expected), 1]);
+      }),
+  );
+
+  test('an old value stands in for no longer because its source takes long to fail', () =>
+    simulated(1, async (env, first) => {
+      let isDown = false;
+      const load = async (): Promise<string> => {
+        if (!isDown) return 'old';
+        await pause(env, 3000);
+        throw new Error('down');
+      };
+      const cache = first!.shared.cache('a', load, { freshMs: 1000, staleMs: 5000, staleIfErrorMs: 5000 });
+      await cache.get('x');
+      isDown = true;
+      // Fetched behind the old value, which is 6 seconds old when that fails.
+      await pause(env, 2900);
+      expect(await cache.get('x')).toBe('old');
+      await pause(env, 4100);
+      await expect(cache.get('x')).rejects.toThrow('down');
+    }));
+
+  test('a source that is down keeps nobody waiting for longer than until it is asked the next time, on whichever instance', () =>
+    simulated(8, async (env, ...instances) => {
+      let loads = 0;
+      const load = (): never => {
+        loads += 1;
+        throw new TypeError('down');
+      };
+      const waits: number[] = [];
+      const endsAt = env.clock.monotonic() + 20_000;
+      const read = async ({ shared }: Instance): Promise<void> => {
+        const cache = shared.cache('a', load, { freshMs: 60_000 });
+        while (env.clock.monotonic() < endsAt) {
+          const since = env.clock.monotonic();
+          await expect(cache.get('x')).rejects.toMatchObject({ name: 'TypeError', message: 'down' });
+          waits.push(env.clock.monotonic() - since);
+        }
+      };
+      await Promise.all(instances.map(read));
+      expect(Math.max(...waits)).toBeLessThan(1400);
+      expect(loads).toBeLessThan(30);
+    }));
+
+  test('a source that has failed is asked again as soon on an engine whose leases cannot be made shorter', () =>
+    simulated(1, async (env, first) => {
+      const engine = first!.shared.backend;
+      const { leases } = engine;
+      const long = {
+        acquire: (request: AcquireRequest) => leases.acquire({ ...request, ttlMs: Math.max(request.ttlMs, 10_000) }),
+        renew: async () => true,
+        release: (name: string, attempt: string) => leases.release(name, attempt),
+      };
+      const guarantees = { ...engine.guarantees, ttlMinMs: 10_000 };
+      const shared = new Coordinator({ ...engine, guarantees, leases: long }, env);
+      let isDown = true;
+      const load = (): string => {
+        if (isDown) throw new Error('down');
+        return 'up';
+      };
+      const cache = shared.cache('a', load, { freshMs: 60_000 });
+      await expect(cache.get('x')).rejects.toThrow('down');
+      isDown = false;
+      const since = env.clock.monotonic();
+      expect(await cache.get('x')).toBe('up');
+      expect(env.clock.monotonic() - since).toBeLessThan(1400);
+    }));
+});
+
+test.each([
+  [500, { message: 'no such rate', status: 404 }],
+  [5000, { code: 'timed-out', retryable: true }],
+])('who has waited in another instance for a load of %d ms can tell its error as well', (ms, marks) =>
+  simulated(2, async (env, ...instances) => {
+    const error = Object.assign(new Error('no such rate'), { status: 404, code: 1n });
+    const load = () => pause(env, ms).then(() => Promise.reject(error));
+    const told = instances.map(async ({ shared }, i) => {
+      await pause(env, 400 * i);
+      return shared.cache('c', load, { freshMs: 60_000, loadMs: 1000 }).get('a');
+    });
+    expect(await Promise.allSettled(told)).toMatchObject([{ reason: marks }, { reason: marks }]);
+  }),
+);

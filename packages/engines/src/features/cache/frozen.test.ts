@@ -1,0 +1,114 @@
+import { Instant, WallTime } from '@quorate/patterns/base';
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../../coordinator.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { encode } from './kept.ts';
+
+const options = { freshMs: 2000, staleMs: 2000, onError() {} };
+
+/** `freeze` lets time pass in which nothing runs. */
+function freezing({ clock, timers, random }: EngineEnv) {
+  let frozenMs = 0;
+  const shared = memory({
+    clock: {
+      monotonic: () => Instant.add(clock.monotonic(), frozenMs),
+      wall: () => WallTime.of(clock.wall() + frozenMs),
+    },
+    timers: { at: (when, fire) => timers.at(Instant.add(when, -frozenMs), fire) },
+    random,
+  });
+  const freeze = (ms: number): void => {
+    frozenMs += ms;
+  };
+  return { shared, freeze };
+}
+
+test('a value grows old while its process is frozen in storing it', () =>
+  simulated(async (_other, env) => {
+    const { shared, freeze } = freezing(env);
+    const { records } = shared.backend;
+    const put = records.put.bind(records);
+    vi.spyOn(records, 'put').mockImplementationOnce((...given) => put(...given).finally(() => freeze(25_000)));
+    let loads = 0;
+    const cache = shared.cache('c', () => ++loads, options);
+    expect([await cache.get('k'), await cache.get('k')]).toEqual([1, 2]);
+  }));
+
+test.each([0, 600_000])('after a freeze nobody joins a refresh whose time is up (%d)', (staleIfErrorMs) =>
+  simulated(async (_other, env) => {
+    const { shared, freeze } = freezing(env);
+    let loads = 0;
+    const cache = shared.cache('c', async () => (++loads === 2 ? pause(env, 60_000) : loads), {
+      ...options,
+      staleIfErrorMs,
+    });
+    await cache.get('k');
+    await pause(env, 2500);
+    await cache.get('k');
+    await pause(env, 100);
+    freeze(12_000);
+    expect(await cache.get('k')).toBe(3);
+  }),
+);
+
+test.each(['loading', 'reading', 'reading the server time'])(
+  'no value is fresh for longer after a freeze in %s',
+  (when) =>
+    simulated(async (_other, env) => {
+      const { shared, freeze } = freezing(env);
+      let loads = 0;
+      const load = (): number => {
+        if (when === 'loading' && loads === 0) freeze(25_000);
+        return ++loads;
+      };
+      const open = () =>
+        shared.cache('c', load, { freshMs: 20_000, staleIfErrorMs: 600_000, loadMs: 1000, onError() {} });
+      if (when !== 'loading') await open().get('k');
+      const engine = shared.backend;
+      const [get, now] = [engine.records.get.bind(engine.records), engine.now!.bind(engine)];
+      const stall = (): void => freeze(25_000);
+      if (when === 'reading') vi.spyOn(engine.records, 'get').mockImplementationOnce((key) => get(key).finally(stall));
+      if (when === 'reading the server time')
+        Object.assign(engine, { now: vi.fn(now).mockImplementationOnce(() => now().finally(stall)) });
+      const cache = open();
+      await cache.get('k');
+      expect(await cache.get('k')).toBe(2);
+    }),
+);
+
+test.each([
+  ['value', 600_000, {}],
+  ['error', 0, { isFailing: true, failure: { name: 'Error', message: 'long ago' } }],
+])('who was frozen while he waited for another is given no old %s', (_what, staleIfErrorMs, kept) =>
+  simulated(async (_other, env) => {
+    const { shared, freeze } = freezing(env);
+    const { leases, records } = shared.backend;
+    const acquire = vi.spyOn(leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
+    const given = shared.cache('c', () => 'new', { freshMs: 1000, staleIfErrorMs }).get('k');
+    await pause(env, 500);
+    await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }), 0n);
+    freeze(25_000);
+    await pause(env, 500);
+    acquire.mockRestore();
+    expect(await given).toBe('new');
+  }),
+);
+
+test('who stands still for good within a forget keeps others from fetching for two seconds, not for loadMs', () =>
+  simulated(async (shared, env, engine) => {
+    const slow = { ...options, loadMs: 60_000 };
+    const { acquire } = engine.leases;
+    vi.spyOn(engine.leases, 'acquire').mockImplementationOnce((request) =>
+      acquire.call(engine.leases, request).then(() => new Promise(() => {})),
+    );
+    const failed = expect(shared.cache('c', () => 1, slow).invalidate('k')).rejects.toMatchObject({
+      code: 'timed-out',
+    });
+    await pause(env, 10);
+    const since = env.clock.monotonic();
+    expect(await new Coordinator(engine, env).cache('c', () => 2, slow).get('k')).toBe(2);
+    expect(env.clock.monotonic() - since).toBeLessThan(2500);
+    await failed;
+  }));

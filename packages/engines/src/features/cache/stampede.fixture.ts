@@ -1,0 +1,33 @@
+import { expect } from 'vitest';
+import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+/** Readers in all processes, and few loads. */
+export async function cacheInTrouble(seed: bigint): Promise<void> {
+  let [loads, answers] = [0, 0];
+  await troubledWorld({
+    seed,
+    troubleMs: 60_000,
+    async main(shared, env) {
+      const random = env.random.stream('readers');
+      const load = async (): Promise<number> => {
+        loads += 1;
+        await pause(env, random.below(100));
+        return loads;
+      };
+      const cache = shared.cache('a', load, { freshMs: 2000, staleMs: 1000, loadMs: 3000 });
+      const read = async (): Promise<void> => {
+        for (;;) {
+          await pause(env, random.below(100));
+          await cache.get('x');
+          answers += 1;
+        }
+      };
+      await Promise.all([read(), read(), read()]);
+    },
+    until: () => true,
+  });
+  // Once in two seconds, and once more for each question to the engine that was lost.
+  const what = `seed ${seed}: ${loads} loads, ${answers} answers`;
+  expect([loads > 15, loads < 100, answers > 1000], what).toEqual([true, true, true]);
+}

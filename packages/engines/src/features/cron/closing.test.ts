@@ -1,0 +1,94 @@
+import { expect, test, vi } from 'vitest';
+import { PortLink } from '../../conformance/port-link.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { pause, wait } from '../../runtime/async/time.ts';
+import type { JobContext } from './options.ts';
+
+test.each([
+  [5000, 1, 5],
+  [600_000, 0, 30],
+])('with a jobsMs of %d, a run of 30 s begins anew %i times, and close takes %i s', (jobsMs, again, seconds) =>
+  simulated(async (other, env, engine) => {
+    const shared = new Coordinator<never>(engine, env);
+    const work = async ({ signal }: JobContext<never>): Promise<void> => {
+      await wait(env, 30_000, signal);
+      await shared.lock('report').run(() => {});
+    };
+    await (await shared.job('x', { everyMs: 1e10 }, work)).runNow();
+    await pause(env, 100);
+    const [elsewhere, next] = [vi.fn(), vi.fn()];
+    await other.job('x', { everyMs: 1e10 }, elsewhere);
+    await shared.job('y', { everyMs: 1000 }, next);
+    const since = env.clock.monotonic();
+    await Promise.all([shared.close({ jobsMs }), shared.close()]);
+    expect(Math.round((env.clock.monotonic() - since) / 1000)).toBe(seconds);
+    await pause(env, 60_000);
+    expect(elsewhere).toHaveBeenCalledTimes(again);
+    expect(next).not.toHaveBeenCalled();
+  }),
+);
+
+test('a run whose claim has lost its answer at close is left to another instance', () =>
+  simulated(async (other, env, engine) => {
+    const shared = new Coordinator<never>(engine, env);
+    const [work, options] = [vi.fn(), { everyMs: 60_000, attemptsMax: 1 }];
+    await shared.job('x', options, work);
+    const put = engine.records.put.bind(engine.records);
+    await new Promise((resolve) => {
+      vi.spyOn(engine.records, 'put').mockImplementationOnce(async (...given) => {
+        await put(...given);
+        resolve(shared.close());
+        throw new EngineError('unavailable', 'no answer');
+      });
+    });
+    const job = await other.job('x', options, work);
+    await pause(env, 20_000);
+    expect(await job.history()).toMatchObject([{ outcome: 'done' }]);
+    expect(work).toHaveBeenCalledOnce();
+  }));
+
+test.each([
+  [{ jobsMs: 300_000 }, 30_000],
+  [{}, 9200],
+])('close(%j) waits through an outage of %i ms to write down the end of a run', (options, awayMs) =>
+  simulated(async (other, env, engine) => {
+    const link = new PortLink();
+    const shared = new Coordinator(link.before(engine), env);
+    await (await shared.job('x', { everyMs: 1e10 }, () => link.set('cut'))).runNow();
+    await pause(env, 100);
+    void pause(env, awayMs).then(() => link.set('pass'));
+    await shared.close(options);
+    expect(await other.jobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
+  }),
+);
+
+test('an end that is not written down is told before close resolves, once', () =>
+  simulated(async (_other, env, engine) => {
+    const [link, onError] = [new PortLink(), vi.fn()];
+    const shared = new Coordinator(link.before(engine), env);
+    await (await shared.job('x', { everyMs: 1e10, onError }, () => link.set('cut'))).runNow();
+    await pause(env, 100);
+    await shared.close({ timeoutMs: 1000 });
+    expect(String(onError.mock.calls)).toContain('may run again');
+    await pause(env, 60_000);
+    expect(onError).toHaveBeenCalledOnce();
+  }));
+
+test('another instance goes on soon with a run that was given back, however long its lease', () =>
+  simulated(async (shared, env, engine) => {
+    const options = { everyMs: 86_400_000, ttlMs: 1_800_000 };
+    const job = await shared.job('report', options, async ({ signal }) => {
+      await new Promise((_resolve, reject) => signal.addEventListener('abort', reject));
+    });
+    await job.runNow();
+    await pause(env, 1000);
+    const [other, work] = [new Coordinator(engine, env), vi.fn()];
+    await other.job('report', options, work);
+    await pause(env, 1000);
+    await shared.close();
+    await pause(env, 11_000);
+    expect(work).toHaveBeenCalledOnce();
+    await other.close();
+  }));

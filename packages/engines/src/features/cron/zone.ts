@@ -1,0 +1,51 @@
+/** The clocks of a time zone. Local times are milliseconds as if that zone were UTC. */
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+
+const DAY_MS = 86_400_000;
+/** `BST` is taken for Bangladesh, `AST` for Alaska, and `EST` has no summer. */
+const AMBIGUOUS = /^(?!UTC|UCT|GMT|[CEMW]ET)[a-z]{2}T$/i;
+
+export function checkZone(timeZone: string): void {
+  let meant: string;
+  try {
+    meant = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    throw invalid(`timeZone must be an IANA name such as 'Europe/Berlin', not ${shown(timeZone)}`);
+  }
+  if (!AMBIGUOUS.test(timeZone)) return;
+  const message = `timeZone ${timeZone} is interpreted as ${meant}: use the name of a region, such as 'Europe/London'`;
+  process.emitWarning(message, { code: 'QUORATE_JOB' });
+}
+
+export class Zone {
+  readonly #format: Intl.DateTimeFormat;
+
+  constructor(timeZone: string) {
+    this.#format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+  }
+
+  localOf(time: number): number {
+    return time + this.#offsetMs(time);
+  }
+
+  /** When the clocks are set forward over that local time; undefined when they show it. */
+  skips(local: number): number | undefined {
+    const [beforeMs, afterMs] = [this.#offsetMs(local - DAY_MS), this.#offsetMs(local + DAY_MS)];
+    let [from, to] = [local - afterMs, local - beforeMs];
+    if (from >= to || this.#offsetMs(from) !== beforeMs || this.#offsetMs(to) !== afterMs) return undefined;
+    while (to - from > 1) {
+      const middle = Math.floor((from + to) / 2);
+      if (this.#offsetMs(middle) === beforeMs) from = middle;
+      else to = middle;
+    }
+    return to;
+  }
+
+  /** Written as `GMT-02:00`, and as `GMT` where there is none. */
+  #offsetMs(time: number): number {
+    const name = this.#format.formatToParts(time).find(({ type }) => type === 'timeZoneName')!.value;
+    const [, sign, ...parts] = /([+-])(\d+):(\d+)(?::(\d+))?/.exec(name) ?? [];
+    const [hours = 0, minutes = 0, seconds = 0] = parts.map((part) => Number(part ?? 0));
+    return (sign === '-' ? -1000 : 1000) * (hours * 3600 + minutes * 60 + seconds);
+  }
+}

@@ -1,0 +1,302 @@
+import { type Instant, offAbort, onAbort, WallTime } from '@quorate/patterns/base';
+import {
+  Snowflake,
+  TWITTER_LAYOUT,
+  WorkerIdLease,
+  type WorkerIdLeaseEffect,
+  type WorkerIdLeaseInput,
+} from '@quorate/patterns/ids';
+import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
+import type { Lines } from '../lock/wait-queues.ts';
+import type { Place } from '../lock/lock.ts';
+import type { AcquireOptions } from '../lock/wait-limit.ts';
+import { ttlOn } from '../lock/ttl.ts';
+import { type EngineEnv, rest } from '../../runtime/async/time.ts';
+import { Numbers } from './numbers.ts';
+
+/** Options of `shared.ids()`. */
+export interface IdsOptions {
+  /** Maximum number of concurrent generators, from 1 to 1,024. Must be the same in all processes. Default 1,024. */
+  readonly processesMax?: number;
+  /**
+   * Lease duration of the worker id, in milliseconds. Ids can be generated for half of this time while the backend is
+   * unreachable. Default 30,000.
+   */
+  readonly ttlMs?: number;
+}
+
+const READY: Names<AcquireOptions> = { signal: true };
+
+const PROCESSES_MAX = 2 ** TWITTER_LAYOUT.workerBits;
+/** A clock that shows another time than ids can hold is wrong, and would spoil the number for whoever has it next. */
+const EPOCH_MS = TWITTER_LAYOUT.epochMs;
+const END_MS = EPOCH_MS + 2 ** TWITTER_LAYOUT.timeBits;
+/** So much time more than the lease lasts is set aside for ids: of each millisecond there are 4,096. */
+const AHEAD_MS = 1000;
+/** Between two questions to an engine that does not answer. */
+const AGAIN_MS = 1000;
+
+/**
+ * Generates unique 64-bit Snowflake ids as decimal strings. Each process leases a worker id, so generating an id needs
+ * no request. Create it with `shared.ids()`.
+ */
+export class Ids implements AsyncDisposable {
+  /** The name within which the ids are unique. */
+  readonly name: string;
+  readonly #env: EngineEnv;
+  readonly #lease: WorkerIdLease;
+  readonly #numbers: Numbers;
+  readonly #lines: Lines;
+  readonly #processesMax: number;
+  #generator: { readonly snowflake: Snowflake; readonly token: number } | undefined;
+  #timer: Disposable | undefined;
+  #hasEnded = false;
+  /** Why there is no number, as far as that is known. */
+  #problem: unknown;
+  readonly #releases = new Set<Promise<void>>();
+  /** While everything is being closed, the number is kept to its end by those who finish their work, and not asked for again. One that is still starting has no work. */
+  readonly #stopAsking = {
+    handleEvent: (): void => (this.#generator === undefined ? void this.close() : this.#timer?.[Symbol.dispose]()),
+  };
+  /** Aborts for whoever waits for a number. */
+  #change = new AbortController();
+  #claimedAt = Number.NEGATIVE_INFINITY;
+  #claiming: Promise<void> | undefined;
+  #hasWarned = false;
+
+  /**
+   * Resolves with a worker id. Retries while the backend is unreachable or all worker ids are in use.
+   * @internal
+   */
+  static async open<Tx>(place: Place<Tx>, name: string, options: IdsOptions = {}): Promise<Ids> {
+    const ids = new Ids(place as unknown as Place<unknown>, name, options);
+    try {
+      await ids.#begin();
+      return ids;
+    } catch (error) {
+      await ids.close();
+      throw error;
+    }
+  }
+
+  private constructor(
+    place: Place<unknown>,
+    name: string,
+    { processesMax = PROCESSES_MAX, ttlMs: askedMs }: IdsOptions,
+  ) {
+    if (!Number.isInteger(processesMax) || processesMax < 1 || processesMax > PROCESSES_MAX)
+      throw invalid(`processesMax must be an integer from 1 to ${PROCESSES_MAX}, not ${shown(processesMax)}`);
+    const { env, engine, lines } = place;
+    const ttlMs = ttlOn(engine, askedMs, 30_000);
+    this.name = checkName(name);
+    this.#env = env;
+    this.#lines = lines;
+    this.#processesMax = processesMax;
+    this.#numbers = new Numbers(env, engine, name, ttlMs);
+    this.#lease = new WorkerIdLease({
+      workers: processesMax,
+      first: env.random.stream('engine numbers').below(processesMax),
+      ttlMs,
+      reserveMs: ttlMs + AHEAD_MS,
+      retryMs: Math.min(AGAIN_MS, ttlMs / 10),
+    });
+  }
+
+  /** The worker id of this process, or undefined while it has none. */
+  get worker(): number | undefined {
+    return this.#lease.grant(this.#env.clock.monotonic())?.worker;
+  }
+
+  /**
+   * Returns an id greater than all that this generator has returned. Throws an `EngineError` if it has no valid worker
+   * id, usually because the backend has been unreachable for more than half of `ttlMs`.
+   */
+  next(): string {
+    if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
+    const { clock } = this.#env;
+    const generator = this.#generator;
+    const grant = this.#lease.grant(clock.monotonic());
+    if (generator === undefined || grant === undefined || !this.#hasNumber) {
+      const cause = this.#problem;
+      const why = cause === undefined ? 'its lease was not renewed in time, or the backend lost it' : messageOf(cause);
+      const message = `${this.name}: this process has lost its worker id and has no new one yet: ${why}`;
+      throw new EngineError('unavailable', message, { outcome: 'not-applied', cause });
+    }
+    // A clock that was put right has passed what was set aside: until the engine is asked again, ids are behind it, and leave room for more.
+    const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, grant.notAfter - AHEAD_MS / 2)));
+    if (id.kind === 'id') return id.toString();
+    const message = `${this.name}: the ids reserved until the next renewal are used up, at more than four million per second: try again shortly`;
+    throw new EngineError('unavailable', message, { outcome: 'not-applied', retryAfterMs: id.ms });
+  }
+
+  /**
+   * Resolves when `next()` can generate an id. That is immediately, unless the worker id has to be leased again after a
+   * process pause or an outage. Rejects on permanent errors.
+   */
+  async ready(options: AcquireOptions = {}): Promise<void> {
+    checkKnown('ids.ready', options, READY);
+    for (let before = this.#problem; this.#hasEnded || !this.#hasNumber; ) {
+      if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
+      for (const signal of [options.signal, this.#lines.closing]) signal?.throwIfAborted();
+      const problem = this.#problem;
+      // What was lost while this process stood still is asked for again.
+      const mayPass = problem instanceof EngineError && (problem.retryable || problem.code === 'lease-lost');
+      if (problem !== undefined && problem !== before && !mayPass) throw problem;
+      before = problem;
+      await rest(this.#env, AGAIN_MS, options.signal, this.#lines.closing, this.#change.signal);
+    }
+  }
+
+  /** By the clock, unless ids are ahead of it: those of this process, as it was set back, or those of whoever had the number before. Nobody waits for a clock. */
+  get #time(): WallTime {
+    const { clock } = this.#env;
+    const wall = clock.wall();
+    const before = this.#lease.grant(clock.monotonic())?.notBefore ?? 0;
+    return WallTime.of(
+      Math.max(wall < EPOCH_MS || wall >= END_MS ? EPOCH_MS : wall, before, this.#generator?.snowflake.usedUntil ?? 0),
+    );
+  }
+
+  /** Releases the worker id. Idempotent. */
+  async close(): Promise<void> {
+    if (!this.#hasEnded) {
+      this.#hasEnded = true;
+      this.#changed();
+      offAbort(this.#lines.closing, this.#stopAsking);
+      this.#timer?.[Symbol.dispose]();
+      this.#step({ kind: 'stop', used: this.#generator?.snowflake.usedUntil ?? WallTime.of(0) });
+      // A start that `close` ends does not wait for its engine: `close` does, for a moment.
+      if (this.#generator === undefined && this.#lines.closing.aborted)
+        void this.#lines.leaves(this.#numbers.withdraw(this.#claiming));
+      else this.#giveBack(this.#numbers.withdraw());
+    }
+    await Promise.all(this.#releases);
+  }
+
+  /** @deprecated Use {@link Ids.close}. */
+  end(): Promise<void> {
+    return this.close();
+  }
+
+  /** Calls `close()`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  async #begin(): Promise<void> {
+    this.#lines.closing.throwIfAborted();
+    onAbort(this.#lines.closing, this.#stopAsking);
+    this.#step({ kind: 'start', wall: this.#time });
+    await this.ready();
+  }
+
+  get #hasNumber(): boolean {
+    const token = this.#lease.grant(this.#env.clock.monotonic())?.fencingToken;
+    return token !== undefined && token === this.#generator?.token;
+  }
+
+  #changed(): void {
+    this.#change.abort();
+    this.#change = new AbortController();
+  }
+
+  #step(input: WorkerIdLeaseInput): void {
+    const { clock, timers } = this.#env;
+    const effects: WorkerIdLeaseEffect[] = [];
+    const now = clock.monotonic();
+    this.#lease.step(input, now, effects);
+    for (const effect of effects) this.#run(effect, now);
+    this.#follow();
+    this.#timer?.[Symbol.dispose]();
+    const { deadline } = this.#lease;
+    if (deadline === undefined || this.#hasEnded || this.#lines.closing.aborted) return;
+    this.#timer = timers.at(deadline, () => this.#step({ kind: 'tick', wall: this.#time }));
+  }
+
+  /** Makes the generator that belongs to what is granted now. */
+  #follow(): void {
+    const grant = this.#lease.grant(this.#env.clock.monotonic());
+    if (grant === undefined) return;
+    const { worker, fencingToken, notBefore, notAfter } = grant;
+    if (this.#generator?.token === fencingToken) return this.#generator.snowflake.reserve(notAfter);
+    const last = Math.max(notBefore ?? 0, this.#generator?.snowflake.usedUntil ?? 0);
+    // So far nothing can be made with it: the next renewal sets time aside behind that.
+    if (last >= notAfter) return;
+    const snowflake = new Snowflake({
+      worker,
+      clock: { kind: 'borrow', maxMs: Number.POSITIVE_INFINITY },
+      notAfter,
+      ...(last > 0 && { notBefore: WallTime.of(last) }),
+    });
+    this.#generator = { snowflake, token: fencingToken };
+    this.#problem = undefined;
+    this.#changed();
+  }
+
+  /** `sentAt`: as the lease was told. It knows its requests by that. */
+  #run(effect: WorkerIdLeaseEffect, sentAt: Instant): void {
+    switch (effect.kind) {
+      case 'claim': {
+        const { worker, ttlMs, reservedUntil } = effect;
+        this.#claimedAt = sentAt;
+        this.#claiming = this.#numbers.claim(worker, '', ttlMs, reservedUntil).then(
+          (claimed) =>
+            this.#answered(
+              claimed === undefined
+                ? { kind: 'taken', worker, wall: this.#time }
+                : { kind: 'claimed', worker, ...claimed, sentAt },
+            ),
+          (error: unknown) => this.#failed(error, sentAt),
+        );
+        return;
+      }
+      case 'renew': {
+        const { worker, fencingToken, reservedUntil } = effect;
+        this.#numbers.renew(worker, fencingToken, reservedUntil).then(
+          (isAlive) =>
+            this.#answered(isAlive ? { kind: 'renewed', fencingToken, sentAt } : { kind: 'lost', fencingToken }),
+          (error: unknown) => {
+            const isLost = error instanceof EngineError && error.code === 'lease-lost';
+            if (isLost) this.#answered({ kind: 'lost', fencingToken });
+            else this.#failed(error, sentAt);
+          },
+        );
+        return;
+      }
+      case 'release': {
+        const { worker, fencingToken, reservedUntil } = effect;
+        return this.#giveBack(this.#numbers.release(worker, fencingToken, reservedUntil));
+      }
+      case 'lose':
+        return this.#numbers.forget(effect.worker);
+      case 'exhausted':
+        this.#problem = new EngineError('unavailable', `${this.name}: all ${this.#processesMax} worker ids are in use`);
+        if (!this.#hasWarned)
+          globalThis.process?.emitWarning?.(`${messageOf(this.#problem)}; this process is waiting for one`, {
+            code: 'QUORATE_IDS',
+          });
+        this.#hasWarned = true;
+    }
+  }
+
+  /** Should it fail, the number is free when its lease ends. */
+  #giveBack(releasing: Promise<void>): void {
+    const release = this.#lines.leaves(releasing).catch(() => {});
+    this.#releases.add(release);
+    void release.then(() => this.#releases.delete(release));
+  }
+
+  #answered(input: WorkerIdLeaseInput): void {
+    // After the end, only what a claim has still brought is of interest: it is given back.
+    if (!this.#hasEnded || input.kind === 'claimed') this.#step(input);
+  }
+
+  #failed(error: unknown, sentAt: Instant): void {
+    // The lease would take the error of an earlier request for that of its claim, and give back what this brings.
+    if (this.#hasEnded || sentAt < this.#claimedAt) return;
+    this.#problem = error;
+    this.#changed();
+    this.#step({ kind: 'error' });
+  }
+}

@@ -1,0 +1,38 @@
+import { expect } from 'vitest';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+/** No id is made twice, and all make ids again afterwards. Gives how many were made. */
+export async function idsInTrouble(seed: bigint): Promise<number> {
+  const made = new Set<string>();
+  const twice: string[] = [];
+  const recovered = new Set<string>();
+  let isCalm = false;
+  const troubleMs = 60_000;
+  const { world } = await troubledWorld({
+    seed,
+    troubleMs,
+    async main(shared, env, name) {
+      const ids = await shared.ids('x', { processesMax: 4, ttlMs: 1000 });
+      for (;;) {
+        try {
+          const id = ids.next();
+          if (made.has(id)) twice.push(id);
+          made.add(id);
+          if (isCalm) recovered.add(name);
+        } catch (error) {
+          if (!(error instanceof EngineError && error.retryable)) throw error;
+        }
+        await pause(env, 50);
+      }
+    },
+    until: () => {
+      isCalm = true;
+      return recovered.size === 3;
+    },
+  });
+  expect(world.nowMs, `seed ${seed}`).toBeLessThan(troubleMs + 600_000);
+  expect(twice, `seed ${seed}`).toEqual([]);
+  return made.size;
+}

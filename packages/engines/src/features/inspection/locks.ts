@@ -1,0 +1,42 @@
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { inTime } from '../../runtime/intercept.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { allHeld } from './all-held.ts';
+
+/** Caches know by leases that a value is fresh: nobody holds these. */
+const CACHES = /^cache\/[^/]*\//;
+
+/** A held lock, as listed by `shared.locks()`. */
+export interface HeldLock {
+  /** The name of the lock. */
+  readonly name: string;
+  /** The holder's fencing token. */
+  readonly token: bigint;
+  /** When it was acquired. Undefined on etcd, Quorate and Consul. */
+  readonly since?: Date;
+  /** Milliseconds until it expires unless renewed. Undefined if the backend does not report it. */
+  readonly leftMs?: number;
+  /** The number of waiters, on backends with a wait queue. */
+  readonly waiting?: number;
+}
+
+export async function heldLocks(
+  env: EngineEnv,
+  { name, leases }: Backend<never>,
+  prefix: string,
+  timeoutMs?: number,
+): Promise<readonly HeldLock[]> {
+  if (leases.held === undefined) throw new EngineError('unsupported', `${name} cannot list held locks`);
+  const timed = inTime(env, leases, timeoutMs);
+  const held = await (leases.heldPart === undefined ? timed.held!(prefix) : allHeld(timed, prefix));
+  return held
+    .filter((lease) => !CACHES.test(lease.name))
+    .map(({ name, token, since, leftMs, waiting }) => ({
+      name,
+      token,
+      ...(since !== undefined && { since: new Date(since) }),
+      ...(leftMs !== undefined && { leftMs: Math.round(leftMs) }),
+      ...(waiting !== undefined && { waiting }),
+    }));
+}

@@ -1,0 +1,17 @@
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { OutboxEngine, OutboxStatus } from '../../ports/outbox-store.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { type EngineEnv, limited } from '../../runtime/async/time.ts';
+
+/** All messages may have to be counted. */
+const ANSWER_MS = 30_000;
+
+export async function listOutboxes(
+  env: EngineEnv,
+  engine: Backend<never>,
+  timeoutMs: number = ANSWER_MS,
+): Promise<readonly OutboxStatus[]> {
+  const { outboxes } = engine as OutboxEngine<never>;
+  if (outboxes?.list === undefined) throw new EngineError('unsupported', `${engine.name} does not support outboxes`);
+  return limited(env, timeoutMs, 'listing outboxes', () => outboxes.list!());
+}

@@ -1,0 +1,89 @@
+import { expect, test } from 'vitest';
+import type { LeaseStore } from '../../ports/backend.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+
+/** One connection, on which each question takes so long. */
+function narrow(leases: LeaseStore, env: EngineEnv, questionMs = 20): void {
+  let last = Promise.resolve();
+  Object.assign(leases, { maxConcurrentAcquires: 32 });
+  for (const name of ['acquire', 'renew', 'release'] as const) {
+    const ask = leases[name].bind(leases) as (...given: unknown[]) => Promise<never>;
+    leases[name] = (...given: unknown[]): Promise<never> => {
+      last = last.then(() => pause(env, questionMs));
+      return last.then(() => ask(...given));
+    };
+  }
+}
+
+test('a thousand locks that are wanted together are all had, whoever gives up, and one of before is kept', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env);
+    await using office = await shared.lock('leader').acquire();
+    const runs = Array.from({ length: 1000 }, (_, i) =>
+      shared.lock(`customer ${i}`).run(() => {}, i % 2 === 1 ? { waitMaxMs: 10 } : {}),
+    );
+    const ends = await Promise.allSettled(runs);
+    expect(ends.map(({ status }) => status)).toEqual(runs.map((_, i) => (i % 2 === 1 ? 'rejected' : 'fulfilled')));
+    expect(office.signal.aborted).toBe(false);
+  }));
+
+test('each of them bears a silence for its own timeoutMs, and leaves its place', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env);
+    const { acquire } = leases;
+    leases.acquire = () => new Promise(() => {});
+    const since = env.clock.monotonic();
+    const times = [...Array<number>(100).fill(5000), 300, 8000];
+    const failures = times.map((timeoutMs, i) =>
+      shared
+        .lock(`customer ${i}`, { timeoutMs })
+        .acquire()
+        .catch(({ code }) => [code, env.clock.monotonic() - since]),
+    );
+    expect(await Promise.all(failures)).toEqual(times.map((ms) => ['timed-out', ms]));
+    leases.acquire = acquire;
+    expect(await shared.lock('next').run(() => 'served')).toBe('served');
+  }));
+
+test('where even so many are more than the engine answers in time, elections are won all the same', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env, 250);
+    const won = Array.from({ length: 300 }, (_, i) => shared.election(`tenant ${i}`).run(() => i));
+    expect(await Promise.all(won)).toEqual([...won.keys()]);
+  }, 600_000));
+
+test('many who wait, and ask again and again, cost no lock of their process', () =>
+  simulated(async (shared, env, { leases }) => {
+    const names = Array.from({ length: 300 }, (_, i) => `customer ${i}`);
+    for (const name of names) await leases.acquire({ name, attempt: 'other', ttlMs: 120_000, waits: false });
+    narrow(Object.assign(leases, { released: undefined }), env, 50);
+    await using office = await shared.lock('leader').acquire();
+    expect(await Promise.all(names.map((name) => shared.lock(name).run(() => name)))).toEqual(names);
+    expect(office.signal.aborted).toBe(false);
+  }, 600_000));
+
+test('nor do they when they give up together', () =>
+  simulated(async (shared, env, { leases }) => {
+    const names = Array.from({ length: 300 }, (_, i) => `customer ${i}`);
+    for (const name of names) await leases.acquire({ name, attempt: 'other', ttlMs: 120_000, waits: false });
+    narrow(leases, env, 50);
+    await using office = await shared.lock('leader').acquire();
+    await Promise.allSettled(names.map((name) => shared.lock(name).acquire({ waitMaxMs: 30_000 })));
+    expect([await shared.lock('free').run(() => 'had'), office.signal.aborted]).toEqual(['had', false]);
+  }));
+
+test('nor do many that are given back together, behind which a free one does not wait', () =>
+  simulated(async (shared, env, { leases }) => {
+    narrow(leases, env, 50);
+    await using office = await shared.lock('leader').acquire();
+    const held = await Promise.all(
+      Array.from({ length: 400 }, (_, i) => shared.lock(`${i}`, { ttlMs: 600_000 }).acquire()),
+    );
+    let released = 0;
+    const all = Promise.all(held.map((each) => each.release().then(() => released++)));
+    await using _free = await pause(env, 1).then(() => shared.lock('free').tryAcquire());
+    expect(released).toBeLessThan(40);
+    await all;
+    expect(office.signal.aborted).toBe(false);
+  }));

@@ -1,0 +1,116 @@
+/**
+ * Processes that want one lock, in a simulated world in which they stand still, clocks go wrong, requests and answers are lost, and the engine forgets. What they write
+ * under the lock is the history that is judged.
+ */
+import { World } from '@quorate/sim/world';
+import { Coordinator } from '../../coordinator.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { MemoryBackend } from '../../backends/memory/index.ts';
+import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
+import type { Fence } from '../../ports/backend.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+const PROCESSES = ['a', 'b', 'c'];
+const TTL_MS = 1000;
+const TROUBLE_MS = 60_000;
+
+export interface Contest {
+  /** Tokens, in the order in which the engine took what was written under them. */
+  readonly written: readonly bigint[];
+  /** Writes of former holders, refused. */
+  readonly refused: number;
+  /** How often somebody acted under a signal that had not aborted while another had the lock, other than right after standing still. */
+  readonly overlaps: number;
+  /** Who had the lock once more after all troubles were over. */
+  readonly recovered: readonly string[];
+}
+
+export interface ContestOptions {
+  readonly seed: bigint;
+  /** Whether the engine stops former holders. False to see that it matters. */
+  readonly guarded: boolean;
+}
+
+export async function contest({ seed, guarded }: ContestOptions): Promise<Contest> {
+  const world = new World({ seed });
+  const random = world.stream('troubles');
+  const server = world.node('server');
+  let engine: MemoryBackend | undefined;
+  server.start((env) => {
+    engine = new MemoryBackend(env);
+  });
+  await world.run({ forMs: 1 });
+  const written: bigint[] = [];
+  const counts = { refused: 0, overlaps: 0 };
+  const recovered = new Set<string>();
+  const pausedUntil = new Map<string, number>();
+  let present = 0n;
+  const isTroubled = (): boolean => world.nowMs < TROUBLE_MS;
+
+  const append = async (fence: Fence): Promise<void> => {
+    const position = BigInt(written.length);
+    await engine!.logs.append('written', position, new Uint8Array(), guarded ? fence : undefined);
+    written.push(fence.token);
+  };
+
+  for (const name of PROCESSES) {
+    const node = world.node(name);
+    node.start(async (env) => {
+      const link = new LossyLink(
+        env,
+        server,
+        () => isTroubled() && random.below(10) === 0,
+        () => random.below(40),
+      );
+      const shared = new Coordinator(
+        link.before(engine!, (token) => (present = token)),
+        env,
+      );
+      for (;;) {
+        const turn = shared.lock('x', { ttlMs: TTL_MS }).run(async (held) => {
+          const since = world.nowMs;
+          for (let i = 0; i < 5 && !held.signal.aborted; i++) {
+            await pause(env, random.below(TTL_MS / 2));
+            if (held.signal.aborted) break;
+            // What was due during a pause comes in a burst, the end of the lease among it.
+            if (present > held.token && world.nowMs > (pausedUntil.get(name) ?? 0) + 1) counts.overlaps += 1;
+            await link.ask(() => append(held));
+          }
+          if (since > TROUBLE_MS + 10 * TTL_MS) recovered.add(name);
+        });
+        await turn.catch((error: unknown) => {
+          if (!(error instanceof EngineError)) throw error;
+          if (error.code === 'lease-lost') counts.refused += 1;
+        });
+        await pause(env, random.below(50));
+      }
+    });
+  }
+  for (let at = 0; at < TROUBLE_MS; at += 500 + random.below(1500)) {
+    world.at(at, 'trouble', () => {
+      const node = world.node(PROCESSES[random.below(PROCESSES.length)]!);
+      const kind = random.below(10);
+      if (kind < 4 && !node.isPaused) {
+        const forMs = random.below(3 * TTL_MS);
+        pausedUntil.set(node.name, world.nowMs + forMs);
+        node.pause(forMs);
+      } else if (kind < 6) node.clock.jump((random.below(2) - 0.5) * 1e8);
+      else if (kind < 8) node.clock.setDriftPpm((random.below(3) - 1) * 40_000);
+      else if (kind === 8) server.clock.jump((random.below(2) - 0.5) * 1e8);
+      else if (seed % 2n === 0n) engine!.leases.forget();
+    });
+  }
+  await world.run({ forMs: TROUBLE_MS + 600 * TTL_MS, until: () => recovered.size === PROCESSES.length });
+  return { written, ...counts, recovered: [...recovered].sort() };
+}
+
+/** A run that must be right; throws with its seed otherwise. */
+export async function judged(seed: bigint): Promise<Contest> {
+  const run = await contest({ seed, guarded: true });
+  const wrong = (what: string): Error => new Error(`seed ${seed}: ${what}`);
+  if (run.written.some((token, index) => token < (run.written[index - 1] ?? 0n))) throw wrong('a former holder wrote');
+  if (run.recovered.length < PROCESSES.length) throw wrong(`afterwards only ${run.recovered} had the lock again`);
+  // An engine that forgets gives the lock to another at once.
+  if (run.overlaps > 0 && seed % 2n === 1n) throw wrong('two acted at one time, and neither had stood still');
+  return run;
+}

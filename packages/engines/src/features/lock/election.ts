@@ -1,0 +1,78 @@
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { checkFunction } from '../../runtime/validation/arguments.ts';
+import { quietWhenClosed } from '../../runtime/shutdown.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { type EngineEnv, wait } from '../../runtime/async/time.ts';
+import type { LockHandle } from './lock-handle.ts';
+import type { AcquireOptions, Lock } from './lock.ts';
+
+/** Between two candidacies, when the engine could not be reached. */
+const AGAIN_MS = 1000;
+
+/** A leader election. The leader's fencing token serves as its term number. Create it with `shared.election()`. */
+export class Election<Tx = never> {
+  /** The name of the election and of its lock. */
+  readonly name: string;
+  readonly #lock: Lock<Tx>;
+  readonly #env: EngineEnv;
+
+  /** @internal */
+  constructor(lock: Lock<Tx>, env: EngineEnv) {
+    this.name = lock.name;
+    this.#lock = lock;
+    this.#env = env;
+  }
+
+  /**
+   * Campaigns for leadership, and runs `lead` when elected. If `lead` ends while this instance is still the leader, its
+   * result is returned.
+   *
+   * If leadership is lost, `term.signal` aborts, and the instance campaigns again once `lead` has settled. Outages are
+   * retried, and permanent errors reject. `options.signal` ends the campaign, or asks the leader to stop.
+   */
+  run<T>(lead: (term: LockHandle<Tx>) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
+    return quietWhenClosed(this.#run(lead, options));
+  }
+
+  async #run<T>(lead: (term: LockHandle<Tx>) => T | Promise<T>, options: AcquireOptions): Promise<T> {
+    checkFunction('lead', lead);
+    const { signal } = options;
+    for (;;) {
+      let end: 'never elected' | 'in office' | 'lost' = 'never elected';
+      const serve = async (term: LockHandle<Tx>): Promise<T> => {
+        // Aborted since the lock was won: a listener would hear nothing.
+        signal?.throwIfAborted();
+        const stop = { handleEvent: () => term.interrupt(signal?.reason) };
+        onAbort(signal, stop);
+        try {
+          return await lead(term);
+        } finally {
+          offAbort(signal, stop);
+          // `signal` may be that of another hold.
+          end = isLost(term.signal) && term.signal.reason !== signal?.reason ? 'lost' : 'in office';
+        }
+      };
+      try {
+        const led = await this.#lock.run(serve, options);
+        if (!has(end, 'lost')) return led;
+      } catch (error) {
+        if (has(end, 'in office')) throw error;
+        if (has(end, 'never elected')) {
+          // The lease may have ended before it was the turn of `serve`.
+          if (!(error instanceof EngineError && (error.retryable || error.code === 'lease-lost'))) throw error;
+          await wait(this.#env, AGAIN_MS, signal);
+        }
+      }
+    }
+  }
+}
+
+/** Not when the holder was asked to stop. */
+function isLost({ aborted, reason }: AbortSignal): boolean {
+  return aborted && reason instanceof EngineError && reason.code === 'lease-lost';
+}
+
+/** The compiler does not see what a callback has assigned. */
+function has<T extends string>(value: T, expected: T): boolean {
+  return value === expected;
+}

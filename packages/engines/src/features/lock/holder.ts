@@ -1,0 +1,8 @@
+import type { LeaseStore } from '../../ports/backend.ts';
+
+/** The token of who has a name now. `unknown`: the engine does not tell. */
+export async function holderOf(leases: LeaseStore, name: string): Promise<bigint | 'nobody' | 'unknown'> {
+  if (leases.holder !== undefined) return (await leases.holder(name)) ?? 'nobody';
+  if (leases.held === undefined) return 'unknown';
+  return (await leases.held(name)).find((each) => each.name === name)?.token ?? 'nobody';
+}

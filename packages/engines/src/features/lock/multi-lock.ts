@@ -1,0 +1,132 @@
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { settled } from '../../runtime/async/settled.ts';
+import { handedOut } from '../../runtime/validation/results.ts';
+import { bindMethods } from './bound.ts';
+import type { LockHandle } from './lock-handle.ts';
+import { inTurn } from './critical-section.ts';
+import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
+import { afterGivingBack, checkLosses, type LockAcquireOptions, patiently, promptly } from './wait-limit.ts';
+import { runWithin } from './scopes.ts';
+
+const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+
+/** The acquired locks of a {@link MultiLock}. */
+export class MultiLockHandle<Tx = never> implements AsyncDisposable {
+  /** One handle per name, each with its own fencing token. */
+  readonly each: readonly LockHandle<Tx>[];
+  readonly #controller = new AbortController();
+
+  /** @internal */
+  constructor(each: readonly LockHandle<Tx>[]) {
+    this.each = each;
+    bindMethods(this);
+    const lose = { handleEvent: (): void => this.#end(lose) };
+    for (const { signal } of each) onAbort(signal, lose);
+    if (each.some(({ signal }) => signal.aborted)) this.#end(lose);
+  }
+
+  #end(lose: { handleEvent(): void }): void {
+    for (const { signal } of this.each) offAbort(signal, lose);
+    this.#controller.abort(this.each.find(({ signal }) => signal.aborted)?.signal.reason);
+  }
+
+  /** Aborts as soon as any of the locks is lost or released. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** @internal */
+  checkHad(): void {
+    for (const held of this.each) held.checkHad();
+  }
+
+  /** Fences a database transaction with all the locks. See {@link LockHandle.guard}. */
+  async guard(tx: Tx): Promise<void> {
+    for (const held of this.each) await held.guard(tx);
+  }
+
+  /** Releases all the locks. Idempotent. */
+  async release(): Promise<void> {
+    const ended = await settled(this.each.map((held) => held.release()));
+    for (const end of ended) if (end.status === 'rejected') throw end.reason;
+  }
+
+  /** Like `release()`, but ignores backend errors so that they cannot hide an error of the caller. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release().catch(() => {});
+  }
+}
+
+/**
+ * A lock on several names. They are always acquired in sorted order, which prevents deadlocks. Create it with
+ * `shared.lockAll()`.
+ */
+export class MultiLock<Tx = never> {
+  /** The names, sorted and without duplicates. */
+  readonly names: readonly string[];
+  readonly #place: Place<Tx>;
+  readonly #locks: readonly Lock<Tx>[];
+
+  /** @internal */
+  constructor(place: Place<Tx>, names: readonly string[], options?: LockOptions) {
+    if (!Array.isArray(names) || names.length === 0)
+      throw invalid(`names must be a non-empty array, not ${Array.isArray(names) ? 'an empty one' : shown(names)}`);
+    this.names = [...new Set(Array.from(names, (name) => checkName(name)))].sort();
+    this.#place = place;
+    this.#locks = this.names.map((name) => new Lock(place, name, options));
+  }
+
+  /** Waits until all the locks are acquired. Release the returned handle when you are done. */
+  async acquire(options: LockAcquireOptions = {}): Promise<MultiLockHandle<Tx>> {
+    checkKnown('lockAll.acquire', options, TAKE);
+    const { holdings, lines } = this.#place;
+    // Before the first is waited for: its holder may be waiting for the one that this code has.
+    for (const name of this.names) refuseWithin(lines, name);
+    // Those that are taken for this are none that it waits for.
+    const others = options.waitMaxMs === undefined ? [] : holdings.named(this.names);
+    const isOurs = (): boolean => others.some((held) => holdings.has(held));
+    const wanted = { name: this.names.join(', '), locks: this.names, isOurs };
+    return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, this.#acquire(signal)));
+  }
+
+  /** @deprecated Use {@link MultiLock.acquire}. */
+  take(options?: LockAcquireOptions): Promise<MultiLockHandle<Tx>> {
+    return this.acquire(options);
+  }
+
+  async #acquire(signal: AbortSignal | undefined): Promise<MultiLockHandle<Tx>> {
+    for (let losses = 0; ; losses++) {
+      checkLosses(this.names.join(', '), losses);
+      const taken: LockHandle<Tx>[] = [];
+      try {
+        for (const lock of this.#locks) taken.push(await lock.acquire({ signal }));
+      } catch (error) {
+        throw await afterGivingBack(new MultiLockHandle(taken), error, signal);
+      }
+      const joint = new MultiLockHandle(taken);
+      // One may have been lost while another was waited for.
+      for (const held of taken) held.readClock();
+      if (!joint.signal.aborted) return joint;
+      if (taken.some((held) => held.wasRenewed)) losses = 0;
+      await joint[Symbol.asyncDispose]();
+    }
+  }
+
+  /** Acquires all the locks, runs `fn`, releases them, and returns the result of `fn`. */
+  async run<T>(fn: (held: MultiLockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
+    checkFunction('fn', fn);
+    const joint = await this.acquire(options);
+    const { lines } = this.#place;
+    const within = joint.each.reduce<() => Promise<T>>(
+      (inner, held) => () => runWithin(lines, held, inner),
+      () => inTurn(this.#place, fn, options)(joint),
+    );
+    try {
+      return handedOut(await within());
+    } finally {
+      await joint[Symbol.asyncDispose]();
+    }
+  }
+}

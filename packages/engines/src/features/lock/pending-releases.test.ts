@@ -1,0 +1,86 @@
+import { once } from 'node:events';
+import { expect, test } from 'vitest';
+import { Coordinator } from '../../coordinator.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+test.each(['asks for it again', 'renews another'])(
+  'a release that has met an outage is made up for when its process %s',
+  (how) =>
+    simulated(async (shared, env, engine) => {
+      const release = engine.leases.release.bind(engine.leases);
+      const lock = shared.lock('x', { ttlMs: 600_000 });
+      if (how === 'renews another') await shared.lock('other').acquire();
+      await lock.run(() => {
+        engine.leases.release = () => Promise.reject(new EngineError('unavailable', 'away'));
+      });
+      engine.leases.release = release;
+      if (how === 'renews another') await pause(env, 4000);
+      else await lock.run(() => {}, { waitMaxMs: 1000 });
+      expect(await shared.locks('x')).toEqual([]);
+      await shared.close({ timeoutMs: 1 });
+    }),
+);
+
+test.each([0, 60_000])(
+  'a lost lease that the engine still has is given back once its work has ended, %i ms later too',
+  (awayMs) =>
+    simulated(async (shared, env, { leases }) => {
+      const acquire = leases.acquire.bind(leases);
+      const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
+      Object.assign(leases, { isTimeFixed: true, renew: away });
+      leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
+      const lock = shared.lock('x');
+      const held = await lock.acquire();
+      await pause(env, 10_000);
+      await shared.lock('other').run(() => {});
+      expect([held.signal.aborted, (await shared.locks('x')).length]).toEqual([true, 1]);
+      await held.release();
+      await pause(env, awayMs);
+      expect(await lock.run(() => 'again', { waitMaxMs: 1000 })).toBe('again');
+    }),
+);
+
+test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
+  ['a lock', (shared) => shared.lock('x').run(({ signal }) => once(signal, 'abort'))],
+  ['a registration', (shared) => shared.register('web', {}, { id: 'one' })],
+])('the lost lease of %s that the engine still has is given back by close()', (_what, hold) =>
+  simulated(async (_shared, env, engine) => {
+    // What is in memory is asked without the warnings of outages between.
+    const shared = new Coordinator<never>(Object.assign(engine, { name: 'server' }), env);
+    const { leases } = engine;
+    const acquire = leases.acquire.bind(leases);
+    const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
+    Object.assign(leases, { isTimeFixed: true, renew: away });
+    leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
+    await Promise.allSettled([hold(shared), pause(env, 15_000)]);
+    expect(await leases.held!('')).toHaveLength(1);
+    await shared.close();
+    expect(await leases.held!('')).toEqual([]);
+  }),
+);
+
+test('a lost number of ids that the engine still has is given back, so that it can be had again', () =>
+  simulated(async (shared, env, { leases }) => {
+    const [acquire, renew] = [leases.acquire.bind(leases), leases.renew.bind(leases)];
+    const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
+    Object.assign(leases, { isTimeFixed: true, renew: away });
+    leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
+    await using ids = await shared.ids('orders', { ttlMs: 10_000, processesMax: 1 });
+    while (ids.worker !== undefined) await pause(env, 100);
+    leases.renew = renew;
+    await pause(env, 10_000);
+    expect(ids.next()).toMatch(/^\d+$/);
+  }));
+
+test.each(['unknown', 'not-applied'] as const)('a take whose first question was %s is so, whatever the last', (first) =>
+  simulated(async (shared, _env, { leases }) => {
+    let asked = 0;
+    leases.acquire = () =>
+      Promise.reject(
+        asked++ === 0 ? new EngineError('unavailable', 'away', { outcome: first }) : new EngineError('refused', 'no'),
+      );
+    await expect(shared.lock('x').tryAcquire()).rejects.toMatchObject({ message: 'no', outcome: first });
+  }),
+);

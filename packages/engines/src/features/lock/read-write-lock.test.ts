@@ -1,0 +1,175 @@
+import type { Env } from '@quorate/env';
+import { World } from '@quorate/sim/world';
+import { describe, expect, test } from 'vitest';
+import { PortLink } from '../../conformance/index.ts';
+import { type Access, Coordinator } from '../../index.ts';
+import { MemoryBackend } from '../../backends/memory/index.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+interface Process {
+  readonly shared: Coordinator;
+  readonly link: PortLink;
+}
+
+/** Two processes around one engine, in simulated time. */
+async function simulated(work: (env: Env, first: Process, second: Process) => Promise<void>): Promise<void> {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const called = node.call(async (env) => {
+    const engine = new MemoryBackend(env);
+    const open = (): Process => {
+      const link = new PortLink();
+      return { link, shared: new Coordinator(link.before<never>(engine), env) };
+    };
+    await work(env, open(), open());
+  });
+  await world.settle(called, 600_000);
+}
+
+describe('a read-write lock', () => {
+  test('lets nobody in beside a writer who was cut off while entering', () =>
+    simulated(async (env, first, second) => {
+      const options = { ttlMs: 1000, readersMax: 1 };
+      const [cut, other] = [first, second].map(({ shared }) => shared.readWriteLock('x', options));
+      const seen: string[] = [];
+      const held = await other!.read.acquire();
+      const reading = cut!.read.run(() => void seen.push('read'));
+      await pause(env, 500);
+      first.link.set('cut');
+      await pause(env, 2000);
+      await held.release();
+      const writing = other!.write.run(async () => {
+        seen.push('write');
+        await pause(env, 5000);
+        seen.push('written');
+      });
+      await pause(env, 500);
+      first.link.set('pass');
+      await Promise.all([reading, writing]);
+      expect(seen).toEqual(['write', 'written', 'read']);
+    }));
+
+  test('is given to nobody who has lost it already, while places were given back', () =>
+    simulated(async (env, { shared }) => {
+      const engine = shared.backend;
+      let silentUntil = 0;
+      const leases = new Proxy(engine.leases, {
+        get(port, name) {
+          const method = Reflect.get(port, name) as ((...parameters: unknown[]) => unknown) | undefined;
+          if (method === undefined || name === 'released') return undefined;
+          return async (...parameters: unknown[]) => {
+            const now = env.clock.monotonic();
+            if (name === 'release' && silentUntil === 0) silentUntil = now + 3000;
+            if (now < silentUntil) await pause(env, silentUntil - now);
+            return method.apply(port, parameters);
+          };
+        },
+      });
+      const slow = new Coordinator({ ...engine, guarantees: engine.guarantees, leases }, env);
+      const { write } = slow.readWriteLock('x', { ttlMs: 1000, readersMax: 1 });
+      expect(await write.run(({ signal }) => signal.aborted)).toBe(false);
+      expect(silentUntil).toBeGreaterThan(0);
+    }));
+
+  test.each<['read' | 'write', 'read' | 'write', string]>([
+    ['read', 'write', 'this code already holds the read lock x'],
+    ['write', 'read', 'this code already holds the write lock x'],
+    ['write', 'write', 'this code already holds the write lock x'],
+  ])('within %s refuses %s, which would wait for itself', (outer, inner, message) =>
+    simulated(async (_env, { shared }) => {
+      const accessTo = (kind: 'read' | 'write'): Access => shared.readWriteLock('x')[kind];
+      await expect(accessTo(outer).run(() => accessTo(inner).run(() => 'never'))).rejects.toThrow(message);
+      await expect(accessTo(outer).run(() => accessTo(inner).acquire())).rejects.toThrow(message);
+    }),
+  );
+
+  test('may be read by who reads already, also while a writer waits, and is kept until both have ended', () =>
+    simulated(async (env, { shared }, second) => {
+      const seen: string[] = [];
+      const { read } = shared.readWriteLock('x', { readersMax: 1 });
+      let inner: Promise<unknown> | undefined;
+      const reading = read.run(async () => {
+        await pause(env, 1000);
+        inner = read.run(async () => {
+          await pause(env, 1000);
+          seen.push('read within');
+        });
+        seen.push('read');
+      });
+      await pause(env, 500);
+      const writing = second.shared.readWriteLock('x', { readersMax: 1 }).write.run(() => void seen.push('write'));
+      await reading;
+      await Promise.all([inner, writing]);
+      expect(seen).toEqual(['read', 'read within', 'write']);
+      expect(await shared.locks()).toEqual([]);
+    }));
+});
+
+test.each([
+  [1, 'this code already holds the only permit of x'],
+  [2, 'this code already holds all 2 permits of x'],
+])('a semaphore of %i refuses who has all of its permits and wants another', (size, message) =>
+  simulated(async (_env, { shared }) => {
+    const semaphore = shared.semaphore('x', { size });
+    const nest = (depth: number): Promise<unknown> => semaphore.run(() => (depth === 0 ? 'never' : nest(depth - 1)));
+    await expect(nest(size)).rejects.toThrow(message);
+    expect(await nest(size - 1)).toBe('never');
+  }),
+);
+
+test('who reads may take it again while a writer waits, and has it until he releases that', () =>
+  simulated(async (env, { shared }, second) => {
+    const { read } = shared.readWriteLock('x');
+    let hasWritten = false;
+    const reading = read.run(async () => {
+      await pause(env, 1000);
+      await expect(read.run(() => {}, { signal: AbortSignal.abort() })).rejects.toThrow('aborted');
+      await (await read.acquire()).release();
+      return read.acquire();
+    });
+    await pause(env, 500);
+    const writing = second.shared.readWriteLock('x').write.run(() => (hasWritten = true));
+    const inner = await reading;
+    await pause(env, 30_000);
+    expect([hasWritten, inner.signal.aborted]).toEqual([false, false]);
+    await inner.release();
+    expect([await writing, inner.signal.aborted, await shared.locks()]).toEqual([true, true, []]);
+  }));
+
+test('a leader who was asked to stop does not wait for himself', () =>
+  simulated(async (_env, { shared }) => {
+    const stop = new AbortController();
+    const lead = () => {
+      stop.abort();
+      return shared.lock('x').acquire();
+    };
+    await expect(shared.election('x').run(lead, { signal: stop.signal })).rejects.toThrow('already holds the lock x');
+  }));
+
+test('nor does one who is stopped by the end of another hold, and his result counts', () =>
+  simulated(async (_env, { shared }) => {
+    const other = await shared.lock('other').acquire();
+    const lead = () => other.release().then(() => shared.lock('x').acquire().catch(String));
+    expect(await shared.election('x').run(lead, { signal: other.signal })).toContain('already holds the lock x');
+  }));
+
+test('reads that a reader has planned pass no writer once he has ended', () =>
+  simulated(async (env, { shared }) => {
+    const { read, write } = shared.readWriteLock('x');
+    let hasWritten = false;
+    const again = async (): Promise<void> => {
+      for (; !hasWritten; await pause(env, 100)) void read.run(() => pause(env, 300));
+    };
+    await read.run(() => void again());
+    expect(await write.run(() => (hasWritten = true), { waitMaxMs: 5000 })).toBe(true);
+  }));
+
+test('who releases an inner read keeps the outer one', () =>
+  simulated(async (_env, { shared }) => {
+    const { read } = shared.readWriteLock('x');
+    await read.run(async ({ signal }) => {
+      await read.run((inner) => inner.release());
+      expect([signal.aborted, (await shared.locks()).length]).toEqual([false, 1]);
+    });
+  }));

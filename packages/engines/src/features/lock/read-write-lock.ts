@@ -1,0 +1,191 @@
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { checkFrom, checkFunction, checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import { checkSize, Semaphore } from '../semaphore/semaphore.ts';
+import type { LockHandle } from './lock-handle.ts';
+import { inTurn } from './critical-section.ts';
+import { Lock, type LockOptions, type Place } from './lock.ts';
+import {
+  type AcquireOptions,
+  afterGivingBack,
+  checkLosses,
+  type LockAcquireOptions,
+  patiently,
+  promptly,
+} from './wait-limit.ts';
+import { heldAround, runAndRelease } from './scopes.ts';
+
+export const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
+const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+
+/** Options of `shared.readWriteLock()`. */
+export interface ReadWriteLockOptions extends LockOptions {
+  /**
+   * Maximum number of concurrent readers, from 1 to 100. Further readers wait. A writer checks every reader slot, so a
+   * larger value makes it slower. Must be the same in all instances. Default 10.
+   */
+  readonly readersMax?: number;
+}
+
+/** The read side or the write side of a {@link ReadWriteLock}. */
+export interface Access<Tx = never> {
+  /** Waits for the lock. Release the returned handle when you are done. */
+  acquire(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
+  /** @deprecated Use {@link Access.acquire}. */
+  take(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
+  /** Acquires the lock, runs `fn`, releases the lock, and returns the result of `fn`. */
+  run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options?: LockAcquireOptions): Promise<T>;
+}
+
+/**
+ * A lock that admits several readers or one writer. Create it with `shared.readWriteLock()`.
+ *
+ * Every caller first acquires a gate lock. A reader then takes a slot and releases the gate. A writer keeps the gate
+ * and waits until all slots are free, so new readers cannot overtake it. Waiting for the gate is fair only if the
+ * backend is. A writer's fencing token is that of the gate, and increases from one writer to the next.
+ */
+export class ReadWriteLock<Tx = never> {
+  /** The name of the lock. */
+  readonly name: string;
+  /** Shared access. */
+  readonly read: Access<Tx>;
+  /** Exclusive access. */
+  readonly write: Access<Tx>;
+  readonly #place: Place<Tx>;
+  readonly #gate: Lock<Tx>;
+  readonly #readers: Semaphore<Tx>;
+
+  /** @internal */
+  constructor(place: Place<Tx>, name: string, given: ReadWriteLockOptions = {}) {
+    const { readersMax = 10, ...options } = copyOf(given, READ_WRITE_LOCK);
+    this.name = name;
+    this.#place = place;
+    this.#gate = new Lock(place, `read-write/${name}`, options);
+    checkSize('readersMax', readersMax);
+    this.#readers = new Semaphore(place, `readers/${name}`, { ...options, size: readersMax });
+    const takeToRead = this.#takeBy((taking) =>
+      this.#enter(taking, (_gate, signal) => this.#readers.acquire({ signal })),
+    );
+    const takeToWrite = this.#takeBy((taking) =>
+      this.#enter(taking, async (gate, signal) => {
+        await this.#readers.untilFree(signal);
+        return gate;
+      }),
+    );
+    this.read = {
+      take: (taking) => this.read.acquire(taking),
+      acquire: async (taking) => {
+        this.#refuseWithin([this.#gate.name]);
+        return partOf(this.#readAround(taking) ?? (await takeToRead(taking)));
+      },
+      run: async (fn, taking) => {
+        checkFunction('fn', fn);
+        return runAndRelease(place.lines, await this.read.acquire(taking), inTurn(place, fn, taking));
+      },
+    };
+    this.write = {
+      take: (taking) => this.write.acquire(taking),
+      acquire: async (taking) => {
+        this.#refuseWithin([this.#gate.name, ...this.#readers.names]);
+        return takeToWrite(taking);
+      },
+      run: async (fn, taking) => {
+        checkFunction('fn', fn);
+        return runAndRelease(place.lines, await this.write.acquire(taking), inTurn(place, fn, taking));
+      },
+    };
+  }
+
+  /** The place that this code has already. Another might be had only after a writer who waits for that one. */
+  #readAround(options: LockAcquireOptions = {}): LockHandle<Tx> | undefined {
+    checkKnown('acquire', options, TAKE);
+    const [outer] = heldAround<Tx>(this.#place.lines, (held) => this.#readers.names.includes(held));
+    if (outer === undefined) return undefined;
+    if (options.waitMaxMs !== undefined) checkFrom('waitMaxMs', options.waitMaxMs, 0);
+    options.signal?.throwIfAborted();
+    return outer.outermost;
+  }
+
+  #takeBy(enter: (options: AcquireOptions) => Promise<LockHandle<Tx>>): Access<Tx>['acquire'] {
+    const { holdings } = this.#place;
+    const names = [this.#gate.name, ...this.#readers.names];
+    return async (options = {}) => {
+      checkKnown('acquire', options, TAKE);
+      // Who waits has parts of it as well.
+      const ours = options.waitMaxMs === undefined ? [] : holdings.named(names);
+      const isOurs = (): boolean => ours.some((held) => holdings.has(held));
+      const wanted = { name: this.name, locks: names, isOurs };
+      return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, enter({ signal })));
+    };
+  }
+
+  /** `pass`: what there is to do behind the gate. Who loses that meanwhile cannot know who has come in since, and begins anew. */
+  async #enter(
+    options: AcquireOptions,
+    pass: (gate: LockHandle<Tx>, signal: AbortSignal) => Promise<LockHandle<Tx>>,
+  ): Promise<LockHandle<Tx>> {
+    for (let losses = 0; ; losses++) {
+      checkLosses(this.name, losses);
+      const gate = await (losses > 0 ? this.#regain(options) : this.#gate.acquire(options));
+      const stop = new AbortController();
+      const abort = {
+        handleEvent: () => stop.abort(options.signal?.aborted ? options.signal.reason : gate.signal.reason),
+      };
+      const signals = [options.signal, gate.signal];
+      for (const each of signals) onAbort(each, abort);
+      if (signals.some((each) => each?.aborted)) abort.handleEvent();
+      let entered: LockHandle<Tx> | undefined;
+      let isIn = false;
+      try {
+        entered = await pass(gate, stop.signal);
+        gate.readClock();
+        isIn = !gate.signal.aborted;
+      } catch (error) {
+        if (Object(error).code !== 'lease-lost') throw await afterGivingBack(gate, error, options.signal);
+      } finally {
+        for (const each of signals) offAbort(each, abort);
+        if (!isIn || entered !== gate) await gate[Symbol.asyncDispose]();
+      }
+      // Also giving back the gate may take longer than a lease lasts.
+      entered?.readClock();
+      if (isIn && !entered!.signal.aborted && options.signal?.aborted !== true) return entered!;
+      if (gate.wasRenewed) losses = 0;
+      await entered?.[Symbol.asyncDispose]();
+    }
+  }
+
+  /** Who has lost the gate while he waited behind it goes on through the outage, like any who was told to wait. */
+  async #regain(options: AcquireOptions): Promise<LockHandle<Tx>> {
+    for (;;) {
+      try {
+        return await this.#gate.acquire(options);
+      } catch (error) {
+        if (options.signal?.aborted === true || !(error instanceof EngineError && error.retryable)) throw error;
+      }
+    }
+  }
+
+  /** It would wait for itself, for ever. */
+  #refuseWithin(names: readonly string[]): void {
+    const [outer] = heldAround(this.#place.lines, (name) => names.includes(name));
+    if (outer === undefined) return;
+    const what = outer.name === this.#gate.name ? 'write' : 'read';
+    throw invalid(
+      `this code already holds the ${what} lock ${this.name} and would deadlock: release it first, or pass the handle along`,
+    );
+  }
+}
+
+/** How many have a place to read. */
+const users = new WeakMap<object, number>();
+
+/** A hold of its own, of a place that others may have as well. The last one gives that back. */
+function partOf<Tx>(place: LockHandle<Tx>): LockHandle<Tx> {
+  users.set(place, (users.get(place) ?? 0) + 1);
+  const end = async (): Promise<void> => {
+    const left = users.get(place)! - 1;
+    users.set(place, left);
+    if (left === 0) await place.release();
+  };
+  return place.inner({ end });
+}

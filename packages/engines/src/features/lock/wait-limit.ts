@@ -1,0 +1,142 @@
+/** How long a caller waits for what it wants to have. */
+import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
+import { asUnknown, EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import type { Place } from '../../runtime/context.ts';
+
+const GIVING_BACK_MS = 250;
+const LOSSES_MAX = 10;
+
+/** Options of a call that waits for the backend. */
+export interface AcquireOptions {
+  /** Cancels the call, which then rejects with the signal's reason and leaves the wait queue. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of a call that waits for a lock or a permit. */
+export interface LockAcquireOptions extends AcquireOptions {
+  /**
+   * Maximum wait in milliseconds, after which the call rejects with `timed-out`. The message says whether this process
+   * holds the lock, another one does, or the backend did not respond. Unlimited by default.
+   */
+  readonly waitMaxMs?: number | undefined;
+}
+
+export interface Wanted {
+  /** As the caller knows it. */
+  readonly name: string;
+  /** The names of the locks that it is made of. */
+  readonly locks: readonly string[];
+  /** Whether this process has it itself. */
+  isOurs(): boolean;
+}
+
+/** `work` gets a signal that aborts with that of the caller, and when the time is up. */
+export async function patiently<Tx, T>(
+  place: Place<Tx>,
+  { signal, waitMaxMs }: LockAcquireOptions,
+  wanted: Wanted,
+  work: (signal: AbortSignal | undefined) => Promise<T>,
+): Promise<T> {
+  if (waitMaxMs === undefined) return work(signal);
+  if (waitMaxMs === 0)
+    throw invalid(
+      'waitMaxMs must be > 0, because acquiring needs a request to the backend: use tryAcquire() of a lock or semaphore to avoid waiting',
+    );
+  checkAbove('waitMaxMs', waitMaxMs, 0);
+  signal?.throwIfAborted();
+  const either = new AbortController();
+  const abort = { handleEvent: () => either.abort(signal?.reason) };
+  onAbort(signal, abort);
+  const { env, lines } = place;
+  const began = { moves: lines.moves, isBehind: wanted.locks.some((lock) => !lines.isEmpty(lock)) };
+  const end = Instant.add(env.clock.monotonic(), waitMaxMs);
+  lines.noteDeadline(either.signal, () => end - env.clock.monotonic());
+  const timer = env.timers.at(end, () => either.abort(whyNot(place, wanted, waitMaxMs, began)));
+  try {
+    return await work(either.signal);
+  } finally {
+    timer[Symbol.dispose]();
+    offAbort(signal, abort);
+  }
+}
+
+function whyNot<Tx>(
+  { lines, holdings, engine }: Place<Tx>,
+  wanted: Wanted,
+  waitMaxMs: number,
+  began: { readonly moves: number; readonly isBehind: boolean },
+): EngineError {
+  const { name, locks } = wanted;
+  const notFree = (why: string): EngineError =>
+    new EngineError('timed-out', `${name} was not free within ${waitMaxMs} ms: ${why}`, { outcome: 'not-applied' });
+  if (wanted.isOurs()) return notFree('this process already holds it; release it, or pass its handle along');
+  const isBehindHolder = holdings.named(locks).some((held) => lines.hasWaiters(held.name));
+  const failure = locks.map((lock) => lines.failureOf(lock)).find(Boolean);
+  if (locks.some((lock) => lines.isRefused(lock)))
+    return notFree(
+      failure ? `another process held it, and then the backend failed: ${failure.message}` : 'another process holds it',
+    );
+  // Holds end in an outage, too.
+  const hasMoved = lines.moves > began.moves && Object(failure).code !== 'unavailable';
+  if (isBehindHolder || (hasMoved && began.isBehind))
+    return notFree('other callers in this process were ahead in the queue');
+  const why = engine.leases.unavailableReason ?? failure?.message ?? 'it is slow or unreachable';
+  const message = `${name} was not acquired within ${waitMaxMs} ms, and may be free: the backend did not respond in time: ${why}`;
+  return new EngineError('timed-out', message, {
+    outcome: 'not-applied',
+    cause: hasMoved ? undefined : new EngineError('unavailable', 'no response', { cause: failure }),
+  });
+}
+
+/**
+ * For locks of several parts, which begin anew when one is lost: a lease that lasts for less than two round trips is lost each time. `losses`: since a part was
+ * last renewed, so that outages do not add up.
+ */
+export function checkLosses(name: string, losses: number): void {
+  if (losses < LOSSES_MAX) return;
+  const message = `${name}: one of its leases expired before its first renewal, ${losses} times in a row: the backend is too slow or often unreachable; use a longer ttlMs`;
+  throw new EngineError('unavailable', message, { outcome: 'not-applied' });
+}
+
+/** For locks of several parts, of which one has failed with `error`: gives the others back, and what to reject with. One that stays taken is an effect. */
+export async function afterGivingBack(
+  parts: { release(): Promise<void> },
+  error: unknown,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  try {
+    await parts.release();
+    return error;
+  } catch {
+    return error instanceof EngineError && error !== signal?.reason ? asUnknown(error) : error;
+  }
+}
+
+/** For locks of several parts: who gives up waits for a moment until those are given back, and not for a silent engine. */
+export function promptly<Tx, T extends AsyncDisposable>(
+  { env, lines }: Place<Tx>,
+  signal: AbortSignal | undefined,
+  taking: Promise<T>,
+): Promise<T> {
+  if (signal === undefined) return taking;
+  return new Promise((resolve, reject) => {
+    let timer: Disposable | undefined;
+    const leave = (): void => {
+      reject(signal.reason);
+      void lines.leaves(taking.then((held) => held[Symbol.asyncDispose]()));
+    };
+    const abort = {
+      handleEvent(): void {
+        timer = env.timers.at(Instant.add(env.clock.monotonic(), GIVING_BACK_MS), leave);
+      },
+    };
+    const end = (): void => {
+      timer?.[Symbol.dispose]();
+      offAbort(signal, abort);
+    };
+    onAbort(signal, abort);
+    taking.then(end, end);
+    taking.then(resolve, reject);
+  });
+}

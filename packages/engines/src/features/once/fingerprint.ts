@@ -1,0 +1,23 @@
+import { isBytes } from '@quorate/patterns/base';
+import { SHA256 } from '@quorate/patterns/integrity';
+import { hex } from '../../runtime/async/time.ts';
+
+const encoder = new TextEncoder();
+
+/** From here on that of Node.js is worth its call. */
+const NATIVE_FROM_BYTES = 1024;
+
+/** One digest for one list of texts, bytes and values that JSON can hold. */
+export function fingerprintOf(parts: readonly unknown[]): string {
+  const digests = parts.map((part) =>
+    digestOf(isBytes(part) ? part : encoder.encode(typeof part === 'string' ? part : (JSON.stringify(part) ?? ''))),
+  );
+  return digests.length === 1 ? digests[0]! : digestOf(encoder.encode(digests.join()));
+}
+
+function digestOf(bytes: Uint8Array): string {
+  // It takes less than 2 GiB at once.
+  const isNative = bytes.length >= NATIVE_FROM_BYTES && bytes.length < 2 ** 31;
+  const native = isNative ? globalThis.process?.getBuiltinModule?.('node:crypto') : undefined;
+  return native?.createHash('sha256').update(bytes).digest('hex') ?? hex(SHA256.of(bytes));
+}

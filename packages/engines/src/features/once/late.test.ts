@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+import type { Claim } from './claims.ts';
+
+test.each([undefined, 'broken off'])(
+  'answers that stand in a long queue do not make it ever longer: %s',
+  (unfinished) =>
+    simulated(async (shared, env, { records }) => {
+      const keys = Array.from({ length: 500 }, (_, i) => `k${i}`);
+      const claim = (key: string) => shared.claim(key, 'f', undefined, undefined, unfinished);
+      const claims = (await Promise.all(keys.map(claim))) as Claim[];
+      const put = records.put.bind(records);
+      let [queue, writes] = [Promise.resolve(), 0];
+      records.put = (...given) => {
+        writes += 1;
+        queue = queue.then(() => pause(env, 40));
+        return queue.then(() => put(...given));
+      };
+      await Promise.allSettled(claims.map((each) => each.keep('paid')));
+      await pause(env, 60_000);
+      expect(writes).toBeLessThan(700);
+      expect(new Set(await Promise.all(keys.map(claim)))).toEqual(new Set(['paid']));
+    }),
+);
+
+test('answers that the engine never takes leave turns to another', () =>
+  simulated(async (shared, env, { records }) => {
+    const put = records.put.bind(records);
+    let failures = 0;
+    records.put = async (key, ...rest) => {
+      if (key !== 'once/good') await new Promise(() => {});
+      if (++failures === 1) throw new EngineError('unavailable', 'away');
+      return put(key, ...rest);
+    };
+    for (let i = 0; i < 70; i++) shared.once(`silent ${i}`, () => 1).catch(() => {});
+    await pause(env, 6000);
+    await Promise.allSettled([shared.once('good', () => 1), pause(env, 20_000)]);
+    expect(await records.get('once/good')).toBeDefined();
+    records.put = put;
+  }));

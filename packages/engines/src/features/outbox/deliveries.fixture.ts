@@ -1,0 +1,59 @@
+/** Three processes that send and relay in a troubled world, to receivers that fail before and after they have taken a message. */
+import { expect } from 'vitest';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+const KEYS = ['x', 'y', 'z'];
+const MESSAGES = 30;
+const TTL_MS = 1000;
+
+/** What each of the receivers got, in order: bodies, with repetitions. */
+async function delivered(seed: bigint): Promise<Map<string, number[]>> {
+  const seen = new Map<string, number[]>(KEYS.map((key) => [key, []]));
+  const total = (): number => KEYS.reduce((sum, key) => sum + new Set(seen.get(key)).size, 0);
+  // What a killed process had sent, its successor knows: it has a database.
+  const sent = new Map<string, number>();
+  await troubledWorld({
+    seed,
+    troubleMs: 30_000,
+    async main(shared, env, name) {
+      const outbox = shared.outbox<number>();
+      const random = env.random.stream('receivers');
+      const deliver = async ({ key, body }: { key: string; body: number }): Promise<void> => {
+        await pause(env, random.below(200));
+        if (random.below(6) === 0) throw new Error('the receiver is busy');
+        seen.get(key)!.push(body);
+        await pause(env, random.below(50));
+        if (random.below(6) === 0) throw new Error('the answer was lost');
+      };
+      const options = { ttlMs: TTL_MS, sendMs: 500, attemptsMax: 1000, delayMs: () => 100 };
+      const relaying = outbox.relay(deliver, options);
+      const key = KEYS['abc'.indexOf(name)]!;
+      for (let next = sent.get(key) ?? 0; next < MESSAGES; ) {
+        await pause(env, random.below(1000));
+        try {
+          await outbox.send(undefined, { key, body: next });
+          next += 1;
+          sent.set(key, next);
+        } catch (error) {
+          if (!(error instanceof EngineError)) throw error;
+        }
+      }
+      await relaying;
+    },
+    until: () => total() === KEYS.length * MESSAGES,
+  });
+  return seen;
+}
+
+/** Everything arrived, the messages of a key first in their order. Gives how many came more than once. */
+export async function judged(seed: bigint): Promise<number> {
+  let repeated = 0;
+  for (const [key, bodies] of await delivered(seed)) {
+    const expected = Array.from({ length: MESSAGES }, (_, i) => i);
+    expect([...new Set(bodies)], `seed ${seed}, key ${key}`).toEqual(expected);
+    repeated += bodies.length - MESSAGES;
+  }
+  return repeated;
+}

@@ -1,0 +1,181 @@
+import { World } from '@quorate/sim/world';
+import { describe, expect, test, vi } from 'vitest';
+import { Coordinator } from '../../coordinator.ts';
+import { memory } from '../../backends/memory/index.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+import { judged } from './deliveries.fixture.ts';
+
+describe('an outbox', () => {
+  test('whatever stands still, dies or is lost: everything arrives, the messages of a key first in their order', async () => {
+    let repeated = 0;
+    for (let seed = 1n; seed <= 20n; seed++) repeated += await judged(seed);
+    expect(repeated).toBeGreaterThan(20);
+  });
+
+  test('its relay waits for what is being delivered when it is to end, and takes up nothing new', async () => {
+    const world = new World({ seed: 1n });
+    const node = world.node('a');
+    node.start(() => {});
+    const seen: unknown[] = [];
+    const run = node.call(async (env) => {
+      const shared = memory(env);
+      const outbox = shared.outbox('x');
+      await outbox.send(undefined, { key: 'a', body: 1 }, { key: 'a', body: 2 }, { key: 'b', body: 3 });
+      const relaying = outbox.relay(async ({ body, signal }) => {
+        await pause(env, 1000);
+        seen.push([body, signal.aborted]);
+      });
+      await pause(env, 500);
+      await shared.close();
+      await relaying;
+      seen.push('ended');
+      await memory(env);
+    });
+    await world.settle(run, 60_000);
+    expect(seen).toEqual([[1, false], [3, false], 'ended']);
+  });
+
+  test('a receiver that is away keeps nobody waiting but itself, however much there is for it', async () => {
+    const world = new World({ seed: 1n });
+    const node = world.node('a');
+    node.start(() => {});
+    let isAway = true;
+    const seen: unknown[] = [];
+    const run = node.call(async (env) => {
+      const outbox = memory(env).outbox<number>();
+      const many = Array.from({ length: 8000 }, (_, body) => ({ key: 'away', body }));
+      await outbox.send(undefined, ...many, { key: 'here', body: -1 });
+      const controller = new AbortController();
+      const deliver = ({ key, body }: { key: string; body: number }): void => {
+        if (key === 'away' && isAway) throw new Error('nobody is there');
+        seen.push(body);
+        if (body === 7999) controller.abort();
+      };
+      const relaying = outbox.relay(deliver, { signal: controller.signal });
+      await pause(env, 5000);
+      expect(seen).toEqual([-1]);
+      isAway = false;
+      await relaying;
+    });
+    await world.settle(run, 600_000);
+    expect(seen).toEqual([-1, ...Array.from({ length: 8000 }, (_, i) => i)]);
+  });
+
+  test('after an outage thousands of keys catch up with few searches, and nothing comes twice', () =>
+    simulated(async (shared, env, { outboxes }) => {
+      const [keys, rounds] = [2000, 3];
+      const outbox = shared.outbox<number>();
+      const messages = Array.from({ length: keys * rounds }, (_, body) => ({ key: `k${body % keys}`, body }));
+      await outbox.send(undefined as never, ...messages);
+      const search = outboxes.readOf!.bind(outboxes);
+      const searches = vi
+        .spyOn(outboxes as Required<typeof outboxes>, 'readOf')
+        .mockImplementation(async (...parameters) => {
+          await pause(env, 5);
+          return search(...parameters);
+        });
+      const backAt = env.clock.monotonic() + 5000;
+      const seen = new Map<string, number[]>();
+      let count = 0;
+      const controller = new AbortController();
+      await outbox.relay(({ key, body }) => {
+        if (env.clock.monotonic() < backAt) throw new Error('nobody is there');
+        seen.set(key, [...(seen.get(key) ?? []), Math.floor(body / keys)]);
+        if (++count === messages.length) controller.abort();
+      }, controller);
+      expect([...seen.values()]).toEqual(Array.from({ length: keys }, () => [0, 1, 2]));
+      expect(searches.mock.calls.filter(([, , , of]) => of !== undefined).length).toBeLessThan(keys / 10);
+    }));
+
+  test('a receiver that never answers is told to stop, and gets the message again', async () => {
+    const world = new World({ seed: 1n });
+    const node = world.node('a');
+    node.start(() => {});
+    const seen: unknown[] = [];
+    const run = node.call(async (env) => {
+      const outbox = memory(env).outbox();
+      await outbox.send(undefined, { key: 'a', body: { n: 1 } });
+      const controller = new AbortController();
+      const deliver = ({ attempt, body, signal }: { attempt: number; body: unknown; signal: AbortSignal }) => {
+        signal.addEventListener('abort', () => seen.push(signal.reason.code));
+        seen.push([attempt, body]);
+        if (attempt === 2) controller.abort();
+        return attempt === 1 ? new Promise(() => {}) : undefined;
+      };
+      await outbox.relay(deliver, { sendMs: 1000, signal: controller.signal });
+    });
+    await world.settle(run, 60_000);
+    expect(seen).toEqual([[1, { n: 1 }], 'timed-out', [2, { n: 1 }]]);
+  });
+
+  test('parks a message with the reason, whatever its receiver throws', async () => {
+    const world = new World({ seed: 1n });
+    const node = world.node('a');
+    node.start(() => {});
+    const thrown: Record<string, unknown> = {
+      fetch: new TypeError('fetch failed', { cause: new Error('no route') }),
+      nobody: Object.create(null),
+    };
+    const parked = node.call(async (env) => {
+      const outbox = memory(env).outbox();
+      await outbox.send(undefined, ...Object.keys(thrown).map((key) => ({ key, body: 1 })));
+      void outbox.relay(({ key }) => Promise.reject(thrown[key]), { attemptsMax: 1 });
+      await pause(env, 1000);
+      return outbox.deadLetters();
+    });
+    expect((await world.settle(parked, 60_000)).map(({ key, why }) => [key, why])).toEqual([
+      ['fetch', 'fetch failed: no route'],
+      ['nobody', 'an object that cannot be shown'],
+    ]);
+  });
+
+  test.each<[string, () => number, number]>([
+    ['a time that is over', () => -5, 3],
+    ['no number', () => Number.NaN, 2],
+    ['an error', () => JSON.parse('soon'), 2],
+  ])('a message is tried again though delayMs gives %s', async (_what, delayMs, attempts) => {
+    const world = new World({ seed: 1n });
+    const node = world.node('a');
+    node.start(() => {});
+    const tried = node.call(async (env) => {
+      const outbox = memory(env).outbox();
+      await outbox.send(undefined, { key: 'a', body: 1 });
+      let count = 0;
+      const fail = (): never => {
+        count += 1;
+        throw new Error('no route');
+      };
+      void outbox.relay(fail, { attemptsMax: 3, delayMs });
+      // The usual pauses are of 1 and 2 seconds.
+      await pause(env, 2000);
+      return count;
+    });
+    expect(await world.settle(tried, 60_000)).toBe(attempts);
+  });
+
+  test('bad arguments are refused by their names, and engines that have no transactions with the reason', async () => {
+    const shared = memory();
+    const outbox = shared.outbox();
+    await expect(outbox.send(undefined, { key: 'a', body: () => {} })).rejects.toThrow(
+      'body must be JSON-serialisable',
+    );
+    await expect(outbox.send(undefined, { key: 'a', body: 1n })).rejects.toThrow('body must be JSON-serialisable');
+    await expect(outbox.send(undefined, { key: 'a\0', body: 1 })).rejects.toThrow('key must not contain');
+    await expect(outbox.relay('http://x' as never)).rejects.toThrow('deliver must be a function');
+    await expect(outbox.relay(() => {}, { sendMs: 0 })).rejects.toThrow('sendMs must be a number > 0');
+    await expect(outbox.relay(() => {}, { delayMs: 5 as never })).rejects.toThrow('delayMs must be a function, not 5');
+    const whenPoisoned = 'skipp' as never;
+    await expect(outbox.relay(() => {}, { whenPoisoned })).rejects.toThrow("whenPoisoned must be 'hold-key' or 'skip'");
+    await expect(outbox.send({ key: 'a', body: 1 } as never)).rejects.toThrow('send() needs the transaction first');
+    await expect(outbox.send(undefined, [] as never)).rejects.toThrow('send(tx, ...messages)');
+    const { name, guarantees, leases, records, logs } = shared.backend;
+    const engine: Backend = { name, guarantees, leases, records, logs };
+    expect(() => new Coordinator(engine, {} as never).outbox()).toThrow('memory does not support outboxes');
+  });
+});
+
+test('what is parked is listed up to a whole number', async () => {
+  await expect(memory().outbox('x').deadLetters({ limit: 1.5 })).rejects.toMatchObject({ code: 'invalid-argument' });
+});

@@ -1,0 +1,48 @@
+import { checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
+import { asGiven, watchBody } from './as-given.ts';
+import { checkLimit, type RateLimiter, type WaitOptions } from './limit.ts';
+import { signalOf } from './limit-fetch.ts';
+
+const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
+
+interface ErrorHandler {
+  onResponseError?(controller: never, error: Error): unknown;
+  onError?(error: Error): unknown;
+}
+
+/** The signature of undici's `dispatch` function. */
+type Dispatch<Options, Handler> = (options: Options, handler: Handler) => boolean;
+
+/**
+ * Creates an undici interceptor that applies `limit` to every request. That includes retries and redirects by
+ * interceptors listed later in `compose`.
+ *
+ * `fetch` does not pass its signal to interceptors, so an aborted request still consumes its share. For calls with a
+ * timeout, use `limitFetch`.
+ *
+ * @example
+ * const dispatcher = new Agent().compose(limitDispatch(shared.limit('github', { perSecond: 10 })));
+ */
+export function limitDispatch(
+  limit: RateLimiter,
+  options: Omit<WaitOptions, 'signal'> = {},
+): <Options, Handler>(dispatch: Dispatch<Options, Handler>) => Dispatch<Options, Handler> {
+  checkLimit(limit);
+  checkKnown('limitDispatch', options, OPTIONS);
+  return (dispatch) => (request, handler) => {
+    const send = async (): Promise<void> => {
+      const given = asGiven(request);
+      const expectBody = watchBody(request);
+      await limit.acquire({ ...copyOf(options, OPTIONS), signal: signalOf(request) });
+      expectBody();
+      dispatch(given, handler);
+    };
+    send().catch((error: Error) => {
+      const told = handler as ErrorHandler;
+      // The second is how it was before version 7.
+      if (told.onResponseError !== undefined) told.onResponseError(undefined as never, error);
+      else told.onError?.(error);
+    });
+    return true;
+  };
+}

@@ -1,0 +1,217 @@
+import { hintFor } from '@quorate/patterns/base';
+import { boundIn, checkAbove, checkJson, checkName } from '../../runtime/validation/arguments.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { inTime } from '../../runtime/intercept.ts';
+import { lossIn, partOf } from '../../runtime/validation/json.ts';
+import type { Place } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
+import type { RecordStore } from '../../ports/backend.ts';
+import { Rounds } from '../../runtime/async/coalescer.ts';
+import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { follow, tell, untilClosed } from './follow.ts';
+
+/** Options of `shared.settings()`. */
+export interface SettingsOptions<T> {
+  /**
+   * Receives the values after each change by any instance. If they differ from the defaults, it is also called before
+   * `settings()` resolves.
+   */
+  readonly onChange?: ((values: Readonly<T>) => void) | undefined;
+  /** Polling interval in milliseconds. Default 1,000. */
+  readonly pollMs?: number;
+}
+
+/** What somebody has set; the rest has its defaults. */
+type Changed = Readonly<Record<string, unknown>>;
+
+const ATTEMPTS_MAX = 20;
+/** From then on, those who meet make way for each other: by up to so much more with each attempt. */
+const ATTEMPTS_AT_ONCE = 3;
+const PAUSE_MS = 50;
+
+/**
+ * Dynamic configuration shared by all instances. It is stored in one record, so values that are set together are seen
+ * together. Create it with `shared.settings()`.
+ */
+export class Settings<T extends object> implements AsyncDisposable {
+  /** The name of these settings. */
+  readonly name: string;
+  readonly #env: EngineEnv;
+  readonly #records: RecordStore;
+  readonly #defaults: T;
+  readonly #onChange: SettingsOptions<T>['onChange'];
+  readonly #closing = new AbortController();
+  #changed: Changed = {};
+  #revision = 0n;
+  /** Of the record. It may change under one revision: by hand, or on an engine that was made anew. */
+  #text = '{}';
+  #values: Readonly<T>;
+  /** What was asked for while the last change was under way, in one. */
+  #unsent: Changed = {};
+  readonly #writes = new Rounds<void>();
+
+  /** Reads the current values and starts watching for changes. @internal */
+  static async open<Tx, T extends object>(
+    place: Place<Tx>,
+    name: string,
+    defaults: T,
+    options: SettingsOptions<T> = {},
+  ): Promise<Settings<T>> {
+    const settings = new Settings(place as unknown as Place<unknown>, name, defaults, options);
+    await settings.#look();
+    const pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
+    const { signal } = settings.#closing;
+    void outsideAll(() => follow(place, settings.#key, pollMs, signal, (unwanted) => settings.#look(unwanted)));
+    return settings;
+  }
+
+  private constructor(place: Place<unknown>, name: string, defaults: T, options: SettingsOptions<T>) {
+    this.name = checkName(name);
+    checkObject('the defaults', defaults);
+    this.#env = place.env;
+    this.#records = inTime(place.env, place.engine.records);
+    this.#defaults = copyOf({ ...defaults });
+    this.#onChange = untilClosed(boundIn(options, 'onChange'), this.#closing.signal, place.lines.closing);
+    this.#values = Object.freeze(copyOf(this.#defaults));
+  }
+
+  /**
+   * The current values. Each change produces a new object. A stored value of another type than its default is ignored.
+   */
+  get values(): Readonly<T> {
+    return this.#values;
+  }
+
+  /**
+   * Changes settings atomically for all instances. `undefined` restores a default. Resolves when `values` has the
+   * change. Of overlapping calls in one process, the later one wins.
+   */
+  async set(changes: { readonly [K in keyof T]?: T[K] | undefined }): Promise<void> {
+    checkObject('the changes', changes);
+    const read = Object.entries(changes).map(([setting, value]) => [setting, this.#read(setting, value)] as const);
+    this.#unsent = { ...this.#unsent, ...Object.fromEntries(read) };
+    return this.#writes.join(this.name, () => {
+      const unsent = this.#unsent;
+      this.#unsent = {};
+      return this.#write(unsent);
+    });
+  }
+
+  async #write(changes: Changed): Promise<void> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      // Also at first: what was edited by hand may have the revision that is known here.
+      await this.#look();
+      // What others have set stays, also settings that only a newer version of the application knows.
+      const text = JSON.stringify({ ...this.#changed, ...changes });
+      const known = this.#revision;
+      const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
+      if (stored) return this.#apply(text, revision, known);
+      if (attempt >= ATTEMPTS_AT_ONCE)
+        await pause(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
+    }
+    throw new EngineError(
+      'unavailable',
+      `settings ${this.name} could not be updated because of continuous concurrent changes: try again`,
+      {
+        outcome: 'not-applied',
+      },
+    );
+  }
+
+  /** Stops watching for changes. Idempotent. */
+  close(): void {
+    this.#closing.abort();
+  }
+
+  /** Calls `close()`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  get #key(): string {
+    return `settings/${this.name}`;
+  }
+
+  async #look(unwanted?: AbortSignal): Promise<void> {
+    const known = this.#revision;
+    const stored = await this.#records.get(this.#key);
+    if (unwanted?.aborted) return;
+    const revision = stored?.revision ?? 0n;
+    const text = stored === undefined ? '{}' : new TextDecoder().decode(stored.value);
+    if (revision !== this.#revision || text !== this.#text) this.#apply(text, revision, known);
+  }
+
+  /** `known`: the revision that was known here when the engine was asked. */
+  #apply(text: string, revision: bigint, known: bigint): void {
+    // An answer that was overtaken. Any other counts, whatever its revision: the record may have been removed, or the engine put back to an older copy.
+    if (known !== this.#revision && revision <= this.#revision) return;
+    const changed = changedIn(this.name, text);
+    this.#text = text;
+    this.#changed = changed;
+    this.#revision = revision;
+    const alike = Object.entries(this.#defaults).map(([setting, preset]) => {
+      const value = Object.hasOwn(changed, setting) ? changed[setting] : undefined;
+      return [setting, value !== undefined && isAlike(value, preset) ? value : preset];
+    });
+    const values = copyOf(Object.fromEntries(alike) as T);
+    if (JSON.stringify(values) === JSON.stringify(this.#values)) return;
+    this.#values = Object.freeze(values);
+    tell(this.#onChange, this.#values);
+  }
+
+  /** The value as others will read it. */
+  #read(setting: string, value: unknown): unknown {
+    const known = Object.keys(this.#defaults);
+    if (!known.includes(setting))
+      throw invalid(`there is no setting "${setting}" in ${this.name}${hintFor(setting, known)}`);
+    const preset = this.#defaults[setting as keyof T];
+    if (value === undefined) return undefined;
+    if (!isAlike(value, preset))
+      throw invalid(`${setting} must be ${kindOf(preset)}, like its default, not ${shown(value)}`);
+    const read: unknown = JSON.parse(checkJson(setting, value));
+    if (!isAlike(read, preset))
+      throw invalid(`${setting} cannot be ${shown(value)}: other instances would read ${shown(read)}`);
+    const endless = partOf(value, (part) => typeof part === 'number' && !Number.isFinite(part));
+    if (endless !== undefined)
+      throw invalid(`${setting}${endless.path} cannot be ${endless.part}: other instances would read null`);
+    return read;
+  }
+}
+
+function changedIn(name: string, text: string): Changed {
+  try {
+    const found: unknown = JSON.parse(text);
+    return typeof found === 'object' && found !== null ? (found as Changed) : {};
+  } catch {
+    // Somebody has written it by hand.
+    const warning = `the record of settings ${name} is not valid JSON: the defaults apply until the next set() replaces it`;
+    globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_SETTINGS' });
+    return {};
+  }
+}
+
+/** Of lists and plain objects: who changes one in `values` changes neither a default nor what is written next. */
+function copyOf<V>(value: V): V {
+  if (Array.isArray(value)) return value.map(copyOf) as V;
+  if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value as object).map(([name, part]) => [name, copyOf(part)])) as V;
+}
+
+function checkObject(what: string, value: unknown): void {
+  if (!isObject(value)) throw invalid(`${what} must be an object with a value for each setting, not ${shown(value)}`);
+  const loss =
+    Object.keys(value as object).length === 0 ? lossIn(`the value passed as ${what}`, value, '{}') : undefined;
+  if (loss !== undefined) throw invalid(loss);
+}
+
+/** A default of null says nothing of what may take its place. */
+const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value);
+
+const isAlike = (value: unknown, preset: unknown): boolean => preset === null || kindOf(value) === kindOf(preset);
+
+function kindOf(value: unknown): string {
+  if (value === null) return 'null';
+  if (value === undefined) return 'undefined (a default of null allows any value)';
+  if (Array.isArray(value)) return 'an array';
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
+}

@@ -1,0 +1,14 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+
+test('a saga completes, each step once, when a proxy sends every write twice and hands on the second answer', () =>
+  simulated(async (shared, _env, { logs, records }) => {
+    const [append, put] = [logs.append.bind(logs), records.put.bind(records)];
+    logs.append = (...given) => append(...given).then(() => append(...given));
+    records.put = (...given) => put(...given).then(() => put(...given));
+    const run = vi.fn(() => 1);
+    const steps = ['reserve', 'pay'].map((name) => ({ name, run }));
+    expect(await shared.sagas('orders', steps).run('7', 0)).toMatchObject({ kind: 'completed' });
+    expect(run).toHaveBeenCalledTimes(2);
+    expect(await shared.openSagas()).toEqual([]);
+  }, 60_000));

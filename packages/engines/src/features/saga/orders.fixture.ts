@@ -1,0 +1,114 @@
+/** Orders of three processes in a troubled world, and the services that they ask: what must be there in the end is there once. */
+import type { Env } from '@quorate/env';
+import { SagaRefusal } from '@quorate/patterns/transactions';
+import { expect } from 'vitest';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+import type { Step } from './steps.ts';
+
+/** Services that heed the keys of what they are asked for. */
+class Services {
+  readonly done = new Map<string, string>();
+  readonly #undone = new Set<string>();
+
+  do(key: string, what: string): string {
+    if (this.#undone.has(key)) throw new SagaRefusal('undone before');
+    this.done.set(key, what);
+    return what;
+  }
+
+  undo(key: string): void {
+    this.#undone.add(key);
+    this.done.delete(key);
+  }
+
+  /** Of one saga, each effect as often as it is there. */
+  of(id: string): string[] {
+    return [...this.done].filter(([key]) => key.startsWith(`saga/orders/log/${id}/`)).map(([, what]) => what);
+  }
+}
+
+const ORDERS = 8;
+/** Then services are well, too: after ten failures in a row the pauses alone would outlast the run. */
+const FAILING_MS = 120_000;
+const names = ['a', 'b', 'c'];
+
+function stepsOf(
+  services: Services,
+  env: Env,
+  nowMs: () => number,
+): Step<never, { id: string; isPoor: boolean }, string>[] {
+  const random = env.random.stream('services');
+  const trouble = async (): Promise<void> => {
+    await pause(env, random.below(300));
+    if (random.below(8) === 0 && nowMs() < FAILING_MS) throw new Error('the line is bad');
+  };
+  const doing = async (key: string, what: string): Promise<string> => {
+    await trouble();
+    services.do(key, what);
+    await trouble();
+    return what;
+  };
+  return [
+    {
+      name: 'reserve',
+      attemptsMax: 50,
+      run: (_scope, { key }) => doing(key, 'reserved'),
+      async compensate(_scope, { undoes }) {
+        await trouble();
+        services.undo(undoes);
+      },
+    },
+    {
+      name: 'pay',
+      attemptsMax: 50,
+      async run({ input }, { key }) {
+        if (input.isPoor) throw new SagaRefusal('card declined');
+        return doing(key, 'paid');
+      },
+    },
+    { name: 'send', attemptsMax: 1000, run: ({ results }, { key }) => doing(key, `sent ${results.get('reserve')}`) },
+  ];
+}
+
+export async function ordered(seed: bigint): Promise<void> {
+  const services = new Services();
+  const ends = new Map<string, string>();
+  const next = new Map(names.map((name) => [name, 0]));
+  const { shared, world } = await troubledWorld({
+    seed,
+    troubleMs: 30_000,
+    async main(process, env, name, nowMs) {
+      const sagas = process.sagas('orders', stepsOf(services, env, nowMs), { ttlMs: 1000 });
+      const recovering = sagas.recover({ pollMs: 500 });
+      while (next.get(name)! < ORDERS) {
+        const number = next.get(name)!;
+        const id = `${name}${number}`;
+        try {
+          const end = await sagas.run(id, { id, isPoor: number % 3 === 0 });
+          ends.set(id, end.kind);
+          next.set(name, number + 1);
+        } catch (error) {
+          if (!(error instanceof EngineError && error.retryable)) throw error;
+          await pause(env, 100);
+        }
+      }
+      await recovering;
+    },
+    until: () => ends.size === names.length * ORDERS,
+  });
+  for (const name of names) {
+    for (let number = 0; number < ORDERS; number++) {
+      const id = `${name}${number}`;
+      const [end, effects] =
+        number % 3 === 0 ? ['compensated', []] : ['completed', ['paid', 'reserved', 'sent reserved']];
+      expect([ends.get(id), services.of(id).sort()], `seed ${seed}, saga ${id}`).toEqual([end, effects]);
+    }
+  }
+  // Those who died between the end and the tidying up are found by others.
+  await world.run({ forMs: 60_000 });
+  const left = await shared.backend.records.list('saga/orders/open/');
+  expect(left, `seed ${seed}: what is left`).toEqual([]);
+  expect(await shared.backend.logs.read('saga/orders/log/a1', 0n, 1)).toEqual([]);
+}

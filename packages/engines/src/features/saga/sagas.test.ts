@@ -1,0 +1,471 @@
+import { SagaRefusal } from '@quorate/patterns/transactions';
+import { describe, expect, test } from 'vitest';
+import { Coordinator } from '../../coordinator.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+import { ordered } from './orders.fixture.ts';
+import type { SagaResult } from './worker.ts';
+
+const shown = (end: SagaResult<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end);
+
+describe('sagas', () => {
+  test('whatever stands still, dies or is lost: each is carried out once, or undone, and its end is the same for all', async () => {
+    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 17, 19, 21, 27, 68, 95, 101, 120, 282]) await ordered(BigInt(seed));
+  });
+
+  test('an id is used once: whoever asks again gets the same end, also at the same time', () =>
+    simulated(async (shared, env) => {
+      let count = 0;
+      const sagas = shared.sagas('count', [
+        {
+          name: 'add',
+          async run({ input }) {
+            await pause(env, 100);
+            return `${input} ${++count}`;
+          },
+        },
+      ]);
+      const other = shared.sagas('count', [{ name: 'add', run: () => 'twice' }]);
+      const ends = await Promise.all([sagas.run('1', 'a'), sagas.run('1', 'b'), other.run('1', 'c')]);
+      expect([...ends, await sagas.run('1', 'd')].map(shown)).toEqual(Array(4).fill([['add', 'a 1']]));
+    }));
+
+  test('what the caller or a step changes in the input or in results, no later step sees', () =>
+    simulated(async (shared) => {
+      const sagas = shared.sagas<number[], number[]>('copy', [
+        { name: 'a', run: ({ input }) => input.splice(0) },
+        { name: 'b', run: ({ results }) => results.get('a')!.splice(0) },
+        { name: 'c', run: ({ input, results }) => [...input, ...results.get('a')!] },
+      ]);
+      const input = [1];
+      const running = sagas.run('1', input);
+      input.push(2);
+      expect(shown(await running)).toEqual([
+        ['a', [1]],
+        ['b', [1]],
+        ['c', [1, 1]],
+      ]);
+    }));
+
+  test('a second once of a step is not left out in silence; one that has failed may come again', () =>
+    simulated(async (shared) => {
+      const done: string[] = [];
+      const sagas = shared.sagas('move', [
+        {
+          name: 'both',
+          async run(_, { once }) {
+            await once(() => Promise.reject(new Error('deadlock'))).catch(() => {});
+            await once(() => done.push('debit'));
+            await once(() => done.push('credit'));
+          },
+          compensate: (_, { once }) => once(() => done.push('undone')),
+        },
+      ]);
+      expect(await sagas.run('1', 0)).toEqual({ kind: 'compensated', why: expect.stringContaining('a second time') });
+      expect(done).toEqual(['debit', 'undone']);
+    }));
+
+  test.each([
+    [new EngineError('rate-limited', 'later', { outcome: 'not-applied' }), ['debit', 'credit']],
+    [new EngineError('refused', 'never'), ['debit', 'credit']],
+    [new SagaRefusal('it has written nothing'), ['debit']],
+  ])('what once has written is written once and undone once, unless the step itself refuses (%s)', (error, expected) =>
+    simulated(async (shared) => {
+      const done: string[] = [];
+      let undoings = 0;
+      const sagas = shared.sagas('move', [
+        {
+          name: 'debit',
+          async run(_, { once }) {
+            await once(() => done.push('debit'));
+            throw error;
+          },
+          async compensate(_, { once }) {
+            await once(() => done.push('credit'));
+            if (error.retryable && ++undoings < 3) throw error;
+          },
+        },
+      ]);
+      expect(await sagas.run('1', 0)).toEqual({ kind: 'compensated', why: error.message });
+      expect(done).toEqual(expected);
+    }),
+  );
+
+  test('a step that finds a lock busy comes again under the same key, and is undone', () =>
+    simulated(async (shared) => {
+      await using _held = await shared.lock('stock').acquire();
+      const keys: string[] = [];
+      const sagas = shared.sagas('order', [
+        {
+          name: 'pay',
+          run(_, { key }) {
+            keys.push(key);
+            return shared.lock('stock').run(() => {}, { waitMaxMs: 50 });
+          },
+          compensate: (_, { undoes }) => keys.push(undoes),
+        },
+      ]);
+      expect((await sagas.run('1', 0)).kind).toBe('compensated');
+      expect(keys).toEqual(Array(4).fill(keys[0]));
+    }));
+
+  test('a step waits for as long as its error asks', () =>
+    simulated(async (shared) => {
+      const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
+      await limit.acquire();
+      const sagas = shared.sagas('order', [
+        { name: 'pay', run: () => limit.acquire({ waitMaxMs: 0 }), compensate() {} },
+      ]);
+      expect((await sagas.run('1', 0)).kind).toBe('completed');
+    }));
+
+  test('under an id that is new again once is done anew, and its answers go with the end', () =>
+    simulated(async (shared, env, { records }) => {
+      const sagas = shared.sagas('echo', [{ name: 'a', run: ({ input }, { once }) => once(() => input) }], {
+        keepMs: 1000,
+      });
+      for (const input of ['old', 'new']) {
+        expect(shown(await sagas.run('1', input))).toEqual([['a', input]]);
+        await pause(env, 2000);
+        await records.removeIfOver!('saga/echo/ended/1');
+      }
+      for (const { key } of await records.list('')) expect(await records.removeIfOver!(key), key).toBe(true);
+    }));
+
+  test('steps have once, however long the id and their names are', () =>
+    simulated(async (shared) => {
+      const steps = ['a', 'b'].map((last) => `${'é'.repeat(200)}${last}`);
+      const sagas = shared.sagas(
+        'long',
+        steps.map((name) => ({ name, run: (_, { once }) => once(() => name) })),
+      );
+      expect(shown(await sagas.run('x'.repeat(500), 0))).toEqual(steps.map((name) => [name, name]));
+    }));
+
+  test('a program that has nothing left to do can end: the place in which they ran is given back', () =>
+    simulated(async (shared, env) => {
+      const sagas = shared.sagas('mail', [{ name: 'post', run: () => 'sent' }]);
+      await sagas.run('1', 'a');
+      await pause(env, 2000);
+      expect(await shared.locks()).toEqual([]);
+      expect(shown(await sagas.run('2', 'b'))).toEqual([['post', 'sent']]);
+    }));
+
+  test('who gives up waiting for one is let go at once, however silent the engine is', () =>
+    simulated(async (_shared, env, engine) => {
+      const silent = { ...engine, records: { ...engine.records, get: () => new Promise<never>(() => {}) } };
+      const sagas = new Coordinator({ ...silent, leases: engine.leases, logs: engine.logs }, env).sagas('mail', [
+        { name: 'post', run: () => {} },
+      ]);
+      const controller = new AbortController();
+      const from = env.clock.monotonic();
+      void pause(env, 300).then(() => controller.abort(new Error('enough')));
+      await expect(sagas.run('1', 'a', { signal: controller.signal })).rejects.toThrow('enough');
+      expect(env.clock.monotonic() - from).toBe(300);
+    }));
+
+  test('one that is stuck is listed, and goes on when it is tried again or somebody says what has become of it', () =>
+    simulated(async (shared) => {
+      let isOpen = false;
+      const sagas = shared.sagas<string>('mail', [
+        { name: 'pay', run: () => 1 },
+        {
+          name: 'post',
+          run() {
+            if (!isOpen) throw new Error('closed');
+            return 2;
+          },
+        },
+      ]);
+      const stuck = { kind: 'stuck', step: 'post', direction: 'forward', why: 'closed' };
+      expect([shown(await sagas.run('1', 'x')), shown(await sagas.run('2', 'x'))]).toEqual([stuck, stuck]);
+      expect((await sagas.stuck()).map(({ id, step }) => [id, step])).toEqual([
+        ['1', 'post'],
+        ['2', 'post'],
+      ]);
+      isOpen = true;
+      const results = [
+        ['pay', 1],
+        ['post', 2],
+      ];
+      expect(shown(await sagas.retry('1'))).toEqual(results);
+      expect(shown(await sagas.retry('2', { kind: 'applied', result: 3 }))).toEqual([results[0], ['post', 3]]);
+      expect([await sagas.stuck(), shown(await sagas.run('1', 'x'))]).toEqual([[], results]);
+      await expect(sagas.retry('3')).rejects.toThrow('there is no saga 3');
+    }));
+
+  test('one whose last step that may be refused does not answer for a while goes on when it does', () =>
+    simulated(async (shared, env) => {
+      const openAt = env.clock.monotonic() + 10 * 60_000;
+      const sagas = shared.sagas('orders', [
+        { name: 'reserve', run: () => 'A7', compensate: () => {} },
+        {
+          name: 'pay',
+          run() {
+            if (env.clock.monotonic() < openAt) throw new Error('no answer');
+            return 20;
+          },
+        },
+      ]);
+      expect(shown(await sagas.run('1', 'x'))).toEqual([
+        ['reserve', 'A7'],
+        ['pay', 20],
+      ]);
+    }));
+
+  test('who tries it again while another does is told its end, not that it was stuck', () =>
+    simulated(async (shared, env, engine) => {
+      let isOpen = false;
+      const run = (): Promise<number> => (isOpen ? Promise.resolve(1) : Promise.reject(new Error('closed')));
+      const [one, other] = [1, 2].map(() => shared.sagas('mail', [{ name: 'post', attemptsMax: 1, run }]));
+      await one!.run('1', 'x');
+      isOpen = true;
+      const put = engine.records.put.bind(engine.records);
+      engine.records.put = async (key, ...rest) => {
+        if (key.includes('/stuck/')) await pause(env, 1000);
+        return put(key, ...rest);
+      };
+      const ends = await Promise.all([one!.retry('1'), pause(env, 100).then(() => other!.retry('1'))]);
+      expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'completed']);
+    }));
+
+  test('a step whose result is too large for the engine is not done again: it is undone, or waits for a verdict', () =>
+    simulated(async (shared, _env, engine) => {
+      const append = engine.logs.append.bind(engine.logs);
+      engine.logs.append = (log, position, entry, fence) =>
+        entry.length > 1000
+          ? Promise.reject(new EngineError('refused', 'too large', { reason: 'too-large' }))
+          : append(log, position, entry, fence);
+      const done: string[] = [];
+      const run = (): string => 'x'.repeat(1000 * done.push('run'));
+      const why = expect.stringContaining('the result of step print cannot be stored: too large');
+      const drafts = shared.sagas('drafts', [{ name: 'print', run, compensate: () => done.push('undo') }]);
+      expect(await drafts.run('1', 'x')).toEqual({ kind: 'compensated', why });
+      const books = shared.sagas('books', [{ name: 'print', run }]);
+      expect(await books.run('1', 'x')).toMatchObject({ kind: 'stuck', why });
+      expect(shown(await books.retry('1', { kind: 'applied', result: 'less' }))).toEqual([['print', 'less']]);
+      expect(done).toEqual(['run', 'undo', 'run']);
+    }));
+
+  test('whose input is too large for the engine is not told to ask again', () =>
+    simulated(async (shared, _env, { logs }) => {
+      logs.append = () => Promise.reject(new EngineError('refused', 'at most 1572864 bytes are allowed'));
+      const orders = shared.sagas('orders', [{ name: 'pay', run: () => 'paid' }]);
+      await expect(orders.run('7', 'x'.repeat(2e6))).rejects.toThrow(
+        /allowed: saga 7 may still continue if it has started$/,
+      );
+    }));
+
+  test('results that are too large for one record only together are given to all who ask', () =>
+    simulated(async (shared, env, engine) => {
+      const put = engine.records.put.bind(engine.records);
+      engine.records.put = (key, value, ...rest) =>
+        (value?.length ?? 0) > 1000
+          ? Promise.reject(new EngineError('refused', 'too large', { reason: 'too-large' }))
+          : put(key, value, ...rest);
+      const done: string[] = [];
+      const steps = ['a', 'b'].map((name) => ({ name, run: () => done.push(name) && name.repeat(600) }));
+      const books = shared.sagas('books', [...steps, { name: 'c', run() {} }], { keepMs: 1000 });
+      const results = [...steps.map(({ name }) => [name, name.repeat(600)]), ['c', undefined]];
+      expect(shown(await books.run('1', 'x'))).toEqual(results);
+      await pause(env, 5000);
+      expect(shown(await books.run('1', 'x'))).toEqual(results);
+      expect(shown(await books.retry('1'))).toEqual(results);
+      expect([done, await shared.openSagas()]).toEqual([['a', 'b'], []]);
+    }));
+
+  test('what is no verdict does not let one go on', () =>
+    simulated(async (shared) => {
+      const sagas = shared.sagas('mail', [{ name: 'pay', attemptsMax: 1, run: () => Promise.reject(new Error('x')) }]);
+      const stuck = await sagas.run('1', 'x');
+      for (const [verdict, message] of [
+        [{ kind: 'not applied', why: 'no card' }, "verdict.kind must be 'applied' or 'not-applied'"],
+        [{ kind: 'not-applied' }, 'why must be a string, not undefined'],
+        [{ kind: 'applied', result: 1n }, 'result must be JSON-serialisable'],
+      ] as const)
+        await expect(sagas.retry('1', verdict as never)).rejects.toThrow(message);
+      expect([stuck.kind, await sagas.run('1', 'x')]).toEqual(['stuck', stuck]);
+    }));
+
+  test.each<[string, unknown]>([
+    ['steps must be an array, not Object', {}],
+    ['a step must be an object, not undefined', [undefined]],
+    ['the name of a step must be a string, not undefined', [{ run() {} }]],
+    ['run of step a must be a function, not undefined', [{ name: 'a' }]],
+    ['unknown "compansate" (did you mean "compensate"?)', [{ name: 'a', run() {}, compansate() {} }]],
+    ['compensate of step a must be a function, not true', [{ name: 'a', run() {}, compensate: true }]],
+    ['attemptsMax of step a must be a number > 0, not 0', [{ name: 'a', run() {}, attemptsMax: 0 }]],
+    ["kind of step a must be 'pivot' or 'retriable', not 'last'", [{ name: 'a', run() {}, kind: 'last' }]],
+    ['step names must be unique', [1, 2].map(() => ({ name: 'a', run() {} }))],
+  ])('steps are refused at once: %s', (message, steps) => {
+    const refused = { code: 'invalid-argument', message: expect.stringContaining(message) };
+    const caught = (call: () => unknown): unknown => {
+      try {
+        return call();
+      } catch (error) {
+        return error;
+      }
+    };
+    const now = [{ name: 'a', run: () => 1 }];
+    expect(caught(() => memory().sagas('x', steps as never))).toMatchObject(refused);
+    expect(caught(() => memory().sagas('x', now, { version: 2, before: { 1: steps as never } }))).toMatchObject(
+      refused,
+    );
+  });
+
+  test('one that runs elsewhere is not run again by who wants to retry it', () =>
+    simulated(async (shared, env, engine) => {
+      let count = 0;
+      const steps = [
+        {
+          name: 'count',
+          async run() {
+            count += 1;
+            await pause(env, 1000);
+          },
+        },
+      ];
+      const ending = shared.sagas('s', steps).run('1', 0);
+      await pause(env, 100);
+      const other = new Coordinator(engine, env).sagas('s', steps);
+      const end = [['count', undefined]];
+      expect([shown(await other.retry('1')), shown(await ending), count]).toEqual([end, end, 1]);
+      expect(await engine.records.list('saga/s/open/')).toEqual([]);
+    }));
+
+  test('with steps that were changed, one that has begun goes on only where its own are known', () =>
+    simulated(async (shared, env, engine) => {
+      const wait = { name: 'wait', run: () => pause(env, 1000) };
+      const old = [wait, { name: 'b', run: () => 'old' }];
+      const now = [wait, { name: 'a', run: () => 'new' }, { name: 'b', run: () => 'new' }];
+      const first = new Coordinator(engine, env);
+      const ended = first
+        .sagas('s', old)
+        .run('1', 'x')
+        .catch((error: EngineError) => error.code);
+      await pause(env, 500);
+      await first.close();
+      expect(await ended).toBe('closed');
+      const warnings: string[] = [];
+      const warn = (warning: Error): void => void warnings.push(warning.message);
+      process.on('warning', warn);
+      const unaware = new Coordinator(engine, env);
+      void unaware.sagas('s', now, { version: 2 }).recover({ pollMs: 100 });
+      await pause(env, 2000);
+      await unaware.close();
+      await new Promise((resolve) => process.nextTick(resolve));
+      process.off('warning', warn);
+      expect(warnings).toEqual([
+        expect.stringContaining('started with version 1 and steps wait, b, which this program does'),
+      ]);
+      const sagas = shared.sagas('s', now, { version: 2, before: { 1: old } });
+      void sagas.recover({ pollMs: 100 });
+      expect(shown(await sagas.run('1', 'x'))).toEqual([
+        ['wait', undefined],
+        ['b', 'old'],
+      ]);
+      expect(shown(await sagas.run('2', 'x'))).toHaveLength(3);
+      await shared.close();
+    }));
+
+  test('who is cut off by a deployment is told that it may go on, and who comes after it that nothing was done', () =>
+    simulated(async (shared, env) => {
+      const sagas = shared.sagas(
+        's',
+        ['a', 'b'].map((name) => ({ name, run: () => pause(env, 1000) })),
+      );
+      const ends = [sagas.run('1', 0), pause(env, 100).then(() => sagas.retry('1'))];
+      const errors = Promise.all(ends.map((end) => end.catch((error: unknown) => error)));
+      await pause(env, 500);
+      await shared.close();
+      expect(await errors).toMatchObject(Array(2).fill({ code: 'closed', outcome: 'unknown' }));
+      await expect(sagas.run('2', 0)).rejects.toMatchObject({ code: 'closed', outcome: 'not-applied' });
+    }));
+
+  test.each([
+    ['before one', 0],
+    ['in the middle of one', 5500],
+  ])('a pause that a step has asked for %s outlasts deployments', (_when, stepMs) =>
+    simulated(async (first, env, engine) => {
+      const times: number[] = [];
+      const run = async (): Promise<void> => {
+        if (times.length === 0) await pause(env, stepMs);
+        if (times.push(env.clock.monotonic()) === 1) throw Object.assign(new Error('429'), { retryAfterMs: 20_000 });
+      };
+      const steps = [{ name: 'reserve', run, compensate: () => {} }];
+      const ends: Promise<unknown>[] = [];
+      for (const shared of [first, new Coordinator(engine, env), new Coordinator(engine, env)]) {
+        const sagas = shared.sagas('s', steps);
+        void sagas.recover({ pollMs: 100 });
+        ends.push(sagas.run('1', 0).then(shown, ({ code }: EngineError) => code));
+        await pause(env, ends.length < 3 ? 5000 : 30_000);
+        await shared.close();
+      }
+      expect(await Promise.all(ends)).toEqual(['closed', 'closed', [['reserve', undefined]]]);
+      expect(times[1]! - times[0]!).toBeGreaterThanOrEqual(20_000);
+    }),
+  );
+
+  test('what a step gives must be something that can be kept, and bad arguments are refused by their names', async () => {
+    const end = await simulated((shared) =>
+      shared.sagas('big', [{ name: 'count', run: () => 1n, compensate: () => {} }]).run('1', 0),
+    );
+    expect(end).toMatchObject({
+      kind: 'compensated',
+      why: expect.stringContaining('the result of step count must be'),
+    });
+    const shared = memory();
+    expect(() => shared.sagas('a/b', [])).toThrow('name must not contain "/"');
+    expect(() => shared.sagas('a', [], { version: 0 })).toThrow('version must be a number > 0');
+    const twice = [1, 2].map(() => ({ name: 'x', run: () => 1 }));
+    expect(() => shared.sagas('a', twice)).toThrow('step names must be unique');
+    const unnamed = shared.sagas('a', []);
+    for (const call of [unnamed.run(undefined as never, 1), unnamed.retry(undefined as never)])
+      await expect(call).rejects.toThrow('id must be a string, not undefined');
+    await expect(shared.sagas('a', []).run('1', 1n)).rejects.toThrow('input must be JSON-serialisable');
+  });
+});
+
+test('a thousand that begin at once leave an engine that answers one question at a time room for leases', () =>
+  simulated(async (_shared, env, engine) => {
+    let last = Promise.resolve();
+    const slowly = <P extends object>(port: P, ...names: (keyof P)[]): void => {
+      for (const name of names) {
+        const ask = (port[name] as (...all: unknown[]) => unknown).bind(port);
+        const inTurn = (...all: unknown[]): Promise<unknown> => {
+          last = last.then(() => pause(env, 10));
+          return last.then(() => ask(...all));
+        };
+        Object.assign(port, { [name]: inTurn });
+      }
+    };
+    slowly(engine.records, 'get', 'put');
+    slowly(engine.logs, 'read', 'append');
+    slowly(engine.leases, 'acquire', 'renew');
+    const shared = new Coordinator(engine, env);
+    const { signal } = await shared.lock('leader').acquire();
+    let steps = 0;
+    const orders = shared.sagas('orders', [{ name: 'pay', run: () => void steps++ }]);
+    await Promise.all(Array.from({ length: 1000 }, (_, id) => orders.run(String(id), 0)));
+    expect([steps, signal.aborted]).toEqual([1000, false]);
+    await shared.close({ timeoutMs: 1 });
+  }));
+
+test('a saga that its caller has left behind within a lock waits for that lock', () =>
+  simulated(async (shared, env) => {
+    const step = {
+      name: 'book',
+      attemptsMax: 1,
+      run: () => pause(env, 200).then(() => shared.lock('x').run(() => {})),
+    };
+    const sagas = shared.sagas('orders', [step]);
+    await shared.lock('x').run(async () => {
+      const patience = new AbortController();
+      void pause(env, 100).then(() => patience.abort());
+      await sagas.run('1', 0, { signal: patience.signal }).catch(() => {});
+      await pause(env, 5000);
+    });
+    expect((await sagas.run('1', 0)).kind).toBe('completed');
+  }));

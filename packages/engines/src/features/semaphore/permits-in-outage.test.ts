@@ -1,0 +1,37 @@
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../../coordinator.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { pause } from '../../runtime/async/time.ts';
+
+test('a permit that could not be asked for in an outage is asked for again, while the other stays taken', () =>
+  simulated(async (shared, env, engine) => {
+    await new Coordinator(engine, env).semaphore('x', { size: 2 }).acquire();
+    const semaphore = shared.semaphore('x', { size: 2 });
+    const own = await semaphore.acquire();
+    await expect(semaphore.acquire({ waitMaxMs: 100 })).rejects.toThrow('another process holds it');
+    const waiting = semaphore.run(() => 'admitted', { waitMaxMs: 30_000 });
+    await pause(env, 1000);
+    const acquire = engine.leases.acquire.bind(engine.leases);
+    engine.leases.acquire = () => Promise.reject(new EngineError('unavailable', 'away'));
+    await own.release();
+    await pause(env, 20_000);
+    engine.leases.acquire = acquire;
+    expect(await waiting).toBe('admitted');
+  }));
+
+test.each(['read', 'write'] as const)('who waits to %s behind the gate goes on after a long outage', (access) =>
+  simulated(async (shared, env, engine) => {
+    const reader = await new Coordinator(engine, env)
+      .readWriteLock('x', { readersMax: 1, ttlMs: 600_000 })
+      .read.acquire();
+    const waiting = shared.readWriteLock('x', { readersMax: 1 })[access].run(() => 'admitted');
+    await pause(env, 1000);
+    const away = new EngineError('unavailable', 'away');
+    const spies = (['acquire', 'renew'] as const).map((call) => vi.spyOn(engine.leases, call).mockRejectedValue(away));
+    await pause(env, 30_000);
+    for (const spy of spies) spy.mockRestore();
+    await reader.release();
+    expect(await waiting).toBe('admitted');
+  }),
+);

@@ -1,0 +1,127 @@
+/** Drives a `LeaseSemaphore` over locks, one for each permit. */
+import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import type { Lines } from '../lock/wait-queues.ts';
+import type { Lock, Place } from '../lock/lock.ts';
+import { outsideAll } from '../lock/scopes.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+
+interface Caller<Tx> {
+  resolve(held: LockHandle<Tx> | undefined): void;
+  reject(error: unknown): void;
+}
+
+export interface Wish {
+  readonly first: number;
+  readonly waits: boolean;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** After the last failure. */
+const AGAIN_MS = 2500;
+
+/** Those that somebody waits for. */
+const wanted = new WeakMap<Lines, Map<string, unknown>>();
+
+/** All callers with that `key` stand in one line, also when each has made an object of its own: else each would ask for all permits. */
+export async function takePermit<Tx>(
+  { lines, env }: Place<Tx>,
+  key: string,
+  locks: readonly Lock<Tx>[],
+  wish: Wish,
+): Promise<LockHandle<Tx> | undefined> {
+  const all = wanted.get(lines) ?? new Map<string, unknown>();
+  const permits = (all.get(key) as Permits<Tx> | undefined) ?? new Permits(env, locks);
+  wanted.set(lines, all.set(key, permits));
+  permits.callers += 1;
+  try {
+    return await permits.acquire(wish);
+  } finally {
+    permits.callers -= 1;
+    if (permits.callers === 0) {
+      all.delete(key);
+      permits.again?.[Symbol.dispose]();
+    }
+  }
+}
+
+class Permits<Tx> {
+  callers = 0;
+  again: Disposable | undefined;
+  readonly #env: EngineEnv;
+  readonly #locks: readonly Lock<Tx>[];
+  readonly #kernel: LeaseSemaphore<Caller<Tx>>;
+  /** Of the questions that are under way. */
+  readonly #withdrawals = new Map<number, AbortController>();
+
+  constructor(env: EngineEnv, locks: readonly Lock<Tx>[]) {
+    this.#env = env;
+    this.#locks = locks;
+    this.#kernel = new LeaseSemaphore({ size: locks.length });
+  }
+
+  /** Undefined when all are taken and it does not wait. */
+  async acquire({ first, waits, signal }: Wish): Promise<LockHandle<Tx> | undefined> {
+    signal?.throwIfAborted();
+    const abort = { handleEvent: (): void => {} };
+    try {
+      return await new Promise((resolve, reject) => {
+        const caller = { resolve, reject };
+        abort.handleEvent = () => {
+          this.#step({ kind: 'leave', caller });
+          reject(signal?.reason);
+        };
+        onAbort(signal, abort);
+        this.#step({ kind: 'want', caller, first, waits });
+      });
+    } finally {
+      offAbort(signal, abort);
+    }
+  }
+
+  /** `held`, `error`: what came with an answer. */
+  #step(input: LeaseSemaphoreInput<Caller<Tx>>, held?: LockHandle<Tx>, error?: unknown): void {
+    const out: LeaseSemaphoreEffect<Caller<Tx>>[] = [];
+    this.#kernel.step(input, out);
+    for (const effect of out) this.#carryOut(effect, held, error);
+  }
+
+  #carryOut(effect: LeaseSemaphoreEffect<Caller<Tx>>, held: LockHandle<Tx> | undefined, error: unknown): void {
+    switch (effect.kind) {
+      case 'ask':
+        return this.#ask(effect.id, this.#locks[effect.permit]!, effect.waits ? 'acquire' : 'tryAcquire');
+      case 'withdraw':
+        return this.#withdrawals.get(effect.id)?.abort();
+      case 'admit':
+        return effect.caller.resolve(held);
+      case 'release':
+        return void held?.[Symbol.asyncDispose]();
+      case 'turn-away':
+        return effect.caller.resolve(undefined);
+      case 'fail':
+        return effect.caller.reject(error);
+    }
+  }
+
+  #planAgain(): void {
+    const { clock, timers } = this.#env;
+    this.again?.[Symbol.dispose]();
+    this.again = timers.at(Instant.add(clock.monotonic(), AGAIN_MS), () => this.#step({ kind: 'again' }));
+  }
+
+  #ask(id: number, lock: Lock<Tx>, how: 'acquire' | 'tryAcquire'): void {
+    const withdrawal = new AbortController();
+    this.#withdrawals.set(id, withdrawal);
+    const answered = (kind: 'granted' | 'refused' | 'failed', held?: LockHandle<Tx>, error?: unknown): void => {
+      this.#withdrawals.delete(id);
+      if (kind === 'failed' && how === 'acquire' && !withdrawal.signal.aborted) this.#planAgain();
+      this.#step({ kind, id }, held, error);
+    };
+    // The line asks for all who wait, also when the code that set it going runs within that permit.
+    outsideAll<Promise<LockHandle<Tx> | undefined>>(() => lock[how]({ signal: withdrawal.signal })).then(
+      (held) => answered(held === undefined ? 'refused' : 'granted', held),
+      (error: unknown) => answered('failed', undefined, error),
+    );
+  }
+}

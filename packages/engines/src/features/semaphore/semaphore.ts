@@ -1,0 +1,125 @@
+import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { inTurn } from '../lock/critical-section.ts';
+import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
+import { type AcquireOptions, type LockAcquireOptions, patiently } from '../lock/wait-limit.ts';
+import { heldAround, runAndRelease } from '../lock/scopes.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { takePermit } from './permits.ts';
+
+/** Options of `shared.semaphore()`. */
+export interface SemaphoreOptions extends LockOptions {
+  /** The number of permits, from 1 to 100. Must be the same in all instances. Required. */
+  readonly size: number;
+}
+
+const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+const TRY: Names<AcquireOptions> = { signal: true };
+
+const OPERATION = new Operation('lock.take');
+
+/** Each permit is a lease, and who waits asks for all of them. */
+const SIZE_MAX = 100;
+
+export function checkSize(what: string, size: number): void {
+  if (!Number.isInteger(size) || size < 1 || size > SIZE_MAX)
+    throw invalid(`${what} must be an integer from 1 to ${SIZE_MAX}, not ${shown(size)}`);
+}
+
+/**
+ * A distributed semaphore. Each permit is a separate lock with its own fencing tokens. Create it with
+ * `shared.semaphore()`.
+ */
+export class Semaphore<Tx = never> {
+  /** The name of the semaphore. */
+  readonly name: string;
+  /** The number of permits. */
+  readonly size: number;
+  readonly #locks: readonly Lock<Tx>[];
+  readonly #names: readonly string[];
+  /** The same for all objects that may stand for each other. */
+  readonly #key: string;
+  readonly #place: Place<Tx>;
+
+  /** @internal */
+  constructor(place: Place<Tx>, name: string, options: SemaphoreOptions) {
+    const { size } = options ?? {};
+    checkSize('size', size);
+    this.name = name;
+    this.size = size;
+    this.#place = place;
+    this.#locks = Array.from({ length: size }, (_, i) => Lock.permit(place, `semaphore/${i}/${name}`, options));
+    this.#names = this.#locks.map((lock) => lock.name);
+    this.#key = JSON.stringify([name, size, options.ttlMs, options.timeoutMs]);
+  }
+
+  /**
+   * Acquires a permit without waiting. Returns undefined if all are held, or awaited by other callers in this process.
+   */
+  async tryAcquire(options: AcquireOptions = {}): Promise<LockHandle<Tx> | undefined> {
+    checkKnown('semaphore.tryAcquire', options, TRY);
+    const held = await this.#acquire(false, options.signal);
+    if (held === undefined) await this.#place.lines.brake();
+    return held;
+  }
+
+  /** @deprecated Use {@link Semaphore.tryAcquire}. */
+  tryTake(options?: AcquireOptions): Promise<LockHandle<Tx> | undefined> {
+    return this.tryAcquire(options);
+  }
+
+  /** Waits for a permit. Release the returned handle when you are done. */
+  async acquire(options: LockAcquireOptions = {}): Promise<LockHandle<Tx>> {
+    checkKnown('semaphore.acquire', options, TAKE);
+    const { holdings } = this.#place;
+    const isOurs = (): boolean => holdings.named(this.names).length >= this.size;
+    this.#refuseWithinAll();
+    const wanted = { name: `a permit of ${this.name}`, locks: this.names, isOurs };
+    return (await patiently(this.#place, options, wanted, (signal) => this.#acquire(true, signal)))!;
+  }
+
+  /** @deprecated Use {@link Semaphore.acquire}. */
+  take(options?: LockAcquireOptions): Promise<LockHandle<Tx>> {
+    return this.acquire(options);
+  }
+
+  /** Acquires a permit, runs `fn`, releases the permit, and returns the result of `fn`. */
+  async run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
+    checkFunction('fn', fn);
+    return runAndRelease(this.#place.lines, await this.acquire(options), inTurn(this.#place, fn, options));
+  }
+
+  /**
+   * The names of the locks that serve as its permits.
+   * @internal
+   */
+  get names(): readonly string[] {
+    return this.#names;
+  }
+
+  /** Resolves when each permit has been free once. @internal */
+  async untilFree(signal: AbortSignal): Promise<void> {
+    const free = async (lock: Lock<Tx>): Promise<void> => (await lock.acquire({ signal }))[Symbol.asyncDispose]();
+    await this.#observed(true, () => Promise.all(this.#locks.map(free)));
+  }
+
+  #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
+    const first = Math.floor(this.#place.env.random.stream('engine permits').float() * this.size);
+    return this.#observed(waits, () => takePermit(this.#place, this.#key, this.#locks, { first, waits, signal }));
+  }
+
+  #observed<T>(waits: boolean, work: () => Promise<T>): Promise<T> {
+    const call = { engine: this.#place.engine.name, name: this.name, waits };
+    return OPERATION.isObserved ? OPERATION.trace(call, work) : work();
+  }
+
+  /** It would wait for itself, for ever. */
+  #refuseWithinAll(): void {
+    if (heldAround(this.#place.lines, (name) => this.names.includes(name)).length < this.size) return;
+    const what = this.size === 1 ? `the only permit of ${this.name}` : `all ${this.size} permits of ${this.name}`;
+    throw invalid(
+      `this code already holds ${what} and would deadlock: pass the handle along instead of acquiring another`,
+    );
+  }
+}

@@ -1,0 +1,128 @@
+import { World } from '@quorate/sim/world';
+import { describe, expect, test } from 'vitest';
+import { memory } from '../../backends/memory/index.ts';
+import { pause } from '../../runtime/async/time.ts';
+import { type KafkaProducer, kafkaTarget } from './index.ts';
+
+/** As `@platformatic/kafka` rejects when a broker has answered with an error. */
+function refused(apiCode: number, message: string): Error {
+  const own = Object.assign(new Error(message), { code: 'PLT_KFK_PROTOCOL', apiCode });
+  const answer = new AggregateError([own], 'Received response with error while executing API Produce(v10)');
+  return new AggregateError([new AggregateError([answer], 'produce failed 2 times.')], 'Producing messages failed.');
+}
+
+/** As KafkaJS does. */
+function refusedJs(code: number, message: string): Error {
+  const own = Object.assign(new Error(message), { name: 'KafkaJSProtocolError', code });
+  return Object.assign(new Error(message, { cause: own }), { name: 'KafkaJSNumberOfRetriesExceeded' });
+}
+
+const delivery = {
+  id: 'abc',
+  key: '21',
+  body: { n: 1 },
+  position: 7,
+  attempt: 1,
+  signal: new AbortController().signal,
+};
+
+describe('a target in Kafka', () => {
+  test('asks for the acknowledgement of all in-sync replicas, and for the partition that Java takes', async () => {
+    const seen: Parameters<KafkaProducer['send']>[0][] = [];
+    const producer: KafkaProducer = { send: async (options) => seen.push(options) };
+    await kafkaTarget(producer, { topic: 'orders' })(delivery);
+    const headers = { id: 'abc', position: '7' };
+    expect(seen).toMatchObject([{ acks: -1, messages: [{ topic: 'orders', key: '21', value: '{"n":1}', headers }] }]);
+    expect(seen[0]!.partitioner()).toBe(-973932308 & 0x7fffffff);
+  });
+
+  test('takes no Observable for a delivery', async () => {
+    const deliver = kafkaTarget({ send: () => ({ subscribe() {} }) } as never, { topic: 'orders' });
+    await expect(deliver(delivery)).rejects.toMatchObject({
+      retryable: true,
+      message: expect.stringContaining('Observable'),
+    });
+  });
+
+  test('takes nothing for delivered that no partition has confirmed', async () => {
+    const deliver = kafkaTarget({ send: async () => [], sendBatch() {} }, { topic: 'orders' });
+    await expect(deliver(delivery)).rejects.toMatchObject({ code: 'unavailable', retryable: true });
+  });
+
+  test('lets no client number its messages', async () => {
+    const seen: unknown[] = [];
+    const send = async (options: unknown) => seen.push(options);
+    await kafkaTarget({ send }, { topic: 'orders' })(delivery);
+    expect(seen).toMatchObject([{ idempotent: false }]);
+    const numbering = { send, sendBatch: send, isIdempotent: () => true };
+    expect(() => kafkaTarget(numbering, { topic: 'orders' })).toThrow('create the producer without that option');
+  });
+
+  test.each([
+    ['@platformatic/kafka', refused],
+    ['KafkaJS', refusedJs],
+  ])('says what a broker has said through %s, and whether it will ever take the message', async (_client, errorOf) => {
+    const told = (code: number, message: string): unknown =>
+      kafkaTarget({ send: () => Promise.reject(errorOf(code, message)) }, { topic: 'orders' })(delivery);
+    await expect(told(10, 'it is too large')).rejects.toMatchObject({
+      message: 'topic orders can never accept this message: it is too large',
+      retryable: false,
+    });
+    await expect(told(19, 'too few replicas')).rejects.toMatchObject({
+      message: 'delivery to topic orders failed: too few replicas',
+      retryable: true,
+    });
+    await expect(told(29, 'not for you')).rejects.toMatchObject({ retryable: true });
+  });
+
+  test('parks at once what is too large, and keeps the order of a key while its brokers are away', async () => {
+    const world = new World({ seed: 1n });
+    const node = world.node('a');
+    node.start(() => {});
+    const taken: string[] = [];
+    const run = node.call(async (env) => {
+      const outbox = memory(env).outbox();
+      let isAway = true;
+      const producer: KafkaProducer = {
+        async send({ messages: [message] }) {
+          if (message!.value.length > 10) throw refused(10, 'it is too large');
+          if (isAway) throw refused(19, 'too few replicas');
+          taken.push(message!.key + message!.value);
+        },
+      };
+      const large = { key: 'large', body: 'x'.repeat(20) };
+      await outbox.send(undefined, { key: 'a', body: 1 }, large, { key: 'a', body: 2 }, { key: 'b', body: 3 });
+      const controller = new AbortController();
+      const relaying = outbox.relay(kafkaTarget(producer, { topic: 'orders' }), controller);
+      await pause(env, 5000);
+      expect(await outbox.deadLetters()).toMatchObject([{ key: 'large', why: expect.stringContaining('too large') }]);
+      expect(taken).toEqual([]);
+      isAway = false;
+      await pause(env, 20_000);
+      controller.abort();
+      await relaying;
+    });
+    await world.settle(run, 60_000);
+    expect([taken.toSorted(), taken.indexOf('a1') < taken.indexOf('a2')]).toEqual([['a1', 'a2', 'b3'], true]);
+  });
+
+  test('refuses what is no producer, and a topic without a name', () => {
+    const producer = { send: async () => {} };
+    expect(() => kafkaTarget({} as never, { topic: 'a' })).toThrow(
+      'producer must be a Producer of @platformatic/kafka',
+    );
+    expect(() => kafkaTarget(producer, {} as never)).toThrow('topic must be a non-empty string, not undefined');
+    expect(() => kafkaTarget(producer, { topics: 'a' } as never)).toThrow('topic');
+  });
+});
+
+test('an error within the client is not blamed on its serializers', async () => {
+  const send = () => Promise.reject(new TypeError("Cannot read properties of undefined (reading 'host')"));
+  const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
+  await expect(kafkaTarget({ send }, { topic: 'a' })(delivery)).rejects.toThrow(/\(reading 'host'\)$/);
+});
+
+test("Confluent's producer is refused at the start", () => {
+  const producer = { async send() {}, sendBatch() {}, dependentAdmin() {} };
+  expect(() => kafkaTarget(producer, { topic: 'orders' })).toThrow('your own delivery function');
+});

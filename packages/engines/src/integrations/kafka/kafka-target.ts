@@ -1,0 +1,134 @@
+/** Delivers the messages of an outbox to Kafka, by the application's own producer: recognised by its shape, nothing of a client is imported. */
+
+import { kafkaHash } from '@quorate/patterns/partitioning';
+import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
+import type { Deliver } from '../../features/outbox/delivery.ts';
+
+const OPTIONS: Names<KafkaTargetOptions> = { topic: true };
+
+/** A message as it is passed to the Kafka producer. */
+export interface KafkaMessage {
+  key: string;
+  value: string;
+  headers: Record<string, string>;
+}
+
+/** A producer of `@platformatic/kafka`, created with `serializers: stringSerializers`. */
+export interface KafkaProducer {
+  send(options: {
+    messages: (KafkaMessage & { topic: string })[];
+    acks: number;
+    partitioner: () => number;
+    idempotent?: boolean;
+  }): Promise<unknown>;
+}
+
+/** A connected producer of KafkaJS 2. */
+export interface KafkaJsProducer {
+  send(record: { topic: string; messages: KafkaMessage[]; acks: number }): Promise<unknown>;
+  sendBatch: unknown;
+}
+
+/** Options of {@link kafkaTarget}. */
+export interface KafkaTargetOptions {
+  /** The topic to write to. Required. */
+  readonly topic: string;
+}
+
+/** All replicas that are in sync. How many that must be is the topic's `min.insync.replicas`. */
+const ACKS_ALL = -1;
+
+/** Errors of Kafka that lie in the message itself: MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE, INVALID_RECORD. All others somebody can mend meanwhile. */
+const POISON: ReadonlySet<unknown> = new Set([10, 18, 87]);
+
+/**
+ * Creates a delivery function for `outbox.relay()` that writes to Kafka. Each record has the message's key, its body as
+ * JSON, and `id` and `position` headers. Keys are partitioned as by Kafka's Java client.
+ *
+ * A message counts as delivered when all in-sync replicas have it. One that the topic can never accept, for example
+ * because of its size, is dead-lettered immediately.
+ *
+ * @example
+ * void shared.outbox().relay(kafkaTarget(producer, { topic: 'orders' }));
+ */
+export function kafkaTarget<M = unknown>(
+  producer: KafkaProducer | KafkaJsProducer,
+  options: KafkaTargetOptions,
+): Deliver<M> {
+  if (typeof producer?.send !== 'function')
+    throw invalid(`producer must be a Producer of @platformatic/kafka or of KafkaJS, not ${shown(producer)}`);
+  // It has the shape of KafkaJS, and rejects each `send` that says `acks`.
+  if ('dependentAdmin' in producer)
+    throw invalid(
+      'producers of @confluentinc/kafka-javascript are not supported: pass your own delivery function to relay()',
+    );
+  checkKnown('kafkaTarget', options, OPTIONS);
+  const { topic } = options ?? {};
+  if (typeof topic !== 'string' || topic === '') throw invalid(`topic must be a non-empty string, not ${shown(topic)}`);
+  // Both clients then give one number to different messages, which a broker confirms as repetitions.
+  if ((producer as { isIdempotent?(): boolean }).isIdempotent?.() === true)
+    throw invalid(
+      'an idempotent KafkaJS producer loses messages when a response is lost: create the producer without that option',
+    );
+  return async ({ id, key, body, position }) => {
+    const message = { key, value: JSON.stringify(body), headers: { id, position: String(position) } };
+    try {
+      if ('sendBatch' in producer) expectWritten(await producer.send({ topic, messages: [message], acks: ACKS_ALL }));
+      else {
+        const partitioner = (): number => kafkaHash(key);
+        const messages = [{ ...message, topic }];
+        expectSent(await producer.send({ messages, acks: ACKS_ALL, partitioner, idempotent: false }));
+      }
+    } catch (error) {
+      throw refusal(topic, error);
+    }
+  };
+}
+
+/** The client of NestJS has a `send` too, which gives an Observable: nothing is sent until somebody subscribes. */
+function expectSent(answer: unknown): void {
+  if (typeof Object(answer).subscribe === 'function')
+    throw new Error(
+      'send() returned an Observable and sent nothing: use a Producer of @platformatic/kafka or of KafkaJS',
+    );
+}
+
+/** KafkaJS can take one broker for another. It then sends that one no records, which is no error, and resolves with no partition. */
+function expectWritten(partitions: unknown): void {
+  if (Array.isArray(partitions) && partitions.length === 0)
+    throw new Error(
+      'no partition acknowledged the message, because KafkaJS has confused its brokers: disconnect() and connect() the producer, and use a distinct address for each broker',
+    );
+}
+
+/** Clients wrap what a broker has said, several times over. */
+function refusal(topic: string, error: unknown): EngineError {
+  const causes = innermost(error);
+  const poison = causes.find(({ apiCode, code }) => POISON.has(apiCode ?? code));
+  if (poison !== undefined)
+    return new EngineError('refused', `topic ${topic} can never accept this message: ${messageOf(poison)}`, {
+      cause: error,
+    });
+  const advice = causes.some(({ code }) => code === 'ERR_INVALID_ARG_TYPE')
+    ? '; create the Producer of @platformatic/kafka with { serializers: stringSerializers }'
+    : '';
+  const reasons = [...new Set(causes.map(messageOf))].join(', ');
+  return new EngineError('unavailable', `delivery to topic ${topic} failed: ${reasons}${advice}`, {
+    cause: error,
+  });
+}
+
+interface ClientError {
+  readonly apiCode?: unknown;
+  readonly code?: unknown;
+  readonly errors?: unknown;
+  readonly cause?: unknown;
+}
+
+function innermost(error: unknown, depth: number = 0): ClientError[] {
+  const { errors, cause } = (error ?? {}) as ClientError;
+  const within = Array.isArray(errors) && errors.length > 0 ? errors : cause === undefined ? [] : [cause];
+  if (within.length === 0 || depth === 10) return [(error ?? {}) as ClientError];
+  return within.flatMap((each) => innermost(each, depth + 1));
+}

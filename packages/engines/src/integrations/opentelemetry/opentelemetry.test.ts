@@ -1,0 +1,63 @@
+import { context, SpanStatusCode, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { memory } from '../../backends/memory/index.ts';
+import { everything } from '../../runtime/tracing/everything.fixture.ts';
+import { traceOperations } from './opentelemetry.ts';
+
+beforeAll(() => void context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable()));
+afterAll(() => context.disable());
+
+test('each operation is a span, and what the application does in its midst is within that', async () => {
+  const exporter = new InMemorySpanExporter();
+  const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+  const tracer = provider.getTracer('test');
+  const around = new Map<string, string | undefined>();
+  const tracing = traceOperations({ tracer });
+  const request = tracer.startSpan('request');
+  await context.with(trace.setSpan(context.active(), request), () =>
+    everything((what) => around.set(what, trace.getActiveSpan()?.spanContext().spanId)),
+  );
+  tracing[Symbol.dispose]();
+  const spans = exporter.getFinishedSpans();
+  const of = (name: string) => spans.filter((span) => span.name === `quorate ${name}`);
+  const idOf = (name: string): string | undefined => of(name)[0]?.spanContext().spanId;
+  expect(Object.fromEntries(around)).toEqual({
+    lock: request.spanContext().spanId,
+    once: idOf('once'),
+    cache: idOf('cache.fill'),
+    step: idOf('saga.step'),
+    outbox: idOf('outbox.deliver'),
+    job: idOf('job.run'),
+  });
+  expect(of('once').map(({ attributes }) => attributes)).toEqual([
+    { 'quorate.engine': 'memory', 'quorate.name': 'charge 7', 'quorate.isRepeated': false, 'quorate.outcome': 'done' },
+    { 'quorate.engine': 'memory', 'quorate.name': 'charge 7', 'quorate.isRepeated': true, 'quorate.outcome': 'done' },
+  ]);
+  expect(of('once')[0]?.parentSpanContext?.spanId).toBe(request.spanContext().spanId);
+  expect(of('job.run')[0]?.parentSpanContext).toBe(undefined);
+  // Those that last for as long as the process are in nobody's request.
+  const roots = of('lock.hold').filter(({ parentSpanContext }) => parentSpanContext === undefined);
+  expect(new Set(roots.map(({ attributes }) => attributes['quorate.name']))).toEqual(
+    new Set(['saga/orders/0', 'outbox/mail', 'job/report']),
+  );
+  expect(of('job.run')[0]?.status).toEqual({ code: SpanStatusCode.ERROR, message: 'no paper' });
+  expect(of('job.run')[0]?.attributes['error.type']).toBe('Error');
+  expect(of('limit.take').map(({ attributes }) => attributes['quorate.outcome'])).toEqual(['done', 'refused']);
+});
+
+test('what is no tracer is refused at once', () => {
+  expect(() => traceOperations({ tracer: {} as never })).toThrow('getTracer()');
+});
+
+test('an error whose getter throws fails its span, and nothing else', async () => {
+  const exporter = new InMemorySpanExporter();
+  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
+  using _ = traceOperations({ tracer });
+  const error = Object.defineProperty(new Error('away'), 'code', { get: () => JSON.parse('') });
+  await using shared = memory();
+  await shared.once('k', () => Promise.reject(error)).catch(() => {});
+  const span = exporter.getFinishedSpans().find(({ name }) => name === 'quorate once');
+  expect(span?.status).toEqual({ code: SpanStatusCode.ERROR, message: 'away' });
+});

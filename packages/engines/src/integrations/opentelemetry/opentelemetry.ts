@@ -1,0 +1,87 @@
+import { type Attributes, context, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
+import { fieldOf, reasonOf } from '@quorate/patterns/base';
+import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { invalid, isOf, shown } from '../../runtime/errors/engine-error.ts';
+import { observeOnce } from '../../runtime/tracing/observe.ts';
+import type { OperationCall, OperationKind } from '../../runtime/tracing/operation.ts';
+
+const OPTIONS: Names<TraceOptions> = { tracer: true };
+
+/** Options of {@link traceOperations}. */
+export interface TraceOptions {
+  /** The tracer to use. Defaults to the global provider's tracer named `quorate`. */
+  readonly tracer?: Tracer;
+}
+
+/** Stands for the tracer of whatever provider is the global one. */
+const GLOBAL = {};
+
+/** What an operation says of itself, as far as a span can hold it. */
+function attributesOf(call: OperationCall): Attributes {
+  const attributes: Attributes = {};
+  for (const [name, value] of Object.entries(call)) {
+    if (name === 'result' || name === 'error') continue;
+    if (typeof value === 'bigint') attributes[`quorate.${name}`] = String(value);
+    else if (value instanceof Date) attributes[`quorate.${name}`] = value.toISOString();
+    else if (['string', 'number', 'boolean'].includes(typeof value)) attributes[`quorate.${name}`] = value as string;
+  }
+  return attributes;
+}
+
+/** One of a few words, to group by. */
+const typeOf = (error: Error): string =>
+  [fieldOf(error, 'code'), fieldOf(error, 'name')].find((each) => typeof each === 'string') ?? '_OTHER';
+
+/** They begin because it is time, in whatever context somebody once asked for them. So do the locks beneath them, and those of sagas, which last as long as the process. */
+const UNASKED: readonly OperationKind[] = ['job.run', 'outbox.deliver'];
+const BENEATH = /^(?:job|outbox|saga)\//;
+const isUnasked = (kind: OperationKind, name: string): boolean =>
+  UNASKED.includes(kind) || (kind.startsWith('lock.') && BENEATH.test(name));
+
+/** These run code of the application: what it does is within their span. */
+const ENCLOSING: readonly OperationKind[] = ['once', 'job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
+
+/**
+ * Creates an OpenTelemetry span, such as `quorate job.run`, for each operation of the coordinators in this process.
+ * Spans are children of the caller's span; job runs and deliveries start a new trace. Lock names and keys are
+ * attributes, not part of the span name.
+ *
+ * Dispose of the result to stop tracing. Calling this twice does not duplicate spans.
+ *
+ * @example
+ * const tracing = traceOperations();
+ */
+export function traceOperations(options: TraceOptions = {}): Disposable {
+  checkKnown('traceOperations', options, OPTIONS);
+  const { tracer = trace.getTracer('quorate') } = options;
+  if (typeof tracer?.startSpan !== 'function')
+    throw invalid(`tracer must be a tracer from getTracer(), not ${shown(tracer)}`);
+  return observeOnce(options.tracer ?? GLOBAL, (kind, call) => {
+    const span = tracer.startSpan(`quorate ${kind}`, {
+      attributes: attributesOf(call),
+      root: isUnasked(kind, call.name),
+    });
+    if (ENCLOSING.includes(kind)) {
+      const within = trace.setSpan(context.active(), span);
+      const outer = call.within;
+      call.within = (work) => context.with(within, () => (outer === undefined ? work() : outer(work)));
+    }
+    return (outcome) => {
+      // Known only now.
+      if (kind === 'once') span.setAttributes(attributesOf(call));
+      span.setAttribute('quorate.outcome', outcome);
+      if (outcome === 'failed') {
+        const error = isOf(Error, call.error) ? call.error : new Error(reasonOf(call.error));
+        span.setAttribute('error.type', typeOf(error));
+        try {
+          span.recordException(error);
+          span.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
+        } catch {
+          // A getter of the error has thrown, which here would end the process.
+          span.setStatus({ code: SpanStatusCode.ERROR, message: reasonOf(error) });
+        }
+      }
+      span.end();
+    };
+  });
+}

@@ -1,0 +1,143 @@
+/** Delivers the messages of an outbox to web addresses, signed as Standard Webhooks has it: https://www.standardwebhooks.com, version 1.0. */
+import { createHmac } from 'node:crypto';
+import { reasonOf } from '@quorate/patterns/base';
+import { retryAfterMs } from '@quorate/patterns/resilience';
+import { checkFunction, checkKnown, type Names, warnOfSurplus } from '../../runtime/validation/arguments.ts';
+import { EngineError, invalid, shownAddress } from '../../runtime/errors/engine-error.ts';
+import type { Deliver, Delivery } from '../../features/outbox/delivery.ts';
+import { discardBody } from '../../features/outbox/failed-response.ts';
+import { ownEnv } from '../../runtime/process/process-env.ts';
+
+/** The destination of a webhook. */
+export interface WebhookReceiver {
+  /** The HTTP or HTTPS URL. A user name and password in it are sent as `Authorization: Basic`. Required. */
+  readonly url: string;
+  /**
+   * The signing secret: `whsec_` followed by 24 to 64 bytes in base64. To rotate it, pass several; each adds a
+   * signature.
+   */
+  readonly secret: string | readonly string[];
+  /** The function that sends the request. It is called without `this`. Defaults to the global `fetch`. */
+  readonly fetch?: WebhookFetch;
+}
+
+/** The part of `fetch` that is used. */
+export type WebhookFetch = (
+  url: string,
+  request: { method: string; headers: Record<string, string>; body: string; signal: AbortSignal; redirect: 'manual' },
+) => Promise<{
+  readonly status: number;
+  readonly headers?: object;
+  readonly body?: { cancel(): Promise<void> } | null;
+}>;
+
+const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true };
+
+const HINTS = new Map([
+  ['fetch failed: Error', ' (fetch reports HTTP status 407 this way)'],
+  ['fetch failed: bad response', ' (fetch reports an unexpected 100 Continue this way: pass another { fetch })'],
+]);
+
+/**
+ * Creates a delivery function for `outbox.relay()` that sends signed webhooks, following Standard Webhooks. It posts
+ * each body as JSON, with the headers `webhook-id`, `webhook-timestamp` and `webhook-signature`.
+ *
+ * Status 2xx counts as delivered, and 410 dead-letters the message immediately. Other statuses are retried, honouring
+ * `Retry-After`.
+ *
+ * @param to The receiver, or a function that returns the receiver of each message.
+ * @example
+ * void shared.outbox().relay(webhookTarget({ url: 'https://example.com/hooks', secret }));
+ */
+export function webhookTarget<M = unknown>(
+  to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
+): Deliver<M> {
+  // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
+  warnOfSurplus(arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
+  // What is wrong with the only receiver is said now.
+  if (typeof to !== 'function') checked(to);
+  return async (delivery) => {
+    const { id, body, signal } = delivery;
+    const { url: given, keys, fetch } = checked(typeof to === 'function' ? await to(delivery) : to);
+    const { url, login } = withoutLogin(given);
+    const timestamp = String(Math.floor(ownEnv().clock.wall() / 1000));
+    const text = JSON.stringify(body);
+    const headers = {
+      ...login,
+      'content-type': 'application/json',
+      'webhook-id': id,
+      'webhook-timestamp': timestamp,
+      'webhook-signature': keys.map((key) => signature(key, id, timestamp, text)).join(' '),
+    };
+    const { host, href } = new URL(url);
+    let status: number;
+    let pauseMs: number | undefined;
+    try {
+      // Whoever redirects has moved, and a signed message is for nobody else.
+      const answer = await fetch(url, { method: 'POST', headers, body: text, signal, redirect: 'manual' });
+      status = answer.status;
+      pauseMs = retryAfterMs(answer, () => ownEnv().clock.wall());
+      // Cancelling waits for a clone that nobody may read.
+      void discardBody(answer);
+    } catch (cause) {
+      // node-fetch repeats the address, whose path may be a secret.
+      const why = reasonOf(cause).replaceAll(href, host);
+      const hint = HINTS.get(why) ?? '';
+      throw new EngineError('unavailable', `delivery to ${host} failed: ${why}${hint}`, { cause });
+    }
+    if (status >= 200 && status < 300) return;
+    const details = pauseMs === undefined ? {} : { retryAfterMs: pauseMs };
+    throw new EngineError(
+      status === 410 ? 'refused' : 'unavailable',
+      `${host} responded with HTTP status ${status}`,
+      details,
+    );
+  };
+}
+
+export const signature = (key: Uint8Array, id: string, timestamp: string, text: string): string =>
+  `v1,${createHmac('sha256', key).update(`${id}.${timestamp}.${text}`).digest('base64')}`;
+
+function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetch: WebhookFetch } {
+  checkKnown('webhookTarget', receiver, RECEIVER);
+  const { url, secret, fetch = globalThis.fetch as WebhookFetch } = receiver ?? {};
+  if (!URL.canParse(url) || !/^https?:/i.test(url))
+    throw invalid(`url must be an http or https URL, not ${shownAddress(url)}`);
+  checkFunction('fetch', fetch);
+  const keys = [secret].flat().map((each) => keyOf(each, url));
+  if (keys.length === 0) throw invalid('secret must contain at least one secret');
+  return { url, keys, fetch };
+}
+
+/** `fetch` refuses an address with a password, and repeats it in its error, which is stored with the message. */
+function withoutLogin(given: string): { url: string; login?: { authorization: string } } {
+  const url = new URL(given);
+  if (url.username === '' && url.password === '') return { url: given };
+  // What is not ASCII has been escaped, so each character is a byte.
+  const bytes = `${url.username}:${url.password}`.replace(/%([0-9a-f]{2})/gi, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  [url.username, url.password] = ['', ''];
+  return { url: url.href, login: { authorization: `Basic ${btoa(bytes)}` } };
+}
+
+/** It is not repeated in the message, which may be logged. */
+function keyOf(secret: unknown, url: string): Buffer {
+  if (typeof secret === 'string' && /^wh[sp]k_/.test(secret))
+    throw invalid('secret must be a symmetric secret (whsec_), not an asymmetric key');
+  const key = typeof secret === 'string' ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64') : Buffer.alloc(0);
+  if (key.length < 24 || key.length > 64)
+    throw invalid(
+      'secret must be whsec_ followed by 24 to 64 bytes in base64: generate them with openssl rand -base64 32',
+    );
+  if (!/^(whsec_)?[A-Za-z\d+/]+=*\s*$/.test(secret as string)) warnOfSecret(new URL(url).host);
+  return key;
+}
+
+const warnedOf = new Set<string>();
+
+function warnOfSecret(host: string): void {
+  const message = `the webhook secret for ${host} is not valid base64, so the receiver may reject it or derive a different key`;
+  if (!warnedOf.has(host)) process.emitWarning(message, { code: 'QUORATE_WEBHOOK' });
+  warnedOf.add(host);
+}

@@ -1,0 +1,67 @@
+import { World } from '@quorate/sim/world';
+import { expect, test, vi } from 'vitest';
+import type { Coordinator } from '../coordinator.ts';
+import { memory } from '../backends/memory/index.ts';
+import type { RecordStore } from './backend.ts';
+import { pause } from '../runtime/async/time.ts';
+
+/** On an engine where somebody sweeps right after each write. */
+function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promise<void>): Promise<void> {
+  const world = new World({ seed: 1n });
+  const node = world.node('a');
+  node.start(() => {});
+  const called = node.call((env) => {
+    const shared = memory(env);
+    const { records } = shared.backend;
+    const put = records.put.bind(records);
+    records.put = (key, ...rest) => put(key, ...rest).finally(() => records.removeIfOver!(key));
+    return run(shared, () => pause(env, 60_000));
+  });
+  return world.settle(called, 600_000);
+}
+
+test('a value that is fetched anew does not go with the end of the old one', () =>
+  swept(async (shared, minute) => {
+    let loads = 0;
+    const get = () => shared.cache('rates', () => ++loads, { freshMs: 30_000 }).get('EUR');
+    await get();
+    await minute();
+    expect([await get(), await get()]).toEqual([2, 2]);
+    expect(await shared.backend.records.list('cache/')).toHaveLength(1);
+  }));
+
+test('nor does the answer of work that took longer than answers are kept', () =>
+  swept(async (shared, minute) => {
+    const claim = () => shared.claim('k', 'body', undefined, 30_000, 'broken off');
+    const first = await claim();
+    await minute();
+    if (typeof first !== 'string') await first.keep('paid');
+    expect(await claim()).toBe('paid');
+  }));
+
+test('a fresh value whose record was deleted is fetched by who needs it', () =>
+  swept(async (shared) => {
+    let loads = 0;
+    const get = () => shared.cache('rates', () => ++loads, { freshMs: 3_600_000 }).get('EUR');
+    await get();
+    const { records } = shared.backend;
+    for (const { key, revision } of await records.list('cache/')) await records.put(key, undefined, revision);
+    expect(await get()).toBe(2);
+  }));
+
+test('who forgets a value that is being fetched gives its key no earlier end than the next one has', () =>
+  swept(async (shared, minute) => {
+    using expire = vi.spyOn(shared.backend.records as Required<RecordStore>, 'expire');
+    const options = { freshMs: 3_600_000, loadMs: 200_000 };
+    const open = () =>
+      shared.cache(
+        'rates',
+        () =>
+          minute()
+            .then(minute)
+            .then(() => 1),
+        options,
+      );
+    await Promise.all([open().get('EUR'), minute().then(() => open().invalidate('EUR'))]);
+    expect(new Set(expire.mock.calls.map(([, afterMs]) => afterMs))).toEqual(new Set([3_601_000]));
+  }));

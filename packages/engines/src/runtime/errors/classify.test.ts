@@ -1,0 +1,147 @@
+import { expect, test, vi } from 'vitest';
+import { certificateFault } from '../../backends/net/certificates.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { isDenied, isTooLarge, LARGE_BYTES, reasonOfHttpRefusal } from './classify.ts';
+import { EngineError } from './engine-error.ts';
+import { translated as fromMysql } from '../../backends/mysql/client.ts';
+import type { Claim } from '../../features/once/claims.ts';
+import type { RecordStore } from '../../ports/backend.ts';
+import { translated as fromPostgres } from '../../backends/postgres/client.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { type EngineEnv, pause } from '../async/time.ts';
+
+const denied = new EngineError('refused', 'no privilege', { reason: 'permission-denied' });
+
+function denyWrites(env: EngineEnv, records: RecordStore, forMs: number): void {
+  const put = vi.spyOn(records, 'put').mockRejectedValue(denied);
+  void pause(env, forMs).then(() => put.mockRestore());
+}
+
+test.each([
+  [300, 'paid'],
+  [20_000, 'refused, applied'],
+])('once keeps its answer when a right is away for %i ms', (forMs, first) =>
+  simulated(async (shared, env, engine) => {
+    const pay = (): string => {
+      denyWrites(env, engine.records, forMs);
+      return 'paid';
+    };
+    expect(await shared.once('k', pay).catch(({ code, outcome }) => `${code}, ${outcome}`)).toBe(first);
+    await pause(env, 30_000);
+    expect(await new Coordinator(engine, env).once('k', () => 'twice')).toBe('paid');
+  }),
+);
+
+test.each([300, 20_000])('so does a request, for %i ms', (forMs) =>
+  simulated(async (shared, env, { records }) => {
+    const claim = () => shared.claim('k', 'f', undefined, undefined, 'broken off');
+    const first = (await claim()) as Claim;
+    denyWrites(env, records, forMs);
+    await Promise.allSettled([first.keep('paid', 'too large'), pause(env, 30_000)]);
+    expect(await claim()).toBe('paid');
+  }),
+);
+
+test('a request that is refused before its handler leaves its key free', () =>
+  simulated(async (shared, env, { records }) => {
+    const claim = () => shared.claim('k', 'f', undefined, 60_000, 'broken off');
+    // As with tables that know no ends.
+    const put = records.put.bind(records);
+    records.put = (key, value, revision, under) => put(key, value, revision, under);
+    vi.spyOn(records, 'expire').mockRejectedValueOnce(new EngineError('not-prepared', 'no table'));
+    await expect(claim()).rejects.toMatchObject({ outcome: 'not-applied' });
+    await pause(env, 100);
+    expect(await claim()).toHaveProperty('keep');
+  }));
+
+test('a job is not run again for a right that was away as it ended', () =>
+  simulated(async (shared, env, { records }) => {
+    const job = await shared.job('x', { everyMs: 1e10 }, () => denyWrites(env, records, 3000));
+    await job.runNow();
+    await pause(env, 200_000);
+    expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
+  }));
+
+test('nor is the step of a saga', () =>
+  simulated(async (shared, _env, { logs }) => {
+    const run = vi.fn(() => void vi.spyOn(logs, 'append').mockRejectedValueOnce(denied));
+    const end = await shared.sagas('s', [{ name: 'a', run, compensate() {} }]).run('x', 1);
+    expect([end.kind, run.mock.calls.length]).toEqual(['completed', 1]);
+  }));
+
+test('a saga that is refused a question after it was begun may go on', () =>
+  simulated(async (shared, _env, { logs, records }) => {
+    const append = logs.append.bind(logs);
+    logs.append = (...given) => {
+      vi.spyOn(records, 'get').mockRejectedValue(denied);
+      return append(...given);
+    };
+    const running = shared.sagas('s', [{ name: 'a', run() {} }]).run('x', 1);
+    await expect(running).rejects.toMatchObject({ code: 'refused', outcome: 'unknown' });
+  }));
+
+test.each([
+  ['quorate_record', true],
+  ['quorate_expiry', false],
+])('that %s is not found may be for a right: %s', (table, mayBe) => {
+  expect(isDenied(fromPostgres({ code: '42P01', message: `relation "${table}" does not exist` }))).toBe(mayBe);
+});
+
+test('an expired password says nothing against what was to be written', () => {
+  expect(
+    isDenied(fromMysql({ errno: 1820, sqlState: 'HY000', message: 'You must SET PASSWORD' }, []), LARGE_BYTES),
+  ).toBe(true);
+});
+
+test.each([
+  { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' },
+  { code: 'ERR_TLS_CERT_ALTNAME_INVALID' },
+  { message: 'alert bad certificate' },
+  { message: 'wrong version number' },
+])('nor does %o of a new connection', (error) => {
+  expect(isDenied(certificateFault('etcd', 'the server', error), LARGE_BYTES)).toBe(true);
+});
+
+const strange = new EngineError('refused', 'in words that nobody knows');
+
+test.each([
+  [10_000, 'completed'],
+  [LARGE_BYTES, 'compensated'],
+])('a saga whose result of %i bytes meets an unknown refusal is %s', (bytes, kind) =>
+  simulated(async (shared, _env, { logs }) => {
+    const run = vi.fn(() => {
+      vi.spyOn(logs, 'append').mockRejectedValueOnce(strange);
+      return 'x'.repeat(bytes);
+    });
+    const end = await shared.sagas('s', [{ name: 'a', run, compensate() {} }]).run('x', 1);
+    expect([end.kind, run.mock.calls.length]).toEqual([kind, 1]);
+  }),
+);
+
+test.each([
+  [10_000, 10_000],
+  [LARGE_BYTES, 'applied'],
+])('work whose answer of %i bytes meets an unknown refusal is not done again', (bytes, second) =>
+  simulated(async (shared, _env, { records }) => {
+    const work = vi.fn(() => {
+      vi.spyOn(records, 'put').mockRejectedValueOnce(strange);
+      return 'x'.repeat(bytes);
+    });
+    const ask = () =>
+      shared.once('k', work).then(
+        ({ length }) => length,
+        ({ outcome }) => outcome,
+      );
+    expect([await ask(), await ask(), work.mock.calls.length]).toEqual([second, second, 1]);
+  }),
+);
+
+test.each([401, 403])('status %i from a proxy is a denial, whatever the size of the write', (status) => {
+  const error = new EngineError('refused', 'any text', { reason: reasonOfHttpRefusal(status, 'RBAC') });
+  expect(isDenied(error, LARGE_BYTES)).toBe(true);
+});
+
+test('the reason of an error decides, not its message', () => {
+  expect(isTooLarge(new EngineError('refused', 'permission denied', { reason: 'too-large' }), 1)).toBe(true);
+  expect(isDenied(new EngineError('refused', 'too large', { reason: 'permission-denied' }), LARGE_BYTES)).toBe(true);
+});

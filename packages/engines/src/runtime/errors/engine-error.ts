@@ -1,0 +1,173 @@
+import { fieldOf } from '@quorate/patterns/base';
+import type { Fence } from '../../ports/backend.ts';
+
+/**
+ * The stable code of an {@link EngineError}.
+ *
+ * - `invalid-argument`: an argument or option is wrong.
+ * - `not-prepared`: the schema is missing. Call `prepare()`.
+ * - `unsupported`: the backend lacks this feature.
+ * - `refused`: the server rejected the request, and a retry will not help.
+ * - `unavailable`: the server is unreachable or temporarily unable to serve.
+ * - `timed-out`: a timeout expired.
+ * - `lease-lost`: the caller no longer holds the lock.
+ * - `in-progress`: another call is running the work for this key.
+ * - `mismatch`: the key was used for a different request.
+ * - `rate-limited`: a rate limit is exhausted.
+ * - `closed`: the coordinator is closing or closed.
+ */
+export type EngineErrorCode =
+  | 'invalid-argument'
+  | 'not-prepared'
+  | 'unsupported'
+  | 'refused'
+  | 'unavailable'
+  | 'timed-out'
+  | 'lease-lost'
+  | 'in-progress'
+  | 'mismatch'
+  | 'rate-limited'
+  | 'closed';
+
+/**
+ * The cause of an {@link EngineError}, where `code` is not specific enough. Backends set it, and Quorate uses it to
+ * decide whether to retry. More values may be added.
+ *
+ * - `permission-denied`: the user lacks a privilege.
+ * - `permission-pending`: the same, from a server that also reports it while it is still loading its policies.
+ * - `login-rejected`: the server did not accept the credentials, or closed the session.
+ * - `tls`: the TLS handshake or configuration failed.
+ * - `too-large`: the request exceeds a size limit.
+ * - `possibly-transient`: an unspecific refusal, which a restart or a failover can also cause.
+ * - `scripts-unsupported`: the Redis server cannot run Lua scripts.
+ * - `expiry-table-missing`: the schema predates the table that `keepMs` needs.
+ * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
+ * - `no-response`: the server did not respond in time.
+ * - `connection-closed`: the connection was closed or reset.
+ */
+export type EngineErrorReason =
+  | 'permission-denied'
+  | 'permission-pending'
+  | 'login-rejected'
+  | 'tls'
+  | 'too-large'
+  | 'possibly-transient'
+  | 'scripts-unsupported'
+  | 'expiry-table-missing'
+  | 'nested-transaction'
+  | 'no-response'
+  | 'connection-closed';
+
+const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-progress', 'rate-limited'];
+
+/**
+ * The error of every coordinator call. Branch on `code` and `reason`, never on the message.
+ *
+ * @example
+ * try {
+ *   await shared.once(key, work);
+ * } catch (error) {
+ *   if (!(error instanceof EngineError && error.code === 'in-progress')) throw error;
+ * }
+ */
+export class EngineError extends Error {
+  override readonly name = 'EngineError';
+  /** What kind of failure this is. */
+  readonly code: EngineErrorCode;
+  /** A more specific cause than `code`, if known. */
+  readonly reason: EngineErrorReason | undefined;
+  /** Whether the same call may succeed later. */
+  readonly retryable: boolean;
+  /** Whether the operation took effect. `unknown` means that it may have, or still may. */
+  readonly outcome: 'not-applied' | 'applied' | 'unknown';
+  /** The minimum useful delay before a retry, in milliseconds. Undefined if unknown. */
+  readonly retryAfterMs: number | undefined;
+
+  /**
+   * By default, `retryable` is true for `unavailable`, `timed-out`, `in-progress` and `rate-limited`. `outcome`
+   * defaults to `unknown` for a retryable error and to `not-applied` otherwise.
+   */
+  constructor(
+    code: EngineErrorCode,
+    message: string,
+    details: {
+      reason?: EngineErrorReason | undefined;
+      retryable?: boolean;
+      outcome?: 'not-applied' | 'applied' | 'unknown';
+      retryAfterMs?: number;
+      cause?: unknown;
+    } = {},
+  ) {
+    super(message, details.cause === undefined ? undefined : { cause: details.cause });
+    this.code = code;
+    this.reason = details.reason;
+    this.retryable = details.retryable ?? RETRYABLE.includes(code);
+    this.outcome = details.outcome ?? (this.retryable ? 'unknown' : 'not-applied');
+    this.retryAfterMs = details.retryAfterMs;
+  }
+}
+
+/** Of whatever was thrown. */
+export function nameOf(error: unknown): string {
+  const name = fieldOf(error, 'name');
+  return typeof name === 'string' ? name : 'Error';
+}
+
+/** `instanceof` for what the application has thrown: of a proxy that is revoked, as a draft of Immer, that throws. */
+export function isOf<T>(kind: abstract new (...parameters: never[]) => T, error: unknown): error is T {
+  try {
+    return error instanceof kind;
+  } catch {
+    return false;
+  }
+}
+
+/** Also one of another copy of this package, as bundlers make them. */
+export const isEngineError = (error: unknown): error is EngineError => fieldOf(error, 'name') === 'EngineError';
+
+/** For the error of a repetition, when an earlier copy may have had its effect. */
+export function asUnknown(error: EngineError): EngineError {
+  const { code, reason, message, cause, retryable, outcome } = error;
+  return outcome === 'unknown'
+    ? error
+    : new EngineError(code, message, { reason, cause, retryable, outcome: 'unknown' });
+}
+
+export function invalid(message: string): EngineError {
+  return new EngineError('invalid-argument', message);
+}
+
+/** For a write of a former holder. `advice`: what it has to do. */
+export function leaseLost({ name, token }: Fence, advice: string = '', cause?: unknown): EngineError {
+  return new EngineError('lease-lost', `${name} is no longer held with token ${token}${advice}`, { cause });
+}
+
+/** Never half a character, which a column of JSON or `encodeURIComponent` refuses. */
+export const cutTo = (text: string, length: number): string => text.slice(0, length).replace(/\p{Surrogate}$/u, '');
+
+/** For messages: what was given, short and in one line, and without the login of a URL. */
+export function shown(value: unknown): string {
+  if (typeof value === 'string') {
+    const text = value.replace(/^([a-z\d+]+:\/\/).*@/is, '$1…@').replace(/(password=).*/is, '$1…');
+    return text.length > 40 ? `'${cutTo(text, 40)}…'` : `'${text}'`;
+  }
+  if (typeof value === 'function') return value.name === '' ? 'a function' : `the function ${value.name}`;
+  return typeof value === 'object' && value !== null ? (value.constructor?.name ?? 'an object') : String(value);
+}
+
+/** As `shown`, without what may be a login: messages end up in logs. */
+export function shownAddress(address: unknown): string {
+  return shown(typeof address === 'string' ? address.replace(/^([a-z]*:?\/+)?.*@/is, '$1…@') : address);
+}
+
+/** What an error of a client says. One that tried several addresses says nothing by itself. */
+export function messageOf(error: unknown): string {
+  const { message, errors, code } = (error ?? {}) as { message?: unknown; errors?: unknown; code?: unknown };
+  if (typeof message === 'string' && message !== '') return message;
+  if (Array.isArray(errors) && errors.length > 0) return errors.map(messageOf).join(', ');
+  const text = String(code ?? error);
+  return text === '[object ErrorEvent]' ? 'the WebSocket connection failed' : text;
+}
+
+/** For `leaseLost`, from a guard. */
+export const ROLL_BACK = ': roll back this transaction';

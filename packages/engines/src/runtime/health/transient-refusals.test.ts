@@ -1,0 +1,51 @@
+import { expect, test, vi } from 'vitest';
+import { refusal as fromConsul } from '../../backends/consul/client.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { Doubts } from './transient-refusals.ts';
+import { EngineError } from '../errors/engine-error.ts';
+import { translated as fromMysql } from '../../backends/mysql/client.ts';
+import { translated as fromPostgres } from '../../backends/postgres/client.ts';
+import { translated as fromRedis } from '../../backends/redis/client.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+
+test.each([
+  [fromConsul({ status: 403, text: 'Permission denied' } as never), 1],
+  [fromMysql({ message: 'something new', errno: 4999, sqlState: 'HY000' }, []), 1],
+  [fromPostgres({ message: 'something new', code: 'XX000' }), 1],
+  [fromRedis(new Error('ERR upstream is changing')), 1],
+  [fromMysql({ message: 'denied', errno: 1142, sqlState: '42000' }, []), 0],
+  [fromMysql({ message: 'before the handshake', errno: 4998, sqlState: '' }, []), 1],
+  [fromMysql({ message: 'expired', errno: 1820, sqlState: 'HY000' }, []), 0],
+  [fromRedis({ name: 'ClientClosedError', message: 'The client is closed' }), 1],
+  [fromRedis(new Error('NOPERM')), 0],
+])('"%s" ends an election that has worked after %i minutes', (refusal, minutes) =>
+  simulated(async (_shared, env, engine) => {
+    using _quiet = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
+    const elect = () => shared.election('leader').run(() => 'led');
+    const { message, reason } = refusal;
+    const acquire = vi.spyOn(engine.leases, 'acquire').mockRejectedValueOnce(refusal);
+    await expect(elect()).rejects.toBe(refusal);
+    await elect();
+    acquire.mockRejectedValue(refusal);
+    const since = env.clock.monotonic();
+    // Nobody knows what became of the questions that were doubted.
+    const outcome = minutes > 0 ? 'unknown' : 'not-applied';
+    const error = await elect().catch((thrown: unknown) => thrown);
+    expect(error).toMatchObject({ code: 'refused', retryable: false, message, reason, outcome });
+    expect((error as Error).cause).toBe(refusal.cause);
+    expect(Math.floor((env.clock.monotonic() - since) / 60_000)).toBe(minutes);
+  }),
+);
+
+test('the minute begins anew after an outage, and after a time without questions', () => {
+  const doubts = new Doubts();
+  const [refused, away] = [
+    new EngineError('refused', 'odd', { reason: 'possibly-transient' }),
+    new EngineError('unavailable', 'away'),
+  ];
+  const codeAt = (seconds: number, error = refused) => Object(doubts.judge('acquire', 'x', error, seconds * 1000)).code;
+  doubts.answered('acquire', () => 'x');
+  expect([codeAt(0), codeAt(40), codeAt(50, away), codeAt(80), codeAt(900), codeAt(940)]).not.toContain('refused');
+  expect(codeAt(980)).toBe('refused');
+});

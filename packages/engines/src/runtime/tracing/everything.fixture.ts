@@ -1,0 +1,54 @@
+/** One of each operation, in simulated time, on an engine in memory. */
+import type { Env } from '@quorate/env';
+import { SagaRefusal } from '@quorate/patterns/transactions';
+import { World } from '@quorate/sim/world';
+import type { Coordinator } from '../../coordinator.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { pause } from '../async/time.ts';
+
+export async function simulated(run: (shared: Coordinator, env: Env) => Promise<void>): Promise<void> {
+  // Who looks on from outside has a clock of its own.
+  const world = new World({ seed: 1n, guard: false });
+  const node = world.node('a');
+  node.start(() => {});
+  await world.settle(
+    node.call((env) => run(memory(env), env)),
+    3_600_000,
+  );
+}
+
+/** `within` is called in the midst of each, with its name. */
+export function everything(within: (what: string) => void = () => {}): Promise<void> {
+  return simulated(async (shared, env) => {
+    await shared.lock('door').run(async () => {
+      within('lock');
+      await shared.lock('window').tryAcquire();
+      await shared.lock('window').tryAcquire();
+    });
+    for (const _ of [1, 2]) await shared.once('charge 7', () => within('once'));
+    const limit = shared.limit('bank', { max: 1, windowMs: 1000 });
+    await limit.acquire();
+    await limit.tryAcquire();
+    await shared.cache('rates', () => within('cache') ?? 1, { freshMs: 1000 }).get('EUR');
+    const sagas = shared.sagas('orders', [
+      { name: 'reserve', run: () => within('step'), compensate: () => {} },
+      { name: 'pay', run: () => Promise.reject(new SagaRefusal('no money')) },
+    ]);
+    await sagas.run('o-1', {});
+    const outbox = shared.outbox('mail');
+    await outbox.send(undefined, { key: 'ann', body: 1 });
+    const stop = new AbortController();
+    const deliver = (): void => {
+      within('outbox');
+      stop.abort();
+    };
+    await outbox.relay(deliver, { signal: stop.signal });
+    const job = await shared.job('report', { everyMs: 60_000, onError: () => {} }, () => {
+      within('job');
+      throw new Error('no paper');
+    });
+    await pause(env, 61_000);
+    await job.stop();
+    await shared.close();
+  });
+}

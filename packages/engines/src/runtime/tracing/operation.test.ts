@@ -1,0 +1,78 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { describe, expect, test } from 'vitest';
+import { pause } from '../async/time.ts';
+import { everything, simulated } from './everything.fixture.ts';
+import { observe } from './observe.ts';
+import { OPERATION_KINDS, type OperationCall, type OperationKind } from './operation.ts';
+
+/** What was seen during `run`: kind, outcome, and what the operation says of itself. */
+async function seenDuring(run: () => Promise<void>): Promise<[OperationKind, string, OperationCall][]> {
+  const seen: [OperationKind, string, OperationCall][] = [];
+  const observing = observe((kind, call) => (outcome) => void seen.push([kind, outcome, call]));
+  try {
+    await run();
+  } finally {
+    observing[Symbol.dispose]();
+  }
+  return seen;
+}
+
+describe('who subscribes to the channels of operations', () => {
+  test('sees one of each kind, what it is about, and how it ended', async () => {
+    const seen = await seenDuring(() => everything());
+    const told = (kind: OperationKind): unknown[] =>
+      seen.filter(([each]) => each === kind).map(([, outcome, { name }]) => [name, outcome]);
+    expect(new Set(seen.map(([kind]) => kind))).toEqual(new Set(OPERATION_KINDS));
+    expect(new Set(seen.map(([, , { engine }]) => engine))).toEqual(new Set(['memory']));
+    expect(told('lock.take')).toEqual(
+      expect.arrayContaining([
+        ['door', 'done'],
+        ['window', 'done'],
+      ]),
+    );
+    expect(told('lock.hold')).toEqual(expect.arrayContaining([['door', 'done']]));
+    expect(told('limit.take')).toEqual([
+      ['bank', 'done'],
+      ['bank', 'refused'],
+    ]);
+    expect(told('cache.fill')).toEqual([['rates', 'done']]);
+    expect(told('outbox.deliver')).toEqual([['mail', 'done']]);
+    expect(told('job.run')).toEqual([['report', 'failed']]);
+    const of = (kind: OperationKind): object[] => seen.filter(([each]) => each === kind).map(([, , call]) => call);
+    expect(of('once')).toMatchObject([{ isRepeated: false }, { isRepeated: true }]);
+    expect(of('saga.step')).toMatchObject([
+      { name: 'orders', step: 'reserve', direction: 'forward', attempt: 1 },
+      { name: 'orders', step: 'pay', direction: 'forward', error: { message: 'no money' } },
+      { name: 'orders', step: 'reserve', direction: 'back' },
+    ]);
+    expect(of('job.run')).toMatchObject([
+      { attempt: 1, scheduledAt: expect.any(Date), error: { message: 'no paper' } },
+    ]);
+  });
+
+  test('is told that a lock was lost, at the moment at which its holder is', async () => {
+    const seen = await seenDuring(() =>
+      simulated(async (shared, env) => {
+        const held = await shared.lock('door', { ttlMs: 1000 }).acquire();
+        const { leases } = shared.backend;
+        leases.renew = () => Promise.reject(new Error('the network is gone'));
+        await pause(env, 1500);
+        expect(held.signal.aborted).toBe(true);
+      }),
+    );
+    expect(seen).toMatchObject([
+      ['lock.take', 'done', { waits: true }],
+      ['lock.hold', 'failed', { name: 'door', error: { code: 'lease-lost' } }],
+    ]);
+  });
+
+  test('needs no more than the name of a channel', async () => {
+    const names: unknown[] = [];
+    const look = (message: unknown): void => void names.push((message as OperationCall).name);
+    subscribe('tracing:quorate:cache.fill:start', look);
+    await everything();
+    unsubscribe('tracing:quorate:cache.fill:start', look);
+    await everything();
+    expect(names).toEqual(['rates']);
+  });
+});

@@ -1,0 +1,91 @@
+import { SagaRefusal } from '@quorate/patterns/transactions';
+import { expect, test, vi } from 'vitest';
+import { memory } from '../../backends/memory/index.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { warnOfUndone } from './results.ts';
+import { pause } from '../async/time.ts';
+
+test('work that gives an Observable or a failed Response is a warning, once', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await using shared = memory();
+  await shared.once('fine', () => new Response());
+  await shared.once('strict', () => Object.defineProperty({}, 'pipe', { get: () => expect.unreachable() }));
+  for (const key of 'ab') await shared.once(key, () => ({ subscribe() {}, pipe() {} }));
+  await shared.sagas('orders', [{ name: 'pay', run: () => new Response('', { status: 500 }) }]).run('7', {});
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringMatching(/once\(\) .* lastValueFrom/),
+    expect.stringMatching(/saga .* status 500/),
+  ]);
+});
+
+test('so is a generator', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warnOfUndone('a job', (async function* () {})());
+  expect(warn.mock.calls[0]?.[0]).toMatch(/a generator that is never iterated/);
+});
+
+test('and a function', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warnOfUndone('a delivery', () => {});
+  expect(warn.mock.calls[0]?.[0]).toMatch(/a function that is never called/);
+});
+
+test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('and an Effect, but not its Exit: %s', (mark) => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  for (const _id of ['Exit', 'Effect']) warnOfUndone(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/^Effect .*runPromise/)]);
+});
+
+test('and a process that still runs', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  warnOfUndone('a backup', { exitCode: null, kill() {} });
+  expect(warn.mock.calls[0]?.[0]).toMatch(/await its exit/);
+});
+
+test('queries that are sent only when they are awaited are sent, also in a list', () =>
+  simulated(async (shared, env) => {
+    const sent = new Set<string>();
+    const query = (name: string) => ({ then: (done: () => void) => sent.add(name) && done() });
+    await shared.outbox().send(undefined, { key: 'k', body: 1 });
+    void shared.outbox().relay(() => [query('delivery')]);
+    const failing = () => [query('job'), Promise.reject(new Error('no'))];
+    await shared.job('j', { everyMs: 1000, onError: () => query('onError') }, failing);
+    await shared.sagas('s', [{ name: 'a', run: () => [query('step')] }]).run('1', 0);
+    await pause(env, 2000);
+    await shared.close();
+    expect([...sent].sort()).toEqual(['delivery', 'job', 'onError', 'step']);
+  }));
+
+test('work that gives a list of which one fails has ended when all of it has', () =>
+  simulated(async (shared, env) => {
+    const ended = vi.fn();
+    const failing = shared.once('k', () => [pause(env, 100).then(ended), Promise.reject(new Error('no'))]);
+    await expect(failing).rejects.toThrow('no');
+    expect(ended).toHaveBeenCalled();
+  }));
+
+test('a list of promises from a lock and a Response from a load are warnings, and bytes no key', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await using shared = memory();
+  await shared.lock('k').run(() => [Promise.resolve()]);
+  const cache = shared.cache('c', async () => new Response(), { freshMs: 1000 });
+  await cache.get('k');
+  expect(warn.mock.calls.join()).toMatch(/Promise.all.*its json/);
+  await expect(cache.get(Buffer.of(200) as never)).rejects.toThrow('not bytes');
+});
+
+test('a step that gives a saga which was undone is a warning', () =>
+  simulated(async (shared) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const payments = shared.sagas('payments', [{ name: 'charge', run: () => Promise.reject(new SagaRefusal('no')) }]);
+    await shared.sagas('orders', [{ name: 'pay', run: () => payments.run('1', {}) }]).run('1', {});
+    expect(warn.mock.calls.join()).toContain('a saga that was compensated');
+  }));
+
+test('a generator would run after its lock was given back', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await memory()
+    .lock('x')
+    .run(async function* () {});
+  expect(warn.mock.calls[0]?.[0]).toMatch(/lock .* a generator/);
+});
